@@ -5,22 +5,25 @@ import { runBun } from "./bun.ts";
 
 const PARTS: Readonly<Record<string, readonly string[]>> = {
   all: [
-    "test/cluster",
-    "test/cli/spare-descriptors.test.ts",
-    "test/spill/memory.test.ts",
-    "test/owners",
-    "test/package",
-    "test/router/connections.test.ts",
-    "test/measured/steady-load.test.ts",
+    "test/process",
+    "test/unit/cli/spare-descriptors.test.ts",
+    "test/unit/spill/memory.test.ts",
+    "test/unit/owners",
+    "test/repo/package",
+    "test/unit/router/connections.test.ts",
   ],
-  calls: ["test/cluster/many-calls.test.ts", "test/cli/spare-descriptors.test.ts"],
-  faults: ["test/cluster/faults"],
-  load: ["test/measured/steady-load.test.ts"],
-  members: ["test/cluster/members"],
-  owners: ["test/owners", "test/router/connections.test.ts", "test/cluster/drill.test.ts"],
-  package: ["test/package"],
-  spill: ["test/cluster/spill.test.ts", "test/spill/memory.test.ts"],
-  streams: ["test/cluster/streams.test.ts", "test/cluster/unread.test.ts"],
+  calls: ["test/process/many-calls.test.ts", "test/unit/cli/spare-descriptors.test.ts"],
+  faults: ["test/process/faults"],
+  load: ["test/process/measured/steady-load.test.ts"],
+  members: ["test/process/members"],
+  owners: [
+    "test/unit/owners",
+    "test/unit/router/connections.test.ts",
+    "test/process/drill.test.ts",
+  ],
+  package: ["test/repo/package"],
+  spill: ["test/process/spill.test.ts", "test/unit/spill/memory.test.ts"],
+  streams: ["test/process/streams.test.ts", "test/process/unread.test.ts"],
 };
 
 const [part = "all", ...filter] = process.argv.slice(2);

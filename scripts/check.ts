@@ -50,7 +50,7 @@ const STEPS: Readonly<Record<string, () => Promise<Outcome>>> = {
   proto: () => run([bin("buf"), "lint"]),
   generated: checkGenerated,
   // Import directions, banned globals, exact dependency versions.
-  house: () => run([process.execPath, "test", "--timeout", "30000", "test/house"]),
+  house: () => run([process.execPath, "test", "--timeout", "30000", "test/repo/house"]),
   tests: () => run([process.execPath, "run", "test"]),
 };
 

@@ -3,18 +3,22 @@
 import { root, runBun } from "./bun.ts";
 
 /** Files of test:cluster and test:interop. */
-const BUILT = ["test/{cluster,browser,interop}/**"];
+const BUILT = [
+  "test/interop/**",
+  "test/process/*",
+  "test/process/{browser,clients,faults,members}/**",
+];
 /** Files that count processor time or memory, and so run alone. */
-const MEASURED = ["test/measured/**"];
+const MEASURED = ["test/process/measured/**"];
 /** Files that need a database server or the git history, or take long. All others are quick. */
 const SLOW = [
-  "test/{docs,fuzz,package,postgres,releases,spanner}/**",
+  "test/{fuzz,process/releases,repo/docs,repo/package}/**",
+  "test/**/{postgres,emulator}/**",
   "test/**/*postgres*",
   "test/contract/spanner.test.ts",
-  "test/node/{database-outage,released}.test.ts",
-  "test/{cli/doctor-cluster,lease/row-name,router/processes}.test.ts",
-  "test/simulation/{controls,even-seeds,odd-seeds}.test.ts",
-  "test/{members/swarm,scenarios/rolling-restart}.test.ts",
+  "test/unit/node/{database-outage,released}.test.ts",
+  "test/unit/{cli/doctor-cluster,lease/row-name,members/swarm,router/processes}.test.ts",
+  "test/simulation/{controls,even-seeds,odd-seeds,scenarios/rolling-restart}.test.ts",
 ];
 const LEFT_OUT = `Left out: PostgreSQL and Spanner, former releases, the package, the manual's programs, fuzzing, long simulations,
 and the built binary under faults, in browsers and beside other programs. "bun run test:all" runs all tests.`;

@@ -3,7 +3,7 @@
 import type { protos } from "@google-cloud/spanner-api";
 import { PeerService } from "../../src/gen/hedgerow/v1/peer_pb.ts";
 import { serve } from "../../src/rpc/port.ts";
-import { dataClient } from "../../test/spanner/database.ts";
+import { dataClient } from "../../test/kit/spanner/database.ts";
 import { keysFor, VALUE } from "../keys.ts";
 import type { Call } from "../load.ts";
 import { type Info, playRole } from "../roles.ts";

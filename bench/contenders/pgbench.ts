@@ -6,7 +6,7 @@ import { selectVersions } from "../../src/store/postgres/log.ts";
 import { schemaScript } from "../../src/store/postgres/ddl.ts";
 import { MICROS } from "../../src/store/postgres/sql.ts";
 import { qualifyTables } from "../../src/store/postgres/tables.ts";
-import { findPostgres } from "../../test/postgres/server.ts";
+import { findPostgres } from "../../test/kit/postgres/server.ts";
 import type { Contender } from "../harness.ts";
 import { Histogram } from "../histogram.ts";
 import { VALUE } from "../keys.ts";

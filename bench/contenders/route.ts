@@ -5,7 +5,7 @@ import { Owners } from "../../src/owners/owners.ts";
 import { Router } from "../../src/router/router.ts";
 import { connectPeers } from "../../src/peers/peer-clients.ts";
 import { systemRuntime } from "../../src/runtime/system.ts";
-import { MemoryDatabase } from "../../test/store/memory/database.ts";
+import { MemoryDatabase } from "../../test/kit/memory-store/database.ts";
 import { freePort, waitUntil } from "../processes.ts";
 import { playRole } from "../roles.ts";
 

@@ -1,4 +1,4 @@
-import { findPostgres, PostgresServer } from "../../test/postgres/server.ts";
+import { findPostgres, PostgresServer } from "../../test/kit/postgres/server.ts";
 import type { NodeStore } from "../contenders/node.ts";
 import { NotHere } from "../harness.ts";
 import type { Server } from "../pair.ts";

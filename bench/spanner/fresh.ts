@@ -1,8 +1,8 @@
 import { ddlStatements } from "../../src/store/spanner/ddl.ts";
-import { createDatabase } from "../../test/spanner/database.ts";
-import { type Emulator, startEmulator } from "../../test/spanner/emulator.ts";
-import { findBinary } from "../../test/spanner/find.ts";
-import { Sql } from "../../test/spanner/sql.ts";
+import { createDatabase } from "../../test/kit/spanner/database.ts";
+import { type Emulator, startEmulator } from "../../test/kit/spanner/emulator.ts";
+import { findBinary } from "../../test/kit/spanner/find.ts";
+import { Sql } from "../../test/kit/spanner/sql.ts";
 import type { NodeStore } from "../contenders/node.ts";
 import { type Contender, NotHere, type Running, type Sample } from "../harness.ts";
 import { type Pair, pair, type Server } from "../pair.ts";

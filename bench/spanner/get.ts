@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { Sql } from "../../test/spanner/sql.ts";
+import type { Sql } from "../../test/kit/spanner/sql.ts";
 import { startNodes } from "../contenders/node.ts";
 import type { Benchmark, Case } from "../harness.ts";
 import { keyOf, VALUE } from "../keys.ts";

@@ -4,7 +4,7 @@ import { type TraceHeaders, traceHeaders } from "../observe/trace-context.ts";
 import { fieldSize, numberSize, WireWriter } from "../rpc/message-wire.ts";
 
 // Encodes and decodes BatchRequest and BatchResponse of peer.proto by hand. The messages in a batch stay bytes, without
-// an object for each layer. This halves the cost of a batched call. test/peers/batch-wire.test.ts compares the result
+// an object for each layer. This halves the cost of a batched call. test/unit/peers/batch-wire.test.ts compares the result
 // with protobuf's own codec.
 
 export interface WireCall<Method = string> {

@@ -4,7 +4,7 @@ import type { CallOptions } from "../../src/runtime/runtime.ts";
 import type { Fence } from "../../src/store/ports.ts";
 import { expectCode } from "./errors.ts";
 import { entry, type FullStore, type MakeWorld, useWorld } from "./world.ts";
-import { lookedAtLater } from "../rpc/kit/wait.ts";
+import { lookedAtLater } from "../unit/rpc/kit/wait.ts";
 
 /** Makes every call of a store once, on names that no test uses. */
 function everyCall(store: FullStore, fence: Fence, options?: CallOptions): Promise<unknown>[] {

@@ -9,7 +9,7 @@ import {
 import type { Permit } from "../../src/store/ports.ts";
 import { expectCode } from "./errors.ts";
 import { entry, type MakeWorld, takeFence, useWorld } from "./world.ts";
-import { lookedAtLater } from "../rpc/kit/wait.ts";
+import { lookedAtLater } from "../unit/rpc/kit/wait.ts";
 
 /** Texts that wrong quoting, binding or decoding would change. */
 const AWKWARD = [

@@ -2,7 +2,7 @@ import { SQL } from "bun";
 import { systemRuntime } from "../../src/runtime/system.ts";
 import type { Store } from "../../src/store/ports.ts";
 import { openPostgres } from "../../src/store/postgres/open.ts";
-import { type PostgresServer, sharedPostgres } from "../postgres/server.ts";
+import { type PostgresServer, sharedPostgres } from "../kit/postgres/server.ts";
 import type { World } from "./world.ts";
 
 let worlds = 0;

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe } from "bun:test";
-import { hasPgBouncer, PgBouncer } from "../postgres/pooler.ts";
-import { describeWithPostgres } from "../postgres/rule.ts";
-import { sharedPostgres } from "../postgres/server.ts";
+import { hasPgBouncer, PgBouncer } from "../kit/postgres/pooler.ts";
+import { describeWithPostgres } from "../kit/postgres/rule.ts";
+import { sharedPostgres } from "../kit/postgres/server.ts";
 import { contract } from "./contract.ts";
 import { postgresWorld } from "./postgres-world.ts";
 

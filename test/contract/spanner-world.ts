@@ -1,7 +1,7 @@
 import { systemRuntime } from "../../src/runtime/system.ts";
 import { openSpanner } from "../../src/store/spanner/open.ts";
-import { freshDatabase } from "../spanner/database.ts";
-import { Sql } from "../spanner/sql.ts";
+import { freshDatabase } from "../kit/spanner/database.ts";
+import { Sql } from "../kit/spanner/sql.ts";
 import type { World } from "./world.ts";
 
 export interface SpannerWorld extends World {

@@ -1,4 +1,4 @@
-import { describeWithEmulator } from "../spanner/rule.ts";
+import { describeWithEmulator } from "../kit/spanner/rule.ts";
 import { contract } from "./contract.ts";
 import { spannerWorld } from "./spanner-world.ts";
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { systemRandom } from "../../src/runtime/system.ts";
-import { MemoryDatabase } from "../store/memory/database.ts";
+import { MemoryDatabase } from "../kit/memory-store/database.ts";
 import { openSqlite } from "../../src/store/sqlite/open.ts";
 import { HandClock } from "./clock.ts";
 import type { World } from "./world.ts";

@@ -1,8 +1,8 @@
 import { expect } from "bun:test";
 import { HedgerowError, messageOf } from "../../src/errors.ts";
-import { bytes } from "../rpc/kit/nodes.ts";
-import { until } from "../rpc/kit/wait.ts";
-import { atEnd, callback, context } from "../sidecar/kit.ts";
+import { bytes } from "../unit/rpc/kit/nodes.ts";
+import { until } from "../unit/rpc/kit/wait.ts";
+import { atEnd, callback, context } from "../unit/sidecar/kit.ts";
 import { randomBytes } from "./kit/bytes.ts";
 import { expectTyped } from "./kit/errors.ts";
 import { hostileServer } from "./kit/responses.ts";

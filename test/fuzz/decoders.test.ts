@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { sourcesOf } from "../house/sources.ts";
+import { sourcesOf } from "../repo/house/sources.ts";
 
 // Files of src that decode data, with the test here that gives them invalid data. A new decoder fails this test until
 // it is listed.

@@ -3,7 +3,7 @@ import { create } from "@bufbuild/protobuf";
 import { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { PeerService } from "../../src/gen/hedgerow/v1/peer_pb.ts";
 import { decode, encode } from "../../src/rpc/codec.ts";
-import { LEASE_MS } from "../scenarios/world.ts";
+import { LEASE_MS } from "../simulation/scenarios/world.ts";
 import { expectTyped } from "./kit/errors.ts";
 import { hostileBytes } from "./kit/messages.ts";
 import { PeerWorld, withoutFalseLeader } from "./kit/peer-world.ts";

@@ -1,9 +1,9 @@
 import { expect } from "bun:test";
 import { lockRowName } from "../../src/lease/row-name.ts";
 import { soundToken } from "../../src/store/store-rules.ts";
-import { BARE_ROW } from "../store/memory/lock-table.ts";
+import { BARE_ROW } from "../kit/memory-store/lock-table.ts";
 import { markerName } from "../../src/store/spanner/lock-row.ts";
-import { LEASE_MS, Story } from "../scenarios/world.ts";
+import { LEASE_MS, Story } from "../simulation/scenarios/world.ts";
 import { rounds, test } from "./kit/rounds.ts";
 import { lockColumns, logRow, semaphoreRow } from "./kit/rows.ts";
 

@@ -1,7 +1,7 @@
 import { expect } from "bun:test";
 import { decodeParticipant, encodeParticipant } from "../../src/owners/participants.ts";
 import { Schedule } from "../../src/tasks/schedule.ts";
-import { Story } from "../scenarios/world.ts";
+import { Story } from "../simulation/scenarios/world.ts";
 import { mutateJson, randomJson } from "./kit/json.ts";
 import { rounds, test } from "./kit/rounds.ts";
 

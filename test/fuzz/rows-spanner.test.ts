@@ -1,7 +1,7 @@
 import { expect } from "bun:test";
 import { spannerWorld } from "../contract/spanner-world.ts";
 import { connectFull } from "../contract/world.ts";
-import { describeWithEmulator } from "../spanner/rule.ts";
+import { describeWithEmulator } from "../kit/spanner/rule.ts";
 import { type ForeignWriter, useBesideForeignRows } from "./kit/foreign-rows.ts";
 import { rounds, test } from "./kit/rounds.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { temporaryFolder } from "../at-end.ts";
-import { Cluster, freePlaces } from "../cluster/processes.ts";
+import { temporaryFolder } from "../kit/at-end.ts";
+import { Cluster, freePlaces } from "../process/processes.ts";
 import { MODULE, run } from "./go-kit.ts";
 
 const root = join(import.meta.dir, "../..");

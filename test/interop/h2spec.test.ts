@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { RoutedCluster } from "../router/cluster.ts";
-import { startApplication, until } from "../router/endpoints.ts";
+import { RoutedCluster } from "../unit/router/cluster.ts";
+import { startApplication, until } from "../unit/router/endpoints.ts";
 
 /** The cases that fail, with their reasons. */
 const EXCEPTIONS = {

@@ -2,10 +2,10 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { credentials, loadPackageDefinition } from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
-import { atEnd } from "../at-end.ts";
-import { HoldCommand } from "../cluster/hold-command.ts";
-import { BINARY, Cluster, freePlaces, LONG, type Node, until } from "../cluster/processes.ts";
-import { expectWithin, realTimeTests, Stopwatch } from "../real-time.ts";
+import { atEnd } from "../kit/at-end.ts";
+import { HoldCommand } from "../process/hold-command.ts";
+import { BINARY, Cluster, freePlaces, LONG, type Node, until } from "../process/processes.ts";
+import { expectWithin, realTimeTests, Stopwatch } from "../kit/real-time.ts";
 import { PROXIES, RealProxy, type ProxyName } from "./proxy-kit.ts";
 
 /** Time without writes, and the running time of the commands that hold locks and permits. */

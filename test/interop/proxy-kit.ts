@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts, until } from "../cluster/processes.ts";
+import { freePorts, until } from "../process/processes.ts";
 
 /** The listeners behind a proxy, each as `host:port`. */
 export interface Backends {

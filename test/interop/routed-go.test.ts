@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
-import { atEnd } from "../at-end.ts";
-import { twoNodes } from "../router/cluster.ts";
+import { atEnd } from "../kit/at-end.ts";
+import { twoNodes } from "../unit/router/cluster.ts";
 import { MODULE, run } from "./go-kit.ts";
 
 // Clients and servers of grpc-go and of Go's net/http, with the router between them.

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { endTurnWithSender } from "../owners/broken-rules.ts";
+import { endTurnWithSender } from "../unit/owners/broken-rules.ts";
 import { changedStore } from "./world/changed-store.ts";
 import { type RunOptions, runSeed } from "./world/run-seed.ts";
 

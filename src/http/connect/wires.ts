@@ -14,7 +14,7 @@ import {
   WireWriter,
 } from "../../rpc/message-wire.ts";
 
-// test/http/wires.test.ts compares these functions with protobuf's own codec.
+// test/unit/http/wires.test.ts compares these functions with protobuf's own codec.
 
 /** Tags: the field's number, and its wire type, 2 for bytes and 0 for a number. */
 const DATA = (1 << 3) | 2;

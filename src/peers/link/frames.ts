@@ -6,7 +6,7 @@ import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { HedgerowError } from "../../errors.ts";
 
 // Encodes and decodes CarryRequest and CarryResponse of peer.proto by hand. Both have the same form. A short message is
-// copied once, into its envelope. A long message is not copied. test/peers/link/frames.test.ts compares the result with
+// copied once, into its envelope. A long message is not copied. test/unit/peers/link/frames.test.ts compares the result with
 // protobuf's own codec.
 
 // Tags of protobuf: a field's number and its wire type, 2 for bytes and 0 for a number.

@@ -1,7 +1,7 @@
 import type { Message } from "@bufbuild/protobuf";
 import type { LeaderHint } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
-import { LEASE_MS, Story } from "../../scenarios/world.ts";
+import { LEASE_MS, Story } from "../../simulation/scenarios/world.ts";
 import type { SimulatedNode } from "../../simulation/world/cluster.ts";
 import type { Plausible } from "./messages.ts";
 

@@ -1,4 +1,4 @@
-import { bytes } from "../../rpc/kit/nodes.ts";
+import { bytes } from "../../unit/rpc/kit/nodes.ts";
 import type { Prng } from "../../simulation/world/prng.ts";
 import { chunksOf, join, mutate } from "./bytes.ts";
 

@@ -1,4 +1,4 @@
-import type { LockColumns } from "../../store/memory/lock-table.ts";
+import type { LockColumns } from "../../kit/memory-store/lock-table.ts";
 import type { Prng } from "../../simulation/world/prng.ts";
 import { mutateText, text } from "./texts.ts";
 

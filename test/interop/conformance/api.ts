@@ -8,7 +8,7 @@ import {
   ConformanceService,
   IdempotentUnaryRequestSchema,
   UnaryRequestSchema,
-} from "../../gen/connectrpc/conformance/v1/service_pb.ts";
+} from "../gen/connectrpc/conformance/v1/service_pb.ts";
 import { answerOne, bidiStream, clientStream, type Metadata, serverStream } from "./service.ts";
 
 const { unary, idempotentUnary } = ConformanceService.method;

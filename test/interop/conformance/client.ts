@@ -14,8 +14,8 @@ import {
   type ClientCompatRequest,
   ClientCompatRequestSchema,
   ClientCompatResponseSchema,
-} from "../../gen/connectrpc/conformance/v1/client_compat_pb.ts";
-import { StreamType } from "../../gen/connectrpc/conformance/v1/config_pb.ts";
+} from "../gen/connectrpc/conformance/v1/client_compat_pb.ts";
+import { StreamType } from "../gen/connectrpc/conformance/v1/config_pb.ts";
 import {
   BidiStreamRequestSchema,
   ClientStreamRequestSchema,
@@ -26,7 +26,7 @@ import {
   IdempotentUnaryRequestSchema,
   ServerStreamRequestSchema,
   UnaryRequestSchema,
-} from "../../gen/connectrpc/conformance/v1/service_pb.ts";
+} from "../gen/connectrpc/conformance/v1/service_pb.ts";
 import { readMessages, writeMessage } from "./framing.ts";
 
 function transportFor({ host, port, serverTlsCert }: ClientCompatRequest): Transport {

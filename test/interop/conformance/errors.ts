@@ -6,7 +6,7 @@ import { ErrorDetailSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import {
   type Error as ErrorOfSuite,
   file_connectrpc_conformance_v1_service,
-} from "../../gen/connectrpc/conformance/v1/service_pb.ts";
+} from "../gen/connectrpc/conformance/v1/service_pb.ts";
 
 /** Messages of the errors that the suite requested. */
 const asked = new Set<string>();

@@ -6,14 +6,14 @@ import { splitAddress } from "../../../src/node/address.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { PeerEndpoint } from "../../../src/peers/endpoint.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
-import { Protocol } from "../../gen/connectrpc/conformance/v1/config_pb.ts";
+import { Protocol } from "../gen/connectrpc/conformance/v1/config_pb.ts";
 import {
   type ServerCompatRequest,
   ServerCompatRequestSchema,
   ServerCompatResponseSchema,
-} from "../../gen/connectrpc/conformance/v1/server_compat_pb.ts";
-import { fakeNode } from "../../http/fake-node.ts";
-import { appFor } from "../../http/serve-node.ts";
+} from "../gen/connectrpc/conformance/v1/server_compat_pb.ts";
+import { fakeNode } from "../../unit/http/fake-node.ts";
+import { appFor } from "../../unit/http/serve-node.ts";
 import { conformanceApi, UNARY_ROUTES, withMetadata } from "./api.ts";
 import { knowTypesOfSuite, showDetailsOfSuite } from "./errors.ts";
 import { readMessages, writeMessage } from "./framing.ts";

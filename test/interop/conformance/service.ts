@@ -16,7 +16,7 @@ import {
   ServerStreamRequestSchema,
   type StreamResponseDefinition,
   type UnaryResponseDefinition,
-} from "../../gen/connectrpc/conformance/v1/service_pb.ts";
+} from "../gen/connectrpc/conformance/v1/service_pb.ts";
 import { create } from "@bufbuild/protobuf";
 import { askedError } from "./errors.ts";
 

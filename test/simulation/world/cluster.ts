@@ -4,7 +4,7 @@ import type { NodeConfig } from "../../../src/node/config.ts";
 import { Core } from "../../../src/node/core.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
-import { MemoryDatabase } from "../../store/memory/database.ts";
+import { MemoryDatabase } from "../../kit/memory-store/database.ts";
 import type { Store } from "../../../src/store/ports.ts";
 import { Machine, MAX_DRIFT } from "./machine.ts";
 import { Network } from "./network.ts";

@@ -1,4 +1,4 @@
-import { BARE_ROW, type LockTable } from "../../store/memory/lock-table.ts";
+import { BARE_ROW, type LockTable } from "../../kit/memory-store/lock-table.ts";
 import { markerName } from "../../../src/store/spanner/lock-row.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { CommitObserver } from "./store.ts";

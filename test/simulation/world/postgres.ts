@@ -1,5 +1,5 @@
 import type { Clock } from "../../../src/runtime/runtime.ts";
-import { type LockColumns, LockTable } from "../../store/memory/lock-table.ts";
+import { type LockColumns, LockTable } from "../../kit/memory-store/lock-table.ts";
 import type {
   LockRow,
   Store,

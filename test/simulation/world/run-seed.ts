@@ -1,7 +1,7 @@
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import { permitTiming } from "../../../src/semaphore/timing.ts";
 import type { StoredEntry } from "../../../src/store/ports.ts";
-import { checkLogHistories } from "../../histories/log-model.ts";
+import { checkLogHistories } from "../../kit/histories/log-model.ts";
 import {
   CommitChecker,
   checkConditions,

@@ -1,6 +1,6 @@
 import { HedgerowError } from "../../../src/errors.ts";
-import type { Operation } from "../../histories/linearizable.ts";
-import type { LogCall } from "../../histories/log-model.ts";
+import type { Operation } from "../../kit/histories/linearizable.ts";
+import type { LogCall } from "../../kit/histories/log-model.ts";
 import type { SimulatedCluster, SimulatedNode } from "./cluster.ts";
 import { MAX_DRIFT } from "./machine.ts";
 import type { Tempo } from "./tempo.ts";

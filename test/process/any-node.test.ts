@@ -1,0 +1,134 @@
+// Locks and permits of clients behind a load balancer, which sends each connection or request to another node.
+import { expect } from "bun:test";
+import { atEnd } from "../kit/at-end.ts";
+import {
+  allConclusive,
+  expectWithin,
+  realTimeTests,
+  Stopwatch,
+  timeUntil,
+} from "../kit/real-time.ts";
+import { Balancer } from "./balancer.ts";
+import { HoldFailure, holdStream } from "./faults/hold-stream.ts";
+import { HoldCommand } from "./hold-command.ts";
+import { type Answer, callApi, Cluster, LONG, type Node } from "./processes.ts";
+import { TcpBalancer } from "./tcp-balancer.ts";
+
+/** Lease of the nodes and of the locks. */
+const LEASE_MS = 2_000;
+const KEPT_MS = (LONG ? 30 : 4) * LEASE_MS;
+
+const LOCK = { method: "HoldLock", request: { leaseMs: LEASE_MS } } as const;
+const PERMIT = { method: "HoldSemaphore", request: { limit: 1 } } as const;
+
+type Claim = typeof LOCK | typeof PERMIT;
+
+/** Acquires a claim at a URL, calls `held`, keeps the claim for KEPT_MS, and releases it. */
+type Keep = (url: string, name: string, held: () => void) => Promise<void>;
+
+/** Calls `renew` four times per lease. Throws if a renewal fails, or if a lease has expired. */
+async function keepRenewed(renew: () => Promise<Answer<{ lease: string }>>): Promise<void> {
+  const until = performance.now() + KEPT_MS;
+  let sinceRenewal = new Stopwatch();
+  let leaseMs = Infinity;
+  while (performance.now() < until) {
+    const sinceSent = new Stopwatch();
+    const answer = await renew();
+    expectWithin("the next renewal", sinceRenewal.read(), leaseMs);
+    if (!answer.ok) throw new Error(answer.message);
+    leaseMs = Number.parseFloat(answer.value.lease) * 1e3;
+    sinceRenewal = sinceSent;
+    await Bun.sleep(leaseMs / 4);
+  }
+}
+
+const byCommand =
+  (words: (name: string) => string[]): Keep =>
+  async (url, name, held) => {
+    const command = new HoldCommand({ url }, words(name), `echo held; sleep ${KEPT_MS / 1e3}`);
+    await command.printed("held");
+    held();
+    expect([await command.ended(), command.stderr]).toEqual([0, ""]);
+  };
+
+const byStream =
+  ({ method, request }: Claim): Keep =>
+  async (url, name, held) => {
+    const hold = crypto.randomUUID();
+    const { signal } = new AbortController();
+    const stream = holdStream({ url }, method, { ...request, name, hold }, signal);
+    expect((await stream.next()).done).toBe(false);
+    held();
+    await keepRenewed(() => callApi(url, "KeepHold", { hold }));
+    await stream.return(); // a stream without a later use might be collected as garbage, which ends it
+  };
+
+const byUnaryCalls: Keep = async (url, name, held) => {
+  await keepRenewed(async () => {
+    const permit = { name, limit: 1, owner: "http" };
+    const answer = await callApi<{ lease: string }>(url, "AcquireSemaphore", permit);
+    held();
+    return answer;
+  });
+  const released = await callApi(url, "ReleaseSemaphore", { name, owner: "http" });
+  expect(released).toEqual({ ok: true, value: { released: true } });
+};
+
+const CLIENTS: readonly (readonly [string, Claim, Keep])[] = [
+  ["lock-command", LOCK, byCommand((name) => ["lock", name, "--lease", `${LEASE_MS}ms`])],
+  ["permit-command", PERMIT, byCommand((name) => ["semaphore", "acquire", name, "--limit", "1"])],
+  ["lock-stream", LOCK, byStream(LOCK)],
+  ["permit-stream", PERMIT, byStream(PERMIT)],
+  ["permit-unary", PERMIT, byUnaryCalls],
+];
+
+let cluster: Cluster;
+const testInRealTime = realTimeTests(60_000 + KEPT_MS, async () => {
+  cluster = await Cluster.start();
+  atEnd(() => cluster[Symbol.asyncDispose]());
+  await cluster.settled();
+});
+
+/** Tries to acquire a claim at once. Returns the error's code, or null if the claim was free. */
+async function refusal(name: string, { method, request }: Claim) {
+  const ended = new AbortController();
+  const [node] = cluster.nodes as [Node];
+  try {
+    await holdStream(node, method, { ...request, name, wait: "0s" }, ended.signal).next();
+    return null;
+  } catch (error) {
+    return error instanceof HoldFailure ? error.code : String(error);
+  } finally {
+    ended.abort();
+  }
+}
+
+for (const [unit, kind] of [
+  ["connection", TcpBalancer],
+  ["request", Balancer],
+] as const) {
+  testInRealTime(
+    `behind a load balancer that sends each ${unit} to another node, all clients keep their claims for longer than a lease, and release them`,
+    async () => {
+      await using balancer = await kind.start(cluster.nodes.map(({ url }) => new URL(url).host));
+      const kept = CLIENTS.map(async ([name, claim, keep]) => {
+        const held = Promise.withResolvers<void>();
+        const keeping = keep(balancer.url, name, held.resolve);
+        await Promise.race([held.promise, keeping]);
+        const keptUntil = performance.now() + KEPT_MS - LEASE_MS;
+        const seen = new Set<string | null>();
+        while (performance.now() < keptUntil) {
+          const code = await refusal(name, claim);
+          if (performance.now() < keptUntil) seen.add(code); // a late attempt may follow the release
+          await Bun.sleep(LEASE_MS / 4);
+        }
+        await keeping;
+        expect([name, ...seen]).toEqual([name, "taken"]);
+        const isFree = async () => (await refusal(name, claim)) === null;
+        return timeUntil(`${name} is free`, isFree);
+      });
+      for (const release of await allConclusive(kept))
+        expectWithin("a release", release, LEASE_MS / 2);
+    },
+  );
+}

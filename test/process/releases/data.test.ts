@@ -1,0 +1,75 @@
+// One version opens the database that the other version left behind in a crash.
+import { expect, test } from "bun:test";
+import { until } from "../../unit/cli/process-kit.ts";
+import { POSTGRES, SQLITE } from "../stores.ts";
+import { leaderOf, type Pod, podsOn, runsOf } from "./pod.ts";
+
+const SHARDS = 13;
+const ODD_KEY = `grüße/🦔 "'\\ ${"k".repeat(700)}`;
+const KEYS = ["history", "register", ODD_KEY, "document"];
+
+const contentOf = async (pod: Pod) => ({
+  keys: await pod.call("keys"),
+  histories: await Promise.all(KEYS.map((key) => pod.call("history", key))),
+});
+
+for (const kind of [SQLITE, POSTGRES]) {
+  kind.describe(`on ${kind.name}`, () => {
+    test.each([
+      ["released", "current"],
+      ["current", "released"],
+    ] as const)(
+      "the %s library crashes: the %s library continues its log, lease, locks, permits, shards and schedule",
+      async (writing, reading) => {
+        const start = await podsOn(kind);
+        const writer = await start(writing, { shards: SHARDS, lease: "2s" });
+        const first = await writer.call("put", "history", "first", { id: "1" });
+        await writer.call("put", "history", "€".repeat(10_000), { id: "2" });
+        for (const value of ["older", "newer"])
+          await writer.call("put", "register", value, { noAppend: true });
+        await writer.call("put", ODD_KEY, "");
+        const shard = await writer.call("sendToOwner", "document", "before");
+        const token = await writer.call("lock", "jobs", "acquire");
+        await writer.call("permit", "exports", "acquire");
+        await writer.call("schedule", "hangs");
+        const begun = await until("the job runs", () => runsOf(writer)[0]);
+        const written = await contentOf(writer);
+        expect(written.histories.map(({ length }) => length)).toEqual([2, 1, 1, 1]);
+        await writer.kill();
+
+        const reader = await start(reading, { shards: SHARDS });
+        expect((await reader.call("status")).leaseMs).toBe(2_000);
+        await leaderOf([reader]);
+        expect(await contentOf(reader)).toEqual(written);
+
+        expect(await reader.call("put", "history", "first", { id: "1" })).toEqual(first);
+        const outdated = reader.call("put", "history", "third", { ifVersion: "1" });
+        await expect(outdated).rejects.toMatchObject({ code: "conflict" });
+        await reader.call("put", "history", "third", { id: "3", ifVersion: "2" });
+        await reader.call("put", "register", "newest", { noAppend: true });
+
+        await reader.call("schedule", "ends");
+        // Each of these waits until a lease of the crashed pod has ended.
+        const [nextShard, nextToken, repeated] = await Promise.all([
+          reader.call("sendToOwner", "document", "after"),
+          reader.call("lock", "jobs", "acquire"),
+          until("the job runs again", () => runsOf(reader)[0]),
+          reader.call("permit", "exports", "acquire"),
+        ]);
+        expect(nextShard.name).toBe(shard.name);
+        expect(Number(nextShard.token)).toBeGreaterThan(Number(shard.token));
+        expect(Number(nextToken)).toBeGreaterThan(Number(token));
+        expect(repeated.time).toBe(begun.time);
+        expect(repeated.attempt).toBeGreaterThan(begun.attempt);
+
+        const fenced = reader.call("put", "history", "stale", { fence: { name: "jobs", token } });
+        await expect(fenced).rejects.toMatchObject({ code: "fenced" });
+        const [history, register, , document] = (await contentOf(reader)).histories;
+        expect(history?.map(({ id }) => id)).toEqual(["3", "2", "1"]);
+        expect(register).toMatchObject([{ value: "newest" }]);
+        expect(document).toMatchObject([{ value: "before\nafter\n" }]);
+      },
+      120_000,
+    );
+  });
+}

@@ -1,0 +1,116 @@
+// An application on the library of any release: `bun pod-program.ts LIBRARY OPTIONS_AS_JSON`. A `Pod` controls it.
+import type * as library from "../../../src/index.ts";
+
+/** What a pod reports without being asked. Times are milliseconds since the epoch. */
+export type PodEvent =
+  | { readonly kind: "run"; readonly time: number; readonly attempt: number }
+  | {
+      /** The pod owned the key at some moment between `from` and `to`. */
+      readonly kind: "owned";
+      readonly key: string;
+      readonly token: string;
+      readonly from: number;
+      readonly to: number;
+    };
+
+export type PodActions = typeof actions;
+
+export interface PodRequest {
+  readonly id: number;
+  readonly action: keyof PodActions;
+  readonly parameters: readonly unknown[];
+}
+
+export type PodResponse = { readonly id: number } & (
+  { readonly result: unknown } | { readonly code: string; readonly message: string }
+);
+
+export type PodMessage = PodEvent | PodResponse | "started";
+
+const SAMPLE_EVERY_MS = 50;
+const TICK_MS = 250;
+/** Long enough to wait for the shards of a crashed pod. */
+const SEND_TIMEOUT_MS = 30_000;
+
+const [path = "", options = ""] = process.argv.slice(2);
+const { Hedgerow, HedgerowError }: typeof library = await import(path);
+const send = (message: PodMessage): void => void process.send?.(message);
+
+const node: library.HedgerowNode = await Hedgerow.start({
+  store: process.env.HEDGEROW_STORE ?? "sqlite:hedgerow.db",
+  address: "127.0.0.1:0",
+  onKey: appendLine,
+  ...JSON.parse(options),
+});
+
+/** Appends the message to the key's document. Two owners at once would lose a line, unless the fence stops one. */
+async function appendLine(line: Uint8Array, owned: library.OwnedKey): Promise<string> {
+  const [stored] = await node.get(owned.key);
+  const text = `${stored?.value ?? ""}${new TextDecoder().decode(line)}\n`;
+  await node.put(owned.key, text, { noAppend: true, fence: owned });
+  return JSON.stringify({ owner: node.address, name: owned.name, token: owned.token });
+}
+
+function reportOwned(key: string): void {
+  const from = Date.now();
+  const owned = node.owned(key);
+  if (owned !== null) send({ kind: "owned", key, token: owned.token, from, to: Date.now() });
+}
+
+/** Claims that this pod has acquired. It never releases them. */
+const claims: (library.HeldLock | library.HeldPermit)[] = [];
+
+const actions = {
+  status: () => node.status(),
+  put: (key: string, value: string, options?: library.PutOptions) => node.put(key, value, options),
+  history: (key: string) => node.get(key, { limit: -1 }),
+  keys: () => node.keys(),
+
+  async sendToOwner(key: string, line: string) {
+    const reply = new TextDecoder().decode(
+      await node.sendToOwner(key, line, { timeoutMs: SEND_TIMEOUT_MS }),
+    );
+    return JSON.parse(reply) as { owner: string; name: string; token: string };
+  },
+
+  reportOwned(keys: readonly string[]): void {
+    setInterval(() => keys.forEach(reportOwned), SAMPLE_EVERY_MS).unref();
+  },
+
+  /** Returns the lock's token. */
+  async lock(name: string, how: "acquire" | "tryAcquire"): Promise<string> {
+    const held = await node.lock(name, { leaseMs: 5_000 })[how]();
+    claims.push(held);
+    return held.token;
+  },
+
+  async permit(name: string, how: "acquire" | "tryAcquire"): Promise<void> {
+    claims.push(await node.semaphore(name, 1)[how]());
+  },
+
+  heldClaims: () => claims.filter(({ heldForMs }) => heldForMs > 0).length,
+
+  /** Starts a schedule that is due several times a second, since cron expressions count minutes. */
+  schedule(job: "ends" | "hangs"): void {
+    const parse = (_: string, after: number) =>
+      new Date((Math.floor(after / TICK_MS) + 1) * TICK_MS);
+    Object.assign(Bun.cron, { parse });
+    node.schedule("ticks", "* * * * *", async ({ time, attempt }) => {
+      send({ kind: "run", time: time.getTime(), attempt });
+      if (job === "hangs") await new Promise(() => {});
+    });
+  },
+
+  stop: () => node.stop(),
+};
+
+process.on("message", async ({ id, action, parameters }: PodRequest) => {
+  try {
+    send({ id, result: await Reflect.apply(actions[action], undefined, parameters) });
+  } catch (error) {
+    const { code, message } = HedgerowError.from(error);
+    send({ id, code, message });
+  }
+});
+process.on("disconnect", () => process.exit(1));
+send("started");

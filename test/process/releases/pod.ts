@@ -1,0 +1,122 @@
+// Applications on today's library or the last release's, each in a process of its own.
+import { dirname, join } from "node:path";
+import type { HedgerowOptions } from "../../../src/index.ts";
+import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
+import { until } from "../../unit/cli/process-kit.ts";
+import type { ClusterStore, StoreKind } from "../stores.ts";
+import { LAST_RELEASE } from "../../kit/released.ts";
+import type { PodActions, PodEvent, PodMessage, PodRequest } from "./pod-program.ts";
+
+const PROGRAM = join(import.meta.dir, "pod-program.ts");
+const CURRENT_LIBRARY = join(import.meta.dir, "../../../src/index.ts");
+
+export type Version = "released" | "current";
+type PodOptions = Pick<HedgerowOptions, "lease" | "shards" | "store">;
+
+/** A running pod-program.ts. It is killed when the test is over. */
+export class Pod {
+  readonly events: PodEvent[] = [];
+  address = "";
+  readonly #child: Bun.Subprocess<"ignore", "ignore", "pipe">;
+  readonly #started = Promise.withResolvers<void>();
+  readonly #calls = new Map<number, PromiseWithResolvers<unknown>>();
+  #lastId = 0;
+
+  constructor(
+    readonly version: Version,
+    command: string[],
+    cwd: string,
+    env: ClusterStore["env"],
+  ) {
+    this.#child = Bun.spawn(command, {
+      cwd,
+      env: { ...process.env, ...env },
+      stdio: ["ignore", "ignore", "pipe"],
+      ipc: (message: PodMessage) => this.#receive(message),
+    });
+    atEnd(() => this.kill());
+    void this.#failCallsAtExit();
+  }
+
+  /** Resolves when the node has started. Rejects with the process's stderr if it ends before. */
+  async ready(): Promise<void> {
+    await this.#started.promise;
+    this.address = (await this.call("status")).node;
+  }
+
+  /** Rejects with an error that has the `code` of the pod's error. */
+  call<Action extends keyof PodActions>(
+    action: Action,
+    ...parameters: Parameters<PodActions[Action]>
+  ): Promise<Awaited<ReturnType<PodActions[Action]>>> {
+    const request: PodRequest = { id: ++this.#lastId, action, parameters };
+    const call = Promise.withResolvers<unknown>();
+    this.#child.send(request);
+    this.#calls.set(request.id, call);
+    return call.promise as Promise<Awaited<ReturnType<PodActions[Action]>>>;
+  }
+
+  async kill(): Promise<void> {
+    this.#child.kill("SIGKILL");
+    await this.#child.exited;
+  }
+
+  #receive(message: PodMessage): void {
+    if (message === "started") this.#started.resolve();
+    else if ("kind" in message) this.events.push(message);
+    else {
+      const call = this.#calls.get(message.id);
+      this.#calls.delete(message.id);
+      if ("code" in message) call?.reject(Object.assign(new Error(message.message), message));
+      else call?.resolve(message.result);
+    }
+  }
+
+  async #failCallsAtExit(): Promise<void> {
+    const stderr = await new Response(this.#child.stderr).text();
+    const error = new Error(`the ${this.version} pod has ended:\n${stderr}`);
+    for (const waiting of [this.#started, ...this.#calls.values()]) waiting.reject(error);
+  }
+}
+
+export type StartPod = (version: Version, options: PodOptions) => Promise<Pod>;
+
+/** Makes a database, which is removed when the test is over. Returns a function that starts pods on it. */
+export async function podsOn(kind: StoreKind): Promise<StartPod> {
+  const store = await kind.make();
+  atEnd(() => store[Symbol.asyncDispose]());
+  return podStarter(store.env);
+}
+
+/** Returns a function that starts pods with these environment variables. */
+export async function podStarter(env: ClusterStore["env"]): Promise<StartPod> {
+  const folder = await temporaryFolder();
+  const released = join(dirname(await LAST_RELEASE.extract(join(folder, "released"))), "index.ts");
+  return async (version, options) => {
+    const library = version === "released" ? released : CURRENT_LIBRARY;
+    const command = [process.execPath, PROGRAM, library, JSON.stringify(options)];
+    const pod = new Pod(version, command, folder, env);
+    await pod.ready();
+    return pod;
+  };
+}
+
+/** Waits until these pods, and no others, are one cluster. Returns its leader. */
+export function leaderOf(pods: readonly Pod[]): Promise<Pod> {
+  const addresses = pods.map(({ address }) => address).sort();
+  return until(`a cluster of ${addresses}`, async () => {
+    const seen = await Promise.all(pods.map((pod) => pod.call("status")));
+    const leader = pods.find((_, i) => seen[i]?.isLeader);
+    const agree = seen.every(
+      (status) =>
+        status.leader === leader?.address &&
+        Bun.deepEquals(status.members.map(({ address }) => address).sort(), addresses),
+    );
+    return agree ? leader : undefined;
+  });
+}
+
+/** Runs of the schedule on these pods. */
+export function runsOf(...pods: Pick<Pod, "events">[]): Extract<PodEvent, { kind: "run" }>[] {
+  return pods.flatMap(({ events }) => events.filter((event) => event.kind === "run"));
+}

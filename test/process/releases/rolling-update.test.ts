@@ -1,0 +1,106 @@
+// Pods of the last release and today's pods in one cluster.
+import { expect, test } from "bun:test";
+import { until } from "../../unit/cli/process-kit.ts";
+import { POSTGRES, SQLITE } from "../stores.ts";
+import { leaderOf, type Pod, podsOn, runsOf, type StartPod, type Version } from "./pod.ts";
+import { DOCUMENTS, doubleOwners, doubleRuns, Traffic } from "./traffic.ts";
+
+const OPTIONS = { shards: 13 };
+
+/** Pods that own keys and share a schedule. */
+class Deployment {
+  readonly running: Pod[] = [];
+  /** Also the pods that have stopped. */
+  readonly all: Pod[] = [];
+
+  constructor(private readonly startPod: StartPod) {}
+
+  async add(version: Version): Promise<void> {
+    const pod = await this.startPod(version, OPTIONS);
+    await pod.call("reportOwned", DOCUMENTS);
+    await pod.call("schedule", "ends");
+    this.running.push(pod);
+    this.all.push(pod);
+  }
+
+  async remove(pod: Pod): Promise<void> {
+    this.running.splice(this.running.indexOf(pod), 1);
+    await pod.call("stop");
+    await pod.kill();
+  }
+
+  async untilScheduleRuns(): Promise<void> {
+    const before = runsOf(...this.running).length;
+    await until("the schedule runs", () => runsOf(...this.running).length > before);
+  }
+}
+
+for (const kind of [SQLITE, POSTGRES]) {
+  kind.describe(`on ${kind.name}`, () => {
+    test("a rolling update and a roll-back lose no write, keys have one owner, and scheduled times run once", async () => {
+      const deployment = new Deployment(await podsOn(kind));
+      const { running, all } = deployment;
+      await Promise.all([deployment.add("released"), deployment.add("released")]);
+      await using traffic = new Traffic(running);
+      const leadersOfBoth = new Set<Version>();
+      const work = async (): Promise<Pod> => {
+        const leader = await leaderOf(running);
+        await Promise.all([traffic.untilAllWrite(), deployment.untilScheduleRuns()]);
+        if (running.some(({ version }) => version !== leader.version))
+          leadersOfBoth.add(leader.version);
+        return leader;
+      };
+
+      for (const version of ["current", "released"] as const) {
+        const leader = await work();
+        for (const former of [...running.filter((pod) => pod !== leader), leader]) {
+          await deployment.add(version);
+          await work();
+          await deployment.remove(former);
+          await work();
+        }
+      }
+      await traffic.stop();
+
+      const lost = await traffic.violations(await leaderOf(running));
+      expect([...lost, ...doubleOwners(all), ...doubleRuns(all)]).toEqual([]);
+      // Only a pod that stops during a run leaves it to the next.
+      const repeated = runsOf(...all).filter(({ attempt }) => attempt > 1);
+      expect(repeated.length).toBeLessThanOrEqual(all.length - running.length);
+      expect(leadersOfBoth.size).toBe(2);
+      for (const kind of ["owned", "run"]) {
+        const pods = all.filter(({ events }) => events.some((event) => event.kind === kind));
+        expect(new Set(pods.map(({ version }) => version)).size, kind).toBe(2);
+      }
+    }, 180_000);
+
+    test.each([
+      ["released", "current"],
+      ["current", "released"],
+    ] as const)(
+      "the %s leader grants a lock and a permit, and stops: the %s leader gives them to no other pod",
+      async (first, next) => {
+        const start = await podsOn(kind);
+        const leader = await start(first, OPTIONS);
+        await leaderOf([leader]);
+        const pods = await Promise.all([start(next, OPTIONS), start(next, OPTIONS)]);
+        const [holder, rival] = pods;
+        await leaderOf([leader, ...pods]);
+        const claims = ["lock", "permit"] as const;
+        const expectTaken = async (pod: Pod): Promise<void> => {
+          for (const claim of claims) {
+            const refused = pod.call(claim, "jobs", "tryAcquire");
+            await expect(refused).rejects.toMatchObject({ code: "taken" });
+          }
+        };
+        for (const claim of claims) await holder.call(claim, "jobs", "acquire");
+        await expectTaken(leader);
+        await leader.call("stop");
+        await leaderOf(pods);
+        await expectTaken(rival);
+        expect(await holder.call("heldClaims")).toBe(claims.length);
+      },
+      120_000,
+    );
+  });
+}

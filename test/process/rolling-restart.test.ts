@@ -1,0 +1,110 @@
+// Clients during a rolling update.
+import { expect } from "bun:test";
+import { createClient, HedgerowError, type HedgerowClient } from "../../src/client/index.ts";
+import { expectWithin, realTimeTests, Stopwatch, unlessStalled } from "../kit/real-time.ts";
+import { Cluster, type Node, until } from "./processes.ts";
+
+const NODES = 5;
+const CALLERS = 8;
+const PAUSE_MS = 5;
+/** A node that stops asks its clients for this long to close their connections. A stalled client misses that. */
+const NOTICE_MS = 200;
+const testInRealTime = realTimeTests(120_000);
+
+/** Clients that know all nodes. Each makes one call after another, and keeps a permit of its own. */
+class MixedLoad {
+  done = 0;
+  readonly failures: string[] = [];
+  /** Permits that were granted although they were taken. */
+  doubleGrants = 0;
+  /** Longest time between two calls of one client. */
+  longestPauseMs = 0;
+  #going = true;
+  readonly #callers: Promise<void>[];
+
+  constructor(nodes: readonly Node[]) {
+    const addresses = nodes.map(({ url }) => url);
+    this.#callers = Array.from({ length: CALLERS }, (_, index) => {
+      // Each client calls another node first.
+      const own = [...addresses.slice(index % NODES), ...addresses.slice(0, index % NODES)];
+      return this.#call(createClient({ addresses: own }), `caller-${index}`);
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#going = false;
+    await Promise.all(this.#callers);
+  }
+
+  async #call(client: HedgerowClient, key: string): Promise<void> {
+    const data = new TextEncoder().encode(key);
+    const calls = {
+      put: () => client.put({ key, value: "value" }),
+      get: () => client.get({ key }),
+      send: () => client.send({ data }),
+      "renew a permit": () => client.acquireSemaphore({ name: key, limit: 1, owner: key }),
+      "acquire a taken permit": async () => {
+        const permit = { name: key, limit: 1, owner: "other", wait: { seconds: 0n } };
+        try {
+          await client.acquireSemaphore(permit);
+          this.doubleGrants++;
+        } catch (error) {
+          if (!HedgerowError.is(error, "taken")) throw error;
+        }
+      },
+    };
+    while (this.#going) {
+      for (const [name, call] of Object.entries(calls)) {
+        await call().then(
+          () => this.done++,
+          (error: unknown) => this.failures.push(`${name}: ${error}`),
+        );
+        const pausedAt = performance.now();
+        await Bun.sleep(PAUSE_MS);
+        this.longestPauseMs = Math.max(this.longestPauseMs, performance.now() - pausedAt);
+      }
+    }
+  }
+}
+
+/** Milliseconds without a leader after the first one, by the nodes' logs. */
+function leaderlessMs(nodes: readonly Node[]): number {
+  const changes = nodes
+    .flatMap(({ stderr }) => [...stderr.matchAll(/^(\S+) INFO +(leading|no longer leading) /gm)])
+    .map(([, time = "", what]) => ({ at: Date.parse(time), step: what === "leading" ? 1 : -1 }))
+    .toSorted((a, b) => a.at - b.at || a.step - b.step);
+  let leaders = 0;
+  let total = 0;
+  for (const [index, { at, step }] of changes.entries()) {
+    if (index > 0 && leaders === 0) total += at - (changes[index - 1]?.at ?? at);
+    leaders += step;
+  }
+  return total;
+}
+
+testInRealTime(
+  `${NODES} nodes restart one by one under load: no call fails, and a leader is missing for 1 s at most`,
+  async () => {
+    await using cluster = await Cluster.start({ nodes: NODES, flags: ["--lease", "5s"] });
+    await cluster.settled();
+    const load = new MixedLoad(cluster.nodes);
+    await until("the load is in progress", 10_000, () => load.done > 100);
+    const stopwatch = new Stopwatch();
+    for (const node of cluster.nodes) {
+      node.signal("SIGTERM");
+      expect(await node.exited()).toBe(0);
+      node.start();
+      await cluster.settled();
+    }
+    await load.stop();
+    const missingMs = leaderlessMs(cluster.nodes);
+    process.stderr.write(`${load.done} calls, without a leader for ${missingMs} ms in all\n`);
+    expect(load.doubleGrants).toBe(0);
+    const restarts = stopwatch.read();
+    unlessStalled({ ...restarts, stalledMs: load.longestPauseMs }, NOTICE_MS / 2, () =>
+      expect(load.failures).toEqual([]),
+    );
+    expect(missingMs).toBeGreaterThan(0); // otherwise the logs have another format
+    expectWithin("the changes of leader", { ...restarts, ms: missingMs }, 1_000);
+  },
+);

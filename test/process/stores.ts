@@ -1,0 +1,136 @@
+// The stores that clusters of real processes are tested on.
+import { describe } from "bun:test";
+import { describeWithPostgres } from "../kit/postgres/rule.ts";
+import { type PostgresServer, sharedPostgres } from "../kit/postgres/server.ts";
+import { LONG } from "./processes.ts";
+import { freshDatabase } from "../kit/spanner/database.ts";
+import { describeWithEmulator } from "../kit/spanner/rule.ts";
+
+/** Flags and variables for the nodes that use a store. */
+export interface StoreSettings {
+  readonly flags: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+}
+
+/** A database on a server, which may also be reached through a relay. */
+export interface ServedStore {
+  /** `host:port` of the server. */
+  readonly host: string;
+  readonly settingsAt: (host: string) => StoreSettings;
+}
+
+/** A store for the nodes of one cluster. */
+export interface ClusterStore extends StoreSettings, AsyncDisposable {
+  /** null for a file. */
+  readonly served: ServedStore | null;
+}
+
+export interface StoreKind {
+  readonly name: string;
+  readonly describe: (name: string, tests: () => void) => void;
+  readonly make: () => Promise<ClusterStore>;
+  /** Milliseconds from a leader's kill -9 until writes are accepted again, at a lease of 2 s. */
+  readonly killedMs: number;
+  readonly clusterSizes: readonly number[];
+  /**
+   * Pause of each of many callers between two calls, in milliseconds. The emulator reads the whole log for each query,
+   * so long histories make its transactions slow. It aborts slow transactions first.
+   */
+  readonly pauseMs: number;
+  /**
+   * Maximum attempts to suspend a node until another one takes over: a node that is suspended within a transaction
+   * keeps SQLite's file locked.
+   */
+  readonly pauseAttempts: number;
+}
+
+export const SQLITE: StoreKind = {
+  name: "SQLite",
+  describe,
+  // The nodes' default: a file in the folder that they run in.
+  make: async () => ({
+    flags: [],
+    env: {},
+    served: null,
+    [Symbol.asyncDispose]: async () => {},
+  }),
+  killedMs: 3_500,
+  clusterSizes: [3],
+  pauseMs: 60,
+  pauseAttempts: 10,
+};
+
+/** The database in an emulator. */
+export function onSpanner(host: string, path: string): ServedStore {
+  const flags = ["--store", `spanner:${path}`];
+  return { host, settingsAt: (at) => ({ flags, env: { SPANNER_EMULATOR_HOST: at } }) };
+}
+
+export const SPANNER: StoreKind = {
+  name: "Spanner",
+  describe: describeWithEmulator,
+  make: async () => {
+    const database = await freshDatabase();
+    const served = onSpanner(database.host, database.path);
+    return {
+      ...served.settingsAt(served.host),
+      served,
+      [Symbol.asyncDispose]: () => database[Symbol.asyncDispose](),
+    };
+  },
+  killedMs: 4_000,
+  clusterSizes: [3, 4],
+  pauseMs: 250,
+  pauseAttempts: 1,
+};
+
+/** `hosts`: each `host:port`, with commas between them. */
+export function postgresSettings(hosts: string, database = "postgres"): StoreSettings {
+  return { flags: [], env: { HEDGEROW_STORE: `postgres://postgres@${hosts}/${database}` } };
+}
+
+export function onPostgres(server: PostgresServer, database = "postgres"): ServedStore {
+  return { host: server.host, settingsAt: (at) => postgresSettings(at, database) };
+}
+
+let databases = 0;
+
+export const POSTGRES: StoreKind = {
+  name: "PostgreSQL",
+  describe: describeWithPostgres,
+  make: async () => {
+    const server = await sharedPostgres();
+    const name = `cluster${++databases}`;
+    await server.sql(`CREATE DATABASE ${name}`);
+    const served = onPostgres(server, name);
+    return {
+      ...served.settingsAt(served.host),
+      served,
+      [Symbol.asyncDispose]: async () =>
+        void (await server.sql(`DROP DATABASE ${name} WITH (FORCE)`)),
+    };
+  },
+  killedMs: 4_500,
+  clusterSizes: [3],
+  pauseMs: 60,
+  pauseAttempts: 1,
+};
+
+/** Runs the tests on each store; on PostgreSQL only with HEDGEROW_LONG=1. */
+export function describeOnStores(what: string, tests: (store: StoreKind) => void): void {
+  for (const store of LONG ? [SQLITE, POSTGRES, SPANNER] : [SQLITE, SPANNER]) {
+    store.describe(`${what} on ${store.name}`, () => tests(store));
+  }
+}
+
+/**
+ * Calls `attempt` until it returns true. It returns false if its fault missed the moment, and only after its checks of
+ * safety. An attempt that throws is the last.
+ */
+export async function untilConclusive(
+  attempts: number,
+  attempt: () => Promise<boolean>,
+): Promise<void> {
+  for (let i = 0; i < attempts; i++) if (await attempt()) return;
+  throw new Error(`none of ${attempts} attempts was conclusive`);
+}

@@ -1,0 +1,122 @@
+# For `promtool test rules`: a cluster of two nodes that works, then one in which everything fails.
+rule_files:
+  - ../../../deploy/monitoring/alerts.yaml
+evaluation_interval: 1m
+tests:
+  - name: a cluster that works
+    interval: 1m
+    input_series:
+      - { series: 'hedgerow_is_leader{job="h", instance="a"}', values: "1x30 0x30" }
+      - { series: 'hedgerow_is_leader{job="h", instance="b"}', values: "0x30 1x30" }
+      - { series: 'hedgerow_leader_known{job="h", instance="a"}', values: "1x61" }
+      - {
+          series: 'hedgerow_lease_transitions_total{job="h", instance="a", to="lost"}',
+          values: "0x30 1x30",
+        }
+      - { series: 'hedgerow_lease_failures_total{job="h", instance="a"}', values: "3x61" }
+      - {
+          series: 'hedgerow_calls_total{job="h", instance="a", call="put", code="ok"}',
+          values: "0+1000x61",
+        }
+      - {
+          series: 'hedgerow_calls_total{job="h", instance="a", call="put", code="timeout"}',
+          values: "0+5x61",
+        }
+      - {
+          series: 'hedgerow_calls_total{job="h", instance="a", call="put", code="conflict"}',
+          values: "0+500x61",
+        }
+      - {
+          series: 'hedgerow_cluster_node_gossip_alive_peers{job="h", instance="a"}',
+          values: "2x61",
+        }
+      - {
+          series: 'hedgerow_cluster_node_gossip_alive_peers{job="h", instance="b"}',
+          values: "2x61",
+        }
+      - {
+          series: 'hedgerow_cluster_node_stalled_seconds_total{job="h", instance="a"}',
+          values: "0+1x61",
+        }
+      - { series: 'hedgerow_shard_sessions_lost_total{job="h", instance="a"}', values: "2x61" }
+      - {
+          series: 'hedgerow_spill_used_bytes{job="h", instance="a", medium="disk"}',
+          values: "80x61",
+        }
+      - {
+          series: 'hedgerow_spill_limit_bytes{job="h", instance="a", medium="disk"}',
+          values: "100x61",
+        }
+      - {
+          series: 'hedgerow_spill_used_bytes{job="h", instance="a", medium="memory"}',
+          values: "0x61",
+        }
+      - {
+          series: 'hedgerow_spill_limit_bytes{job="h", instance="a", medium="memory"}',
+          values: "0x61",
+        }
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 29m, exp_samples: [] }
+      - { expr: ALERTS, eval_time: 60m, exp_samples: [] }
+  - name: a cluster that fails
+    interval: 1m
+    input_series:
+      - { series: 'hedgerow_is_leader{job="h", instance="a"}', values: "0x61" }
+      - { series: 'hedgerow_is_leader{job="h", instance="b"}', values: "0x61" }
+      - { series: 'hedgerow_is_leader{job="other", instance="c"}', values: "1x61" }
+      - { series: 'hedgerow_leader_known{job="h", instance="a"}', values: "0x61" }
+      - {
+          series: 'hedgerow_lease_transitions_total{job="h", instance="a", to="lost"}',
+          values: "0+1x61",
+        }
+      - { series: 'hedgerow_lease_failures_total{job="h", instance="a"}', values: "0+6x61" }
+      - {
+          series: 'hedgerow_calls_total{job="h", instance="a", call="put", code="ok"}',
+          values: "0+900x61",
+        }
+      - {
+          series: 'hedgerow_calls_total{job="h", instance="a", call="put", code="timeout"}',
+          values: "0+100x61",
+        }
+      - {
+          series: 'hedgerow_cluster_node_gossip_alive_peers{job="h", instance="a"}',
+          values: "2x61",
+        }
+      - {
+          series: 'hedgerow_cluster_node_gossip_alive_peers{job="h", instance="b"}',
+          values: "1x61",
+        }
+      - {
+          series: 'hedgerow_cluster_node_stalled_seconds_total{job="h", instance="a"}',
+          values: "0+6x61",
+        }
+      - { series: 'hedgerow_shard_sessions_lost_total{job="h", instance="a"}', values: "0x55 1x5" }
+      - {
+          series: 'hedgerow_spill_used_bytes{job="h", instance="a", medium="disk"}',
+          values: "95x61",
+        }
+      - {
+          series: 'hedgerow_spill_limit_bytes{job="h", instance="a", medium="disk"}',
+          values: "100x61",
+        }
+    alert_rule_test:
+      - alertname: HedgerowCallsFail
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: { job: h, call: put, severity: warning }
+            exp_annotations:
+              summary: 10% of the calls put of h fail.
+              description: The label code of hedgerow_calls_total has the error codes. docs/ERRORS.md lists a fix for each code.
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - { labels: '{alertname="HedgerowNoLeader", job="h"}', value: 1 }
+          - { labels: '{alertname="HedgerowLeaderUnknown", job="h"}', value: 1 }
+          - { labels: '{alertname="HedgerowLeaderChangesOften", job="h"}', value: 1 }
+          - { labels: '{alertname="HedgerowStoreFails", job="h"}', value: 1 }
+          - { labels: '{alertname="HedgerowCallsFail", job="h"}', value: 1 }
+          - { labels: '{alertname="HedgerowMembersDiffer", job="h"}', value: 1 }
+          - { labels: '{alertname="HedgerowNodeStalls", job="h"}', value: 1 }
+          - { labels: '{alertname="HedgerowShardSessionsLost", job="h"}', value: 1 }
+          - { labels: '{alertname="HedgerowSpillNearlyFull", job="h"}', value: 1 }

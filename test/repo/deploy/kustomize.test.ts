@@ -1,0 +1,122 @@
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { cp, mkdir, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { resolveFlags } from "../../../src/cli/flag.ts";
+import { SERVE_FLAGS } from "../../../src/cli/flags.ts";
+import { cli } from "../../unit/cli/cli-kit.ts";
+import { kustomize } from "./kustomize.ts";
+import { resourcesOf, startOf } from "./resources.ts";
+
+const root = join(import.meta.dir, "../../..");
+
+interface Kinds {
+  readonly kind: string;
+  readonly data?: object;
+  readonly spec?: { readonly ingress?: readonly object[] };
+}
+
+/** The resource with its network rules as a set, since their order means nothing. */
+function withRuleSet(resource: Kinds): object {
+  return { ...resource, spec: { ...resource.spec, ingress: new Set(resource.spec?.ingress) } };
+}
+
+/** Sorts resources by kind, since kustomize changes their order. */
+function sorted(resources: unknown): unknown[] {
+  return (resources as { kind: string }[]).sort((a, b) => (a.kind < b.kind ? -1 : 1));
+}
+
+const missing = Bun.which("kubectl") === null ? "there is no kubectl" : null;
+if (missing !== null) process.stderr.write(`SKIPPED: kustomize: ${missing}\n`);
+
+describe.skipIf(missing !== null)("kustomize", () => {
+  let folder: string;
+
+  beforeAll(async () => {
+    folder = await mkdtemp(join(tmpdir(), "hedgerow-kustomize-"));
+    await cp(join(root, "deploy/kubernetes"), join(folder, "kubernetes"), { recursive: true });
+  });
+
+  afterAll(() => rm(folder, { recursive: true }));
+
+  test("deploy/kubernetes builds the resources that the command prints", async () => {
+    const { stdout } = await cli(["k8s", "manifest"]);
+    const built = Bun.YAML.parse(await kustomize(join(folder, "kubernetes")));
+    expect(sorted(built)).toEqual(sorted(Bun.YAML.parse(stdout)));
+  });
+
+  test("deploy/monitoring adds the resources of --service-monitor, the alerts and the dashboard", async () => {
+    await cp(join(root, "deploy/monitoring"), join(folder, "monitoring"), { recursive: true });
+    await Bun.write(
+      join(folder, "monitored/kustomization.yaml"),
+      "resources: [../kubernetes]\ncomponents: [../monitoring]\n",
+    );
+    const built = sorted(Bun.YAML.parse(await kustomize(join(folder, "monitored")))) as Kinds[];
+    const { stdout } = await cli(["k8s", "manifest", "--service-monitor"]);
+    const added = ["ConfigMap", "PrometheusRule"];
+    const printed = sorted(Bun.YAML.parse(stdout)) as Kinds[];
+    expect(built.filter(({ kind }) => !added.includes(kind)).map(withRuleSet)).toEqual(
+      printed.map(withRuleSet),
+    );
+    const [dashboard] = built.filter(({ kind }) => kind === "ConfigMap");
+    expect(Object.keys(dashboard?.data ?? {})).toEqual(["hedgerow.json"]);
+  });
+
+  test("names that YAML could read as other types stay names", async () => {
+    const own = join(folder, "odd-names");
+    await mkdir(own);
+    for (const [name, namespace] of [
+      ["on", "1e3"],
+      ["y", "0x1f"],
+      ["null", "2020-01-01"],
+      ["e1", "1-0"],
+    ] as const) {
+      const flags = ["--name", name, "--namespace", namespace, "--image", "1.5"];
+      const account = ["--gcp-service-account", "nodes@our-project.iam.gserviceaccount.com"];
+      const { stdout } = await cli(["k8s", "manifest", ...flags, ...account]);
+      await Bun.write(join(own, "all.yaml"), stdout);
+      await Bun.write(join(own, "kustomization.yaml"), "resources: [all.yaml]\n");
+      const { Deployment, ServiceAccount } = resourcesOf(await kustomize(own));
+      expect(ServiceAccount.metadata).toMatchObject({ name, namespace });
+      const { metadata, spec } = Deployment.spec.template;
+      expect(metadata.labels["app.kubernetes.io/instance"]).toBe(name);
+      expect(spec.containers[0].image).toBe("1.5");
+    }
+  });
+
+  test("the kustomization in DEPLOY.md sets namespace, image, account and store", async () => {
+    const guide = await Bun.file(join(root, "docs/DEPLOY.md")).text();
+    const [, example = ""] =
+      /```yaml\n(apiVersion: \S+\nkind: Kustomization.*?)```/s.exec(guide) ?? [];
+    await Bun.write(join(folder, "ours/kustomization.yaml"), example);
+    const resources = resourcesOf(await kustomize(join(folder, "ours")));
+    for (const { metadata } of Object.values(resources)) {
+      expect(metadata.namespace).toBe("my-namespace");
+    }
+    const [container] = resources.Deployment.spec.template.spec.containers;
+    expect(container.image).toBe("europe-docker.pkg.dev/my-project/my-images/hedgerow:0.2.0");
+    expect(resources.ServiceAccount.metadata.annotations).toEqual({
+      "iam.gke.io/gcp-service-account": "hedgerow@my-project.iam.gserviceaccount.com",
+    });
+    const { args, env } = startOf(container, {
+      "status.podIP": "10.8.0.5",
+      "metadata.namespace": "my-namespace",
+    });
+    expect(args).toEqual(["serve", "--peer-addr", "10.8.0.5:8080", "--http-addr", ":9090"]);
+    expect(env.HEDGEROW_STORE).toMatch(/^spanner:projects\/my-project\//);
+    expect(env.HEDGEROW_HTTP_HOSTS).toContain(",hedgerow.my-namespace.svc,");
+    expect(env).toMatchObject({ HEDGEROW_LOCK_NAME: "hedgerow", HEDGEROW_LEASE: "10s" });
+    expect(resolveFlags(SERVE_FLAGS, {}, env).lease).toBe(10_000);
+    const added = resources.NetworkPolicy.spec.ingress.slice(3);
+    expect(added).toEqual([
+      {
+        from: [
+          {
+            namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "ingress-nginx" } },
+          },
+        ],
+        ports: [{ port: "http" }],
+      },
+    ] as unknown as typeof added);
+  });
+});

@@ -1,0 +1,361 @@
+import { describe, expect, test } from "bun:test";
+import { join } from "node:path";
+import { environmentName, flagName, resolveFlags } from "../../../src/cli/flag.ts";
+import { SERVE_FLAGS } from "../../../src/cli/flags.ts";
+import { guard } from "../../../src/http/access/guard.ts";
+import { parseTokens } from "../../../src/http/access/tokens.ts";
+import { cli } from "../../unit/cli/cli-kit.ts";
+import { type Resources, resourcesOf, startOf } from "./resources.ts";
+
+const root = join(import.meta.dir, "../../..");
+const read = (path: string) => Bun.file(join(root, path)).text();
+
+const STORE_HINT =
+  "replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D";
+const SERVICE_HINT = "replace my-service:1.0.0 in this manifest, or give --service-image IMAGE";
+
+const STORE = "spanner:projects/our-project/instances/our-instance/databases/our-database";
+const SERVICE = ["--store", STORE, "--service-image", "registry.example/orders:2"];
+/** The port of Istio's tunnel in ambient mode, and the rule for the kubelet's probes in that mode. */
+const TUNNEL = { port: 15008 };
+const PROBES = {
+  from: ["169.254.7.127/32", "fd16:9254:7127:1337:ffff:ffff:ffff:ffff/128"].map((cidr) => ({
+    ipBlock: { cidr },
+  })),
+};
+const ACCOUNT = "someone@elsewhere.iam.gserviceaccount.com";
+
+async function manifest(...flags: string[]): Promise<Resources> {
+  const { code, stdout, stderr } = await cli(["k8s", "manifest", ...flags]);
+  const hint = flags.includes("--store") ? "" : `hedgerow k8s manifest: ${STORE_HINT}\n`;
+  expect({ code, stderr }).toEqual({ code: 0, stderr: hint });
+  return resourcesOf(stdout);
+}
+
+/** The pod and its first container, with the container's arguments and environment. */
+function podOf({ Deployment }: Resources) {
+  const pod = Deployment.spec.template.spec;
+  const [container] = pod.containers;
+  const fields = { "status.podIP": "10.8.0.5", "metadata.namespace": "ours" };
+  return { pod, container, ...startOf(container, fields) };
+}
+
+/** The settings that `serve` reads from the container's arguments and environment. */
+function configOf(resources: Resources) {
+  const { args, env } = podOf(resources);
+  const [command, ...flags] = args;
+  expect(command).toBe("serve");
+  const typed = Object.keys(SERVE_FLAGS).filter((key) => flags.includes(flagName(key)));
+  expect(typed.length * 2).toBe(flags.length);
+  const given = typed.map((key) => [key, flags[flags.indexOf(flagName(key)) + 1]]);
+  return resolveFlags(SERVE_FLAGS, Object.fromEntries(given), env);
+}
+
+// Fix: bun src/main.ts k8s manifest --mode MODE > deploy/FOLDER/hedgerow.yaml
+test.each([
+  ["kubernetes", "binary", [STORE_HINT]],
+  ["sidecar", "sidecar", [STORE_HINT, SERVICE_HINT]],
+  ["library", "library", [STORE_HINT, SERVICE_HINT]],
+])("deploy/%s/hedgerow.yaml is what the command prints in mode %s", async (folder, mode, hints) => {
+  const { stdout, stderr } = await cli(["k8s", "manifest", "--mode", mode]);
+  expect(await read(`deploy/${folder}/hedgerow.yaml`)).toBe(stdout);
+  expect(stdout).toStartWith(hints.map((hint) => `# ${hint}\n`).join(""));
+  expect(stderr).toBe(hints.map((hint) => `hedgerow k8s manifest: ${hint}\n`).join(""));
+});
+
+test("--json prints the same as one list", async () => {
+  const { stdout } = await cli(["k8s", "manifest", "--json"]);
+  const items = Bun.YAML.parse(await read("deploy/kubernetes/hedgerow.yaml"));
+  expect(JSON.parse(stdout)).toMatchObject({ kind: "List", items });
+});
+
+test("--mode sidecar runs the service beside a node that delivers signed messages to it", async () => {
+  const resources = await manifest("--mode", "sidecar", "--new-tokens", ...SERVICE);
+  const { pod, container } = podOf(resources);
+  const [, service] = pod.containers;
+  const { onSend, onBroadcast, callbackKeyFile } = configOf(resources);
+  expect(`${onSend} ${onBroadcast}`).toBe(
+    "http://127.0.0.1:9000/send http://127.0.0.1:9000/broadcast",
+  );
+  const clients = container.volumeMounts.find(({ name }) => name === "clients");
+  expect(callbackKeyFile).toBe(`${clients?.mountPath}/callback-key`);
+  expect(service).toMatchObject({ image: "registry.example/orders:2", volumeMounts: [clients] });
+  expect(resources.Secret.stringData["callback-key"]).toMatch(/^[0-9a-f]{64}$/);
+  expect(service?.lifecycle.preStop.sleep.seconds).toBeGreaterThan(
+    container.lifecycle.preStop.sleep.seconds,
+  );
+  const open: unknown = resources.NetworkPolicy.spec.ingress.at(-2);
+  expect(open).toEqual({ ports: [{ port: "service" }, TUNNEL] });
+});
+
+test("--mode library runs the service alone, with the peer port closed to others", async () => {
+  const resources = await manifest("--mode", "library", ...SERVICE);
+  const { pod, container, env } = podOf(resources);
+  expect(pod.containers).toHaveLength(1);
+  expect(container.image).toBe("registry.example/orders:2");
+  expect(env).toEqual({ HEDGEROW_STORE: STORE, HEDGEROW_LOCK_NAME: "hedgerow" });
+  const { labels } = resources.Deployment.spec.template.metadata;
+  const rules: unknown = resources.NetworkPolicy.spec.ingress;
+  expect(rules).toEqual([
+    { from: [{ podSelector: { matchLabels: labels } }], ports: [{ port: "peer" }, TUNNEL] },
+    { ports: [{ port: "service" }, TUNNEL] },
+    PROBES,
+  ]);
+});
+
+test("--service-monitor shows Prometheus the port, with a token that may only read", async () => {
+  const { ServiceMonitor, Secret, Service, NetworkPolicy } = await manifest(
+    ...["--store", STORE, "--service-monitor", "--new-tokens"],
+  );
+  const [{ port, authorization }] = ServiceMonitor.spec.endpoints;
+  expect(Service.spec.ports).toContainEqual(expect.objectContaining({ targetPort: port }));
+  expect(NetworkPolicy.spec.ingress.at(-2)?.ports).toEqual([{ port }, TUNNEL]);
+  const { name = "", key = "" } = authorization?.credentials ?? {};
+  expect(name).toBe(Secret.metadata.name);
+  const [, readOnly] = parseTokens(Secret.stringData.tokens ?? "", "the Secret");
+  expect(Secret.stringData[key]).toBe(readOnly?.token);
+  const library = await manifest("--mode", "library", "--service-monitor", ...SERVICE);
+  expect(library.ServiceMonitor.spec.endpoints).toEqual([{ port: "service" }]);
+});
+
+test.each([
+  ["binary", ["--store", STORE], "8080"],
+  ["sidecar", SERVICE, undefined],
+  ["library", SERVICE, undefined],
+])(
+  "R9: in mode %s peers pass Istio's sidecar and tunnel, and a service's calls stay in the mesh",
+  async (mode, flags, outbound) => {
+    const resources = await manifest("--mode", mode, ...flags);
+    const { annotations } = resources.Deployment.spec.template.metadata;
+    const peer = podOf(resources).container.ports.find(({ name }) => name === "peer");
+    expect(annotations["traffic.sidecar.istio.io/excludeInboundPorts"]).toBe(
+      `${peer?.containerPort}`,
+    );
+    expect<unknown>(annotations["traffic.sidecar.istio.io/excludeOutboundPorts"]).toBe(outbound);
+    const { ingress } = resources.NetworkPolicy.spec;
+    for (const { ports } of ingress.slice(0, -1)) expect(ports).toContainEqual(TUNNEL);
+    expect<unknown>(ingress.at(-1)).toEqual(PROBES);
+  },
+);
+
+test("until the store is edited, serve says what to give", async () => {
+  const { env } = podOf(await manifest());
+  const { code, stderr } = await cli(["serve"], { HEDGEROW_STORE: env.HEDGEROW_STORE });
+  const fix = "this is the manifest's placeholder: edit HEDGEROW_STORE";
+  const line = `hedgerow serve: HEDGEROW_STORE=${env.HEDGEROW_STORE}: ${fix}\n`;
+  expect([code, stderr]).toEqual([2, line]);
+});
+
+test("all resources have the name, and select only the Deployment's pods", async () => {
+  const resources = await manifest("--name", "others");
+  for (const { metadata } of Object.values(resources)) expect(metadata.name).toBe("others");
+  const { Deployment, Service, PodDisruptionBudget, NetworkPolicy } = resources;
+  const { labels } = Deployment.spec.template.metadata;
+  expect(labels["app.kubernetes.io/instance"]).toBe("others");
+  const pod = Deployment.spec.template.spec;
+  expect(pod.serviceAccountName).toBe("others");
+  const [peers, clients] = NetworkPolicy.spec.ingress;
+  for (const selected of [
+    Deployment.spec.selector.matchLabels,
+    Service.spec.selector,
+    PodDisruptionBudget.spec.selector.matchLabels,
+    NetworkPolicy.spec.podSelector.matchLabels,
+    ...pod.topologySpreadConstraints.map(({ labelSelector }) => labelSelector.matchLabels),
+    peers?.from[0]?.podSelector.matchLabels,
+  ])
+    expect(selected).toEqual(labels);
+  expect(clients?.from).toEqual([{ podSelector: {} }]);
+});
+
+test("image, replicas, name, namespace and store are set by flags", async () => {
+  const image = `registry.example:5000/a/hedgerow:1@sha256:${"0a".repeat(32)}`;
+  const resources = await manifest(
+    ...["--store", STORE, "--image", image],
+    ...["--replicas", "5", "--name", "second", "--namespace", "ours"],
+  );
+  for (const { metadata } of Object.values(resources)) expect(metadata.namespace).toBe("ours");
+  const { container, env } = podOf(resources);
+  expect(resources.Deployment.spec.replicas).toBe(5);
+  expect(container.image).toBe(image);
+  expect(env).toMatchObject({ HEDGEROW_STORE: STORE, HEDGEROW_LOCK_NAME: "second" });
+  expect((await manifest()).Deployment.metadata.namespace).toBeUndefined();
+});
+
+test("the store may come from the environment", async () => {
+  const { stdout } = await cli(["k8s", "manifest"], { HEDGEROW_STORE: STORE });
+  expect(podOf(resourcesOf(stdout)).env).toMatchObject({ HEDGEROW_STORE: STORE });
+});
+
+test("a PostgreSQL URL goes into a Secret, from which the pods take it", async () => {
+  const store = "postgres://shop:p%40ss@db.example:5432/shop?sslmode=require";
+  const { Secret, Deployment, ServiceAccount } = await manifest("--store", store, "--name", "ours");
+  expect(Secret).toMatchObject({ metadata: { name: "ours-store" }, stringData: { url: store } });
+  expect(Deployment.spec.template.spec.containers[0].env as unknown[]).toContainEqual({
+    name: "HEDGEROW_STORE",
+    valueFrom: { secretKeyRef: { name: "ours-store", key: "url" } },
+  });
+  expect(JSON.stringify(Deployment)).not.toContain("p%40ss");
+  expect(ServiceAccount.metadata.annotations).toBeUndefined();
+});
+
+test("--new-tokens prints the Secret that the pods wait for, with new tokens each time", async () => {
+  expect(await manifest()).not.toHaveProperty("Secret");
+  const { Secret, Deployment } = await manifest("--new-tokens", "--namespace", "ours");
+  expect(Secret.metadata).toMatchObject({ name: "hedgerow-clients", namespace: "ours" });
+  const [volume] = Deployment.spec.template.spec.volumes;
+  expect(volume?.secret?.secretName).toBe(Secret.metadata.name);
+  const listed = parseTokens(Secret.stringData.tokens ?? "", "the Secret");
+  expect(listed.map(({ permission, token }) => [permission, token.length])).toEqual([
+    ["write", 64],
+    ["read", 64],
+  ]);
+  const second = await manifest("--new-tokens");
+  expect(second.Secret.stringData.tokens).not.toBe(Secret.stringData.tokens);
+});
+
+test.each([
+  [["--store", STORE], "hedgerow@our-project.iam.gserviceaccount.com"],
+  // Google reverses the parts of a domain's project in the account.
+  [
+    ["--store", STORE.replace("our-project", "example.com:ours")],
+    "hedgerow@ours.example.com.iam.gserviceaccount.com",
+  ],
+  [["--name", "short", "--gcp-service-account", ACCOUNT], ACCOUNT],
+])("the Google service account with %j is %s", async (flags, account) => {
+  const { annotations } = (await manifest(...flags)).ServiceAccount.metadata;
+  expect(annotations).toEqual({ "iam.gke.io/gcp-service-account": account });
+});
+
+test.each(["short", "n".repeat(31)])(
+  "--name %s cannot name an account, and asks for one",
+  async (name) => {
+    const { code, stderr } = await cli(["k8s", "manifest", "--name", name]);
+    expect(code).toBe(2);
+    expect(stderr).toMatch(/^hedgerow k8s manifest: --name .*--gcp-service-account .*\n$/);
+  },
+);
+
+test.each([
+  "hedgerow",
+  "hedgerow:0.1.0",
+  "a/b__c/d-e:V1",
+  "localhost:5000/hedgerow",
+  "europe-docker.pkg.dev/my-project/my-images/hedgerow:0.1.0",
+])("%p is an image", async (image) => {
+  expect(podOf(await manifest("--image", image)).container.image).toBe(image);
+});
+
+describe("the container", () => {
+  test("has arguments and variables that serve understands", async () => {
+    const resources = await manifest("--store", STORE);
+    const known = Object.keys(SERVE_FLAGS).map(environmentName);
+    const own = Object.keys(podOf(resources).env).filter((name) => name.startsWith("HEDGEROW_"));
+    expect(own.filter((name) => !known.includes(name))).toEqual([]);
+    const config = {
+      peerAddr: "10.8.0.5:8080",
+      httpAddr: ":9090",
+      store: STORE,
+      logFormat: "json",
+    };
+    expect(configOf(resources)).toMatchObject(config as object);
+  });
+
+  test("listens where probes, Service and policy look for it, with --grpc for gRPC too", async () => {
+    const resources = await manifest("--store", STORE, "--grpc");
+    const { container } = podOf(resources);
+    const { peerAddr, httpAddr, grpcAddr } = configOf(resources);
+    const addresses = { peer: peerAddr, http: httpAddr, grpc: grpcAddr ?? "" };
+    expect(container.ports).toEqual(
+      Object.entries(addresses).map(([name, address]) => ({
+        name,
+        containerPort: Number(address.split(":").at(-1)),
+      })),
+    );
+    expect(container.livenessProbe.httpGet).toEqual({ path: "/livez", port: "http" });
+    expect(container.readinessProbe.httpGet).toEqual({ path: "/readyz", port: "http" });
+    const { Service, NetworkPolicy } = resources;
+    expect(Service.spec.ports.map(({ targetPort }) => targetPort)).toEqual(["http", "grpc"]);
+    const open = NetworkPolicy.spec.ingress.map(({ ports }) => ports?.map(({ port }) => port));
+    expect(open).toEqual([["peer", TUNNEL.port], ["http", "grpc", TUNNEL.port], undefined]);
+  });
+
+  test("answers the kubelet, which names it by its address, and clients of the Service", async () => {
+    const { httpHosts } = configOf(await manifest("--store", STORE, "--name", "second"));
+    const rules = { boundHost: "0.0.0.0", hosts: ["second-5d4f-x", ...httpHosts], origins: [] };
+    const program = { method: "POST", url: "http://localhost/put" };
+    const refusal = (host: string) =>
+      guard(rules, { ...program, headers: new Headers({ host }) }, true);
+    for (const end of ["", ".ours", ".ours.svc", ".ours.svc.cluster.local"])
+      expect(refusal(`second${end}:9090`)).toBeNull();
+    expect(refusal("10.8.0.5:9090")).toBeNull();
+    expect(refusal("second.theirs:9090")?.status).toBe(421);
+  });
+
+  test("runs as the image's user, with the image's only writable folder, and no more rights", async () => {
+    const { pod, container } = podOf(await manifest());
+    const dockerfile = await read("Dockerfile");
+    const [, folder = ""] = /^WORKDIR (.+)$/m.exec(dockerfile.split("distroless")[1] ?? "") ?? [];
+    const [, user] = /^USER (.+)$/m.exec(dockerfile) ?? [];
+    const { runAsUser, runAsGroup } = pod.securityContext;
+    expect(`${runAsUser}:${runAsGroup}`).toBe(user as string);
+    const writable = container.volumeMounts.filter(({ readOnly }) => readOnly !== true);
+    expect(writable).toEqual([{ name: "data", mountPath: folder }]);
+    expect(pod.volumes.map(({ name }) => name)).toEqual(["clients", "data"]);
+    expect(pod.securityContext).toMatchObject({
+      runAsNonRoot: true,
+      seccompProfile: { type: "RuntimeDefault" },
+    });
+    expect(container.securityContext).toEqual({
+      allowPrivilegeEscalation: false,
+      readOnlyRootFilesystem: true,
+      capabilities: { drop: ["ALL"] },
+    });
+    const ports = container.ports.map(({ containerPort }) => containerPort);
+    expect(dockerfile).toContain(`\nEXPOSE ${ports.join(" ")}\n`);
+  });
+
+  test("asks clients for a token of the Secret, which only its group may read", async () => {
+    const resources = await manifest("--store", STORE, "--name", "second");
+    const { pod, container } = podOf(resources);
+    const mount = container.volumeMounts.find(({ name }) => name === "clients");
+    expect(configOf(resources).clientTokenFile).toBe(`${mount?.mountPath}/tokens`);
+    expect(mount?.readOnly).toBe(true);
+    expect(pod.volumes[0]?.secret).toEqual({ secretName: "second-clients", defaultMode: 0o440 });
+    expect(pod.securityContext.fsGroup).toBe(pod.securityContext.runAsGroup);
+  });
+
+  test("is given the time that a stop may take", async () => {
+    const { pod, container } = podOf(await manifest());
+    const SLOWEST_STOP_SECONDS = 20;
+    const needed = container.lifecycle.preStop.sleep.seconds + SLOWEST_STOP_SECONDS;
+    expect(pod.terminationGracePeriodSeconds).toBeGreaterThanOrEqual(needed);
+  });
+});
+
+test.each([
+  [["--store", "none"], "docs/DEPLOY.md has what pods without one need"],
+  [["--store", "sqlite:./x.db"], "pods share no file: give postgres://"],
+  [["--store", "spanner:projects/p/instances/I/databases/dd"], 'instance "I": use 2 to 64'],
+  [["--name", "Two"], "give lower-case letters"],
+  [["--name", "2"], "beginning with a letter"],
+  [["--name", "ends-"], "give lower-case letters"],
+  [["--name", "a\n  b: c"], "give lower-case letters"],
+  [["--namespace", "a_b"], "give lower-case letters"],
+  [["--image", "a b"], "give an image"],
+  [["--image", 'a"\n'], "give an image"],
+  [["--image", "https://registry.example/hedgerow"], "without a scheme"],
+  [["--image", "registry.example/Hedgerow"], "in lower case"],
+  [["--image", "hedgerow:"], "give an image"],
+  [["--image", "hedgerow@sha256:00"], "give an image"],
+  [["--gcp-service-account", "someone"], "give NAME@PROJECT"],
+  [["--replicas", "0"], "give a whole number from 1 to 1000"],
+  [["--mode", "pod"], "give binary, sidecar or library"],
+  [["--service-image", "a"], "whose pods run no service"],
+  [["--grpc", "--mode", "library"], "which has no listener for clients"],
+  [["--new-tokens", "--mode", "library"], "which has no listener for clients"],
+])("%p is refused", async (flags, fix) => {
+  const { code, stdout, stderr } = await cli(["k8s", "manifest", ...flags]);
+  expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
+  expect(stderr).toStartWith(`hedgerow k8s manifest: ${flags[0]} `);
+  expect(stderr).toContain(fix);
+});

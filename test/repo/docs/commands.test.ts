@@ -1,0 +1,75 @@
+import { expect, test } from "bun:test";
+import { join } from "node:path";
+import { Command } from "commander";
+import { declare, type Typed } from "../../../src/cli/command.ts";
+import { commandWords, listedAt } from "../../../src/cli/commands.ts";
+import { flagName, resolveFlags } from "../../../src/cli/flag.ts";
+
+const ROOT = join(import.meta.dir, "../../..");
+
+/** The words that a shell would pass to the program, up to `|`, `>`, `;`, `&`, `)` or a comment. */
+function argumentsOf(line: string): string[] {
+  const words: string[] = [];
+  const parts = /'([^']*)'|"((?:[^"\\]|\\.)*)"|([^\s'"|>;&)#]+)|(\s+)|(.)/g;
+  let word: string | null = null;
+  for (const [, single, double, bare, space, end] of line.matchAll(parts)) {
+    if (end !== undefined) break;
+    if (space !== undefined) {
+      if (word !== null) words.push(word);
+      word = null;
+    } else word = (word ?? "") + (single ?? double ?? bare);
+  }
+  return word === null ? words : [...words, word];
+}
+
+async function documentedCommands(): Promise<{ page: string; line: string }[]> {
+  const found = [];
+  for (const page of ["README.md", ...new Bun.Glob("docs/*.md").scanSync(ROOT)]) {
+    const text = await Bun.file(join(ROOT, page)).text();
+    for (const [, block = ""] of text.matchAll(/```sh\n(.*?)```/gs))
+      for (const line of block.replace(/\\\n\s*/g, "").split("\n"))
+        for (const [start] of line
+          .replace(/(^|\s)#\s.*/, "")
+          .matchAll(/(?<=^|[\s("'/])hedgerow (?=[a-z]+\b).*/g))
+          found.push({ page, line: start });
+  }
+  return found;
+}
+
+test("every command in the docs is valid", async () => {
+  const commands = await documentedCommands();
+  expect(commands.length).toBeGreaterThan(30);
+  for (const { page, line } of commands) {
+    const typed = argumentsOf(line).slice(1);
+    const words = commandWords(typed);
+    const spec = (await listedAt(words)?.load())?.default;
+    if (spec === undefined) throw new Error(`${page}: no such command: ${line}`);
+    const target = new Command().exitOverride().configureOutput({ writeErr: () => {} });
+    let taken: Typed | undefined;
+    declare(target, spec, (found) => {
+      taken = found;
+    });
+    try {
+      target.parse(typed.slice(words.length), { from: "user" });
+      resolveFlags(spec.flags, taken?.given ?? {}, {});
+    } catch (error) {
+      throw new Error(`${page}: ${line}`, { cause: error });
+    }
+  }
+});
+
+test("CLI.md lists only commands and flags that exist", async () => {
+  const page = await Bun.file(join(ROOT, "docs/CLI.md")).text();
+  const lists = page.slice(page.indexOf("\n## Run nodes\n"), page.indexOf("\n### Under a lock"));
+  const items = [...lists.matchAll(/^- `([a-z]\w+[^`]*)`.*$/gm)];
+  const unknown: string[] = [];
+  for (const [line, typed = ""] of items) {
+    const spec = (await listedAt(commandWords(typed.split(" ")))?.load())?.default;
+    for (const [flag] of line.matchAll(/(?<=`)--[a-z-]+/g))
+      if (!Object.keys(spec?.flags ?? {}).some((key) => flagName(key) === flag))
+        unknown.push(`${typed}: ${flag}`);
+    if (spec === undefined) unknown.push(typed);
+  }
+  expect(items.length).toBeGreaterThan(15);
+  expect(unknown).toEqual([]);
+});

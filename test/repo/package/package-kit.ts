@@ -1,0 +1,81 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { name, version } from "../../../package.json";
+import { atEnd } from "../../kit/at-end.ts";
+
+const ROOT = join(import.meta.dir, "../../..");
+const TIMEOUT_MS = 100_000;
+
+/** Packs the package into a folder. Returns the path of the file. */
+export async function pack(folder: string): Promise<string> {
+  const command = [process.execPath, "pm", "pack", "--quiet", "--destination", folder];
+  const { success, stderr } = Bun.spawnSync(command, { cwd: ROOT });
+  if (!success) throw new Error(`bun pm pack: ${stderr}`);
+  return join(folder, `${name}-${version}.tgz`);
+}
+
+/** Commits the current files of the package to a new repository. Returns the repository's URL. */
+export async function commit(folder: string): Promise<string> {
+  const repository = join(folder, "hedgerow.git");
+  const git = (...words: string[]) => {
+    const identity = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
+    const command = [
+      "git",
+      `--git-dir=${repository}`,
+      `--work-tree=${ROOT}`,
+      ...identity,
+      ...words,
+    ];
+    const { success, stderr } = Bun.spawnSync(command, { cwd: ROOT });
+    if (!success) throw new Error(`git ${words.join(" ")}: ${stderr}`);
+  };
+  git("init", "--quiet");
+  git("add", "--all");
+  git("commit", "--quiet", "--message", "all");
+  return `git+file://${repository}`;
+}
+
+export interface Outcome {
+  readonly code: number;
+  /** stdout, then stderr. */
+  readonly said: string;
+}
+
+/** A user's project in a new folder, which is removed when the test ends. */
+export class Project {
+  private constructor(readonly folder: string) {}
+
+  static async create(): Promise<Project> {
+    const folder = await mkdtemp(join(tmpdir(), "hedgerow-package-"));
+    atEnd(() => rm(folder, { recursive: true, force: true }));
+    const project = new Project(folder);
+    await project.write("package.json", JSON.stringify({ name: "app", type: "module" }));
+    return project;
+  }
+
+  async write(path: string, text: string): Promise<void> {
+    await Bun.write(join(this.folder, path), text);
+  }
+
+  /** Runs a command in the folder. */
+  async try(command: readonly string[], env: Record<string, string> = {}): Promise<Outcome> {
+    const child = Bun.spawn([...command], {
+      cwd: this.folder,
+      env: { ...process.env, ...env },
+      stdin: "ignore",
+      stdout: "pipe",
+      stderr: "pipe",
+      timeout: TIMEOUT_MS,
+    });
+    const texts = [new Response(child.stdout).text(), new Response(child.stderr).text()];
+    return { code: await child.exited, said: (await Promise.all(texts)).join("") };
+  }
+
+  /** Returns the output of a command. Throws if the command fails. */
+  async run(...command: string[]): Promise<string> {
+    const { code, said } = await this.try(command);
+    if (code !== 0) throw new Error(`${command.join(" ")}: ${code}\n${said}`);
+    return said;
+  }
+}

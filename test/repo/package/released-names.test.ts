@@ -1,0 +1,73 @@
+// Names of former releases, which users have in their programs, commands and alerts.
+import { describe, expect, test } from "bun:test";
+import { join } from "node:path";
+import { temporaryFolder } from "../../kit/at-end.ts";
+import { sourcesOf } from "../house/sources.ts";
+import { RELEASES } from "../../kit/released.ts";
+
+const ROOT = join(import.meta.dir, "../../..");
+/** Files that have another path today than in the releases. */
+const MOVED: Readonly<Record<string, string>> = {
+  "src/node/options.ts": "src/node/options/options.ts",
+  "test/cli/__snapshots__/program.test.ts.snap": "test/unit/cli/__snapshots__/program.test.ts.snap",
+};
+
+/** Exported names of a module that only exports those of others. */
+const exportsOf = (text: string) => text.replace(/"[^"]*"/g, "").match(/\b[A-Za-z]\w*/g) ?? [];
+
+const optionsOf = (text: string) => {
+  const [, body = ""] = /^export interface HedgerowOptions [^{]*\{(.*?)^\}/ms.exec(text) ?? [];
+  return body.match(/^ {2}readonly \w+/gm) ?? [];
+};
+
+/** Each command with its flags and variables, from the snapshots of the help texts. */
+const flagsOf = (text: string) =>
+  Array.from(text.matchAll(/`the help of (.*?) 1`\] = `(.*?)`;/gs), ([, command, help = ""]) =>
+    Array.from(help.matchAll(/--[\w-]+|HEDGEROW_\w+/g), ([name]) => `${command} ${name}`),
+  ).flat();
+
+/** Each metric with its labels, from METRICS.md. In the first release the labels have their own column. */
+const metricsOf = (text: string) => {
+  const [, table = ""] = /<!-- metrics -->(.*?)<!--/s.exec(text) ?? [];
+  return table.split("\n").flatMap((row) => {
+    const [, name = "", , labels = ""] = row.split("|");
+    const [metric, ...others] = `${name} ${labels}`.match(/\w+/g) ?? [];
+    if (metric === undefined || metric === "metric") return [];
+    return [metric, ...others.map((label) => `${metric} ${label}`)];
+  });
+};
+
+describe.each(RELEASES)("$name", (release) => {
+  test.each([
+    ["exports of the library", "src/index.ts", exportsOf, 60],
+    ["options of the library", "src/node/options.ts", optionsOf, 30],
+    ["flags and variables", "test/cli/__snapshots__/program.test.ts.snap", flagsOf, 200],
+    ["HTTP endpoints", "src/http/demo.ts", (text: string) => text.match(/"\/\w+"/g) ?? [], 6],
+    ["metrics and labels", "docs/METRICS.md", metricsOf, 60],
+  ] as const)("all %s still exist", async (_, path, namesOf, least) => {
+    const released = namesOf(release.text(path));
+    expect(released.length).toBeGreaterThan(least);
+    const today = new Set<string>(namesOf(await Bun.file(join(ROOT, MOVED[path] ?? path)).text()));
+    expect(released.filter((name) => !today.has(name))).toEqual([]);
+  });
+
+  test("all variables and paths of the command line and the listeners still exist", async () => {
+    const namesOf = (text: string) => text.match(/HEDGEROW_[A-Z_]+|"\/[a-z][\w./]*\w"/g) ?? [];
+    const sources = await sourcesOf("src");
+    const today = new Set(sources.flatMap(({ text }) => namesOf(text)));
+    const released = release
+      .files("src")
+      .filter((path) => /^src\/(cli|http)\//.test(path))
+      .flatMap((path) => namesOf(release.text(path)));
+    expect(released.length).toBeGreaterThan(15);
+    expect(released.filter((name) => !today.has(name))).toEqual([]);
+  });
+
+  test("all protobuf methods, messages and fields still exist, with the same numbers and types", async () => {
+    const folder = await temporaryFolder();
+    await release.extract(folder);
+    const breaking = [join(ROOT, "node_modules/.bin/buf"), "breaking"];
+    const child = Bun.spawnSync([...breaking, "--against", join(folder, "proto")], { cwd: ROOT });
+    expect([child.exitCode, `${child.stdout}${child.stderr}`]).toEqual([0, ""]);
+  });
+});

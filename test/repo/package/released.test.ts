@@ -1,0 +1,65 @@
+import { describe, expect, test } from "bun:test";
+import { mkdir, symlink } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { atEnd } from "../../kit/at-end.ts";
+import { freePlaces, Node, type FreePlace, until } from "../../process/processes.ts";
+import { FIRST_RELEASE, LAST_RELEASE, type Release } from "../../kit/released.ts";
+import { Project } from "./package-kit.ts";
+
+const ROOT = join(import.meta.dir, "../../..");
+const STORE = 'store: "sqlite:./hedgerow.db",';
+
+/** Each release with the page that has its tour of the library, and a line that the tour prints. */
+const TOURS: readonly (readonly [release: Release, page: string, line: string])[] = [
+  [FIRST_RELEASE, "README.md", "permit of ADDRESS"],
+  [LAST_RELEASE, "docs/LIBRARY.md", "one of three permits: exports"],
+];
+
+/** Output of a page's first example, with ADDRESS and TIME instead of addresses and times. */
+async function runExample(project: Project, page: string, library: string): Promise<string[]> {
+  const [, example = ""] = /```ts\n(.*?)```/s.exec(page) ?? [];
+  expect(example).toContain(STORE);
+  const folder = `program-${Bun.randomUUIDv7()}`;
+  await mkdir(join(project.folder, folder, "node_modules"), { recursive: true });
+  await symlink(library, join(project.folder, folder, "node_modules/hedgerow"));
+  const anyPort = example.replace(STORE, `${STORE} address: "127.0.0.1:0",`);
+  await project.write(`${folder}/program.ts`, anyPort);
+  const output = await project.run(process.execPath, `${folder}/program.ts`);
+  return output
+    .replace(/127\.0\.0\.1:\d+/g, "ADDRESS")
+    .replace(/[\d-]+T[\d:]+Z/g, "TIME")
+    .split("\n")
+    .sort();
+}
+
+describe.each(TOURS.map((tour) => [tour[0].name, ...tour] as const))(
+  "%s",
+  (_, release, page, line) => {
+    test.each([
+      ["today's library works beside a released node, on its data", "released"],
+      ["the released library works beside today's node, on its data", "today's"],
+    ])(
+      "%s",
+      async (_name, version) => {
+        const project = await Project.create();
+        const released = await release.extract(join(project.folder, "released"));
+        const today = join(ROOT, "src/main.ts");
+        const [program, other] = version === "released" ? [released, today] : [today, released];
+        const [place] = freePlaces(1) as [FreePlace];
+        const within = { ...place, within: [process.execPath] };
+        const node = new Node(project.folder, within, ["--lease", "10s"], program, {});
+        atEnd(async () => {
+          node.signal("SIGKILL");
+          await node.exited();
+        });
+        node.start();
+        await until("it leads", 20_000, async () => (await node.status())?.isLeader === true);
+        const libraryOf = (path: string) => dirname(dirname(path));
+        const expected = await runExample(project, release.text(page), libraryOf(program));
+        expect(expected).toContain(line);
+        expect(await runExample(project, release.text(page), libraryOf(other))).toEqual(expected);
+      },
+      60_000,
+    );
+  },
+);

@@ -1,0 +1,79 @@
+import { expect, test } from "bun:test";
+import { join } from "node:path";
+import { type Outcome, pack, Project } from "./package-kit.ts";
+import { releasedPrograms } from "./released-programs.ts";
+
+const ROOT = join(import.meta.dir, "../../..");
+const CLIENT = `
+import { createClient, type Entry, HedgerowError } from "hedgerow/client";
+const client = createClient({ addresses: "http://127.0.0.1:9090" });
+export const entries: Entry[] = (await client.get({ key: "k", limit: 3n })).entries;
+export const codeOf = (error: HedgerowError): string => error.code;
+`;
+const WRONG = `
+import { Hedgerow } from "hedgerow";
+import { createClient } from "hedgerow/client";
+export const node: number = await Hedgerow.start();
+await createClient({ addresses: "" }).get({ kee: "k" });
+`;
+
+const NEWEST = join(ROOT, "node_modules/.bin/tsc");
+const FORMER = { "5.4": "5.4.5", "5.8": "5.8.3", "6.0": "6.0.3" };
+const compilerOf = (version: string) => `node_modules/typescript-${version}/bin/tsc`;
+const BOTH = ["library.ts", "client.ts"];
+
+test("strict programs pass the type check of old and new compilers", async () => {
+  const project = await Project.create();
+  const compilers = Object.entries(FORMER).map(
+    ([version, exact]) => `typescript-${version}@npm:typescript@${exact}`,
+  );
+  const file = await pack(project.folder);
+  const add = [process.execPath, "add", "--prefer-offline", "--omit=optional"];
+  await project.run(...add, file, ...compilers);
+  const page = await Bun.file(join(ROOT, "docs/LIBRARY.md")).text();
+  const [, example = ""] = /```ts\n(.*?)```/s.exec(page) ?? [];
+  await project.write("library.ts", example);
+  await project.write("client.ts", CLIENT);
+  await project.write("wrong.ts", WRONG);
+
+  let checks = 0;
+  const check = async (compiler: string, files: readonly string[], more = {}): Promise<Outcome> => {
+    const user = { strict: true, target: "es2022", module: "nodenext", types: [], noEmit: true };
+    // The compiler's own declarations are not part of the package, and take most of the time.
+    const compilerOptions = { ...user, skipDefaultLibCheck: true, ...more };
+    const path = `tsconfig.${++checks}.json`;
+    await project.write(path, JSON.stringify({ compilerOptions, files }));
+    return project.try([compiler, "--project", path]);
+  };
+  const fine = { code: 0, said: "" };
+  expect(await check(NEWEST, BOTH)).toEqual(fine);
+  // The client needs the declarations of @bufbuild/protobuf, which require 5.7.
+  expect(await check(compilerOf("5.4"), ["library.ts"])).toEqual(fine);
+  if (process.env.HEDGEROW_LONG === "1") {
+    const node10 = { module: "esnext", moduleResolution: "node", skipLibCheck: true };
+    expect(await check(compilerOf("5.4"), BOTH, node10)).toEqual(fine);
+    expect(await check(compilerOf("5.8"), BOTH)).toEqual(fine);
+    expect(await check(compilerOf("6.0"), BOTH)).toEqual(fine);
+  }
+
+  const released = Object.entries(releasedPrograms());
+  await Promise.all(released.map((file) => project.write(...file)));
+  // These programs also use the globals of Bun.
+  const onBun = {
+    lib: ["esnext"],
+    types: ["bun"],
+    typeRoots: [join(ROOT, "node_modules/@types")],
+    skipLibCheck: true,
+  };
+  expect(
+    await check(
+      NEWEST,
+      released.map(([name]) => name),
+      onBun,
+    ),
+  ).toEqual(fine);
+
+  const { said } = await check(NEWEST, ["wrong.ts"]);
+  expect(said).toContain("'Hedgerow' is not assignable to type 'number'");
+  expect(said).toContain("'kee' does not exist");
+}, 120_000);

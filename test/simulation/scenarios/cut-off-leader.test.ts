@@ -1,0 +1,75 @@
+// A leader that reaches the store, but not the nodes that write through the leader.
+import { afterEach, expect, test } from "bun:test";
+import { changedStore } from "../world/changed-store.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { LEASE_MS, Story } from "./world.ts";
+
+let story: Story;
+afterEach(() => expect(story.wrong).toEqual([]));
+
+/** Cuts the leader and some followers off from the others. Returns the leader, and one of the others. */
+function cutOff(followers = 0): [SimulatedNode, SimulatedNode] {
+  const [leader, ...others] = story.leaderFirst();
+  story.cluster.partition([leader, ...others.slice(0, followers)], false);
+  return [leader, others[followers] as SimulatedNode];
+}
+
+const put = ({ core }: SimulatedNode) =>
+  story.outcome(core.log.put("key", "value", { timeoutMs: 3 * LEASE_MS }));
+
+test("a leader that no other node reaches yields: puts of the others succeed within three leases", () => {
+  story = new Story();
+  const [former, other] = cutOff();
+  const { error, tookMs } = put(other);
+  expect(error).toBeNull();
+  expect(tookMs).toBeLessThan(3 * LEASE_MS);
+  // The former leader does not take over again, and follows once it is reachable.
+  const takeOvers = story.observer.tokens.length;
+  story.pass(10 * LEASE_MS);
+  story.cluster.network.healAll();
+  expect(story.settledLeader()).not.toBe(former);
+  expect(story.observer.tokens.length).toBe(takeOvers);
+});
+
+test.each([
+  [2, 0],
+  [4, 1],
+])(
+  "of %d nodes, a leader that reaches as many as the others do stays leader",
+  (nodes, followers) => {
+    story = new Story({ nodes });
+    const [leader] = cutOff(followers);
+    story.pass(10 * LEASE_MS);
+    expect(leader.core.isLeader).toBe(true);
+    expect(story.observer.tokens.length).toBe(1);
+  },
+);
+
+test("no node asks a leader to yield after a crash or a short partition", () => {
+  const names = new Set<string>();
+  const store = changedStore({
+    lock: (real) => ({
+      acquire: (takeOver, options) => {
+        names.add(takeOver.name);
+        return real.acquire(takeOver, options);
+      },
+    }),
+  });
+  story = new Story({ store });
+  const [leader] = cutOff();
+  story.pass(LEASE_MS / 2);
+  story.cluster.network.healAll();
+  story.pass(3 * LEASE_MS);
+  expect(leader.core.isLeader).toBe(true);
+  story.cluster.crash(leader);
+  story.settledLeader();
+  expect(story.observer.tokens.length).toBe(2);
+  expect([...names]).toEqual(["hedge/spindle/lockname/simulated"]);
+});
+
+test("control: without requests to yield, no other node writes while the leader is cut off", () => {
+  story = new Story({ store: changedStore({ lock: () => ({ list: async () => [] }) }) });
+  const [leader, other] = cutOff();
+  expect(put(other).error?.code).toBe("timeout");
+  expect(leader.core.isLeader).toBe(true);
+});

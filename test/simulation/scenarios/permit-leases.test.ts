@@ -1,0 +1,185 @@
+// Callers without a stream, behind a balancer that sends each call to another node.
+import { afterEach, beforeEach, expect, test } from "bun:test";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { EXPIRY_MS, HAND_OVER_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
+
+let story: SemaphoreStory;
+let nodes: ReturnType<SemaphoreStory["leaderFirst"]>;
+beforeEach(() => {
+  story = new SemaphoreStory();
+  nodes = story.leaderFirst();
+});
+afterEach(() => expect(story.wrong).toEqual([]));
+
+class Caller {
+  #calls = 0;
+  #until = 0;
+
+  constructor(readonly owner: string) {}
+
+  /** Whether the caller holds the permit, by its own clock. */
+  get held(): boolean {
+    return story.now < this.#until;
+  }
+
+  /** The next running node. */
+  get #next(): SimulatedNode {
+    const running = nodes.filter(({ machine }) => machine.alive);
+    return running[this.#calls++ % running.length] as SimulatedNode;
+  }
+
+  acquire(waitMs = 0, { address, machine, core } = this.#next, timeoutMs = 10_000) {
+    const sentAt = story.now;
+    const request = { semaphore: "jobs", limit: 1, owner: this.owner, waitMs };
+    const answered = core.semaphores.leases.acquire(request, { timeoutMs });
+    answered.then(
+      (leaseMs) => {
+        const isNew = !this.held;
+        this.#until = sentAt + leaseMs;
+        if (isNew) story.holders.add("jobs", { address, machine, claim: this, limit: 1 });
+      },
+      () => {},
+    );
+    return answered;
+  }
+
+  renew() {
+    return story.outcome(this.acquire());
+  }
+
+  release({ core } = this.#next) {
+    this.#until = 0;
+    return story.outcome(core.semaphores.leases.release("jobs", this.owner, {}));
+  }
+}
+
+test("the owner renews and releases its permit through any node", () => {
+  const caller = new Caller("a");
+  const other = new Caller("b");
+  const since = story.now;
+  while (story.now < since + 3 * timing.leaseMs) {
+    expect(caller.renew().value).toBeWithin(HOLD_MS - 50, HOLD_MS + 1);
+    expect(other.renew().error?.code).toBe("taken");
+    story.pass(HOLD_MS / 4);
+  }
+  const waiting = other.acquire(60_000);
+  story.pass(100);
+  expect(caller.release().value).toBe(true);
+  expect(story.outcome(waiting).tookMs).toBeLessThan(HAND_OVER_MS);
+  expect(caller.release().value).toBe(false);
+  expect(story.owners()).toEqual(["b"]);
+});
+
+test.each(["crash", "stop"] as const)(
+  "the node that acquired the permit is gone by a %s: the owner renews the permit through another",
+  (how) => {
+    const caller = new Caller("a");
+    story.value(caller.acquire(0, nodes[1]));
+    story.cluster[how](nodes[1]);
+    for (let i = 0; i < 10; i++) {
+      story.pass(HOLD_MS / 4);
+      expect(caller.renew().error).toBeNull();
+    }
+    expect(caller.release().value).toBe(true);
+    expect(story.owners()).toEqual([]);
+  },
+);
+
+test("the leader crashes: the owner renews the permit at the next leader in time", () => {
+  const caller = new Caller("a");
+  caller.renew();
+  story.cluster.crash(nodes[0]);
+  const renewed = caller.renew();
+  expect(renewed.error).toBeNull();
+  expect(renewed.tookMs).toBeLessThan(HOLD_MS);
+});
+
+test("without renewals a permit is free once its lease has expired", () => {
+  new Caller("a").renew();
+  const { tookMs } = story.outcome(new Caller("b").acquire(60_000, undefined, 60_000));
+  expect(tookMs).toBeWithin(timing.revokeAfterMs - HAND_OVER_MS, EXPIRY_MS);
+});
+
+test("a caller can neither renew nor release a permit that a node renews for another caller", () => {
+  const permit = story.taken(nodes[1], { owner: "a" });
+  const caller = new Caller("a");
+  for (const _ of nodes) {
+    expect(caller.renew().error?.code).toBe("already_held");
+    expect(caller.release().value).toBe(false);
+  }
+  expect(permit.held).toBe(true);
+});
+
+test("an owner that waits through two nodes gets one permit, and both calls succeed", () => {
+  const first = new Caller("first");
+  first.renew();
+  const caller = new Caller("a");
+  const calls = [caller.acquire(60_000), caller.acquire(60_000)];
+  story.pass(1_000);
+  first.release();
+  for (const call of calls) expect(story.outcome(call).error).toBeNull();
+  expect(story.owners()).toEqual(["a"]);
+});
+
+test("repeated and late requests leave no permit behind", () => {
+  Object.assign(story.cluster.network.faults, { duplication: 1, maxDelayMs: 40 });
+  const caller = new Caller("a");
+  for (let i = 0; i < 50; i++) {
+    for (let call = 0; call < 3; call++) expect(caller.renew().error).toBeNull();
+    expect(caller.release().value).toBe(true);
+    story.pass(100);
+    expect(story.owners()).toEqual([]);
+  }
+});
+
+/** Replaces the leader's routes by those of an earlier release. */
+function useEarlierLeader(): void {
+  const [{ address, machine, core }] = nodes;
+  const known = core.routes.filter(({ method }) => method.name !== "FindPermit");
+  story.cluster.network.listen(address, machine, known, core.streamRoutes);
+}
+
+test("with an earlier leader a client renews the permit of its hold through any node", () => {
+  useEarlierLeader();
+  const [leader, second, third] = nodes;
+  const request = { semaphore: "jobs", limit: 1, owner: "a", hold: "h".repeat(58), waitMs: 0 };
+  for (const { core } of [second, third, leader, second]) {
+    story.value(core.semaphores.leases.acquire(request, { timeoutMs: 10_000 }));
+    expect(story.rows().permits).toMatchObject([{ grant: `lease-${request.hold}` }]);
+    story.pass(HOLD_MS / 2);
+  }
+});
+
+test("with an earlier leader an owner renews and releases its permit only through its first node", () => {
+  useEarlierLeader();
+  const [, second, third] = nodes;
+  const caller = new Caller("a");
+  for (let i = 0; i < 8; i++) {
+    expect(story.outcome(caller.acquire(0, second)).error).toBeNull();
+    expect(story.outcome(caller.acquire(0, third)).error?.code).toBe("already_held");
+    story.pass(HOLD_MS / 2);
+  }
+  expect(caller.release(third).value).toBe(false);
+  expect(caller.release(second).value).toBe(true);
+  expect(story.owners()).toEqual([]);
+});
+
+test("an owner whose wait ends gets `not_acquired`, and its next call does not conflict with the last one", () => {
+  Object.assign(story.cluster.network.faults, { maxDelayMs: 40 });
+  new Caller("holder").renew();
+  for (let call = 0; call < 20; call++) {
+    const { leases } = (nodes[call % 3] as SimulatedNode).core.semaphores;
+    const request = { semaphore: "jobs", limit: 1, owner: "a", hold: `call-${call}`, waitMs: 200 };
+    const { error } = story.outcome(leases.acquire(request, { timeoutMs: 10_000 }));
+    expect(error?.code).toBe("not_acquired");
+  }
+  expect(new Caller("a").release().value).toBe(false);
+});
+
+test("with an earlier leader an owner whose permit has expired has nothing to release", () => {
+  useEarlierLeader();
+  const caller = new Caller("a");
+  story.value(caller.acquire(0, nodes[1]));
+  story.pass(EXPIRY_MS);
+  expect(caller.release(nodes[1]).value).toBe(false);
+});

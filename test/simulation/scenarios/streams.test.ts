@@ -1,0 +1,193 @@
+import { afterEach, expect, test } from "bun:test";
+import type { BroadcastReply } from "../../../src/node/api.ts";
+import { Reader, type Served, streamStory, ticking } from "./stream-kit.ts";
+import type { Story } from "./world.ts";
+
+let story: Story;
+let served: Served[];
+afterEach(() => expect(story.wrong).toEqual([]));
+
+const text = (data: Uint8Array) => Buffer.from(data).toString();
+
+test("a stream to the leader carries messages both ways and its metadata, and ends normally on both sides", () => {
+  ({ story, served } = streamStory());
+  const leader = story.settledLeader();
+  for (const caller of [story.follower(), leader]) {
+    served.length = 0;
+    const reader = new Reader(
+      caller.core.streams.toLeader(["a", "b", ""], { metadata: { purpose: "test" } }),
+    );
+    story.until("it ends", 1_000, () => reader.end !== null);
+    expect(reader.end).toBe("well");
+    expect(reader.received.map(text)).toEqual(["a", "b", ""]);
+    expect(served).toMatchObject([{ node: leader.address, end: "well", messages: ["a", "b", ""] }]);
+    const [{ context }] = served as [Served];
+    expect(context).toMatchObject({ from: caller.address, metadata: { purpose: "test" } });
+    expect(context.id).toBe(context.metadata.id as string);
+    expect(context.id).not.toBe("");
+    expect(context.signal.aborted).toBe(true);
+  }
+});
+
+test("C1: without a leader a stream ends with `no_leader` by its deadline", () => {
+  ({ story, served } = streamStory());
+  story.cluster.storeFaults.down = true;
+  story.pass(1_000);
+  const { streams } = story.follower().core;
+  const bounded = story.outcome(streams.toLeader(["x"], { timeoutMs: 1_500 }).next());
+  expect(bounded.error?.code).toBe("no_leader");
+  expect(bounded.tookMs).toBeCloseTo(1_500, 0);
+  expect(story.outcome(streams.toLeader(["x"]).next()).tookMs).toBeLessThan(10_001);
+});
+
+test.each(["crash", "partition", "pause"] as const)(
+  "C8: after a %s of the leader 100 streams end with a typed error on both sides within 2 s",
+  (fault) => {
+    ({ story, served } = streamStory());
+    const [leader, caller] = story.leaderFirst();
+    const readers = Array.from({ length: 100 }, (_, i) => {
+      return new Reader(caller.core.streams.toLeader(ticking(caller.machine, 10 + i)));
+    });
+    story.pass(500);
+    if (fault === "partition") story.cluster.partition([leader], false);
+    else story.cluster[fault](leader);
+    const tookMs = story.until("all streams end", 2_000, () => readers.every(({ end }) => end));
+    for (const { end } of readers) expect(codeOf(end)).toMatch(/^(outcome_unknown|not_leader)$/);
+    if (fault === "crash") return;
+    if (fault === "pause") story.cluster.resume(leader);
+    story.pass(fault === "pause" ? 2_000 : 2_000 - tookMs);
+    expect(served.length).toBe(100);
+    for (const { end, left } of served) {
+      expect(left).toBe(true);
+      expect(codeOf(end)).toMatch(/^(outcome_unknown|not_leader|canceled)$/);
+    }
+  },
+);
+
+/** Opens a stream to the leader, and lets it run for 200 ms. */
+function openStream(everyMs = 20) {
+  ({ story, served } = streamStory());
+  const [leader, caller] = story.leaderFirst();
+  const reader = new Reader(caller.core.streams.toLeader(ticking(caller.machine, everyMs)));
+  story.pass(200);
+  return { leader, caller, reader, handler: served[0] as Served };
+}
+
+test("C8: the caller is paused: the handler's side ends within 2 s", () => {
+  const { caller, handler } = openStream();
+  story.cluster.pause(caller);
+  story.until("the handler ends", 2_000, () => handler.left);
+  expect(codeOf(handler.end)).toBe("outcome_unknown");
+});
+
+test("L7: a leader that resumes after its lease gives no message of a stream to its handler", () => {
+  const { leader, reader, handler } = openStream();
+  const before = handler.messages.length;
+  story.cluster.pause(leader);
+  story.pass(3_000);
+  story.cluster.resume(leader);
+  story.pass(1_000);
+  expect(handler.messages.length).toBe(before);
+  expect(reader.end).not.toBeNull();
+});
+
+test("a stream ends with `not_leader` when its leader loses the lease or resigns", () => {
+  for (const how of ["loses the lease", "resigns"]) {
+    const { leader, reader, handler } = openStream();
+    if (how === "resigns") void leader.core.resign();
+    else story.cluster.storeFaults.down = true;
+    story.until("both sides end", 3_000, () => reader.end !== null && handler.left);
+    expect([codeOf(reader.end), codeOf(handler.end)]).toEqual(["not_leader", "not_leader"]);
+  }
+});
+
+test("a stream without messages ends when its leader loses the lease", () => {
+  const { reader, handler } = openStream(60_000);
+  story.cluster.storeFaults.down = true;
+  story.until("both sides end", 3_000, () => reader.end !== null && handler.left);
+  expect([codeOf(reader.end), codeOf(handler.end)]).toEqual(["not_leader", "not_leader"]);
+});
+
+test("a stream ends with a typed error on both sides when either node stops", () => {
+  for (const stopping of ["leader", "caller"] as const) {
+    const { reader, handler, ...nodes } = openStream();
+    story.cluster.stop(nodes[stopping]);
+    story.until("both sides end", 2_000, () => reader.end !== null && handler.left);
+    expect(codeOf(reader.end)).toMatch(
+      stopping === "leader" ? /^(not_leader|stopped)$/ : /^stopped$/,
+    );
+  }
+});
+
+test("a caller that leaves, cancels or times out ends the handler's side", () => {
+  ({ story, served } = streamStory());
+  const [, caller] = story.leaderFirst();
+  const open = (options = {}) => caller.core.streams.toLeader(ticking(caller.machine, 20), options);
+  const controller = new AbortController();
+  story.cluster.scheduler.after(100, () => controller.abort());
+  const early = open();
+  story.outcome(early.next());
+  void early.return?.();
+  const aborted = new Reader(open({ signal: controller.signal }));
+  const late = new Reader(open({ timeoutMs: 150 }));
+  story.until(
+    "all handlers end",
+    1_000,
+    () => served.length === 3 && served.every(({ left }) => left),
+  );
+  expect(codeOf(aborted.end)).toBe("canceled");
+  expect(codeOf(late.end)).toBe("timeout");
+  expect(served.map(({ end }) => codeOf(end)).sort()).toEqual(["canceled", "canceled", "timeout"]);
+});
+
+test("a broadcast stream reaches the selected members, and each reply names its member", () => {
+  ({ story, served } = streamStory({ nodes: 4 }));
+  const [leader, caller, ...others] = story.leaderFirst();
+  const repliesTo = (options: object) => {
+    const reader = new Reader<BroadcastReply>(caller.core.streams.toAll(["a", "b"], options));
+    story.until("the stream ends", 2_000, () => reader.end !== null);
+    expect(reader.end).toBe("well");
+    return reader.received
+      .map((reply) => `${reply.node} ${"data" in reply ? text(reply.data) : reply.error}`)
+      .toSorted();
+  };
+  const expected = (nodes: readonly { address: string }[]) =>
+    nodes.flatMap(({ address }) => [`${address} a`, `${address} b`]).toSorted();
+  expect(repliesTo({})).toEqual(expected([leader, caller, ...others]));
+  const onlySendTo = [caller.address, leader.address, "10.9.9.9:1"];
+  expect(repliesTo({ skipSelf: true, onlySendTo })).toEqual(expected([leader]));
+});
+
+test("C2: a member that does not respond ends with its own error, and the others' streams continue", () => {
+  ({ story, served } = streamStory({ nodes: 4 }));
+  const [leader, caller, hung] = story.leaderFirst();
+  const reader = new Reader<BroadcastReply>(caller.core.streams.toAll(ticking(caller.machine, 20)));
+  story.pass(500);
+  story.cluster.pause(hung);
+  story.until("the caller gets the error", 2_000, () =>
+    reader.received.some((reply) => reply.node === hung.address && "error" in reply),
+  );
+  const count = () => reader.received.filter(({ node }) => node === leader.address).length;
+  const before = count();
+  story.pass(1_000);
+  expect(count()).toBeGreaterThan(before + 40);
+  expect(reader.end).toBeNull();
+});
+
+test("a broadcast stream has ended once its reader leaves, also for its trace", () => {
+  ({ story, served } = streamStory({ nodes: 3 }));
+  const [, caller] = story.leaderFirst();
+  const ends: unknown[] = [];
+  const input = ticking(caller.machine, 20);
+  const replies = caller.core.streams.toAll(input, {}, (error) => void ends.push(error));
+  story.value(replies.next());
+  expect(ends).toEqual([]);
+  void replies.return?.();
+  story.until("all streams end", 1_000, () => ends.length > 0);
+  expect(served.every(({ left }) => left)).toBe(true);
+  expect(ends).toEqual([null]);
+});
+
+function codeOf(end: Served["end"]): string {
+  return end === null ? "not ended" : end === "well" ? end : end.code;
+}

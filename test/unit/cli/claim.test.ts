@@ -1,0 +1,88 @@
+import { expect, test } from "bun:test";
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import type { ClaimRequest, Granted } from "../../../src/cli/hold/claim.ts";
+import { runWhileHeld } from "../../../src/cli/hold/run-while-held.ts";
+import { HedgerowError } from "../../../src/errors.ts";
+import { cliKit } from "./cli-kit.ts";
+
+const lease = durationFromMs(60_000);
+const claim: Granted = { id: "a", lease };
+
+/** Runs `hedgerow semaphore acquire jobs -- true`, with `acquire` in place of a node. Counts its calls. */
+async function hold(
+  waitMs: number,
+  acquire: (call: number, request: ClaimRequest) => Promise<Granted>,
+  renew = async () => lease,
+) {
+  const { context, written } = cliKit([], { PATH: process.env.PATH });
+  let calls = 0;
+  const code = await runWhileHeld(context, {
+    called: "hedgerow semaphore acquire",
+    releaseWords: [],
+    variable: "OWNER",
+    leftOver: null,
+    name: "jobs",
+    servers: { server: ["http://127.0.0.1:1"] },
+    command: ["true"],
+    waitMs,
+    acquire: (_, request) => acquire(++calls, request),
+    renew,
+    release: async () => {},
+    open: () => {
+      throw new Error("only for older nodes");
+    },
+  });
+  return { code, stderr: written.stderr, calls };
+}
+
+const held = new HedgerowError("already_held", "a already holds a permit: use another owner");
+
+test("an owner waits for its permit of an earlier run", async () => {
+  const ended = await hold(10_000, async (call) => {
+    if (call < 3) throw held;
+    return claim;
+  });
+  expect(ended).toEqual({ code: 0, stderr: "", calls: 3 });
+});
+
+test("a permit that was withdrawn at an older node is requested again", async () => {
+  const ended = await hold(10_000, async (call) => {
+    if (call === 1) throw new HedgerowError("canceled", "the permit was released meanwhile");
+    return claim;
+  });
+  expect(ended).toEqual({ code: 0, stderr: "", calls: 2 });
+});
+
+test.each([
+  [0, 1],
+  [600, 3],
+])("an owner whose permit stays held gives up after %i ms and %i calls", async (waitMs, calls) => {
+  expect(await hold(waitMs, () => Promise.reject(held))).toEqual({
+    code: 124,
+    stderr: expect.stringMatching(/use another owner \(already_held\)\n$/),
+    calls,
+  });
+});
+
+test("the error names the whole wait, not that of the last call", async () => {
+  const { code, stderr } = await hold(300, async (_, { wait }) => {
+    await Bun.sleep(100);
+    const ms = Math.round(wait.nanos / 1e6);
+    throw new HedgerowError("not_acquired", `jobs: not done within ${ms} ms (one is held)`);
+  });
+  const line = "hedgerow semaphore acquire: jobs: not acquired within 300ms (one is held)";
+  expect([code, stderr]).toEqual([124, `${line} (not_acquired)\n`]);
+});
+
+test("a claim that is lost before the command runs is followed by another", async () => {
+  let grants = 0;
+  const renew = async () => {
+    if (grants === 1) throw new HedgerowError("claim_lost", "gone");
+    return lease;
+  };
+  const acquire = async (call: number) => {
+    grants = call;
+    return claim;
+  };
+  expect(await hold(10_000, acquire, renew)).toEqual({ code: 0, stderr: "", calls: 2 });
+});

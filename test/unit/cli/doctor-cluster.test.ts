@@ -1,0 +1,88 @@
+// Runs `hedgerow doctor` against nodes with faults, in real processes.
+import { expect, test } from "bun:test";
+import { join } from "node:path";
+import { ORDERS } from "../../../src/cli/dev/orders.ts";
+import type { Finding } from "../../../src/observe/finding.ts";
+import { FIRST_RELEASE } from "../../kit/released.ts";
+import { cli } from "./cli-kit.ts";
+import { PROGRAM, testFolder, until } from "./process-kit.ts";
+import { serve } from "./serve-kit.ts";
+
+const MAIN = PROGRAM.at(-1) as string;
+const FAST_CLOCK = join(import.meta.dir, "children/fast-clock.ts");
+
+/** Checks the node with this URL and its cluster. Returns the failed checks and the others, as texts. */
+async function doctor(url: string) {
+  const { stdout } = await cli(["doctor", "--http-addr", new URL(url).host, "--json"]);
+  const findings = JSON.parse(stdout) as Finding[];
+  const said = (wanted: boolean) =>
+    findings.filter(({ ok }) => ok === wanted).map(({ check, says }) => `${check}: ${says}`);
+  return { failures: said(false), fine: said(true) };
+}
+
+const untilMembers = (url: string, count: number) =>
+  until(`${count} nodes are members`, async () =>
+    (await doctor(url)).fine.includes(`members: ${count} nodes answer`),
+  );
+
+test("nodes with other settings, clocks and releases are named", async () => {
+  const folder = await testFolder();
+  const { url, peer: first } = await serve(folder);
+  await until("all checks pass", async () => (await doctor(url)).failures.length === 0);
+  const fast = [process.execPath, "--preload", FAST_CLOCK, MAIN];
+  const { peer: second } = await serve(folder, ["--keep-age", "60m"], fast);
+  const released = await FIRST_RELEASE.extract(join(folder, "released"));
+  const { peer: third } = await serve(folder, [], [process.execPath, released]);
+  await untilMembers(url, 3);
+  const { failures, fine } = await doctor(url);
+  expect(failures).toEqual([
+    expect.stringMatching(
+      new RegExp(`^nodes' clocks: ${second} is (59|60)\\.\\d s ahead of ${first}: set the`),
+    ),
+    `settings: --keep-age is not set at ${first}, 1h at ${second}: give all nodes the same`,
+  ]);
+  expect(fine).toContain(`leader: ${first}, as all nodes say`);
+  const release = `warning: \\S+ at ${first}, ${second}, unknown at ${third}: finish the update$`;
+  expect(fine.find((text) => text.startsWith("releases: "))).toMatch(new RegExp(release));
+  expect(fine.find((text) => text.startsWith("limits: "))).toMatch(
+    /has \d+ of \d+ MB memory in use, [\d.]+ processors, \d+ of \d+ files open$/,
+  );
+});
+
+test("a lease that has not expired is reported with its holder and its end", async () => {
+  const folder = await testFolder();
+  const { process } = await serve(folder, ["--lease", "20s"]);
+  process.child.kill("SIGKILL");
+  await process.ended();
+  const { stdout, code } = await cli(["doctor", "--store", `sqlite:${folder}/hedgerow.db`]);
+  expect(code).toBe(1);
+  const [, seconds] =
+    /FAIL +lease +\S+ held it, no longer renews it, and takes no connection: wait: another node may take over in (\d+)\.\d s/.exec(
+      stdout,
+    ) ?? [];
+  expect(Number(seconds)).toBeWithin(5, 15);
+});
+
+test("a stopped node, and a leader that is cut off, are reported with the nodes that reach them", async () => {
+  const folder = await testFolder();
+  const flags = ["--stop-with-stdin"];
+  const { process: leader, url, peer: first } = await serve(folder, flags);
+  await serve(folder, flags);
+  const { process: last, peer: third } = await serve(folder, flags);
+  await untilMembers(url, 3);
+  last.child.kill("SIGSTOP");
+  expect((await doctor(url)).failures).toContain(
+    `members: no node reaches ${third}: see whether it runs, and its log`,
+  );
+  last.child.kill("SIGCONT");
+  await untilMembers(url, 3);
+
+  leader.child.stdin.write(`${ORDERS.cutOff}\n`);
+  leader.child.stdin.flush();
+  const failure = (start: string) =>
+    until(start, async () => (await doctor(url)).failures.find((text) => text.startsWith(start)));
+  await failure(`members: ${first} reaches none of the other 2 nodes`);
+  const split = await failure("leader: the nodes are split");
+  expect(split).toContain(`(${first}: `);
+  expect(split).toMatch(/; the store: 127\.0\.0\.1:\d+\)/);
+});

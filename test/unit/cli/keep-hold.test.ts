@@ -1,0 +1,135 @@
+import { expect, test } from "bun:test";
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import fc from "fast-check";
+import { RemoteHold, type RemoteHoldOptions } from "../../../src/cli/hold/remote-hold.ts";
+import { leaseTiming } from "../../../src/lease/timing.ts";
+import { Machine, MAX_DRIFT } from "../../simulation/world/machine.ts";
+import { Scheduler } from "../../simulation/world/scheduler.ts";
+
+const LEASE_MS = 2_000;
+const timing = leaseTiming(LEASE_MS);
+
+/** What happens to one renewal. All times are in milliseconds of the simulated world. */
+interface Fate {
+  readonly thereMs: number;
+  /** The request or its response does not arrive. */
+  readonly lost: boolean;
+  /** Pause of the node between its read of the claim and its response. */
+  readonly stoppedMs: number;
+  readonly backMs: number;
+}
+
+interface World {
+  readonly fates: readonly Fate[];
+  readonly nodeRate: number;
+  readonly callerRate: number;
+  /** Delay of the grant. */
+  readonly grantMs: number;
+  /** Time of the node's last renewal. */
+  readonly lastRenewalAt: number;
+  /** Start and duration of a pause of the caller, which does nothing meanwhile. */
+  readonly pause: readonly [number, number];
+}
+
+/**
+ * Returns whether the caller believed that it held the claim, until when, and when another caller could acquire the
+ * claim at the earliest. With `control`, the caller counts a lease from when it reads the response.
+ */
+function believed(world: World, control = false) {
+  const scheduler = new Scheduler();
+  const caller = new Machine(scheduler, world.callerRate);
+  let renewedAt = 0;
+  const renewEveryMs = timing.renewEveryMs / world.nodeRate;
+  for (let at = 0; at <= world.lastRenewalAt; at += renewEveryMs) {
+    scheduler.at(at, () => (renewedAt = at));
+  }
+  // The database's clock has the maximum speed.
+  const last = Math.floor(world.lastRenewalAt / renewEveryMs) * renewEveryMs;
+  const freeAt = last + timing.takeOverAgeMs / (1 + MAX_DRIFT);
+  const heldForMs = () => Math.max(0, timing.holdMs - (scheduler.now - renewedAt) * world.nodeRate);
+  const fates = world.fates[Symbol.iterator]();
+  const renew: RemoteHoldOptions["renew"] = (timeoutMs) =>
+    new Promise((resolve, reject) => {
+      const fate = fates.next().value ?? { thereMs: 0, lost: true, stoppedMs: 0, backMs: 0 };
+      const sentAt = caller.now();
+      const late = caller.schedule(timeoutMs, () => reject(new Error("late")));
+      if (fate.lost) return;
+      scheduler.after(fate.thereMs, () => {
+        const forMs = Math.floor(heldForMs());
+        scheduler.after(fate.stoppedMs + fate.backMs, () =>
+          caller.arrive(() => {
+            late.cancel();
+            resolve(durationFromMs(control ? forMs + caller.now() - sentAt : forMs));
+          }),
+        );
+      });
+    });
+  let begun = false;
+  let until = 0;
+  scheduler.at(world.grantMs, () => {
+    const signal = new AbortController().signal;
+    const forMs = Math.floor(timing.holdMs);
+    const kept = new RemoteHold({ clock: caller, renew, forMs, signal });
+    void kept.confirmed().then(async (confirmed) => {
+      if (!confirmed) return;
+      begun = true;
+      await kept.untilOver();
+      until = scheduler.now;
+    });
+  });
+  const [stoppedAt, stoppedMs] = world.pause;
+  scheduler.at(stoppedAt, () => caller.pause());
+  scheduler.at(stoppedAt + stoppedMs, () => caller.resume());
+  scheduler.runUntil(60_000);
+  return { begun, until, freeAt };
+}
+
+const rate = fc.double({ min: 1 - MAX_DRIFT, max: 1 + MAX_DRIFT, noNaN: true });
+/** Mostly short, sometimes longer than a lease. */
+const delay = fc.oneof(
+  { weight: 4, arbitrary: fc.nat(20) },
+  { weight: 1, arbitrary: fc.nat(3 * LEASE_MS) },
+);
+const fate = fc.record({
+  thereMs: delay,
+  lost: fc.oneof({ weight: 4, arbitrary: fc.constant(false) }, fc.boolean()),
+  stoppedMs: delay,
+  backMs: delay,
+});
+const worlds = fc.record({
+  fates: fc.array(fate, { maxLength: 40 }),
+  nodeRate: rate,
+  callerRate: rate,
+  grantMs: delay,
+  lastRenewalAt: fc.nat(20_000),
+  pause: fc.tuple(fc.nat(20_000), delay),
+});
+
+/** Whether the caller believed in its claim for too long. A paused caller may notice the end when it resumes. */
+function tooLong(world: World, { until, freeAt }: ReturnType<typeof believed>): boolean {
+  const [stoppedAt, stoppedMs] = world.pause;
+  const resumedAt = stoppedAt + stoppedMs;
+  const asleep = stoppedAt <= freeAt && freeAt <= resumedAt;
+  return until > Math.max(freeAt, asleep ? resumedAt : 0);
+}
+
+test("with any delay, loss or pause, a client stops believing in its claim before another can acquire it", () => {
+  let begun = 0;
+  fc.assert(
+    fc.property(worlds, (world) => {
+      const found = believed(world);
+      if (found.begun) begun++;
+      expect(tooLong(world, found)).toBe(false);
+    }),
+    { numRuns: 2_000 },
+  );
+  expect(begun).toBeGreaterThan(500);
+});
+
+test("control: a client that counts from when it reads a response continues for too long", () => {
+  const found = fc.check(
+    fc.property(worlds, (world) => !tooLong(world, believed(world, true))),
+    { numRuns: 5_000 },
+  );
+  expect(found.failed).toBe(true);
+});

@@ -1,0 +1,109 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { atEnd } from "../../kit/at-end.ts";
+
+const MAIN = join(import.meta.dir, "../../../src/main.ts");
+
+/** The command that runs the program from its source. */
+export const PROGRAM = [process.execPath, MAIN];
+
+/** The program in a real process, with its output so far. */
+export class Process {
+  readonly child: Bun.Subprocess<"pipe", "pipe", "pipe">;
+  stdout = "";
+  stderr = "";
+  readonly #read: Promise<unknown>;
+
+  constructor(
+    argv: readonly string[],
+    folder: string,
+    env: Readonly<Record<string, string>> = {},
+    program: readonly string[] = PROGRAM,
+  ) {
+    this.child = Bun.spawn([...program, ...argv], {
+      cwd: folder,
+      env: { ...process.env, TMPDIR: folder, ...env },
+      stdin: "pipe",
+      stdout: "pipe",
+      stderr: "pipe",
+    });
+    this.#read = Promise.all([
+      collect(this.child.stdout, (text) => (this.stdout += text)),
+      collect(this.child.stderr, (text) => (this.stderr += text)),
+    ]);
+  }
+
+  /** Resolves with the exit code; null: a signal ended the process. */
+  async ended(): Promise<number | null> {
+    await Promise.all([this.child.exited, this.#read]);
+    return this.child.exitCode;
+  }
+}
+
+async function collect(
+  stream: ReadableStream<Uint8Array>,
+  take: (text: string) => void,
+): Promise<void> {
+  const decoder = new TextDecoder();
+  for await (const chunk of stream) take(decoder.decode(chunk, { stream: true }));
+}
+
+/** Returns the first true result of `condition`. Throws an error with `what` if there is none in time. */
+export async function until<T>(
+  what: string,
+  condition: () => T | Promise<T>,
+  withinMs = 25_000,
+): Promise<NonNullable<T>> {
+  const deadline = performance.now() + withinMs;
+  for (;;) {
+    const met = await condition();
+    if (met) return met;
+    if (performance.now() > deadline) throw new Error(`${what}: not within ${withinMs} ms`);
+    await Bun.sleep(10);
+  }
+}
+
+/** A new folder, which is removed when the test ends. */
+export async function testFolder(): Promise<string> {
+  const folder = await mkdtemp(join(tmpdir(), "hedgerow-cli-test-"));
+  atEnd(() => rm(folder, { recursive: true, force: true }));
+  return folder;
+}
+
+/** Calls `use` with a new folder, and removes the folder. */
+export async function inFolder<T>(use: (folder: string) => Promise<T>): Promise<T> {
+  const folder = await mkdtemp(join(tmpdir(), "hedgerow-cli-test-"));
+  try {
+    return await use(folder);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/** The first of `count` successive ports that are free now. */
+export function freePorts(count: number): number {
+  for (;;) {
+    const first = 20_000 + Math.floor(Math.random() * 12_000);
+    const ports = Array.from({ length: count }, (_, index) => first + index);
+    if (ports.every(isFree)) return first;
+  }
+}
+
+function isFree(port: number): boolean {
+  try {
+    Bun.listen({ hostname: "127.0.0.1", port, socket: { data() {} } }).stop(true);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+export function isAlive(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch {
+    return false;
+  }
+}

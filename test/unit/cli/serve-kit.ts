@@ -1,0 +1,40 @@
+import { atEnd } from "../../kit/at-end.ts";
+import { Process, until } from "./process-kit.ts";
+
+/** Listeners at free ports. */
+export const ANY_PORTS = ["--peer-addr", "127.0.0.1:0", "--http-addr", "127.0.0.1:0"];
+
+/** A process that is killed when the test ends. */
+export function startProcess(...given: ConstructorParameters<typeof Process>): Process {
+  const process = new Process(...given);
+  atEnd(() => {
+    process.child.kill("SIGKILL");
+    return process.ended();
+  });
+  return process;
+}
+
+export interface ServedNode {
+  readonly process: Process;
+  /** URL of the HTTP listener. */
+  readonly url: string;
+  /** Address of the peer listener. */
+  readonly peer: string;
+}
+
+/** Starts `hedgerow serve` at free ports, and waits until the node is ready. */
+export async function serve(
+  folder: string,
+  flags: readonly string[] = [],
+  program?: readonly string[],
+): Promise<ServedNode> {
+  const argv = ["serve", ...ANY_PORTS, "--lease", "2s", ...flags];
+  const process = startProcess(argv, folder, {}, program);
+  const [, url = "", peer = ""] = await until("the node serves", () => {
+    if (process.child.exitCode !== null) throw new Error(`the node ended: ${process.stderr}`);
+    return /serving.*?(https?:[^\s"]+).*?peer\W+([^\s"]+)/.exec(process.stderr);
+  });
+  const tls = { rejectUnauthorized: false };
+  await until("the node is ready", async () => (await fetch(`${url}/readyz`, { tls })).ok);
+  return { process, url, peer };
+}

@@ -1,0 +1,74 @@
+import { expect, test } from "bun:test";
+import { readdir } from "node:fs/promises";
+import { join } from "node:path";
+import { runProgram } from "../../../src/cli/program.ts";
+import { cliKit } from "./cli-kit.ts";
+import { freePorts, testFolder, until } from "./process-kit.ts";
+import { ANY_PORTS, serve, startProcess } from "./serve-kit.ts";
+import { withServer } from "./server-kit.ts";
+
+test.each(["--http-addr", "--peer-addr"])(
+  "C9: serve with a busy port in %s names the flag, exits with 1 and listens nowhere",
+  async (flag) => {
+    using busy = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
+    const http = `127.0.0.1:${freePorts(1)}`;
+    const folder = await testFolder();
+    const flags = ["--http-addr", http, flag, `127.0.0.1:${busy.port}`];
+    const process = startProcess(["serve", ...ANY_PORTS, ...flags], folder);
+    expect(await process.ended()).toBe(1);
+    const line = new RegExp(`^hedgerow serve: ${flag} \\S+ (port \\d+ )?is in use: .+\\n$`, "m");
+    expect(process.stderr).toMatch(line);
+    await expect(fetch(`http://${http}/livez`)).rejects.toThrow();
+    if (flag === "--http-addr") expect(await readdir(folder)).toEqual([]);
+  },
+);
+
+test("a signal that comes before the start ends serve", async () => {
+  const store = `sqlite:${join(await testFolder(), "x.db")}`;
+  const { context, stop } = cliKit(["serve", ...ANY_PORTS, "--store", store]);
+  stop.abort();
+  expect(await runProgram(context)).toBe(0);
+});
+
+test.each(["SIGTERM", "SIGINT", "SIGHUP"] as const)("%s ends serve with 0", async (signal) => {
+  const { process } = await serve(await testFolder());
+  process.child.kill(signal);
+  expect(await process.ended()).toBe(0);
+  expect(process.stderr).toContain("stopping");
+  expect(process.stdout).toBe("");
+});
+
+test("a client command exits at once after its output", async () => {
+  const folder = await testFolder();
+  await withServer({}, async (url) => {
+    const command = startProcess(["leader", "--server", url], folder);
+    await until("the output", () => command.stdout !== "");
+    const printedAt = performance.now();
+    expect(await command.ended()).toBe(0);
+    // main.ts ends a process with leaked handles after 3 s.
+    expect(performance.now() - printedAt).toBeLessThan(2_500);
+  });
+});
+
+test("C11: the demo endpoints reply in the node's name, and no level logs a value", async () => {
+  const folder = await testFolder();
+  const { process, url } = await serve(folder, ["--log-level", "debug", "--log-format", "json"]);
+  const reply = async (path: string, body: string) =>
+    (await fetch(`${url}${path}`, { method: "POST", body })).text();
+  expect(await reply("/put", "k s3cret")).toMatch(/^put: sender=.+, key=k, value=s3cret\n$/);
+  expect(await reply("/get", "k")).toContain("value=[{Key:k Value:s3cret Timestamp:");
+  expect(await reply("/send", "s3cret")).toMatch(
+    /^sender=(.+), reply=leader \[\1\/127\.0\.0\.1:\d+\] received the message \[s3cret\] on \S+Z\n$/,
+  );
+  expect(await reply("/broadcast", "s3cret")).toMatch(
+    /^broadcast: sender=(.+), reply=node \[\1\/127\.0\.0\.1:\d+\] received the broadcast message \[s3cret\] on \S+Z\n$/,
+  );
+  expect(await reply("/put", "s3cret")).not.toContain("value=");
+
+  process.child.kill("SIGTERM");
+  await process.ended();
+  const lines = process.stderr.trimEnd().split("\n");
+  const messages = lines.map((line) => (JSON.parse(line) as { message: string }).message);
+  expect(messages.filter((message) => message === "http request").length).toBeGreaterThan(4);
+  expect(process.stderr).not.toContain("s3cret");
+});

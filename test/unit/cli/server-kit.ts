@@ -1,0 +1,19 @@
+import type * as api from "../../../src/node/api.ts";
+import { serveNode } from "../http/serve-node.ts";
+import { cli } from "./cli-kit.ts";
+
+/** Serves a fake node over HTTP while `use` runs. */
+export async function withServer<T>(
+  replaced: Partial<api.HedgerowNode>,
+  use: (url: string) => Promise<T>,
+): Promise<T> {
+  const listener = serveNode(replaced);
+  try {
+    return await use(`http://${listener.address}`);
+  } finally {
+    await listener.stop();
+  }
+}
+
+export const run = (replaced: Partial<api.HedgerowNode>, ...argv: string[]) =>
+  withServer(replaced, (url) => cli([...argv, "--server", url]));

@@ -1,0 +1,30 @@
+import { expect, test } from "bun:test";
+import { CLIENT_FLAGS, SERVE_FLAGS } from "../../../src/cli/flags.ts";
+import { variableWarnings } from "../../../src/cli/serve/unknown-variables.ts";
+
+const flags = { ...SERVE_FLAGS, ...CLIENT_FLAGS };
+const warnings = (...names: string[]) =>
+  variableWarnings(Object.fromEntries(names.map((name) => [name, "x"])), flags);
+
+test("a mistyped variable is reported with the nearest name", () => {
+  expect(warnings("HEDGEROW_LEESE", "HEDGEROW_SPIL_MEMORY", "HEDGEROW_MAX_STREAM")).toEqual([
+    "HEDGEROW_LEESE is no setting and has no effect: set HEDGEROW_LEASE",
+    "HEDGEROW_SPIL_MEMORY is no setting and has no effect: set HEDGEROW_SPILL_MEMORY",
+    "HEDGEROW_MAX_STREAM is no setting and has no effect: set HEDGEROW_MAX_STREAMS",
+  ]);
+});
+
+test("known variables, those of other programs and Kubernetes' service links are not reported", () => {
+  const links = ["HEDGEROW", "HEDGEROW_GRPC", "HEDGEROW_HTTP", "HEDGEROW_PEERS"].flatMap((name) => [
+    `${name}_SERVICE_HOST`,
+    `${name}_SERVICE_PORT`,
+    `${name}_SERVICE_PORT_HTTP`,
+    `${name}_PORT`,
+    `${name}_PORT_8080_TCP`,
+    `${name}_PORT_8080_TCP_PROTO`,
+    `${name}_PORT_8080_TCP_PORT`,
+    `${name}_PORT_8080_TCP_ADDR`,
+  ]);
+  const others = ["HEDGEROW_LONG", "HEDGEROW_LOCK_TOKEN", "HEDGEROW_SEMAPHORE_OWNER", "PATH"];
+  expect(warnings(...links, ...others, "HEDGEROW_LEASE", "HEDGEROW_SERVER")).toEqual([]);
+});

@@ -1,0 +1,177 @@
+import { expect, test } from "bun:test";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { RealNode } from "../../fuzz/kit/real-node.ts";
+import { Collector } from "../observe/collector.ts";
+import { type Exposed, parseExposition, sampleOf } from "../observe/exposition.ts";
+
+const SECRET = "only-the-store-knows-this";
+
+/** The metrics of a node and its process. */
+async function page({ ask }: Pick<RealNode, "ask">): Promise<string> {
+  const response = await ask(new Request("http://127.0.0.1/metrics"));
+  expect(response.status).toBe(200);
+  expect(response.headers.get("content-type")).toBe("text/plain; version=0.0.4; charset=utf-8");
+  return response.text();
+}
+
+/** The metric's row in docs/METRICS.md: name with labels, and meaning. */
+function rowOf([name, { labels, help }]: [string, Exposed]): string[] {
+  const braced = labels.size === 0 ? "" : `{${[...labels].join()}}`;
+  return [`\`${name}${braced}\``, help];
+}
+
+/** Type of a metric by the rule in docs/METRICS.md. */
+function typeOf(name: string): string {
+  if (name.endsWith("_total")) return "counter";
+  return name.endsWith("_duration_seconds") ? "histogram" : "gauge";
+}
+
+async function documented(): Promise<string[][]> {
+  const text = await Bun.file(join(import.meta.dir, "../../../docs/METRICS.md")).text();
+  const table = /<!-- metrics -->(.*)<!-- end of metrics -->/s.exec(text)?.[1] ?? "";
+  const rows = table.split("\n").filter((line) => line.startsWith("| `"));
+  return rows.map((row) =>
+    row
+      .split("|")
+      .slice(1, -1)
+      .map((cell) => cell.trim()),
+  );
+}
+
+test("docs/METRICS.md lists exactly the exposed metrics; the library's text lacks those of the process", async () => {
+  await using real = await RealNode.start();
+  const exposed = [...parseExposition(await page(real))];
+  expect((await documented()).toSorted()).toEqual(exposed.map(rowOf).toSorted());
+  for (const [name, { type }] of exposed) expect([name, type]).toEqual([name, typeOf(name)]);
+  const own = exposed.map(([name]) => name).filter((name) => name.startsWith("hedgerow_"));
+  expect([...parseExposition(await real.node.metrics()).keys()]).toEqual(own);
+});
+
+test("calls are counted by outcome; users' keys, values and names never appear", async () => {
+  await using real = await RealNode.start();
+  const { node } = real;
+  await node.put(SECRET, SECRET);
+  await node.get(SECRET);
+  await node.put("", SECRET).catch(() => {});
+  await node.send(SECRET);
+  await node.sendToLeader(SECRET);
+  await node.broadcast(SECRET);
+  const lock = await node.lock(SECRET).acquire();
+  await using permit = await node.semaphore(SECRET, 2).acquire({ owner: SECRET });
+  const again = node.semaphore(SECRET, 2).tryAcquire({ owner: SECRET });
+  await again.catch(() => {});
+  const text = await page(real);
+  expect(text).not.toContain(SECRET);
+  const metrics = parseExposition(text);
+  const calls = (call: string, code: string) =>
+    sampleOf(metrics, "hedgerow_calls_total", `{call="${call}",code="${code}"}`);
+  for (const call of ["put", "get", "broadcast", "lock", "semaphore"])
+    expect([call, calls(call, "ok")]).toEqual([call, 1]);
+  expect(calls("send", "ok")).toBe(2);
+  expect(calls("put", "invalid_argument")).toBe(1);
+  expect(calls("semaphore", "already_held")).toBe(1);
+  const duration = (of: string) => sampleOf(metrics, "hedgerow_call_duration_seconds", of);
+  expect(duration('_count{call="put"}')).toBe(2);
+  expect(duration('_sum{call="put"}')).toBeGreaterThan(0);
+  const held = (kind: string) => sampleOf(metrics, "hedgerow_claims_held", `{kind="${kind}"}`);
+  expect([held("lock"), held("permit")]).toEqual([1, 1]);
+  expect(permit.owner).toBe(SECRET);
+  const store = (call: string) =>
+    sampleOf(metrics, "hedgerow_store_calls_total", `{call="${call}",code="ok"}`);
+  expect(store("log_append")).toBe(2); // the put, and before it the cluster's certificate authority
+  expect(store("lock_acquire")).toBe(2); // the leader's and the user's
+  expect(store("semaphore_change")).toBe(1);
+  const watching = node.watch("watched");
+  const next = watching.next();
+  await using spilled = node.spill("spilled");
+  await spilled.writer().append(SECRET);
+  const during = parseExposition(await page(real));
+  expect(sampleOf(during, "hedgerow_watches")).toBe(1);
+  expect(sampleOf(during, "hedgerow_spill_stores")).toBe(1);
+  expect(sampleOf(during, "hedgerow_spill_used_bytes", '{medium="memory"}')).toBeGreaterThan(0);
+  await watching.return?.();
+  await next;
+  await lock.release();
+  const after = parseExposition(await page(real));
+  expect(sampleOf(after, "hedgerow_claims_held", '{kind="lock"}')).toBe(0);
+  expect(sampleOf(after, "hedgerow_watches")).toBe(0);
+});
+
+test("the leader reports that it leads, and for how long", async () => {
+  await using real = await RealNode.start();
+  const metrics = parseExposition(await page(real));
+  expect(sampleOf(metrics, "hedgerow_is_leader")).toBe(1);
+  expect(sampleOf(metrics, "hedgerow_lease_transitions_total", '{to="gained"}')).toBe(1);
+  const token = sampleOf(metrics, "hedgerow_leader_token_timestamp_seconds");
+  expect(Math.round(1e6 * token)).toBe(Number(real.node.token));
+  expect(Math.abs(Date.now() / 1e3 - token)).toBeLessThan(60);
+  const remaining = sampleOf(metrics, "hedgerow_lease_remaining_seconds");
+  expect(remaining).toBeGreaterThan(0);
+  expect(remaining).toBeLessThan(2);
+  const renewed = sampleOf(metrics, "hedgerow_lease_renewed_timestamp_seconds");
+  expect(Math.abs(renewed - token)).toBeLessThan(2);
+  const started = sampleOf(metrics, "process_start_time_seconds");
+  expect(started).toBeLessThanOrEqual(token);
+  expect(sampleOf(metrics, "process_resident_memory_bytes")).toBeGreaterThan(1e7);
+  expect(sampleOf(metrics, "process_open_fds")).toBeGreaterThan(3);
+});
+
+test("a node without a store exposes its own metrics", async () => {
+  await using node = await Hedgerow.start({ store: "none", address: "127.0.0.1:0", tls: "none" });
+  const metrics = parseExposition(await node.metrics());
+  expect(sampleOf(metrics, "hedgerow_cluster_node_gossip_alive_peers")).toBe(1);
+  expect([...metrics.keys()].filter((name) => /leader|lease|claims|log_/.test(name))).toEqual([]);
+  expect(sampleOf(metrics, "hedgerow_store_calls_total", '{call="ping",code="ok"}')).toBe(0);
+});
+
+const missing = Bun.which("promtool") === null ? "there is no promtool (prometheus)" : null;
+if (missing !== null) process.stderr.write(`SKIPPED: promtool check metrics: ${missing}\n`);
+
+async function promtool(args: readonly string[], stdin: string) {
+  const tool = Bun.spawn(["promtool", ...args], {
+    stdin: new Blob([stdin]),
+    stdout: "pipe",
+    stderr: "pipe",
+  });
+  const [said, warned] = await Promise.all([
+    new Response(tool.stdout).text(),
+    new Response(tool.stderr).text(),
+  ]);
+  return { said, warned, code: await tool.exited };
+}
+
+test.skipIf(missing !== null)("promtool reports no problem", async () => {
+  await using real = await RealNode.start();
+  await real.node.put("key", "value");
+  const checked = await promtool(["check", "metrics"], await page(real));
+  expect(checked).toEqual({ said: "", warned: "", code: 0 });
+});
+
+/** The page with a time for each sample, which promtool needs to import them. */
+function timed(page: string): string {
+  return page.replace(/^([^#\n].*?)(?= # |$)/gm, `$1 ${1_735_787_045}`);
+}
+
+test.skipIf(missing !== null)("promtool imports the page in OpenMetrics' format", async () => {
+  using collector = new Collector();
+  await using real = await RealNode.start(undefined, { otlpEndpoint: collector.url });
+  await real.node.put("key", "value");
+  const accept = "application/openmetrics-text;version=1.0.0;q=0.5,text/plain;version=0.0.4;q=0.2";
+  const response = await real.ask(new Request("http://127.0.0.1/metrics", { headers: { accept } }));
+  expect(response.headers.get("content-type")).toStartWith("application/openmetrics-text");
+  const text = await response.text();
+  const exemplar =
+    /^hedgerow_call_duration_seconds_bucket\{call="put",.* # \{trace_id="(\w{32})"\}/m;
+  expect(exemplar.exec(text)?.[1]).toBeDefined();
+  const folder = await mkdtemp(join(tmpdir(), "hedgerow-openmetrics-"));
+  try {
+    const words = ["tsdb", "create-blocks-from", "openmetrics", "/dev/stdin", folder];
+    const imported = await promtool(words, timed(text));
+    expect(imported).toMatchObject({ code: 0, warned: "" });
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+});

@@ -1,0 +1,64 @@
+import { expect, test } from "bun:test";
+import { Code, ConnectError } from "@connectrpc/connect";
+import type { ClientTokens } from "../../../src/http/access/access.ts";
+import { StreamTerminator } from "../../../src/http/stream-terminator.ts";
+import { tokensOf } from "../../../src/http/access/tokens.ts";
+
+const WATCH = "/hedgerow.v1.HedgerowService/WatchLog";
+const HOLD = "/hedgerow.v1.HedgerowService/HoldLock";
+const HEALTH = "/grpc.health.v1.Health/Watch";
+
+const call = (path: string, token: string) => ({ path, authorization: `Bearer ${token}` });
+const codeOf = ({ reason }: AbortSignal) =>
+  reason instanceof ConnectError ? reason.code : undefined;
+
+/** Tokens that a test replaces with `list`. */
+function changing() {
+  let current = tokensOf([{ token: "a", permission: "write" }]);
+  const followers = new Set<() => void>();
+  const tokens: ClientTokens = {
+    permissionOf: (token) => current.permissionOf(token),
+    onChange(changed) {
+      followers.add(changed);
+      return () => void followers.delete(changed);
+    },
+  };
+  const list = (listed: Parameters<typeof tokensOf>[0]) => {
+    current = tokensOf(listed);
+    for (const changed of followers) changed();
+  };
+  return { tokens, list, followers };
+}
+
+test("a stream ends only when its token loses the necessary permission", () => {
+  const { tokens, list } = changing();
+  const ends = new StreamTerminator(tokens);
+  const [watch, hold, health] = [WATCH, HOLD, HEALTH].map((path) =>
+    ends.signalFor(call(path, "a")),
+  );
+  expect(ends.signalFor(call(WATCH, "a"))).toBe(watch as AbortSignal);
+  const b = { token: "b", permission: "read" } as const;
+  list([{ token: "a", permission: "write" }, b]);
+  const other = ends.signalFor(call(WATCH, "b"));
+  expect([watch, hold, health].map((signal) => signal?.aborted)).toEqual([false, false, false]);
+  list([{ token: "a", permission: "read" }, b]);
+  expect(codeOf(hold as AbortSignal)).toBe(Code.PermissionDenied);
+  expect(watch?.aborted).toBe(false);
+  list([b]);
+  expect(codeOf(watch as AbortSignal)).toBe(Code.Unauthenticated);
+  expect([other.aborted, health?.aborted]).toEqual([false, false]);
+  list([{ token: "a", permission: "write" }, b]);
+  expect(ends.signalFor(call(WATCH, "a")).aborted).toBe(false); // the token is valid again
+});
+
+test("at a stop all streams end, and token changes are no longer followed", () => {
+  const { tokens, followers } = changing();
+  for (const asked of [tokens, null]) {
+    const ends = new StreamTerminator(asked);
+    const watch = ends.signalFor(call(WATCH, "a"));
+    ends.stop();
+    expect(codeOf(watch)).toBe(Code.Unavailable);
+    expect(codeOf(ends.signalFor(call(HOLD, "a")))).toBe(Code.Unavailable);
+  }
+  expect(followers.size).toBe(0);
+});

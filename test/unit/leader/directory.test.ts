@@ -1,0 +1,15 @@
+import { expect, test } from "bun:test";
+import { LeaderDirectory } from "../../../src/leader/directory.ts";
+
+test("a hint counts only while no other cluster's node is at its address", () => {
+  const foreign = new Set<string>();
+  const directory = new LeaderDirectory((address) => foreign.has(address));
+  const first = { address: "a:1", token: 1, released: false };
+  directory.learn(first);
+  expect(directory.leader).toEqual(first);
+  foreign.add("a:1");
+  expect([directory.leader, directory.newest]).toEqual([null, null]);
+  const next = { address: "b:1", token: 2, released: false };
+  directory.learn(next);
+  expect(directory.leader).toEqual(next);
+});

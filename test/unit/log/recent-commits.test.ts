@@ -1,0 +1,133 @@
+import { expect, test } from "bun:test";
+import fc from "fast-check";
+import { HedgerowError } from "../../../src/errors.ts";
+import {
+  type CommitsAnswer,
+  RecentCommits,
+  type SeenCommits,
+} from "../../../src/log/watch/recent-commits.ts";
+import { Machine } from "../../simulation/world/machine.ts";
+import { Scheduler } from "../../simulation/world/scheduler.ts";
+
+const NOTHING: SeenCommits = { token: 0, since: 0 };
+const WAIT_MS = 10_000;
+
+const entries = (...keys: string[]) => keys.map((key) => ({ key }));
+
+function setUp() {
+  const scheduler = new Scheduler();
+  const commits = new RecentCommits(new Machine(scheduler));
+  const ask = (token: number, keys: string[], seen: SeenCommits, signal?: AbortSignal) =>
+    commits.next(token, keys, seen, WAIT_MS, signal);
+  /** Lets all waits time out. Returns the number of timers that were left. */
+  const timeOut = () => {
+    const before = scheduler.events;
+    scheduler.runUntil(scheduler.now + WAIT_MS);
+    return scheduler.events - before;
+  };
+  return { commits, ask, timeOut };
+}
+
+/** Returns the promise's value, or "waiting" if it has not settled. */
+async function settled<T>(promise: Promise<T>): Promise<T | "waiting"> {
+  const turn = new Promise<"waiting">((resolve) => setImmediate(() => resolve("waiting")));
+  return await Promise.race([promise, turn]);
+}
+
+test("a node without a token is told of all its keys at once, then of new writes", async () => {
+  const { commits, ask } = setUp();
+  commits.add(7, entries("x"));
+  const first = (await settled(ask(7, ["a", "b"], NOTHING))) as CommitsAnswer;
+  expect(first.keys).toEqual(["a", "b"]);
+  const next = ask(7, ["a", "b"], first);
+  expect(await settled(next)).toBe("waiting");
+  commits.add(7, entries("x", "y"));
+  expect(await settled(next)).toBe("waiting");
+  commits.add(7, entries("b", "x"));
+  expect(await settled(next)).toMatchObject({ keys: ["b"], token: 7 });
+});
+
+test("writes between two requests are reported by the second request, each key once", async () => {
+  const { commits, ask } = setUp();
+  const first = await ask(7, ["a", "b", "c"], NOTHING);
+  commits.add(7, entries("a", "x"));
+  commits.add(7, entries("a", "c"));
+  const { keys } = (await settled(ask(7, ["a", "b", "c"], first))) as CommitsAnswer;
+  expect(keys.toSorted()).toEqual(["a", "c"]);
+});
+
+test("a key that joins the request later is reported if it was written since the last response", async () => {
+  const { commits, ask } = setUp();
+  const first = await ask(7, ["a"], NOTHING);
+  commits.add(7, entries("late"));
+  expect(await settled(ask(7, ["a", "late"], first))).toMatchObject({ keys: ["late"] });
+});
+
+test("under another token all keys are reported, also to waiting nodes", async () => {
+  const { commits, ask } = setUp();
+  const first = await ask(7, ["a"], NOTHING);
+  const waiting = ask(7, ["a"], first);
+  commits.add(8, entries("x"));
+  expect(await settled(waiting)).toMatchObject({ keys: ["a"], token: 8 });
+  expect(await settled(ask(8, ["a"], first))).toMatchObject({ keys: ["a"], token: 8 });
+  // After a change of the token and back, the records of the first token are incomplete.
+  const second = await ask(8, ["a"], first);
+  commits.add(7, entries("x"));
+  commits.add(8, entries(...Array.from({ length: 20 }, () => "x")));
+  expect(await settled(ask(8, ["a"], second))).toMatchObject({ keys: ["a"] });
+});
+
+test("a node that asks too late is told of all its keys", async () => {
+  const { commits, ask } = setUp();
+  const first = await ask(7, ["a"], NOTHING);
+  for (let i = 0; i < 4_097; i++) commits.add(7, entries("x"));
+  expect(await settled(ask(7, ["a"], first))).toMatchObject({ keys: ["a"] });
+});
+
+test("a wait ends with its timeout, its caller or the term, without leaks", async () => {
+  const { commits, ask, timeOut } = setUp();
+  const first = await ask(7, ["a"], NOTHING);
+  const timed = ask(7, ["a"], first);
+  expect(timeOut()).toBe(1);
+  expect(await settled(timed)).toMatchObject({ keys: [] });
+  const leaving = new AbortController();
+  const left = ask(7, ["a"], first, leaving.signal);
+  leaving.abort();
+  expect(await settled(left)).toMatchObject({ keys: [] });
+  expect(await settled(ask(7, ["a"], first, leaving.signal))).toMatchObject({ keys: [] });
+  const lost = ask(7, ["a"], first);
+  commits.end(new HedgerowError("not_leader", "no longer"));
+  await expect(lost).rejects.toMatchObject({ code: "not_leader" });
+  expect(timeOut()).toBe(0);
+});
+
+test("every write is reported, whatever the order of writes and requests", async () => {
+  const step = fc.oneof(
+    fc.record({ write: fc.array(fc.constantFrom("a", "b", "c", "x"), { minLength: 1 }) }),
+    fc.constant("ask" as const),
+    fc.record({ token: fc.constantFrom(7, 8, 9) }),
+  );
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      const { commits, ask, timeOut } = setUp();
+      let token = 7;
+      let seen: CommitsAnswer = { ...NOTHING, keys: [] };
+      /** Written keys that were not reported yet. */
+      const untold = new Set(["a", "b", "c"]);
+      for (const now of steps) {
+        if (now === "ask") {
+          const asked = ask(token, ["a", "b", "c"], seen);
+          timeOut();
+          seen = await asked;
+          expect([...untold].filter((key) => !seen.keys.includes(key))).toEqual([]);
+          untold.clear();
+        } else if ("token" in now) {
+          token = now.token;
+        } else {
+          commits.add(token, entries(...now.write));
+          for (const key of now.write) if (key !== "x") untold.add(key);
+        }
+      }
+    }),
+  );
+});

@@ -1,0 +1,70 @@
+import { expect, test } from "bun:test";
+import { realpath } from "node:fs/promises";
+import { join } from "node:path";
+import { Process, testFolder, until } from "../cli/process-kit.ts";
+import { ANY_PORTS, startProcess } from "../cli/serve-kit.ts";
+
+const IN_POD = { KUBERNETES_SERVICE_HOST: "127.0.0.1" };
+const NO_STORE_WARNING = "no store is given, so each pod is its own cluster";
+
+/** The log of `serve` up to its start. */
+async function serveLog(env: Record<string, string>, flags: readonly string[] = []) {
+  const node = startProcess(["serve", ...ANY_PORTS, ...flags], await testFolder(), env);
+  await until("the node serves", () => node.stderr.includes("serving"));
+  return node.stderr;
+}
+
+/** Runs a program that starts and stops a node. `options` is source code. */
+async function runLibrary(env: Record<string, string>, options: string) {
+  const source = `
+    import { Hedgerow, memoryNetwork } from "${join(import.meta.dir, "../../../src/index.ts")}";
+    await (await Hedgerow.start({ network: memoryNetwork(), ${options} })).stop();`;
+  const folder = await realpath(await testFolder());
+  const program = new Process(["-e", source], folder, env, [process.execPath]);
+  expect(await program.ended(), program.stderr).toBe(0);
+  return { folder, stdout: program.stdout, stderr: program.stderr };
+}
+
+test("X4: names with quotes keep them, and get a warning", async () => {
+  const log = await serveLog({ HEDGEROW_LOCK_NAME: '"orders"\r', HEDGEROW_NAME: "'pod'" });
+  expect(log).toMatch(/WARN +the lock name "orders".* includes its quotes/);
+  expect(log).toMatch(/WARN +the node's name 'pod' includes its quotes/);
+  expect(log).toContain(String.raw`label="locktable/\"orders\""`);
+  const { stderr } = await runLibrary({}, `label: "“blue”"`);
+  expect(stderr).toStartWith("hedgerow: the label “blue” includes its quotes");
+});
+
+test("X4: quotes and spaces around a table or store are removed, without a warning", async () => {
+  const log = await serveLog({
+    HEDGEROW_LOCK_TABLE: '"locks" ',
+    HEDGEROW_LOCK_NAME: " it's ours ",
+    HEDGEROW_STORE: " 'sqlite:given.db'",
+  });
+  expect(log).toContain(`label="locks/it's ours"`);
+  expect(log).toMatch(/store=sqlite:\S+\/given\.db\n/);
+  expect(log).not.toContain("WARN");
+});
+
+test("X4: in a pod, serve warns of the default store, but not of a given one", async () => {
+  expect(await serveLog(IN_POD)).toContain(NO_STORE_WARNING);
+  expect(await serveLog(IN_POD, ["--store=sqlite:./hedgerow.db"])).not.toContain("WARN");
+  expect(await serveLog({ ...IN_POD, HEDGEROW_STORE: "sqlite:a.db" })).not.toContain("WARN");
+});
+
+test("X4: in a pod, `store: undefined` gets a warning even without a logger", async () => {
+  expect((await runLibrary(IN_POD, "store: undefined")).stderr).toContain(NO_STORE_WARNING);
+  expect((await runLibrary(IN_POD, 'store: "sqlite:./hedgerow.db"')).stderr).toBe("");
+  expect((await runLibrary({ KUBERNETES_SERVICE_HOST: "" }, "store: undefined")).stderr).toBe("");
+});
+
+test("X4: the first log line names the store, without its password", async () => {
+  const logger = "logger: { ...console, info: (...line) => console.log(JSON.stringify(line)) }";
+  const { folder, stdout } = await runLibrary({}, logger);
+  expect(stdout).toStartWith(`["starting",{"store":"sqlite:${folder}/hedgerow.db"}]`);
+
+  const store = "postgres://user:secret@127.0.0.1:1/orders";
+  const env = { HEDGEROW_STORE: store, HEDGEROW_LEESE: "a misspelled variable gets a warning" };
+  const node = startProcess(["serve", ...ANY_PORTS], folder, env);
+  const [first] = await until("the first line", () => /.*\n/.exec(node.stderr));
+  expect(first).toMatch(/starting +store=postgres:\/\/127\.0\.0\.1:1\/orders\n/);
+});

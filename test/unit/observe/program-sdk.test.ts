@@ -1,0 +1,195 @@
+import { expect, test } from "bun:test";
+import { join } from "node:path";
+import { context, createTraceState, ROOT_CONTEXT, trace } from "@opentelemetry/api";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import {
+  InMemorySpanExporter,
+  type ReadableSpan,
+  SimpleSpanProcessor,
+  TracerProvider,
+} from "@opentelemetry/sdk-trace";
+import { Hedgerow, type HedgerowOptions } from "../../../src/index.ts";
+import { atEnd } from "../../kit/at-end.ts";
+import { testFolder, until } from "../cli/process-kit.ts";
+import { Collector } from "./collector.ts";
+import { setVariables, withNode } from "./tracing-kit.ts";
+
+/** Registers OpenTelemetry's SDK as a program does, until the test ends. Returns a function for the ended spans. */
+function registerSdk(): () => ReadableSpan[] {
+  const exporter = new InMemorySpanExporter();
+  const spanProcessors = [new SimpleSpanProcessor({ exporter })];
+  trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors }));
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
+  atEnd(() => {
+    trace.disable();
+    context.disable();
+  });
+  return () => exporter.getFinishedSpans();
+}
+
+/** Runs `run` in a span of the program. */
+function inSpan<T>(name: string, run: () => T | Promise<T>): Promise<T> {
+  return trace.getTracer("program").startActiveSpan(name, async (span) => {
+    try {
+      return await run();
+    } finally {
+      span.end();
+    }
+  });
+}
+
+/** For each span of this name, the names from its root: `a > b > c`. */
+function pathsTo(spans: readonly ReadableSpan[], name: string): string[] {
+  const pathOf = (span: ReadableSpan): string => {
+    const parent = spans.find(
+      (each) => each.spanContext().spanId === span.parentSpanContext?.spanId,
+    );
+    return parent === undefined ? span.name : `${pathOf(parent)} > ${span.name}`;
+  };
+  return spans.filter((span) => span.name === name).map(pathOf);
+}
+
+/** Starts two nodes that talk over sockets, so only the messages can carry a trace. */
+async function startPair(options: HedgerowOptions = {}) {
+  const store = `sqlite:${join(await testFolder(), "hedgerow.db")}`;
+  const start = async () => {
+    const node = await Hedgerow.start({ store, address: "127.0.0.1:0", ...options });
+    atEnd(() => node.stop());
+    await until("the node knows the leader", () => node.leader);
+    return node;
+  };
+  const leader = await start();
+  await until("the first node leads", () => leader.isLeader);
+  const follower = await start();
+  await until("both are members", () => [leader, follower].every((n) => n.members().length === 2));
+  return { leader, follower };
+}
+
+test("X1: puts inside the program's spans are their children, also on the leader", async () => {
+  const spans = registerSdk();
+  const { follower } = await startPair();
+  const requests = Array.from({ length: 20 }, (_, i) => `request ${i}`);
+  await Promise.all(requests.map((name) => inSpan(name, () => follower.put(name, "value"))));
+  expect(pathsTo(spans(), "store log_append").toSorted()).toEqual(
+    requests.map((name) => `${name} > put > Append > store log_append`).toSorted(),
+  );
+});
+
+test("X1: spans that a handler starts continue the trace of its message", async () => {
+  const spans = registerSdk();
+  const handle = (data: Uint8Array) => inSpan(`handle ${Buffer.from(data)}`, () => Bun.sleep(1));
+  const handler = async (data: Uint8Array) => void (await handle(data));
+  async function* onStream(messages: AsyncIterable<Uint8Array>) {
+    for await (const message of messages) yield handle(message).then(() => "done");
+  }
+  const handlers = { onSend: handler, onBroadcast: handler, onKey: handler, onStream };
+  const nodes = await startPair({ ...handlers, shards: 7 });
+  const calls = {
+    send: (node: Hedgerow, text: string) => node.sendToLeader(text),
+    send_to_owner: (node: Hedgerow, text: string) => node.sendToOwner("one key", text),
+    broadcast: (node: Hedgerow, text: string) => node.broadcast(text),
+    stream_to_leader: (node: Hedgerow, text: string) =>
+      Array.fromAsync(node.streamToLeader([text])),
+  };
+  // All at once, so messages wait for each other.
+  const messages = Object.entries(calls).flatMap(([kind, call]) =>
+    Object.entries(nodes).flatMap(([role, node]) =>
+      [1, 2, 3].map((i) => ({ kind, call, node, text: `${kind} ${role} ${i}` })),
+    ),
+  );
+  await Promise.all(
+    messages.map(({ call, node, text }) => inSpan<unknown>(text, () => call(node, text))),
+  );
+  await until("the streams end", () => pathsTo(spans(), "leader stream").length === 3);
+  for (const { kind, text } of messages) {
+    const path = expect.stringMatching(RegExp(`^${text} > ${kind} > ([\\w ]+ > )?handle ${text}$`));
+    expect(pathsTo(spans(), `handle ${text}`)).toEqual(
+      kind === "broadcast" ? [path, path] : [path],
+    );
+  }
+});
+
+test("X1: a call of a handler is a child of the handler's own span", async () => {
+  const spans = registerSdk();
+  const onSend = () => inSpan("handle", async () => void (await leader.get("key")));
+  const { leader, follower } = await startPair({ onSend });
+  await follower.sendToLeader("hello");
+  expect(pathsTo(spans(), "get")).toEqual([expect.stringMatching(/^send > \w+ > handle > get$/)]);
+});
+
+test("X1: a node that starts inside a span keeps its later work out of that trace", async () => {
+  const spans = registerSdk();
+  const onLeaderChange = () => inSpan("leader change", () => {});
+  await inSpan("start", () => startPair({ onLeaderChange }));
+  await until("the callback has run", () => pathsTo(spans(), "leader change").length > 0);
+  expect(spans().filter((span) => span.parentSpanContext !== undefined)).toEqual([]);
+});
+
+test("X1: a task that is registered inside a span runs outside of that trace", async () => {
+  const spans = registerSdk();
+  await withNode({ shards: 7 }, async (node) => {
+    await until("the node owns the key", () => node.owned("key"));
+    await inSpan("register", () => {
+      node.whileLeader(() => inSpan("task", () => {}));
+      node.whileOwner("key", () => inSpan("task", () => {}));
+    });
+    await until("both tasks have run", () => pathsTo(spans(), "task").length === 2);
+  });
+  expect(pathsTo(spans(), "task")).toEqual(["task", "task"]);
+});
+
+test("X2: messages carry an unsampled trace and its state, alone, in batches and in streams", async () => {
+  const spans = registerSdk();
+  const describeTrace = () => {
+    const { traceId, traceFlags, traceState } = trace.getSpanContext(context.active()) ?? {};
+    return `${traceId} ${traceFlags} ${traceState?.serialize()}`;
+  };
+  async function* onStream() {
+    yield describeTrace();
+  }
+  const { follower } = await startPair({ onSend: describeTrace, onStream });
+  const traceId = "0af7651916cd43dd8448eb211c80319c";
+  const expectTrace = async (state: string, call: () => Promise<Uint8Array | undefined>) => {
+    const traceState = createTraceState(state);
+    const caller = { traceId, spanId: "1".repeat(16), traceFlags: 0, traceState };
+    const reply = await context.with(trace.setSpanContext(ROOT_CONTEXT, caller), call);
+    expect(new TextDecoder().decode(reply)).toBe(`${traceId} 0 ${state}`);
+  };
+  const send = () => follower.sendToLeader("hello");
+  await expectTrace("a=1,b=2", send);
+  await Promise.all(Array.from({ length: 50 }, (_, i) => expectTrace(`call=${i}`, send)));
+  await expectTrace("c=3", async () => (await Array.fromAsync(follower.streamToLeader([])))[0]);
+  expect(spans()).toEqual([]);
+});
+
+test("X1: the program's SDK gets the spans, and no second SDK reads the variables", async () => {
+  const spans = registerSdk();
+  using collector = new Collector();
+  setVariables({ OTEL_EXPORTER_OTLP_ENDPOINT: collector.url });
+  await withNode({}, (node) => inSpan("request", () => node.get("key")));
+  expect(pathsTo(spans(), "get")).toEqual(["request > get"]);
+  expect(collector.exports).toEqual([]);
+});
+
+test("X1: with otlpEndpoint the spans go to that collector, as part of the program's trace", async () => {
+  const spans = registerSdk();
+  using collector = new Collector();
+  await withNode({ otlpEndpoint: collector.url }, (node) => inSpan("request", () => node.get("k")));
+  const [request, ...others] = spans();
+  expect(others).toEqual([]);
+  const get = collector.spans.find(({ name }) => name === "get");
+  expect(get?.parentSpanId).toBe(request?.spanContext().spanId ?? "");
+});
+
+test("a node without tracing loads no package of OpenTelemetry", async () => {
+  const program = `
+    import { Hedgerow, memoryNetwork } from "${join(import.meta.dir, "../../../src/index.ts")}";
+    await using node = await Hedgerow.start({ store: "none", network: memoryNetwork() });
+    console.log(Object.keys(require.cache).some((path) => path.includes("@opentelemetry")));`;
+  const isLoaded = (env: Record<string, string>) =>
+    new Response(Bun.spawn([process.execPath, "-e", program], { env }).stdout).json();
+  using collector = new Collector();
+  const named = { OTEL_EXPORTER_OTLP_ENDPOINT: collector.url };
+  const environments = [{}, { ...named, OTEL_SDK_DISABLED: "true" }, named];
+  expect(await Promise.all(environments.map(isLoaded))).toEqual([false, false, true]);
+});

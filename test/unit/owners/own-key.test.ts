@@ -1,0 +1,19 @@
+import { expect, test } from "bun:test";
+import { join } from "node:path";
+import type { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { testFolder } from "../cli/process-kit.ts";
+import { start } from "../node/started.ts";
+import { failureOf } from "../rpc/kit/wait.ts";
+
+test("R8: the library's sendToOwner fails at once in a handler that awaits its own key", async () => {
+  const node: Hedgerow = await start({
+    store: `sqlite:${join(await testFolder(), "test.db")}`,
+    address: "127.0.0.1:0",
+    shards: 31,
+    // The error for an uncertain cycle would come long after the outer call's timeout.
+    onKey: async (data, { key }) => await node.sendToOwner(key, data, { timeoutMs: 600_000 }),
+  });
+  expect(await failureOf(node.sendToOwner("k", "x"))).toMatchObject({
+    message: expect.stringContaining('cycle, "k" -> "k"'),
+  });
+});

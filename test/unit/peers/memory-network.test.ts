@@ -1,0 +1,83 @@
+import { expect, test } from "bun:test";
+import { HedgerowError } from "../../../src/errors.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
+import { type EndpointOptions, PeerEndpoint } from "../../../src/peers/endpoint.ts";
+import { ProcessNetwork } from "../../../src/peers/memory-network.ts";
+import { connectPeers } from "../../../src/peers/peer-clients.ts";
+import { systemRuntime } from "../../../src/runtime/system.ts";
+import { echoStream, KIND, streamRoute, texts, textsOf } from "../rpc/kit/streams.ts";
+import { failureOf, until } from "../rpc/kit/wait.ts";
+
+const { clock } = systemRuntime();
+const ADDRESS = "a:1";
+
+/** A node at the address, and a client of it. */
+function network(options: Partial<EndpointOptions>) {
+  const net = new ProcessNetwork();
+  const endpoint = new PeerEndpoint({ clock, logger: silentLogger, routes: [], ...options });
+  const close = net.listen(ADDRESS, endpoint);
+  const clients = connectPeers({ clock, tls: () => null, network: net });
+  return { clients, close };
+}
+
+/** A route that sends endlessly, and a promise of its end. */
+function endless() {
+  const ended = Promise.withResolvers<void>();
+  const route = streamRoute(async function* (_, { signal }) {
+    signal.addEventListener("abort", () => ended.resolve(), { once: true });
+    for (;;) {
+      yield "again";
+      await Bun.sleep(1);
+    }
+  });
+  return { route, ended: ended.promise };
+}
+
+test.each<["cancel" | "closeCaller" | "closeNode", string[]]>([
+  ["cancel", ["canceled"]],
+  ["closeCaller", ["stopped", "outcome_unknown"]],
+  ["closeNode", ["stopped", "outcome_unknown"]],
+])("after %s a stream ends on both sides", async (end, codes) => {
+  const { route, ended } = endless();
+  const { clients, close } = network({ streamRoutes: [route] });
+  const giveUp = new AbortController();
+  const options = { signal: giveUp.signal, timeoutMs: 60_000 };
+  const replies = await clients.stream(ADDRESS, KIND, {}, texts(), options);
+  await replies.next();
+  const ends = {
+    cancel: () => giveUp.abort(),
+    closeCaller: () => clients.close(),
+    closeNode: close,
+  };
+  await ends[end]();
+  await ended;
+  const error = await failureOf(textsOf(replies));
+  expect(error).toBeInstanceOf(HedgerowError);
+  expect(codes).toContain((error as HedgerowError).code);
+  await clients.close();
+});
+
+test("a stream to a closed node is `unavailable`", async () => {
+  const { clients, close } = network({ streamRoutes: [echoStream] });
+  close();
+  const stream = clients.stream(ADDRESS, KIND, {}, texts());
+  expect(await failureOf(stream)).toMatchObject({ code: "unavailable" });
+});
+
+test("a caller in a tight loop does not block timers", async () => {
+  const { clients } = network({ streamRoutes: [echoStream] });
+  let fired = false;
+  setTimeout(() => {
+    fired = true;
+  }, 5);
+  const asking = (async () => {
+    for (let calls = 0; calls < 1_000_000; calls++) {
+      if (fired) return calls;
+      await textsOf(await clients.stream(ADDRESS, KIND, {}, texts("x")));
+    }
+    return null;
+  })();
+  await until("the timer fires", () => fired);
+  expect(await asking).not.toBeNull();
+  await clients.close();
+});

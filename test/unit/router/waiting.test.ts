@@ -1,0 +1,61 @@
+import { expect, test } from "bun:test";
+import type { Peers } from "../../../src/rpc/port.ts";
+import { peers } from "../rpc/kit/nodes.ts";
+import { LOCAL, portOf, RoutedCluster, twoNodes } from "./cluster.ts";
+
+test("an event stream without a first event follows its key through any number of moves", async () => {
+  const quiet = new Set<ReadableStreamDefaultController<string>>();
+  const server = Bun.serve({
+    ...LOCAL,
+    idleTimeout: 0,
+    fetch: () => {
+      const events = new ReadableStream<string>({ start: (stream) => void quiet.add(stream) });
+      return new Response(events as unknown as ReadableStream<Uint8Array>, {
+        headers: { "content-type": "text/event-stream" },
+      });
+    },
+  });
+  const { cluster, a, b } = await twoNodes(portOf(server));
+  const headers = { "x-shard-key": cluster.keyOf(a), accept: "text/event-stream" };
+  const responses = [a, b].map(({ at }) => fetch(`http://${at}/`, { headers }));
+  const opened = async () => {
+    while (quiet.size < 2) await Bun.sleep(5);
+  };
+  for (const mayOwn of [false, true, false, true]) {
+    await opened();
+    quiet.clear();
+    const start = performance.now();
+    await a.owners.participate(mayOwn);
+    await opened();
+    expect(performance.now() - start).toBeLessThan(900);
+  }
+  for (const stream of quiet) stream.enqueue("data: first\n\n");
+  for (const response of await Promise.all(responses)) {
+    const { value } = (await response.body?.getReader().read()) ?? {};
+    expect([response.status, new TextDecoder().decode(value)]).toEqual([200, "data: first\n\n"]);
+  }
+});
+
+test("a request for a silent node's key is handled as soon as another node owns the key", async () => {
+  const port = portOf(Bun.serve({ ...LOCAL, fetch: () => new Response("done") }));
+  const clients = peers();
+  const isAsked = Promise.withResolvers<void>();
+  const cluster = new RoutedCluster();
+  const silent = await cluster.start(port);
+  const toSilent: Pick<Peers, "stream"> = {
+    stream(address, ...call) {
+      if (address !== silent.address) return clients.stream(address, ...call);
+      isAsked.resolve();
+      return new Promise(() => {});
+    },
+  };
+  const entry = await cluster.start(port, { peers: toSilent });
+  await cluster.settled();
+  const headers = { "x-shard-key": cluster.keyOf(silent) };
+  const response = fetch(`http://${entry.at}/`, { method: "POST", headers });
+  await isAsked.promise;
+  const start = performance.now();
+  await silent.owners.participate(false);
+  expect(await (await response).text()).toBe("done");
+  expect(performance.now() - start).toBeLessThan(2_000);
+});

@@ -1,0 +1,50 @@
+import type { Clock } from "../../../../src/runtime/runtime.ts";
+
+/** A clock with timers. The test moves it. */
+export class ManualClock implements Clock {
+  readonly bootId = "boot";
+  readonly timers = new Map<object, { at: number; run: () => void }>();
+  #now = 1_000;
+  #wallMs = Date.now();
+
+  now(): number {
+    return this.#now;
+  }
+
+  wallMicros(): number {
+    return (this.#wallMs + this.#now) * 1e3;
+  }
+
+  schedule(ms: number, run: () => void) {
+    const key = {};
+    this.timers.set(key, { at: this.#now + ms, run });
+    return { cancel: () => void this.timers.delete(key) };
+  }
+
+  /** Moves the wall clock without firing timers, like a sleeping machine or a set clock. */
+  jumpWall(ms: number): void {
+    this.#wallMs += ms;
+  }
+
+  pass(ms: number): void {
+    const until = this.#now + ms;
+    for (;;) {
+      const [next] = [...this.timers].sort(([, a], [, b]) => a.at - b.at);
+      if (next === undefined || next[1].at > until) break;
+      this.timers.delete(next[0]);
+      this.#now = Math.max(this.#now, next[1].at);
+      next[1].run();
+    }
+    this.#now = until;
+  }
+}
+
+/** The same clock, whose timers of `longMs` or more never fire. */
+export function withoutLong(clock: Clock, longMs = 1_000): Clock {
+  return {
+    bootId: clock.bootId,
+    now: () => clock.now(),
+    wallMicros: () => clock.wallMicros(),
+    schedule: (ms, run) => (ms < longMs ? clock.schedule(ms, run) : { cancel() {} }),
+  };
+}

@@ -1,0 +1,56 @@
+// Clients repeat a call with its `hold` after the connection broke, through the same node or another one.
+import { afterEach, beforeEach, expect, test } from "bun:test";
+import { HOLD_MS, SemaphoreStory } from "../../simulation/scenarios/semaphore-kit.ts";
+import type { SimulatedNode } from "../../simulation/world/cluster.ts";
+
+let story: SemaphoreStory;
+beforeEach(() => {
+  story = new SemaphoreStory();
+});
+afterEach(() => expect(story.wrong).toEqual([]));
+
+const REQUEST = { semaphore: "jobs", limit: 1, owner: "a", hold: "call", waitMs: 60_000 };
+
+function acquire({ core }: SimulatedNode, signal?: AbortSignal) {
+  return core.semaphores.leases.acquire(REQUEST, { signal, timeoutMs: 60_000 });
+}
+
+test.each([
+  ["before the repeated call arrives", "another node", 0],
+  ["before the repeated call arrives", "the same node", 0],
+  ["after the repeated call has arrived", "another node", 2_000],
+  ["after the repeated call has arrived", "the same node", 2_000],
+])(
+  "the first node notices the broken call %s at %s: the caller gets its permit",
+  (_, at, lateMs) => {
+    const [leader, second, third] = story.leaderFirst();
+    const blocker = story.taken(leader, { owner: "blocker" });
+    const connection = new AbortController();
+    acquire(second, connection.signal).catch(() => {}); // its response is lost
+    story.pass(100);
+    if (lateMs === 0) connection.abort();
+    story.pass(100);
+    const repeated = acquire(at === "the same node" ? second : third);
+    story.pass(lateMs);
+    connection.abort();
+    story.pass(100);
+    story.value(blocker.release());
+    expect(story.outcome(repeated)).toMatchObject({ error: null, value: expect.any(Number) });
+    story.pass(HOLD_MS / 2);
+    expect(story.owners()).toEqual(["a"]);
+  },
+);
+
+test("a withdrawal that reaches the leader late does not end the permit of the repeated call", () => {
+  const [, second, third] = story.leaderFirst();
+  story.cluster.partition([second], false);
+  const connection = new AbortController();
+  acquire(second, connection.signal).catch(() => {});
+  story.pass(100);
+  connection.abort();
+  story.value(acquire(third));
+  story.pass(100);
+  story.cluster.network.healAll();
+  story.pass(HOLD_MS - 500);
+  expect(story.owners()).toEqual(["a"]);
+});

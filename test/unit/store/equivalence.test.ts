@@ -1,0 +1,111 @@
+import { expect, test } from "bun:test";
+import fc from "fast-check";
+import { HedgerowError } from "../../../src/errors.ts";
+import { connectFull, entry, type FullStore } from "../../contract/world.ts";
+import { type HandWorld, memoryWorld, sqliteWorld } from "../../contract/worlds.ts";
+
+const LOCK = "leader";
+const kind = <K extends string>(...kinds: K[]) => fc.constantFrom(...kinds);
+/** Difference between the token of a call and the lock's token. */
+const off = fc.constantFrom(0, 0, 0, 0, 0, 0, 0, -1, 1);
+const key = fc.constantFrom("k", "l", "__hedge/semaphore/s", "__caller=x:1");
+const row = fc.tuple(key, fc.constantFrom("-", "1", "2"), fc.constantFrom("", "v", "w"));
+const rows = fc.uniqueArray(row, { maxLength: 4, selector: ([of]) => of });
+const name = fc.constantFrom("s", "s", "t");
+const limit = fc.constantFrom(1, 2, 2);
+const claims = fc.array(
+  fc.tuple(fc.constantFrom("x:1", "y:2", "z:3"), fc.constantFrom("g", "g", "h")),
+  { maxLength: 3 },
+);
+
+const step = fc.oneof(
+  fc.record({ do: kind("pass"), ms: fc.nat(900) }),
+  fc.record({ do: kind("jump wall"), ms: fc.integer({ min: -5_000, max: 5_000 }) }),
+  fc.record({ do: kind("delete row", "read row", "read row") }),
+  fc.record({ do: kind("take"), off, none: fc.boolean(), minAgeMs: fc.constantFrom(0, 500) }),
+  fc.record({ do: kind("renew", "release"), off }),
+  fc.record({ do: kind("append"), off: fc.option(off), rows }),
+  fc.record({ do: kind("read"), key, limit: fc.integer({ min: -4, max: 5 }) }),
+  fc.record({ do: kind("change"), off, name, limit, release: claims, acquire: claims }),
+  fc.record({ do: kind("permits"), name }),
+);
+type Step = typeof step extends fc.Arbitrary<infer Value> ? Value : never;
+
+/** Runs a step. Its result must be equal on every store. */
+async function run(step: Step, world: HandWorld, store: FullStore): Promise<unknown> {
+  const { lock, log, semaphores } = store;
+  const current = (await lock.read(LOCK))?.token ?? 0;
+  const claim = (off: number) => ({ name: LOCK, token: Math.max(0, current + off) });
+  switch (step.do) {
+    case "pass":
+      return world.passMs(step.ms);
+    case "jump wall":
+      return world.clock.jumpWallMs(step.ms);
+    case "delete row":
+      return world.deleteLockRow(LOCK);
+    case "read row":
+      return withoutBeat(await lock.read(LOCK));
+    case "take": {
+      const expectedToken = step.none ? null : claim(step.off).token;
+      const takeOver = { name: LOCK, writer: "w:1", leaseMs: 2_000, minAgeMs: step.minAgeMs };
+      return withoutBeat(await lock.acquire({ ...takeOver, expectedToken }));
+    }
+    case "renew":
+      return lock.renew(LOCK, claim(step.off).token);
+    case "release":
+      return lock.release(LOCK, claim(step.off).token);
+    case "append":
+      return log.append(
+        step.rows.map((row) => entry(...row)),
+        step.off === null ? null : claim(step.off),
+      );
+    case "read":
+      return log.read(step.key, step.limit);
+    case "change": {
+      const permit = { holder: "h:1", incarnation: 1, detached: false };
+      const change = {
+        semaphore: step.name,
+        limit: step.limit,
+        release: step.release.map(([owner, grant]) => ({ owner, grant })),
+        acquire: step.acquire.map(([owner, grant]) => ({ ...permit, owner, grant })),
+      };
+      return semaphores.change([change], claim(step.off));
+    }
+    case "permits":
+      return semaphores.read(step.name);
+  }
+}
+
+/** Removes the heartbeat's id, which each store writes in its own way. */
+function withoutBeat(result: unknown): string | undefined {
+  return JSON.stringify(result, (field, inner: unknown) => {
+    if (field === "heartbeatId") return undefined;
+    return inner === Number.POSITIVE_INFINITY ? "Infinity" : inner;
+  });
+}
+
+async function outcomeOf(step: Step, world: HandWorld, store: FullStore): Promise<unknown> {
+  try {
+    return await run(step, world, store);
+  } catch (error) {
+    if (!(error instanceof HedgerowError)) throw error;
+    return { error: error.code, message: error.message };
+  }
+}
+
+test("SQLite and memory respond identically to every history of calls, to the microsecond", async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { minLength: 50, maxLength: 120 }), async (steps) => {
+      await using memory = await memoryWorld();
+      await using sqlite = await sqliteWorld();
+      const inMemory = await connectFull(memory);
+      const inSqlite = await connectFull(sqlite);
+      for (const step of steps) {
+        const expected = await outcomeOf(step, memory, inMemory);
+        expect(await outcomeOf(step, sqlite, inSqlite)).toEqual(expected as never);
+      }
+      await inSqlite.close();
+    }),
+    { numRuns: 40 },
+  );
+}, 60_000);

@@ -1,0 +1,57 @@
+import { expect, test } from "bun:test";
+import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
+import { Relay } from "../../../process/faults/relay.ts";
+import { entry } from "../../../contract/world.ts";
+import { start } from "../../node/started.ts";
+import { NarrowRelay } from "../../../kit/postgres/narrow-relay.ts";
+import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
+import { sharedPostgres } from "../../../kit/postgres/server.ts";
+import { openTables } from "./kit.ts";
+
+const KEYS = 20;
+const ROUNDS = 5;
+const LARGE = "v".repeat(2_000_000);
+
+describeWithPostgres("PostgreSQL on a slow network", () => {
+  test("each of many concurrent calls gets its own response", async () => {
+    await using relay = await Relay.listen("127.0.0.1", (await sharedPostgres()).host);
+    const { log } = await openTables("slow", relay);
+    const entries = Array.from({ length: KEYS }, (_, i) => entry(`key ${i}`, `id ${i}`, "v"));
+    await log.append(entries, null);
+    relay.quality = { delayMs: 10, lost: 0, broken: 0 };
+    const check = async ({ key, id }: (typeof entries)[number]) => {
+      const own = [expect.objectContaining({ key, id })];
+      await Bun.sleep(10 * Math.random());
+      const found = [log.read(key, 0), log.read(key, -1), log.readAfter(key, null, 5)];
+      expect(await Promise.all(found)).toEqual([own, own, own]);
+      expect(await log.locate(key, id)).toBeGreaterThan(0);
+    };
+    for (let round = 0; round < ROUNDS; round++) await Promise.all(entries.map(check));
+  }, 30_000);
+
+  test("a large response that is still on the network is not read again", async () => {
+    await using relay = await NarrowRelay.listen((await sharedPostgres()).host);
+    const { log } = await openTables("narrow", relay);
+    await log.append([entry("large", "1", LARGE)], null);
+    relay.bytesPerMs = 1_000;
+    const [found] = await log.read("large", 0, { timeoutMs: 20_000 });
+    expect(found?.value.length).toBe(LARGE.length);
+    expect(relay.responseBytes).toBeLessThan(2 * LARGE.length);
+  }, 30_000);
+
+  test("a put that takes seconds to send is written, and so is the next one", async () => {
+    await using relay = await NarrowRelay.listen((await sharedPostgres()).host);
+    await using node = await start({
+      store: `postgres://postgres@${relay.host}/postgres`,
+      lockTable: "upload_locks",
+      logTable: "upload_log",
+      network: memoryNetwork(),
+      address: "a:1",
+    });
+    await node.put("small", "first");
+    relay.bytesPerMs = 700;
+    await node.put("large", LARGE, { timeoutMs: 15_000 });
+    await node.put("small", "second");
+    expect(await node.get("small")).toMatchObject([{ value: "second" }]);
+  }, 30_000);
+});

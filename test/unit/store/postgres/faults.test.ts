@@ -1,0 +1,115 @@
+import { expect, test } from "bun:test";
+import type { Fence } from "../../../../src/store/ports.ts";
+import { expectCode } from "../../../contract/errors.ts";
+import { entry, type FullStore, takeFence } from "../../../contract/world.ts";
+import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
+import { PostgresServer } from "../../../kit/postgres/server.ts";
+import { openTables } from "./kit.ts";
+
+/** Number of promotions under load. */
+const PROMOTIONS = process.env.HEDGEROW_LONG === "1" ? 10 : 1;
+
+function append({ log }: FullStore, key: string, id: string, timeoutMs = 2_000) {
+  return log.append([entry(key, id, `value ${id}`)], null, { timeoutMs });
+}
+
+async function ids({ log }: FullStore, key: string): Promise<string[]> {
+  return (await log.read(key, -1)).map(({ id }) => id).toReversed();
+}
+
+describeWithPostgres("PostgreSQL that fails", () => {
+  test("calls outlast a restart of the server, and claims stay", async () => {
+    await using server = await PostgresServer.start();
+    const store = await openTables("fault", server);
+    const claim = await takeFence(store, "leader");
+    await append(store, "k", "1");
+    await server.stop();
+    await expectCode(store.ping({ timeoutMs: 200 }), "unavailable");
+    const [reading, writing] = [store.log.read("k", -1), append(store, "k", "2", 10_000)];
+    await server.restart();
+    expect(await reading).toBeArray();
+    await writing;
+    expect(await ids(store, "k")).toEqual(["1", "2"]);
+    expect(await store.lock.renew(claim.name, claim.token)).toBe("renewed");
+  }, 30_000);
+
+  test("calls of a silent server end in time: reads did nothing, the outcome of writes is open", async () => {
+    await using server = await PostgresServer.start();
+    const store = await openTables("fault", server);
+    await append(store, "k", "1");
+    await store.log.read("k", 0);
+    server.pause();
+    const started = performance.now();
+    await Promise.all([
+      expectCode(append(store, "k", "2", 300), "outcome_unknown"), // the first call gets an open connection
+      expectCode(store.ping({ timeoutMs: 300 }), "unavailable"),
+      expectCode(store.log.read("k", 0, { timeoutMs: 300 }), "unavailable"),
+    ]);
+    expect(performance.now() - started).toBeLessThan(1_500);
+    server.resume();
+    await append(store, "k", "2", 10_000);
+    expect(await ids(store, "k")).toEqual(["1", "2"]);
+  }, 30_000);
+
+  test(
+    "a promotion under load loses and repeats no acknowledged write, and ends all claims",
+    async () => {
+      for (let round = 0; round < PROMOTIONS; round++) await promoteUnderLoad();
+    },
+    PROMOTIONS * 60_000,
+  );
+});
+
+/** Kills the primary during writes, promotes its synchronous replica, and continues the writes. */
+async function promoteUnderLoad(): Promise<void> {
+  await using primary = await PostgresServer.start();
+  await using replica = await PostgresServer.replica(primary);
+  await primary.sql("ALTER SYSTEM SET synchronous_standby_names = 'replica'");
+  await primary.sql("SELECT pg_reload_conf()");
+  const store = await openTables("fault", primary, replica);
+  const claim = await takeFence(store, "leader");
+  const released = await takeFence(store, "released");
+  await store.lock.release(released.name, released.token);
+  const acknowledged = new Map<string, string[]>();
+  let isOver = false;
+  const write = async (key: string) => {
+    const written: string[] = [];
+    acknowledged.set(key, written);
+    for (let n = 0; !isOver; n++) {
+      // Repeats an append until it is acknowledged, like the leader's committer.
+      for (;;) {
+        const outcomes = await append(store, key, `${n}`, 1_000).catch(() => null);
+        if (outcomes?.[0]?.kind === "written") break;
+        expect(outcomes).toBeNull();
+      }
+      written.push(`${n}`);
+    }
+  };
+  const writers = ["a", "b", "c", "d"].map(write);
+  await Bun.sleep(300);
+  const before = [...acknowledged.values()].map(({ length }) => length);
+  await primary.stop();
+  await replica.promote();
+  await Bun.sleep(1_500);
+  isOver = true;
+  await Promise.all(writers);
+  for (const [i, [key, written]] of [...acknowledged].entries()) {
+    expect(before[i]).toBeGreaterThan(0);
+    expect(written.length).toBeGreaterThan(before[i] as number);
+    expect(await ids(store, key)).toEqual(written);
+  }
+  const { name, token } = claim;
+  await expectCode(store.log.append([entry("k", "1", "v")], claim), "fenced");
+  expect(await store.lock.renew(name, token)).toBe("lost");
+  await expectWatched(store, claim);
+  // An asynchronous replica may lack a later holder.
+  await expectWatched(store, released);
+}
+
+/** Expects that a contender can take a lock only after a watch of 100 ms. */
+async function expectWatched(store: FullStore, { name, token }: Fence): Promise<void> {
+  const takeOver = () => takeFence(store, name, { expectedToken: token, minAgeMs: 100 });
+  await expect(takeOver()).rejects.toThrow(`"token":${token}`);
+  await Bun.sleep(110);
+  expect((await takeOver()).token).toBeGreaterThan(token);
+}

@@ -1,0 +1,110 @@
+import { SQL } from "bun";
+import { expect, test } from "bun:test";
+import { systemRuntime } from "../../../../src/runtime/system.ts";
+import { ConnectionSet } from "../../../../src/store/postgres/connection-set.ts";
+import { postgresLog } from "../../../../src/store/postgres/log.ts";
+import { connectorOf } from "../../../../src/store/postgres/open.ts";
+import { ConnectionPool } from "../../../../src/store/postgres/pool.ts";
+import { qualifyTables } from "../../../../src/store/postgres/tables.ts";
+import { atEnd } from "../../../kit/at-end.ts";
+import { Relay } from "../../../process/faults/relay.ts";
+import { expectCode } from "../../../contract/errors.ts";
+import { entry } from "../../../contract/world.ts";
+import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
+import { type PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
+import { until } from "../../rpc/kit/wait.ts";
+import { openTables } from "./kit.ts";
+
+/** Opens the table `NAME_log` of the shared server through a relay, and writes the first version of a key. */
+async function openLog(name: string) {
+  const server = await sharedPostgres();
+  const relay = await Relay.listen("127.0.0.1", server.host);
+  atEnd(() => relay[Symbol.asyncDispose]());
+  const { log } = await openTables(name, relay);
+  await log.append([entry("k", "1", "v")], null);
+  return { server, relay, log };
+}
+
+/** Runs `statement` in a transaction that blocks others until the returned function commits it. */
+async function hold(server: PostgresServer, statement: string): Promise<() => Promise<void>> {
+  const client = new SQL(server.url, { max: 1, tls: false });
+  await client.unsafe(`BEGIN; ${statement}`).simple();
+  return async () => {
+    await client.unsafe("COMMIT").simple();
+    await client.close();
+  };
+}
+
+/** Waits until `count` other statements wait for a lock. `table` occurs near their start. */
+function blocked(server: PostgresServer, table: string, count: number): Promise<void> {
+  const query = `SELECT count(*)::int AS count FROM pg_stat_activity
+    WHERE wait_event_type = 'Lock' AND query LIKE '%"${table}"%' AND pid <> pg_backend_pid()`;
+  return until(`${count} wait`, async () => (await server.sql(query))[0]?.count === count);
+}
+
+describeWithPostgres("an append on PostgreSQL that fails half-way", () => {
+  test("a lost response to a commit leaves the outcome unknown, and a repetition finds the entry", async () => {
+    const { server, relay, log } = await openLog("lost_answers");
+    const pass = relay.holdBack();
+    const lost = expectCode(log.append([entry("k", "2", "v")], null), "outcome_unknown");
+    const written = "SELECT timestamp::text FROM lost_answers_log WHERE id = '2'";
+    await until("it is committed", async () => (await server.sql(written)).length === 1);
+    relay.breakAll();
+    await lost;
+    pass();
+    const [row] = await server.sql(written);
+    const again = await log.append([entry("k", "2", "v")], null);
+    expect(again).toEqual([{ kind: "written", timestamp: Number(row?.timestamp) }]);
+    expect(await log.read("k", -1)).toMatchObject([{ id: "2" }, { id: "1" }]);
+  });
+
+  test("a broken connection before the commit leaves the outcome unknown, and writes nothing", async () => {
+    const { server, relay, log } = await openLog("lost_commits");
+    const commit = await hold(server, "LOCK lost_commits_log_keys IN EXCLUSIVE MODE");
+    const lost = expectCode(log.append([entry("k", "2", "v")], null), "outcome_unknown");
+    await blocked(server, "lost_commits_locks", 1);
+    relay.breakAll();
+    await lost;
+    await blocked(server, "lost_commits_locks", 0); // the server has ended the statement
+    await commit();
+    expect(await log.read("k", -1)).toMatchObject([{ id: "1" }]);
+  });
+
+  test("without a connection nothing is written", async () => {
+    const { relay, log } = await openLog("unsent");
+    await relay[Symbol.asyncDispose]();
+    await Bun.sleep(50); // until the client notices
+    const append = log.append([entry("k", "2", "v")], null, { timeoutMs: 200 });
+    await expectCode(append, "unavailable");
+  });
+
+  test("a written part, whose rest cannot be sent, leaves the outcome unknown", async () => {
+    const server = await sharedPostgres();
+    const store = await openTables("part", server);
+    await store.log.append([entry("b", "1", "v")], null);
+    const names = { lockTable: "part_locks", logTable: "part_log" };
+    const pool = new OneAppend(
+      new ConnectionSet(connectorOf({ ...names, url: server.url, runtime: systemRuntime() }), 2),
+      "own",
+    );
+    const tables = qualifyTables(names, null);
+    const log = postgresLog({ reads: pool, writes: pool }, tables);
+    // While the append waits, another program changes the version that one entry requires.
+    const commit = await hold(server, "UPDATE part_log_keys SET newest_id = '2' WHERE key = 'b'");
+    const entries = [entry("a", "1", "v"), { ...entry("b", "3", "v"), ifVersion: "1" }];
+    const half = expectCode(log.append(entries, null), "outcome_unknown");
+    await blocked(server, "part_locks", 1);
+    await commit();
+    await half;
+    expect(await store.log.read("a", 0)).toMatchObject([{ id: "1" }]);
+  });
+});
+
+/** Connections that close after the first append, like those of a stopping node. */
+class OneAppend extends ConnectionPool {
+  override async write<R>(...given: Parameters<ConnectionPool["write"]>) {
+    const rows = await super.write<R>(...given);
+    if (given[0] === "append") await this.close();
+    return rows;
+  }
+}

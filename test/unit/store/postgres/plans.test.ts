@@ -1,0 +1,71 @@
+import { describe, expect, test } from "bun:test";
+import { keyHash } from "../../../../src/store/postgres/sql.ts";
+import { entry, type FullStore } from "../../../contract/world.ts";
+import { hasPgBouncer, PgBouncer } from "../../../kit/postgres/pooler.ts";
+import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
+import { PostgresServer } from "../../../kit/postgres/server.ts";
+import { until } from "../../rpc/kit/wait.ts";
+import { openTables } from "./kit.ts";
+
+const KEYS = 40_000;
+const VERSIONS = 5_000;
+const PAGE = 100;
+
+/** Makes each kind of call for the key. They need about 500 rows. */
+async function callAll({ log }: FullStore, key: string, id: string): Promise<void> {
+  await log.append([entry(key, id, "v")], null);
+  await log.append([{ ...entry(key, `${id}+`, "v"), ifVersion: id }], null);
+  await log.append([entry(key, "-", "v")], null);
+  for (const limit of [0, -2, PAGE]) await log.read(key, limit);
+  await log.readPage(key, { timestamp: VERSIONS - 1, id: "" }, { count: PAGE, bytes: 1e6 });
+  await log.readAfter(key, { timestamp: 10, id: "10" }, PAGE);
+  await log.locate(key, "absent");
+  await log.keys({ from: key }, 1);
+  await log.trim([{ key, before: VERSIONS }], 1, PAGE / 2, null);
+}
+
+const addKeys = `INSERT INTO q5_log SELECT md5(n::text)::uuid, '1', 1, n, 'v', '' FROM generate_series(1, ${KEYS}) AS n`;
+const addVersions = `INSERT INTO q5_log SELECT '${keyHash("long")}', n, n, 'long', 'v', ''
+  FROM generate_series(1, ${VERSIONS}) AS n`;
+
+/** The steps that fill the table, by what the planner knows afterwards. */
+const STATISTICS: Record<string, readonly string[]> = {
+  "no statistics": [addKeys, addVersions],
+  "statistics of the empty table": ["ANALYZE", addKeys, addVersions],
+  "statistics that lack the history": [addKeys, "ANALYZE", addVersions],
+  "statistics of the history alone": [addVersions, "ANALYZE", addKeys],
+  "current statistics": [addKeys, addVersions, "ANALYZE"],
+};
+
+/** Rows and index entries of the log table that the server has read. Sessions report them when they end. */
+async function countRowsRead(server: PostgresServer): Promise<number> {
+  const others =
+    "SELECT FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()";
+  await until("all sessions have ended", async () => (await server.sql(others)).length === 0);
+  const [row] =
+    await server.sql(`SELECT (SELECT seq_tup_read FROM pg_stat_user_tables WHERE relname = 'q5_log')
+    + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relname = 'q5_log') AS count`);
+  return Number(row?.count);
+}
+
+describeWithPostgres("Q5: calls for a key with a long history on PostgreSQL", () => {
+  for (const way of ["direct", "through PgBouncer"]) {
+    describe.skipIf(way !== "direct" && !hasPgBouncer)(way, () => {
+      test.each(Object.entries(STATISTICS))(
+        "read only the rows that they need, with %s",
+        async (_, steps) => {
+          await using server = await PostgresServer.start({ autovacuum: "off" });
+          {
+            await using pooler = way === "direct" ? null : await PgBouncer.start(server);
+            const store = await openTables("q5", pooler ?? server);
+            await callAll(store, "early", "a"); // a direct connection keeps these plans until the next ANALYZE
+            for (const step of steps) await server.sql(step);
+            await callAll(store, "long", "a");
+            await store.close();
+          }
+          expect(await countRowsRead(server)).toBeWithin(3 * PAGE, 7 * PAGE);
+        },
+      );
+    });
+  }
+});

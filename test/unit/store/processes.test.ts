@@ -1,0 +1,142 @@
+import { Database } from "bun:sqlite";
+import { beforeEach, describe, expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { expectCode } from "../../contract/errors.ts";
+import { entry as entryOf } from "../../contract/world.ts";
+import { RecordingLogger } from "../rpc/kit/nodes.ts";
+import { type Child, startChild } from "./children.ts";
+import { newPath, openFile } from "./sqlite/kit.ts";
+
+describe("one SQLite file and several processes", () => {
+  let path: string;
+  beforeEach(() => {
+    path = newPath();
+  });
+  const entry = (id: string) => entryOf("k", id, "v");
+
+  test("all can create it at once", async () => {
+    const children = Array.from({ length: 4 }, () => startChild("open", path));
+    for (const child of children) expect(JSON.parse(await child.line())).toEqual({ code: "ok" });
+    await Promise.all(children.map((child) => child.done()));
+    const { log } = await openFile(path);
+    expect((await log.read("k", -1)).length).toBe(4);
+  });
+
+  test("contenders lose nothing, never get a busy error, and no token writes after a later one", async () => {
+    const names = ["a", "b", "c"];
+    const children = names.map((name) => startChild("contend", path, name, "150"));
+    const reports: { acknowledged: string[]; tokens: number[]; elapsedMs: number[] }[] = [];
+    for (const child of children) reports.push(JSON.parse(await child.line()));
+    await Promise.all(children.map((child) => child.done()));
+
+    const { log } = await openFile(path);
+    const acknowledged = reports.flatMap((report) => report.acknowledged);
+    const history = (await log.read("history", -1)).toReversed();
+    expect(history.map((version) => version.id).toSorted()).toEqual(acknowledged.toSorted());
+    for (const [i, name] of names.entries()) {
+      const mine = (await log.read(`${name}/7`, -1)).toReversed().map((version) => version.id);
+      expect(mine).toEqual(reports[i]?.acknowledged as string[]);
+      expect(mine.length).toBeGreaterThan(10);
+    }
+    const tokens = reports.flatMap((report) => report.tokens);
+    expect(new Set(tokens).size).toBe(tokens.length);
+    const writtenUnder = history.map((version) => Number(version.value));
+    expect(writtenUnder).toEqual(writtenUnder.toSorted((a, b) => a - b));
+
+    // A writer that the others starve commits about once a second.
+    for (const { elapsedMs } of reports) {
+      const median = elapsedMs.toSorted((a, b) => a - b)[Math.floor(elapsedMs.length / 2)];
+      expect(median).toBeLessThan(500);
+    }
+  }, 90_000);
+
+  test("kill -9 under load loses no acknowledged entry and damages nothing", async () => {
+    const { log } = await openFile(path);
+    for (let round = 0; round < 4; round++) {
+      const child = startChild("write", path, `key-${round}`);
+      let last = -1;
+      while (last < 30 + round * 17) last = Number(await child.line());
+      await child.kill();
+      const ids = new Set((await log.read(`key-${round}`, -1)).map((version) => version.id));
+      for (let n = 0; n <= last; n++) expect(ids.has(`id-${n}`)).toBe(true);
+      await log.append([entry(`after-${round}`)], null);
+    }
+    using database = new Database(path);
+    expect(database.query("PRAGMA integrity_check").all()).toEqual([{ integrity_check: "ok" }]);
+  }, 90_000);
+
+  describe("while another process has the write lock", () => {
+    const name = ({ pid }: Child) =>
+      `process ${pid} (${readFileSync(`/proc/${pid}/comm`, "utf8").trim()})`;
+    const HELD_MS = 3_000;
+
+    test("the event loop continues, reads work, and the write follows", async () => {
+      const { log, lock } = await openFile(path);
+      await using holder = startChild("hold", path, String(HELD_MS));
+      await holder.line();
+      let previous = performance.now();
+      let longestGapMs = 0;
+      const ticks = setInterval(() => {
+        longestGapMs = Math.max(longestGapMs, performance.now() - previous);
+        previous = performance.now();
+      }, 5);
+      let done = false;
+      const writing = log.append([entry("1")], null).then(() => {
+        done = true;
+      });
+      expect(await log.read("k", -1)).toEqual([]);
+      expect(await lock.read("demo")).toBeNull();
+      expect(done).toBe(false);
+      await holder.line();
+      await writing;
+      clearInterval(ticks);
+      // If SQLite waited for the lock, no timer would run meanwhile.
+      expect(longestGapMs).toBeLessThan(0.8 * HELD_MS);
+      expect((await log.read("k", -1)).length).toBe(1);
+    });
+
+    test("a call ends by its timeout or its signal, and has written nothing", async () => {
+      const { log, lock } = await openFile(path);
+      await using holder = startChild("hold", path, "60000");
+      await holder.line();
+      const start = performance.now();
+      const append = log.append([entry("1")], null, { timeoutMs: 50 });
+      const late = await expectCode(append, "unavailable");
+      if (process.platform === "linux") {
+        expect(late.message).toContain(`locked for 50 ms by ${name(holder)}: let`);
+      }
+      const controller = new AbortController();
+      const canceled = lock.renew("demo", 1, { signal: controller.signal });
+      controller.abort();
+      await expectCode(canceled, "canceled");
+      expect(performance.now() - start).toBeLessThan(5_000);
+      await holder.kill();
+      expect(await log.read("k", -1)).toEqual([]);
+      await log.append([entry("2")], null);
+    });
+
+    test.skipIf(process.platform !== "linux")(
+      "the log names that process, and says that it is stopped",
+      async () => {
+        const logger = new RecordingLogger();
+        const { log } = await openFile(path, { logger });
+        await using holder = startChild("hold", path, "60000");
+        await holder.line();
+        process.kill(holder.pid, "SIGSTOP");
+        const writes = ["1", "2"].map((id) => log.append([entry(id)], null, { timeoutMs: 1_200 }));
+        for (const write of writes) await expectCode(write, "unavailable");
+        const stopped = `"holder":"${name(holder)}, which is stopped"`;
+        expect(logger.lines).toEqual([expect.stringContaining(stopped)]);
+      },
+    );
+
+    test("closing ends waiting calls", async () => {
+      const store = await openFile(path);
+      await using holder = startChild("hold", path, "60000");
+      await holder.line();
+      const waiting = store.log.append([entry("1")], null);
+      await store.close();
+      await expectCode(waiting, "stopped");
+    });
+  });
+});

@@ -1,0 +1,216 @@
+import { describe, expect, test } from "bun:test";
+import { type ErrorCode, HedgerowError } from "../../../../../src/errors.ts";
+import type { CallOptions } from "../../../../../src/runtime/runtime.ts";
+import type { Fence } from "../../../../../src/store/ports.ts";
+import { atEnd } from "../../../../kit/at-end.ts";
+import { expectCode } from "../../../../contract/errors.ts";
+import { connectFull, entry, type FullStore, takeFence } from "../../../../contract/world.ts";
+import { until } from "../../../rpc/kit/wait.ts";
+import {
+  type Duration,
+  expectWithin,
+  realTimeTests,
+  Stopwatch,
+  unlessStalled,
+} from "../../../../kit/real-time.ts";
+import {
+  type FaultyWorld,
+  faultyWorld,
+  openStore,
+  ROW,
+} from "../../../../kit/spanner/lease-kit.ts";
+import { describeWithEmulator } from "../../../../kit/spanner/rule.ts";
+
+/** Milliseconds by which a busy machine may delay the end of a call. */
+const SLACK_MS = 5_000;
+
+/** The proxy finds writes by this text. */
+const VALUE = "a value that is looked for";
+
+describeWithEmulator("faults between the store and Spanner", () => {
+  let world: FaultyWorld;
+  /** Uses the proxy. */
+  let store: FullStore;
+  /** Does not use the proxy. */
+  let other: FullStore;
+  let fence: Fence;
+
+  const testInRealTime = realTimeTests(60_000, async () => {
+    world = await faultyWorld();
+    atEnd(() => world[Symbol.asyncDispose]());
+    const { path, proxy, emulatorHost } = world;
+    store = await connectFull({ connect: () => openStore(path, proxy.host) });
+    other = await connectFull({ connect: () => openStore(path, emulatorHost) });
+    atEnd(() => Promise.all([store.close(), other.close()]));
+    fence = await takeFence(other, ROW);
+    // Gives each connection a session.
+    await Promise.all([store.log.read("k", 0), store.lock.read(ROW)]);
+  });
+
+  const countRows = async () => (await world.sql.query("SELECT id FROM logtable")).length;
+  const committed = () => until("the entry is committed", async () => (await countRows()) > 0);
+
+  /** The first call finds a free session, and so sends its commit. */
+  const everyCall = (options: CallOptions): [string, Promise<unknown>][] => [
+    ["append directly", store.log.append([entry("l", "1", VALUE)], null, options)],
+    ["ping", store.ping(options)],
+    ["read the lock", store.lock.read(ROW, options)],
+    ["renew", store.lock.renew(ROW, fence.token, options)],
+    ["release", store.lock.release(ROW, fence.token, options)],
+    ["read", store.log.read("k", 0, options)],
+    ["read all", store.log.read("k", -1, options)],
+    ["append", store.log.append([entry("k", "1", VALUE)], fence, options)],
+  ];
+
+  async function timed(call: Promise<unknown>): Promise<Duration & { code: ErrorCode | null }> {
+    const stopwatch = new Stopwatch();
+    const code = await call.then(
+      () => null,
+      (error: unknown) => HedgerowError.from(error).code,
+    );
+    return { ...stopwatch.read(), code };
+  }
+
+  /** Repeats a call until it succeeds. Returns how long this took. */
+  async function untilSuccess(call: () => Promise<unknown>): Promise<Duration> {
+    const stopwatch = new Stopwatch();
+    await until("a call succeeds", async () => (await timed(call())).code === null, 30_000);
+    return stopwatch.read();
+  }
+
+  describe("a silent connection", () => {
+    test.each([
+      ["its deadline", "unavailable"],
+      ["its caller", "canceled"],
+    ] as const)(
+      "C2: %s ends each call, and the error tells what may have been written",
+      async (by, code) => {
+        world.proxy.silence();
+        const ended =
+          by === "its caller" ? { signal: AbortSignal.timeout(400) } : { timeoutMs: 400 };
+        const calls = everyCall(ended).map(async ([name, call]) => ({
+          name,
+          ...(await timed(call)),
+        }));
+        for (const { name, ms, code: found } of await Promise.all(calls)) {
+          expect([name, found]).toEqual([
+            name,
+            name === "append directly" ? "outcome_unknown" : code,
+          ]);
+          expect(ms).toBeLessThan(400 + SLACK_MS);
+        }
+        expect(await countRows()).toBe(0);
+      },
+    );
+
+    testInRealTime(
+      "is replaced within seconds, and a write in progress does not delay others",
+      async () => {
+        const commit = world.proxy.loseReplyTo(VALUE);
+        const lost = timed(store.log.append([entry("k", "1", VALUE)], fence, { timeoutMs: 1_500 }));
+        await commit.passed;
+        await committed();
+        world.proxy.silence();
+        const { connections } = world.proxy;
+        const [read, renewal, append] = await Promise.all([
+          untilSuccess(() => store.log.read("k", 0, { timeoutMs: 500 })),
+          untilSuccess(() => store.lock.renew(ROW, fence.token, { timeoutMs: 400 })),
+          untilSuccess(() =>
+            store.log.append([entry("k", "2", "other")], fence, { timeoutMs: 1_500 }),
+          ),
+        ]);
+        expect((await lost).code).toBe("outcome_unknown");
+        expect(await countRows()).toBe(2);
+        expectWithin("a read", read, 3_000);
+        expectWithin("a renewal", renewal, 3_000);
+        expectWithin("an append", append, 4_000);
+        // The lock and the log have a connection each.
+        unlessStalled(append, 400, () => expect(world.proxy.connections - connections).toBe(2));
+      },
+    );
+  });
+
+  describe("without a connection", () => {
+    testInRealTime(
+      "reads fail within a second if connections are refused, and succeed soon after",
+      async () => {
+        await world.proxy.refuse();
+        for (let n = 0; n < 3; n++) {
+          const { code, ...read } = await timed(store.log.read("k", 0));
+          expect(code).toBe("unavailable");
+          expectWithin("a read fails", read, 1_000);
+        }
+        await world.proxy.accept();
+        expectWithin("a read", await untilSuccess(() => store.log.read("k", 0)), 3_000);
+      },
+    );
+
+    testInRealTime(
+      "reads fail long before their deadline if new connections are silent, too, with few attempts to connect",
+      async () => {
+        const { proxy } = world;
+        proxy.blackHole();
+        await timed(store.log.read("k", 0, { timeoutMs: 2_000 }));
+        const { connections } = proxy;
+        for (let n = 0; n < 2; n++) {
+          const { code, ...read } = await timed(store.log.read("k", 0));
+          expect(code).toBe("unavailable");
+          expectWithin("a read fails", read, 1_500);
+        }
+        expect(proxy.connections - connections).toBeLessThanOrEqual(2);
+        proxy.heal();
+        expectWithin("a read", await untilSuccess(() => store.log.read("k", 0)), 8_000);
+      },
+    );
+  });
+
+  describe("the response to a commit is lost", () => {
+    test.each(["with a fence", "directly"])(
+      "C4: the outcome of an append %s is unknown, a repetition is acknowledged, and there is one row",
+      async (how) => {
+        const batch = [entry("k", "1", VALUE), entry("l", "1", "beside")];
+        const claim = how === "directly" ? null : fence;
+        const reply = world.proxy.loseReplyTo(VALUE);
+        const append = store.log.append(batch, claim, { timeoutMs: 800 });
+        const first = expectCode(append, "outcome_unknown");
+        await reply.passed;
+        await committed();
+        await first;
+        const [stored] = await other.log.read("k", -1);
+        reply.release();
+        const written = { kind: "written", timestamp: stored?.timestamp ?? 0 } as const;
+        expect(await store.log.append(batch, claim)).toEqual([written, written]);
+        expect(await countRows()).toBe(2);
+      },
+    );
+
+    test("C4: after the connection broke the same commit is sent again, and acknowledged like the first", async () => {
+      const reply = world.proxy.loseReplyTo(VALUE);
+      const append = store.log.append([entry("k", "1", VALUE)], fence);
+      await reply.passed;
+      await committed();
+      reply.cut();
+      const [stored] = await other.log.read("k", -1);
+      expect(await append).toEqual([{ kind: "written", timestamp: stored?.timestamp ?? 0 }]);
+      expect(await countRows()).toBe(1);
+    });
+
+    test("C4: a commit that did not arrive is sent again, and executed once", async () => {
+      const broken = world.proxy.loseRequest(VALUE);
+      const append = store.log.append([entry("k", "1", VALUE)], fence);
+      await broken;
+      expect(await append).toEqual([{ kind: "written", timestamp: expect.any(Number) }]);
+      expect(await countRows()).toBe(1);
+    });
+  });
+
+  test("C5: nothing is written if the lock is taken over between a write's check of the token and its commit", async () => {
+    const checked = world.proxy.loseReplyTo(ROW);
+    const append = expectCode(store.log.append([entry("k", "1", VALUE)], fence), "fenced");
+    await checked.passed;
+    await takeFence(other, ROW, { expectedToken: fence.token });
+    checked.release();
+    await append;
+    expect(await countRows()).toBe(0);
+  });
+});

@@ -69,6 +69,7 @@ async function compileDeclarations(): Promise<void> {
     noEmit: false,
     declaration: true,
     emitDeclarationOnly: true,
+    stripInternal: true,
     noCheck: true, // `bun check` does that
     rootDir: root,
     outDir: ".",

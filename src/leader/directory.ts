@@ -1,10 +1,20 @@
 import type { LeaderHint } from "../errors.ts";
+import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
+import { hintFromWire } from "../rpc/hint.ts";
+import { type PeerRoute, serve } from "../rpc/port.ts";
 
 /**
  * The newest leader that this node knows: from the lock's row, gossip, other nodes' errors, or its own lease. So
  * calls to the leader need no database. The hint with the greater token is always newer.
  */
 export class LeaderDirectory {
+  /** Handlers for requests from other nodes. */
+  readonly routes: readonly PeerRoute[] = [
+    serve(PeerService.method.announce, async ({ leader }) => {
+      this.learn(hintFromWire(leader));
+      return {};
+    }),
+  ];
   #known: LeaderHint | null = null;
   readonly #listeners = new Set<() => void>();
 

@@ -1,7 +1,12 @@
 import { HedgerowError } from "../errors.ts";
-import type { LockNextRequest, LockTurnRequest } from "../gen/hedgerow/v1/claims_pb.ts";
+import {
+  ClaimService,
+  type LockNextRequest,
+  type LockTurnRequest,
+} from "../gen/hedgerow/v1/claims_pb.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { CALL_BOUNDS, CallLimiter } from "../flow/call-limiter.ts";
+import { type PeerRoute, serve } from "../rpc/port.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { Fence } from "../store/ports.ts";
@@ -26,6 +31,8 @@ import {
 import { deleteReleasedLocks } from "./released-locks.ts";
 import { KeyedMutex } from "../flow/keyed-mutex.ts";
 
+const { awaitLock, leaveLock, lockReleased, lockNext, lockTurn } = ClaimService.method;
+
 const DEFAULT_LEASE_MS = 10_000;
 const TRY_TIMEOUT_MS = 10_000;
 /** Milliseconds that a stopping node tries to inform waiters that its locks are free. */
@@ -44,6 +51,14 @@ const FIRST_LOOK_BOUNDS = { ...CALL_BOUNDS, running: 16 };
  * clients that renew their locks themselves.
  */
 export class Locks {
+  /** Handlers for requests from other nodes. */
+  readonly routes: readonly PeerRoute[] = [
+    serve(awaitLock, async (request) => this.queues.serveAwait(request)),
+    serve(leaveLock, async (request) => this.queues.serveLeave(request)),
+    serve(lockReleased, async (request) => this.queues.serveReleased(request)),
+    serve(lockNext, async (request) => this.#serveNext(request)),
+    serve(lockTurn, async (request) => this.#serveTurn(request)),
+  ];
   /** Lock queues that this node serves to others while it leads. */
   readonly queues: LockQueueServer;
   /** Locks of callers without a stream. */
@@ -84,6 +99,11 @@ export class Locks {
     return { held: this.#held.size, waiting: this.#mutexes.waiting };
   }
 
+  /** Called when this node gains or loses the leader's lease. */
+  onLeaderChange(leads: boolean): void {
+    if (!leads) this.queues.close();
+  }
+
   /** Called when the database rejected a write with this token. The lock is then lost. */
   invalidate({ name, token }: Fence): void {
     const held = this.#held.get(nameOfRow(name));
@@ -110,7 +130,7 @@ export class Locks {
   }
 
   /** Handles the leader's message about the first waiter for a lock that this node holds. */
-  serveNext({
+  #serveNext({
     name,
     token,
     contender,
@@ -122,7 +142,7 @@ export class Locks {
   }
 
   /** Handles the message that a lock is free and a waiter of this node is next. */
-  serveTurn({ contender, token }: MessageFields<LockTurnRequest>): { waiting: boolean } {
+  #serveTurn({ contender, token }: MessageFields<LockTurnRequest>): { waiting: boolean } {
     const acquisition = this.#acquisitions.get(contender);
     acquisition?.turn(Number(token));
     return { waiting: acquisition !== undefined };

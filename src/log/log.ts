@@ -1,10 +1,10 @@
 import { errorFields, HedgerowError, usageError } from "../errors.ts";
-import type { AwaitCommitsRequest } from "../gen/hedgerow/v1/claims_pb.ts";
+import { type AwaitCommitsRequest, ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import { type AppendRequest, PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import { type Attempt, callLeader, notLeaderError } from "../leader/call-leader.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { CallLimiter } from "../flow/call-limiter.ts";
-import type { Address, ServedCall } from "../rpc/port.ts";
+import { type Address, type PeerRoute, serve, type ServedCall } from "../rpc/port.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { checkConditions, checkEntryId, checkUserKey, checkValue } from "../store/limits.ts";
@@ -56,6 +56,13 @@ interface LogParts {
  * the versions from the store.
  */
 export class Log {
+  /** Handlers for requests from other nodes. */
+  readonly routes: readonly PeerRoute[] = [
+    serve(PeerService.method.append, (request, call) => this.serveAppend(request, call)),
+    serve(ClaimService.method.awaitCommits, (request, call) =>
+      this.serveAwaitCommits(request, call),
+    ),
+  ];
   readonly #parts: LogParts | null;
   readonly #puts: CallLimiter;
   /** Direct puts and gets need no leader, so they do not wait behind other puts. */

@@ -47,7 +47,7 @@ interface LeaderStream {
 /** Streams to the leader and to all members: DESIGN.md. */
 export class Streams {
   /** Handlers for streams from all nodes, including this one. */
-  readonly routes: readonly StreamRoute[];
+  readonly streamRoutes: readonly StreamRoute[];
   /** Limits this node's streams that are still being opened. */
   readonly #openings: CallLimiter;
   /** Streams from other nodes to this one as the leader. */
@@ -68,7 +68,7 @@ export class Streams {
       what: "streamBroadcast",
       handler: onStreamBroadcast,
     });
-    this.routes = [
+    this.streamRoutes = [
       serveStream(
         LEADER_STREAM,
         (opening, messages, stream) => {
@@ -84,9 +84,9 @@ export class Streams {
     ];
   }
 
-  /** Called when this node no longer leads. */
-  leadershipLost(): void {
-    if (this.#led.size === 0) return;
+  /** Called when this node gains or loses the lease. A loss fails the streams to the leader. */
+  onLeaderChange(leads: boolean): void {
+    if (leads || this.#led.size === 0) return;
     const error = this.#notLeader();
     for (const stream of [...this.#led]) stream.fail(error);
   }
@@ -200,7 +200,7 @@ export class Streams {
     call: StreamCallOptions,
   ): Promise<Replies> {
     const { peers, self, limits, logger, runtime } = this.options;
-    const here = { self, limits, logger, clock: runtime.clock, routes: this.routes };
+    const here = { self, limits, logger, clock: runtime.clock, routes: this.streamRoutes };
     const open = () =>
       to === self
         ? openLoopback(here, kind, opening, input, call)

@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { HedgerowError, usageError } from "../errors.ts";
 import { bind } from "../rpc/bind.ts";
-import { isListenAddress, parseHostPort } from "../runtime/hosts.ts";
+import { parseHostPort } from "../runtime/hosts.ts";
 
 export const DEFAULT_PEER_PORT = 8080;
 const LOOPBACK = "127.0.0.1";
@@ -56,11 +56,6 @@ export function splitAddress(address: string): { host: string; port: number } {
   const parsed = parseHostPort(address);
   if (parsed === null) throw usageError(`${address} is no address: give host:port or :port`);
   return parsed;
-}
-
-/** Whether `text` is an address to call: `name:port`, `ip:port` or `[v6]:port`. */
-export function isAddress(text: string): boolean {
-  return isListenAddress(text) && URL.canParse(`http://${text}`);
 }
 
 export function joinAddress(host: string, port: number): string {

@@ -12,7 +12,6 @@ import { type PeerRoute, type Peers, serve } from "../rpc/port.ts";
 import type { ProcessLimits } from "../runtime/process-limits.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import type { NodeConfig } from "./config.ts";
-import type { Coordination } from "./coordination.ts";
 
 /** Timeouts in milliseconds. A node checks its readiness before it responds to `examine`, which takes up to 2 s. */
 const EXAMINE_TIMEOUT_MS = 3_000;
@@ -27,9 +26,12 @@ export interface ClusterReporterOptions {
   readonly peers: Peers;
   readonly gossip: Gossip;
   readonly config: Pick<NodeConfig, "address" | "sharedSettings">;
-  readonly coordination: Pick<Coordination, "leader">;
-  /** Rejects with the reason why this node is not ready. */
-  readonly ready: () => Promise<void>;
+  readonly node: {
+    /** Address of the known leader. */
+    readonly leader: string | null;
+    /** Rejects with the reason why this node is not ready. */
+    ready(): Promise<void>;
+  };
   readonly limits?: (() => ProcessLimits) | undefined;
 }
 
@@ -74,13 +76,13 @@ export class ClusterReporter {
   }
 
   async #examine(): Promise<Condition> {
-    const { runtime, gossip, config, coordination, ready, limits } = this.options;
-    const problem = await ready().then(() => "", messageOf);
+    const { runtime, gossip, config, node, limits } = this.options;
+    const problem = await node.ready().then(() => "", messageOf);
     const alive = gossip.members().filter(({ liveness }) => liveness === Liveness.ALIVE);
     const { memoryLimitBytes = 0, memoryBytes = 0, ...others } = limits?.() ?? {};
     return {
       release: gossip.standing.self.release ?? "",
-      leader: coordination.leader?.address ?? "",
+      leader: node.leader ?? "",
       members: alive.map(({ address }) => address),
       problem,
       settings: { ...config.sharedSettings },

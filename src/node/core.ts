@@ -1,37 +1,43 @@
 import { HedgerowError, messageOf } from "../errors.ts";
-import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
+import type { LeaderAccess } from "../leader/call-leader.ts";
 import { LeaderDirectory } from "../leader/directory.ts";
-import { leaderCallTimeoutMs } from "../lease/timing.ts";
+import { Election } from "../leader/election.ts";
+import { otherLocks } from "../lease/row-name.ts";
+import { leaderCallTimeoutMs, leaseTiming, withoutDeadline } from "../lease/timing.ts";
+import { Locks } from "../lock/locks.ts";
+import { Log } from "../log/log.ts";
 import { Gossip } from "../members/gossip.ts";
+import { joinThroughLockRow } from "../members/join-through-lock-row.ts";
 import { Liveness, type MemberRecord, PeerState } from "../members/member.ts";
 import { Observers } from "../members/observers.ts";
 import type { TableChange } from "../members/change-collector.ts";
 import { Messaging } from "../messaging/messaging.ts";
 import { Streams } from "../messaging/streams.ts";
 import type { Family } from "../observe/families.ts";
-import { hintFromWire } from "../rpc/hint.ts";
-import { type PeerRoute, type Peers, type StreamRoute, serve } from "../rpc/port.ts";
+import type { PeerRoute, Peers, StreamRoute } from "../rpc/port.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { ProcessLimits } from "../runtime/process-limits.ts";
 import type { CallOptions, Runtime } from "../runtime/runtime.ts";
 import type { ScratchFiles } from "../runtime/scratch.ts";
-import type { Owners } from "../owners/owners.ts";
+import { Owners } from "../owners/owners.ts";
+import { Semaphores } from "../semaphore/semaphores.ts";
 import { Spill } from "../spill/spill.ts";
 import type { Store } from "../store/ports.ts";
 import { NodeTasks } from "../tasks/node-tasks.ts";
 import type * as api from "./api.ts";
 import type { NodeConfig } from "./config.ts";
 import { ClusterReporter } from "./cluster-report.ts";
+import { ClaimList } from "./claims/claim-list.ts";
 import { HoldDirectory } from "./claims/hold-directory.ts";
 import { SeedJoiner, type ResolveAddress } from "../members/seed-joiner.ts";
 import { memberInfo, newRecord, peerState, stateName } from "./member-info.ts";
 import { MemberSharder } from "./member-sharder.ts";
-import { type Coordination, NoCoordination, NoLeaders } from "./coordination.ts";
-import { StoreCoordination } from "./store-coordination.ts";
+import { missingPart, needsStoreError, NO_LEADERSHIP, NoLeaders } from "./no-store.ts";
 
 const CHANGE_STATE_TIMEOUT_MS = 10_000;
+const READY_TIMEOUT_MS = 2_000;
 
-/** Everything that a node needs from outside: the real machine in hedgerow.ts, the simulated world in tests. */
+/** Everything that a node needs from outside: the real machine in start.ts, the simulated world in tests. */
 export interface NodeDependencies {
   readonly runtime: Runtime;
   /** null: membership, broadcasts and sharders work; features that need a leader do not. */
@@ -45,157 +51,254 @@ export interface NodeDependencies {
   readonly limits?: (() => ProcessLimits) | undefined;
 }
 
-/** Parts of a node for the clients of its listeners. The library does not have them. */
-export interface ClientClaims {
-  readonly holds: HoldDirectory;
-  readonly coordination: Pick<Coordination, "locks" | "semaphores" | "owners" | "claims">;
+/** What Core collects from a part, and the events that it passes on, in the order of the parts' creation. */
+interface NodePart {
+  /** Handlers for requests and streams from other nodes. */
+  readonly routes?: readonly PeerRoute[];
+  readonly streamRoutes?: readonly StreamRoute[];
+  /** Called when this node gains or loses the lease. */
+  onLeaderChange?(leads: boolean): void;
+  /** Called when a member joins. A new process may run at its address. */
+  memberJoined?(address: string): void;
+}
+
+/** The parts that the client API uses beside the library's methods. */
+export interface ClientParts extends Pick<
+  Core,
+  "claims" | "holds" | "locks" | "owners" | "semaphores"
+> {
   readonly reporter: Pick<ClusterReporter, "report">;
 }
 
 /**
- * A node without sockets and files: puts its parts together.
+ * A node without sockets and files: creates its parts, and starts and stops them in order.
  *
- * `Gossip` keeps the member list, and `SeedJoiner` finds the first members. `Coordination` has all that needs a store:
- * lease, log, locks, semaphores and owners. Messages, streams and spill stores need only peers. The parts find the
- * leader in one shared `LeaderDirectory`. Core passes changes of members and of leadership on to the parts, and
- * collects their `routes` for the peer listener.
+ * `Gossip` keeps the member list, and `SeedJoiner` finds the first members. The `Election` decides whether this node
+ * leads. `Log`, `Locks` and `Semaphores` do the leader's work while it does, and otherwise find the leader in the shared
+ * `LeaderDirectory`. `Owners` exists only with shards, and renews its own session. Messages, streams and spill stores
+ * need only peers. Without a store, a part that needs one is a stand-in that throws `not_supported`.
  */
-export class Core implements ClientClaims {
+export class Core {
   readonly routes: readonly PeerRoute[];
   readonly streamRoutes: readonly StreamRoute[];
-  readonly log: Coordination["log"];
+  /** null without a store. */
+  readonly election: Election | null;
+  readonly log: Log;
+  readonly locks: Locks;
+  readonly semaphores: Semaphores;
+  readonly claims: ClaimList;
   readonly messaging: Messaging;
   readonly streams: Streams;
-  readonly locks: Coordination["locks"];
-  readonly semaphores: Coordination["semaphores"];
   readonly tasks: NodeTasks;
   readonly spill: Spill;
   readonly holds: HoldDirectory;
   readonly reporter: ClusterReporter;
-  readonly coordination: Coordination;
   readonly joining: SeedJoiner;
+  readonly #parts: NodePart[] = [];
+  readonly #owners: Owners | null;
   readonly #gossip: Gossip;
   readonly #observers: Observers;
-  readonly #shutdown = new AbortController();
   readonly #sharder: MemberSharder;
+  readonly #shutdown = new AbortController();
   #resigning: Promise<void> | null = null;
   #stopping: Promise<void> | null = null;
   #running = false;
+  #awaitsTasks = false;
 
   constructor(
     readonly config: NodeConfig,
     private readonly dependencies: NodeDependencies,
   ) {
     const { runtime, store, peers } = dependencies;
-    const { logger, address, label, leaseMs } = config;
-    const directory =
-      store === null
-        ? new NoLeaders()
-        : new LeaderDirectory((at) => peers.isForeign?.(at) === true);
+    const { logger, address, label, lockName, leaseMs, protections } = config;
+    const { clock } = runtime;
     const onFatal = (error: HedgerowError) => this.#onFatal(error);
-    this.#observers = new Observers(runtime.clock, (error) =>
-      this.#callBackFailed("observer", error),
-    );
-    const shutdown = this.#shutdown.signal;
-    const known = { runtime, logger, peers, directory, self: address, shutdown };
+    const members = () => gossip.members().map((member) => member.address);
+    const isForeign = (at: string) => peers.isForeign?.(at) === true;
     const access = {
-      ...known,
+      runtime,
+      logger,
+      peers,
+      self: address,
+      directory: this.#add(store === null ? new NoLeaders() : new LeaderDirectory(isForeign)),
+      shutdown: this.#shutdown.signal,
       routes: () => this.routes,
-      onLeaderUnreachable: () => coordination.recheckLeader(),
+      onLeaderUnreachable: () => this.election?.recheckLeader(),
     };
-    const gossip = new Gossip({
-      ...access,
-      timing: config.gossip,
-      cluster: { label, leaseMs },
-      self: newRecord(config),
-      onChange: (change) => this.#onMembersChange(change),
-      onNotice: (address, body, stamp) => this.spill.receiveCapacity(address, body, stamp),
-      onFatal,
-    });
+
+    this.#observers = new Observers(clock, (error) => this.#callBackFailed("observer", error));
+    const gossip: Gossip = this.#add(
+      new Gossip({
+        ...access,
+        timing: config.gossip,
+        cluster: { label, leaseMs },
+        self: newRecord(config),
+        onChange: (change) => this.#onMembersChange(change),
+        onNotice: (address, body, stamp) => this.spill.receiveCapacity(address, body, stamp),
+        onFatal,
+      }),
+    );
     this.#gossip = gossip;
     const onAnswer = () => this.#participate();
-    const joining = new SeedJoiner({ ...dependencies, logger, address, gossip, onAnswer, onFatal });
-    this.joining = joining;
-    const onLeaderChange = (leads: boolean) => {
-      if (!leads) this.streams.leadershipLost();
-      this.tasks.onLeaderChange(leads);
-      this.#callBack("onLeaderChange", () => config.onLeaderChange?.(leads));
-    };
-    const parts = { ...access, config, gossip, joining, onFatal, onLeaderChange };
-    const coordination: Coordination =
-      store === null ? new NoCoordination(joining) : new StoreCoordination({ ...parts, store });
-    this.coordination = coordination;
-    this.log = coordination.log;
-    this.locks = coordination.locks;
-    this.semaphores = coordination.semaphores;
-    const shared = {
-      ...access,
-      leadership: coordination.leadership,
-      members: () => gossip.members().map((member) => member.address),
-      leaderTimeoutMs: leaderCallTimeoutMs(leaseMs),
-    };
-    this.tasks = new NodeTasks({
-      ...shared,
-      lockName: config.lockName,
-      locks: coordination.locks,
-      log: coordination.log,
-      owners: () => coordination.owners,
-    });
-    this.messaging = new Messaging({ ...config, ...shared });
-    this.streams = new Streams({ ...config, ...shared });
-    this.spill = new Spill({
-      clock: runtime.clock,
-      logger,
-      ...config.spill,
-      files: dependencies.scratch ?? null,
-      cluster: {
-        peers,
-        self: address,
-        incarnation: BigInt(config.incarnation),
-        others: () => this.#spillNodes(),
-        notices: gossip,
-      },
-    });
-    const others = () => this.#addressesOf(gossip.members());
-    this.holds = new HoldDirectory(runtime.clock, { peers, others });
-    const ready = () => this.ready();
-    this.reporter = new ClusterReporter({ ...dependencies, config, gossip, coordination, ready });
-    this.routes = [
-      ...this.messaging.routes,
-      serve(PeerService.method.announce, async ({ leader }) => {
-        directory.learn(hintFromWire(leader));
-        return {};
+    this.joining = new SeedJoiner({ ...dependencies, logger, address, gossip, onAnswer, onFatal });
+
+    const election =
+      store &&
+      new Election({
+        ...config,
+        ...access,
+        store: store.lock,
+        members,
+        reached: () => this.#reached(),
+        onOtherLeader: (leader, isCertain) => gossip.rejoin(leader, isCertain),
+        onLeaderChange: (leads) => this.#onLeaderChange(leads),
+      });
+    this.election = election;
+    const leadership = election?.lease ?? NO_LEADERSHIP;
+    const leaderTimeoutMs = leaderCallTimeoutMs(leaseMs);
+    const shared = { ...access, leadership, protections, members, leaderTimeoutMs };
+
+    this.log =
+      store === null
+        ? missingPart((method) => (method === "getPage" ? "get" : method))
+        : this.#add(
+            new Log({
+              ...shared,
+              store: store.log,
+              onFenced: (fence) => this.locks.invalidate(fence),
+              putTimeoutMs: leaderTimeoutMs,
+              pollMs: config.gossip.syncIntervalMs,
+              retention: config.retention,
+              otherLocks: () => otherLocks(store.lock, lockName),
+            }),
+          );
+    this.locks =
+      store === null
+        ? missingPart("a lock")
+        : this.#add(new Locks({ ...shared, store: store.lock }));
+    this.semaphores =
+      store === null
+        ? missingPart("a semaphore")
+        : this.#add(
+            new Semaphores({
+              ...shared,
+              leaseMs,
+              store: store.semaphores,
+              locks: store.lock,
+              cluster: lockName,
+              incarnation: () => gossip.incarnation,
+              incarnationsAt: (at) =>
+                gossip
+                  .members()
+                  .filter((member) => member.address === at)
+                  .map((member) => member.incarnation),
+              syncMembers: (at) => gossip.sync(at),
+            }),
+          );
+    this.claims =
+      store === null || election === null
+        ? missingPart("a list of locks")
+        : this.#add(
+            new ClaimList({
+              ...shared,
+              clock,
+              store: store.lock,
+              lease: election.lease,
+              queues: this.locks.queues,
+              semaphoreServer: this.semaphores.server,
+              leader: () => this.leader,
+            }),
+          );
+    this.#owners = this.#createOwners(shared);
+
+    this.messaging = this.#add(new Messaging({ ...config, ...shared }));
+    this.streams = this.#add(new Streams({ ...config, ...shared }));
+    const { locks, log } = this;
+    this.tasks = this.#add(
+      new NodeTasks({ ...shared, lockName, locks, log, owners: () => this.owners }),
+    );
+    this.spill = this.#add(
+      new Spill({
+        clock,
+        logger,
+        ...config.spill,
+        files: dependencies.scratch ?? null,
+        cluster: {
+          peers,
+          self: address,
+          incarnation: BigInt(config.incarnation),
+          others: () => this.#spillNodes(),
+          notices: gossip,
+        },
       }),
-      ...this.reporter.routes,
-      ...gossip.routes,
-      ...coordination.routes,
-      ...this.spill.host.routes,
-      ...this.holds.routes,
-    ];
-    this.streamRoutes = [...this.streams.routes, ...this.spill.host.streamRoutes];
+    );
+    this.#add(this.spill.host);
+    const others = () => this.#addressesOf(gossip.members());
+    this.holds = this.#add(new HoldDirectory(clock, { peers, others }));
+    this.reporter = this.#add(new ClusterReporter({ ...dependencies, config, gossip, node: this }));
     this.#sharder = new MemberSharder(config.sharder, logger, () => this.members());
+
+    this.routes = this.#parts.flatMap((part) => part.routes ?? []);
+    this.streamRoutes = this.#parts.flatMap((part) => part.streamRoutes ?? []);
+  }
+
+  #add<Part extends NodePart>(part: Part): Part {
+    this.#parts.push(part);
+    return part;
+  }
+
+  #createOwners(access: LeaderAccess): Owners | null {
+    const { config } = this;
+    const { store } = this.dependencies;
+    if (store === null || config.sharding === undefined) return null;
+    const timing = leaseTiming(config.leaseMs);
+    return this.#add(
+      new Owners({
+        ...config,
+        ...config.sharding,
+        ...access,
+        store,
+        onKey: config.onKey,
+        onFatal: (error) => this.#onFatal(error),
+        timing: config.protections ? timing : withoutDeadline(timing),
+        // Only nodes with a route know whether the application accepts requests, and where.
+        endpoint: config.route === undefined ? config.address : null,
+        reached: () => this.#reached(),
+        maxMessageBytes: config.limits?.maxMessageBytes,
+      }),
+    );
   }
 
   /** Throws `not_supported` if keys have no owners. */
   get owners(): Owners {
-    return this.coordination.owners;
+    if (this.#owners !== null) return this.#owners;
+    if (this.dependencies.store === null) throw needsStoreError("an owner of keys");
+    const message = "keys have no owners here: start all nodes with the option shards, such as 251";
+    throw new HedgerowError("not_supported", message);
   }
 
+  /** false without a store. */
   get isLeader(): boolean {
-    return this.coordination.leadership.heldLease() !== null;
+    return this.election?.isLeader ?? false;
   }
 
+  /** Address of the known leader; null if none is known, and without a store. */
   get leader(): string | null {
-    return this.coordination.leader?.address ?? null;
+    return this.election?.leader?.address ?? null;
   }
 
+  /** Fencing token of that leader. */
   get token(): string | null {
-    const { leader } = this.coordination;
-    return leader === null ? null : String(leader.token);
+    return this.election?.leader?.token.toString() ?? null;
   }
 
   get running(): boolean {
     return this.#running;
+  }
+
+  /** Whether this stopping node still waits for its tasks, or hands over its keys. That work may call the node. */
+  get isHandingOver(): boolean {
+    return this.#awaitsTasks || this.#owners?.isHandingOver === true;
   }
 
   members(): api.MemberInfo[] {
@@ -210,20 +313,25 @@ export class Core implements ClientClaims {
   }
 
   async metrics(): Promise<Family[]> {
-    const { memberSideMetrics } = await import("./metrics.ts");
+    const { memberSideMetrics, storeMetrics } = await import("./metrics.ts");
     const members = memberSideMetrics({
       gossip: this.#gossip,
       observers: this.#observers,
       spill: this.spill,
       label: this.config.label,
     });
-    return [...members, ...(await this.coordination.metrics())];
+    const { election, log, locks, semaphores } = this;
+    if (election === null) return members;
+    const { lease, leader } = election;
+    const shards = this.#owners?.keeper.stats ?? {};
+    return [...members, ...storeMetrics({ lease, leader, log, locks, semaphores, shards })];
   }
 
   get state(): api.PeerStateName {
     return stateName(this.#gossip.state);
   }
 
+  /** Loads the sharder at its first use. */
   get sharder(): api.MemberSharder {
     return this.#sharder.load();
   }
@@ -242,22 +350,34 @@ export class Core implements ClientClaims {
    * lock. Throws `wrong_cluster` in that case, and `stopped` after a stop. It is no error if no node responds.
    */
   async start(): Promise<void> {
+    const { election, joining } = this;
+    const { store, peers } = this.dependencies;
     this.spill.start(); // before the first contact, which also reports the spill capacity
-    await this.coordination.joinThroughLockRow();
-    await this.joining.join(this.config.join);
+    await this.#owners?.agree();
+    if (store !== null && election !== null) {
+      await joinThroughLockRow({ ...this.config, store: store.lock, peers, election, joining });
+    }
+    await joining.join(this.config.join);
     if (this.#resigning !== null) {
       throw new HedgerowError("stopped", "the node was stopped while it started");
     }
-    this.coordination.start();
+    void store?.servers?.replaced.then((error) => this.#onFatal(error));
+    election?.start();
+    void this.#owners?.participate(false);
     this.#gossip.start();
     this.#running = true;
     this.#participate();
   }
 
-  async ready(options?: CallOptions): Promise<void> {
+  /** Rejects with the missing condition. */
+  async ready({ timeoutMs = READY_TIMEOUT_MS, signal }: CallOptions = {}): Promise<void> {
     if (!this.#running || this.#stopping !== null)
       throw new HedgerowError("stopped", "the node is stopping");
-    await this.coordination.ready(options);
+    await this.dependencies.store?.ping({ timeoutMs, signal });
+    this.election?.checkReady();
+    if (this.#hasJoined) return;
+    const awaited = this.joining.awaited.join();
+    throw new HedgerowError("unavailable", `not joined yet: no response from ${awaited}`);
   }
 
   /**
@@ -282,7 +402,22 @@ export class Core implements ClientClaims {
       this.#gossip.become(PeerState.TERMINATING);
     }
     this.#running = false;
-    await this.coordination.resign(this.tasks.stop());
+    const tasksEnded = this.tasks.stop();
+    const { election } = this;
+    if (election === null) return;
+    const withdrawn = election.stopMonitoring();
+    const handedOver = this.#owners?.stop();
+    // The node keeps its lease and locks until its tasks have ended.
+    if (tasksEnded !== null) {
+      this.#awaitsTasks = true;
+      await tasksEnded;
+      this.#awaitsTasks = false;
+    }
+    const unlocked = this.locks.stop();
+    // Permits go first, while this node still leads: afterwards there may be no leader to release them to.
+    await this.semaphores.stop();
+    await election.resign();
+    await Promise.all([unlocked, withdrawn, handedOver]);
   }
 
   /** Runs the steps in reverse order of registration. Each step runs even if an earlier one fails. */
@@ -296,6 +431,11 @@ export class Core implements ClientClaims {
     await this.resign();
   }
 
+  #onLeaderChange(leads: boolean): void {
+    for (const part of this.#parts) part.onLeaderChange?.(leads);
+    this.#callBack("onLeaderChange", () => this.config.onLeaderChange?.(leads));
+  }
+
   #onMembersChange(change: TableChange): void {
     if (!change.onlyLiveness) this.#onListChange(change);
     this.#observers.notify(this.#gossip.members());
@@ -306,8 +446,7 @@ export class Core implements ClientClaims {
     const left = change.left.map(memberInfo);
     for (const { address } of joined) {
       this.config.logger.info("member joined", { member: address });
-      this.spill.memberJoined(address);
-      this.coordination.memberJoined(address);
+      for (const part of this.#parts) part.memberJoined?.(address);
     }
     for (const { address } of left) this.config.logger.info("member left", { member: address });
     for (const address of change.vacated) this.spill.addressVacated(address);
@@ -316,6 +455,12 @@ export class Core implements ClientClaims {
     this.#participate();
     if (joined.length + left.length === 0) return;
     this.#callBack("onMembersChanged", () => this.config.onMembersChanged?.({ joined, left }));
+  }
+
+  /** Addresses of the members that respond. */
+  #reached(): string[] {
+    const alive = this.#gossip.members().filter(({ liveness }) => liveness === Liveness.ALIVE);
+    return alive.map(({ address }) => address);
   }
 
   /** Members that may store this node's segments: those that are alive and not terminating. */
@@ -333,15 +478,23 @@ export class Core implements ClientClaims {
     return [...addresses];
   }
 
+  /**
+   * Whether this node may take part. A node that has not met the others would consider itself the only owner. With a
+   * store it has always joined: the lock's row names the others.
+   */
+  get #hasJoined(): boolean {
+    return this.dependencies.store !== null || this.joining.awaited.length === 0;
+  }
+
   /** Becomes a participant, if configured, once the node has joined. */
   #participate(): void {
     const isToBe = this.config.state === "participant" && this.#gossip.state === PeerState.VIEWER;
-    if (isToBe && this.#running && this.coordination.hasJoined) this.#become(PeerState.PARTICIPANT);
+    if (isToBe && this.#running && this.#hasJoined) this.#become(PeerState.PARTICIPANT);
   }
 
   #become(state: PeerState): void {
     this.#gossip.become(state);
-    this.coordination.participate(state === PeerState.PARTICIPANT);
+    void this.#owners?.participate(state === PeerState.PARTICIPANT);
   }
 
   #onFatal(error: HedgerowError): void {

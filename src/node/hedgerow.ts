@@ -9,7 +9,7 @@ import type { SpillLimits, SpillStore } from "../spill/api.ts";
 import type { StoredEntry } from "../store/ports.ts";
 import type * as api from "./api.ts";
 import * as given from "./arguments.ts";
-import type { ClientClaims, Core } from "./core.ts";
+import type { Core } from "./core.ts";
 import type { NodeCall } from "./counts.ts";
 import { OptionPasswords } from "./option-passwords.ts";
 import { checkOptions, type HedgerowOptions } from "./options/options.ts";
@@ -24,36 +24,14 @@ import type { ScheduledJob } from "../tasks/schedule.ts";
 /** Maximum milliseconds that a stop waits for calls in progress. */
 const DRAIN_MS = 2_000;
 
-/** Returns the parts for a node's listeners. Not exported to users of the library. */
-export let claimsOf: (node: Hedgerow) => ClientClaims;
-
-/**
- * Releases the node's lease, locks and permits while calls continue, so other nodes take over. A stop begins with it.
- */
-export let resign: (node: Hedgerow) => Promise<void>;
-
-/** As `Hedgerow.start`, for a node that `isolation` can cut off. The caller calls `logStart`. */
-export let startIsolable: (
-  options: HedgerowOptions,
-  call: CallOptions,
-  isolation: Isolation | undefined,
-) => Promise<Hedgerow>;
-
-/** A node on this machine: adds sockets, files and the clock to Core. */
+/** A node on this machine. Checks the arguments of each call, counts the call, and passes it to its part of `Core`. */
 export class Hedgerow implements api.HedgerowNode {
-  static {
-    claimsOf = ({ core }) => core;
-    resign = ({ core }) => core.resign();
-    startIsolable = async (options, call, isolation) =>
-      startNode(checkOptions(options), call, (parts) => new Hedgerow(parts), isolation);
-  }
-
+  /** @internal */
+  readonly core: Core;
   #stopping: Promise<void> | null = null;
 
-  private constructor(private readonly parts: NodeParts) {}
-
-  private get core(): Core {
-    return this.parts.core;
+  private constructor(private readonly parts: NodeParts) {
+    this.core = parts.core;
   }
 
   /**
@@ -76,6 +54,19 @@ export class Hedgerow implements api.HedgerowNode {
     } catch (error) {
       throw passwords.maskError(error);
     }
+  }
+
+  /**
+   * As `start`, for `hedgerow serve`, which calls `startLog` itself. `isolation` can cut the node off.
+   *
+   * @internal
+   */
+  static async startIsolable(
+    options: HedgerowOptions,
+    call: CallOptions,
+    isolation: Isolation | undefined,
+  ): Promise<Hedgerow> {
+    return startNode(checkOptions(options), call, (parts) => new Hedgerow(parts), isolation);
   }
 
   get name(): string {
@@ -320,7 +311,7 @@ export class Hedgerow implements api.HedgerowNode {
   status(): api.NodeStatus {
     const { address: node, name, leader, isLeader, token } = this;
     const { leaseMs } = this.core.config;
-    const { iterations } = this.core.coordination;
+    const iterations = this.core.election?.lease.stats.iterations ?? 0;
     return { node, name, leader, isLeader, token, members: this.members(), leaseMs, iterations };
   }
 
@@ -368,8 +359,7 @@ export class Hedgerow implements api.HedgerowNode {
   }
 
   #call<T>(kind: NodeCall, call: () => Promise<T>): Promise<T> {
-    if (this.#stopping !== null && !this.core.coordination.isHandingOver)
-      return Promise.reject(stopped());
+    if (this.#stopping !== null && !this.core.isHandingOver) return Promise.reject(stopped());
     const { counts, inFlight } = this.parts;
     // One async function around all calls: thousands of calls may wait, and each layer costs memory.
     return counts.calls.track(kind, call, inFlight.enter());

@@ -3,10 +3,10 @@ import { type EndpointOptions, PeerEndpoint } from "../peers/endpoint.ts";
 import { startPeerListener } from "../peers/listener.ts";
 import type { ProcessNetwork } from "../peers/memory-network.ts";
 import type { Credentials } from "../tls/tls.ts";
-import { isLoopback } from "../runtime/hosts.ts";
+import { isAddress, isLoopback } from "../runtime/hosts.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { findAdapter } from "../store/open.ts";
-import { isAddress, type PeerAddress, resolvePeerAddress, splitAddress } from "./address.ts";
+import { type PeerAddress, resolvePeerAddress, splitAddress } from "./address.ts";
 import type { CheckedOptions } from "./options/options.ts";
 
 /** Opened access for requests from peers. */

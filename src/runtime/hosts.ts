@@ -11,6 +11,11 @@ export function isListenAddress(text: string): boolean {
   return parsed !== null && /^[\w.:-]*$/.test(parsed.host);
 }
 
+/** Whether the text is an address to call: `name:port`, `ip:port` or `[v6]:port`. */
+export function isAddress(text: string): boolean {
+  return isListenAddress(text) && URL.canParse(`http://${text}`);
+}
+
 /** Whether the text has the form of an IP address. `node:net` would slow down each start by 2 ms. */
 export function isIpAddress(host: string): boolean {
   return isIpv4(host) || /^[0-9a-f:.]*:[0-9a-f:.]*$/i.test(host);

@@ -7,6 +7,7 @@ import { askLeader } from "../leader/call-leader.ts";
 import { withReason } from "../lease/held-claim.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { CALL_BOUNDS, CallLimiter } from "../flow/call-limiter.ts";
+import { type PeerRoute, serve } from "../rpc/port.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { checkName } from "../store/limits.ts";
@@ -19,7 +20,8 @@ import { PermitPoller } from "./permit-poller.ts";
 import { notSupported, SemaphoreServer } from "./leader/semaphore-server.ts";
 import { permitTiming } from "./timing.ts";
 
-const { acquirePermit, releasePermit } = ClaimService.method;
+const { acquirePermit, awaitPermits, findPermit, releasePermit, renewPermits } =
+  ClaimService.method;
 
 /** Timeouts in milliseconds: of a withdrawn acquisition, of a caller's release, and of a node's stop. */
 const WITHDRAW_TIMEOUT_MS = 3_000;
@@ -58,6 +60,14 @@ export interface NamedSemaphore {
  * gets a `HeldPermit`. `PermitLeases` serves clients that renew their permits themselves.
  */
 export class Semaphores {
+  /** Handlers for requests from other nodes. */
+  readonly routes: readonly PeerRoute[] = [
+    serve(acquirePermit, (request) => this.server.serveAcquire(request)),
+    serve(awaitPermits, (request, call) => this.server.serveAwait(request, call)),
+    serve(releasePermit, (request) => this.server.serveRelease(request)),
+    serve(renewPermits, (request) => this.server.serveRenew(request)),
+    serve(findPermit, (request) => this.server.serveFind(request)),
+  ];
   /** Handles the requests of all nodes while this one leads. */
   readonly server: SemaphoreServer;
   readonly #options: SemaphoreContext;
@@ -126,6 +136,11 @@ export class Semaphores {
         permit?.lose("this node's incarnation has changed");
     }
     this.server.memberJoined(address);
+  }
+
+  /** Called when this node gains or loses the leader's lease. */
+  onLeaderChange(leads: boolean): void {
+    this.server.onLeaseChange(leads);
   }
 
   /** Fails waiting callers with `stopped`, and releases all permits except detached ones. Takes 1 s at most. */

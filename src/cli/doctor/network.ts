@@ -1,8 +1,8 @@
 import { connect as connectPlain, type Socket } from "node:net";
 import { connect as connectTls, TLSSocket } from "node:tls";
-import { isWildcard } from "../../runtime/hosts.ts";
+import { isAddress, isWildcard } from "../../runtime/hosts.ts";
 import type { StatusResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { isAddress, resolvePeerAddress, splitAddress } from "../../node/address.ts";
+import { resolvePeerAddress, splitAddress } from "../../node/address.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { failed, failedBy, fine, type Finding } from "../../observe/finding.ts";

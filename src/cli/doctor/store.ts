@@ -3,7 +3,7 @@ import { findLockName, lockRowName } from "../../lease/row-name.ts";
 import { FIRST_RELEASE_LEASE_MS, leaseTiming, maxRoundTripMs } from "../../lease/timing.ts";
 import { readAskers } from "../../leader/yield-requests.ts";
 import { failed, fine, type Finding } from "../../observe/finding.ts";
-import { isAddress } from "../../node/address.ts";
+import { isAddress } from "../../runtime/hosts.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock, Runtime } from "../../runtime/runtime.ts";
 import type { OpenedStore, StoreReport, TableNames } from "../../store/adapter.ts";

@@ -84,8 +84,7 @@ async function serve(
     void (await Promise.all([grpc?.listener.stop(), listener.stop()]));
   closing.defer(stopListeners);
 
-  const { startIsolable, claimsOf, resign, createClientApi, createHttpApp, demoHandlers } =
-    await loadParts(clock);
+  const { Hedgerow, createClientApi, createHttpApp, demoHandlers } = await loadParts(clock);
   const lines = createLogger({
     clock,
     level: config.logLevel,
@@ -120,7 +119,7 @@ async function serve(
   };
   // If the store does not respond, a canceled start cannot close its resources. The end of the process does.
   using starting = new Operation(clock, "serve", { signal: context.stop }, Infinity);
-  const start = startIsolable(options, { signal: context.stop }, isolation);
+  const start = Hedgerow.startIsolable(options, { signal: context.stop }, isolation);
   const node = await starting.race(start).catch((error: unknown) => {
     throw withPeerFlag(error, config.peerAddr);
   });
@@ -128,7 +127,7 @@ async function serve(
   started.resolve(node);
   closing.defer(() => node.stop());
 
-  const api = createClientApi(node, clock, config, claimsOf(node), toldSettings(config));
+  const api = createClientApi(node, clock, config, node.core, toldSettings(config));
   const served = { node, api, tokens, maxMessageBytes: config.maxMessage, logger, clock };
   const rules = {
     boundHost: listener.host,
@@ -140,7 +139,7 @@ async function serve(
   closing.defer(async () => void (await Promise.all([grpc?.listener.drain(), listener.drain()])));
   // Releases the lease before slow calls have ended, so the other nodes need not wait for a new leader. The node's
   // stop reports failures.
-  closing.defer(() => void resign(node).catch(() => {}));
+  closing.defer(() => void node.core.resign().catch(() => {}));
   // Comes first: the node still takes every call that arrives meanwhile.
   closing.defer(() => listener.sendClientsAway());
   const controlUrl = isolation && context.environment[CONTROL_VARIABLE];
@@ -171,12 +170,12 @@ async function serve(
  */
 async function loadParts(clock: Clock) {
   await sleep(clock, FIRST_PROBES_MS);
-  const { startIsolable, claimsOf, resign } = await import("../../node/hedgerow.ts");
+  const { Hedgerow } = await import("../../node/hedgerow.ts");
   await sleep(clock, 0);
   const { createHttpApp } = await import("../../http/app.ts");
   const { createClientApi } = await import("../../http/api/client-api.ts");
   const { demoHandlers } = await import("../../http/demo.ts");
-  return { startIsolable, claimsOf, resign, createClientApi, createHttpApp, demoHandlers };
+  return { Hedgerow, createClientApi, createHttpApp, demoHandlers };
 }
 
 /** Loads 2 MB of modules, which only a node with gRPC needs. */

@@ -1156,19 +1156,6 @@ interface ClusterTasks {
     schedule(name: string, cron: string, job: ScheduledJob): () => void;
 }
 
-/** Paths of PEM files that another program manages, such as cert-manager. */
-interface TlsFiles {
-    /** This node's certificate for the DNS name `hedgerow`, as server and client. Its chain may follow. */
-    readonly cert: string;
-    readonly key: string;
-    /** One or more authorities whose certificates the node accepts. */
-    readonly ca: string;
-}
-
-/** Compression of segments that are sent to other nodes and stored there. */
-declare const COMPRESSIONS: readonly ["none", "zstd"];
-type Compression = (typeof COMPRESSIONS)[number];
-
 /**
  * Time constants of failure detection, the same on all nodes of a cluster. They are those of SWIM and Lifeguard as in
  * hashicorp/memberlist, and a faster set. Names ending in `Ms` are in milliseconds.
@@ -1200,6 +1187,15 @@ interface GossipTiming {
     readonly syncIntervalMs: number;
 }
 
+/** Paths of PEM files that another program manages, such as cert-manager. */
+interface TlsFiles {
+    /** This node's certificate for the DNS name `hedgerow`, as server and client. Its chain may follow. */
+    readonly cert: string;
+    readonly key: string;
+    /** One or more authorities whose certificates the node accepts. */
+    readonly ca: string;
+}
+
 /** Made by `memoryNetwork`. */
 interface MemoryNetwork {
     /** Addresses at which nodes listen now. */
@@ -1215,6 +1211,10 @@ interface MemoryNetwork {
  * await using other = await Hedgerow.start({ store: "none", network, join: [one.address] });
  */
 declare function memoryNetwork(): MemoryNetwork;
+
+/** Compression of segments that are sent to other nodes and stored there. */
+declare const COMPRESSIONS: readonly ["none", "zstd"];
+type Compression = (typeof COMPRESSIONS)[number];
 
 type GossipPace = "fast" | "lan" | "wan";
 /** Options of `Hedgerow.start`. All are optional. */
@@ -1387,12 +1387,11 @@ interface HedgerowOptions {
     readonly onFatal?: ((error: Error) => unknown) | undefined;
 }
 
-/** A node on this machine: adds sockets, files and the clock to Core. */
+/** A node on this machine. Checks the arguments of each call, counts the call, and passes it to its part of `Core`. */
 declare class Hedgerow implements HedgerowNode {
     #private;
     private readonly parts;
     private constructor();
-    private get core();
     /**
      * Starts a node. If it throws, nothing stays open: `invalid_argument` for options, `unavailable` for an address in
      * use, `wrong_cluster` for a lease other than the cluster's, and the store's errors. See docs/PROGRAMS.md.

@@ -18,7 +18,7 @@ import {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { leaderCallTimeoutMs } from "../../lease/timing.ts";
 import type { BroadcastReply, HedgerowNode } from "../../node/api.ts";
-import type { ClientClaims } from "../../node/core.ts";
+import type { ClientParts } from "../../node/core.ts";
 import { DEFAULT_LIMITS } from "../../node/config.ts";
 import { withCallersHeader } from "../../owners/callers.ts";
 import type { KeyOwner } from "../../owners/owners.ts";
@@ -65,17 +65,17 @@ export function createClientApi(
   node: HedgerowNode,
   clock: Clock,
   limits: ClientLimits = DEFAULT_LIMITS,
-  claims: ClientClaims,
+  parts: ClientParts,
   settings?: ToldSettings,
 ): ClientApi {
-  const { holds } = claims;
+  const { holds } = parts;
   const calls = new CallGate(limits.maxCalls);
   const streamGate = new StreamGate(limits.maxStreams);
   const maxBytes = apiBytesFor(limits.maxMessage ?? MAX_MESSAGE_BYTES);
   const defaultTimeoutMs = leaderCallTimeoutMs(node.status().leaseMs);
   const routes = [
     serve(status, async ({ askMembers }) =>
-      statusResponse(node, settings, askMembers ? await claims.reporter.report() : undefined),
+      statusResponse(node, settings, askMembers ? await parts.reporter.report() : undefined),
     ),
     serve(put, async ({ key, value, noAppend, directWrite, id, ifVersion, fence }, call) => {
       const options = { noAppend, directWrite, ifVersion, fence, ...(id !== "" && { id }) };
@@ -88,7 +88,7 @@ export function createClientApi(
     serve(send, async ({ data }, { timeoutMs, signal }) => ({
       data: await node.send(data, { timeoutMs, signal }),
     })),
-    serve(owner, async ({ key }) => ownerResponse(claims.coordination.owners.lookUp(key))),
+    serve(owner, async ({ key }) => ownerResponse(parts.owners.lookUp(key))),
     serve(sendToOwner, async ({ key, data }, { timeoutMs, signal, headers }) => ({
       data: await withCallersHeader(headers, () =>
         node.sendToOwner(key, data, { timeoutMs, signal }),
@@ -103,8 +103,8 @@ export function createClientApi(
       return {};
     }),
     serve(methods.spillStats, async (request) => spillStats(node, request)),
-    serve(methods.claims, (_, call) => claims.coordination.claims.list(call)),
-    ...claimRoutes(node.address, claims),
+    serve(methods.claims, (_, call) => parts.claims.list(call)),
+    ...claimRoutes(node.address, parts),
   ].map((route) => {
     if (!GATED.has(route.method)) return route;
     const handle: PeerRoute["handle"] = (request, call) =>

@@ -11,7 +11,7 @@ import {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { acquireWithin } from "../../lease/held-claim.ts";
 import type { HedgerowNode } from "../../node/api.ts";
-import type { ClientClaims } from "../../node/core.ts";
+import type { ClientParts } from "../../node/core.ts";
 import type { SessionClaim, HoldDirectory, HoldSession } from "../../node/claims/hold-directory.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { sleep } from "../../runtime/operation.ts";
@@ -25,19 +25,19 @@ const DEFAULT_LEASE_MS = 10_000;
 const MAX_WAITED_MS = 86_400_000;
 
 /** Handlers for locks and permits of callers without a stream. `address`: this node's address. */
-export function claimRoutes(address: string, { coordination }: ClientClaims): PeerRoute[] {
+export function claimRoutes(address: string, { locks, semaphores }: ClientParts): PeerRoute[] {
   return [
     serve(acquireLock, async ({ name, leaseMs: given, wait, token, waited }, call) => {
       const leaseMs = given || DEFAULT_LEASE_MS;
       const request = { name, leaseMs, waitMs: wait && durationMs(wait), waitedMs: msOf(waited) };
       const held =
         token === ""
-          ? await coordination.locks.leases.acquire(request, call)
-          : await coordination.locks.leases.renew(name, leaseMs, token, call);
+          ? await locks.leases.acquire(request, call)
+          : await locks.leases.renew(name, leaseMs, token, call);
       return { token: held.token, lease: durationFromMs(held.heldForMs) };
     }),
     serve(releaseLock, async ({ name, token }, call) => ({
-      released: await coordination.locks.leases.release(name, token, call),
+      released: await locks.leases.release(name, token, call),
     })),
     serve(acquireSemaphore, async ({ name, limit, hold, wait, waited, ...given }, call) => {
       if (given.owner === "" && hold === "") {
@@ -49,11 +49,11 @@ export function claimRoutes(address: string, { coordination }: ClientClaims): Pe
       const request = { semaphore: name, limit, owner, hold, ...times };
       return {
         owner,
-        lease: durationFromMs(await coordination.semaphores.leases.acquire(request, call)),
+        lease: durationFromMs(await semaphores.leases.acquire(request, call)),
       };
     }),
     serve(releaseSemaphore, async ({ name, owner }, call) => ({
-      released: await coordination.semaphores.leases.release(name, owner, call),
+      released: await semaphores.leases.release(name, owner, call),
     })),
   ];
 }

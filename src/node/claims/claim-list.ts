@@ -7,7 +7,13 @@ import type { Lease } from "../../lease/lease.ts";
 import type { LockQueueServer } from "../../lock/lock-queue-server.ts";
 import { fenceRowName, nameOfRow } from "../../lease/row-name.ts";
 import { leaseTiming } from "../../lease/timing.ts";
-import type { Address, Peers, ServedCall } from "../../rpc/port.ts";
+import {
+  type Address,
+  type PeerRoute,
+  type Peers,
+  serve,
+  type ServedCall,
+} from "../../rpc/port.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { SemaphoreServer } from "../../semaphore/leader/semaphore-server.ts";
@@ -46,6 +52,10 @@ export interface ClaimListOptions {
  * waiters and all semaphores.
  */
 export class ClaimList {
+  /** Handlers for requests from other nodes. */
+  readonly routes: readonly PeerRoute[] = [
+    serve(ClaimService.method.listClaims, async (_, call) => ({ claims: await this.serve(call) })),
+  ];
   /** The last read, and the time until which its rows are used. */
   #locks: { readonly rows: Promise<ListedLock[]>; until: number } | null = null;
 

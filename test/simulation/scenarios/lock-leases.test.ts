@@ -15,14 +15,11 @@ beforeEach(() => {
 afterEach(() => expect(story.wrong).toEqual([]));
 
 const acquire = ({ core }: SimulatedNode, waitMs = 0) =>
-  core.coordination.locks.leases.acquire(
-    { name: "jobs", leaseMs: LEASE_MS, waitMs, waitedMs: 0 },
-    {},
-  );
+  core.locks.leases.acquire({ name: "jobs", leaseMs: LEASE_MS, waitMs, waitedMs: 0 }, {});
 const renew = ({ core }: SimulatedNode, token: string) =>
-  story.outcome(core.coordination.locks.leases.renew("jobs", LEASE_MS, token, {}));
+  story.outcome(core.locks.leases.renew("jobs", LEASE_MS, token, {}));
 const release = ({ core }: SimulatedNode, token: string) =>
-  story.outcome(core.coordination.locks.leases.release("jobs", token, {}));
+  story.outcome(core.locks.leases.release("jobs", token, {}));
 
 test("a lock is renewed and released through any node, and the next waiter gets it at once", () => {
   const { token } = story.value(acquire(nodes[0]));
@@ -59,9 +56,7 @@ test.each(["crash", "stop"] as const)(
 test("a renewal with a longer lease extends the lock by the lease with which it was acquired", () => {
   const { token } = story.value(acquire(nodes[0]));
   for (const { core } of nodes) {
-    const renewed = story.value(
-      core.coordination.locks.leases.renew("jobs", 100 * LEASE_MS, token, {}),
-    );
+    const renewed = story.value(core.locks.leases.renew("jobs", 100 * LEASE_MS, token, {}));
     expect(renewed.heldForMs).toBeWithin(1, holdMs + 1);
   }
 });

@@ -13,13 +13,14 @@ import { failureOf, until } from "../rpc/kit/wait.ts";
 import { fakeLock } from "./fake-lock.ts";
 import { fakeNode } from "./fake-node.ts";
 import { appFor, serveApp } from "./serve-node.ts";
-import { loneApi, loneClaims, loneHolds } from "./lone-api.ts";
+import type { Semaphores } from "../../../src/semaphore/semaphores.ts";
+import { loneApi, loneParts, loneHolds } from "./lone-api.ts";
 
 /** A client of a listener for this node. Its holds use the clock `time`. */
 function serving(
   replaced: Partial<api.HedgerowNode>,
   time: Clock = systemClock(),
-  claims = loneClaims(time),
+  claims = loneParts(time),
 ) {
   const node = fakeNode(replaced);
   const listener = serveApp(appFor(node, { api: loneApi(node, time, undefined, claims) }));
@@ -220,9 +221,8 @@ test("calls for leased permits reach the node, with their errors", async () => {
     release: async (_: string, owner: string) => owner === "a",
   };
   const clock = systemClock();
-  const claims = loneClaims(clock);
-  Object.defineProperty(claims.coordination.semaphores, "leases", { value: leases });
-  const { client } = serving({}, clock, claims);
+  const semaphores = { leases } as unknown as Semaphores;
+  const { client } = serving({}, clock, { ...loneParts(clock), semaphores });
   const request = { name: "jobs", limit: 2, owner: "a" };
   const { owner, lease } = await client.acquireSemaphore({ ...request, wait: durationFromMs(500) });
   expect([owner, lease && durationMs(lease)]).toEqual(["a", 1_000]);

@@ -6,7 +6,6 @@ import { createClient } from "../../../src/client/index.ts";
 import { createClientApi } from "../../../src/http/api/client-api.ts";
 import type { HttpListener } from "../../../src/http/listener.ts";
 import { Hedgerow, memoryNetwork, type OwnedKey } from "../../../src/index.ts";
-import { claimsOf } from "../../../src/node/hedgerow.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
 import { cli } from "../cli/cli-kit.ts";
 import { parseExposition, sampleOf } from "../observe/exposition.ts";
@@ -27,7 +26,7 @@ async function start(shards?: number, state?: "viewer"): Promise<Hedgerow> {
   const onKey = (data: Uint8Array, { key, token }: OwnedKey) => `${key} ${token} ${text(data)}`;
   const options = { store, network, shards, state, ...(shards !== undefined && { onKey }) };
   const node = await Hedgerow.start(options);
-  const api = createClientApi(node, systemClock(), undefined, claimsOf(node));
+  const api = createClientApi(node, systemClock(), undefined, node.core);
   nodes.push(node);
   listeners.push(serveApp(appFor(node, { api })));
   return node;

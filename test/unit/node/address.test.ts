@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { isAddress, resolvePeerAddress, splitAddress } from "../../../src/node/address.ts";
+import { resolvePeerAddress, splitAddress } from "../../../src/node/address.ts";
+import { isAddress } from "../../../src/runtime/hosts.ts";
 
 test("host and port are separated, with IPv6 in brackets", () => {
   expect(splitAddress("10.0.0.1:8080")).toEqual({ host: "10.0.0.1", port: 8080 });

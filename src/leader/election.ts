@@ -1,0 +1,164 @@
+import { HedgerowError, type LeaderHint, messageOf } from "../errors.ts";
+import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
+import { Lease } from "../lease/lease.ts";
+import { lockRowName } from "../lease/row-name.ts";
+import { leaseTiming, withoutDeadline } from "../lease/timing.ts";
+import { hintToWire } from "../rpc/hint.ts";
+import type { Address } from "../rpc/port.ts";
+import { isAddress } from "../runtime/hosts.ts";
+import type { CallOptions } from "../runtime/runtime.ts";
+import type { LockRow, LockStore } from "../store/ports.ts";
+import type { LeaderAccess } from "./call-leader.ts";
+import { LeaderMonitor } from "./leader-monitor.ts";
+import { mustYield, readAskers } from "./yield-requests.ts";
+
+const ANNOUNCE_TIMEOUT_MS = 500;
+/** Minimum milliseconds between two reads of the lock row for callers that cannot reach the leader. */
+const RECHECK_INTERVAL_MS = 200;
+
+export interface ElectionOptions extends Omit<LeaderAccess, "leadership"> {
+  readonly store: LockStore;
+  readonly lockName: string;
+  readonly leaseMs: number;
+  /** Lease to assume for a leader whose row has none. Default: `leaseMs`. */
+  readonly untoldLeaseMs?: number | undefined;
+  /** false only in the tests' control binary: no deadline checks and no fencing. */
+  readonly protections: boolean;
+  /** Addresses of all members. */
+  readonly members: () => readonly Address[];
+  /** Addresses of the members that respond. */
+  readonly reached: () => readonly Address[];
+  /** Called after each read of the row while another node leads. `isCertain`: the row itself names that node. */
+  readonly onOtherLeader: (address: Address, isCertain: boolean) => void;
+  /** Called once when this node gains the lease, and once when it loses the lease. */
+  readonly onLeaderChange: (leads: boolean) => void;
+}
+
+/**
+ * Contends for the leadership of the cluster.
+ *
+ * The `Lease` on the cluster's lock row decides whether this node leads. Each read of the row updates the
+ * `LeaderDirectory`, and each change of this node's leadership is announced to the members. `LeaderMonitor` asks a
+ * leader that this node cannot reach to yield.
+ */
+export class Election {
+  /** The `leadership` of the parts that do the leader's work. */
+  readonly lease: Lease;
+  readonly #monitor: LeaderMonitor;
+  #recheckedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly options: ElectionOptions) {
+    const { leaseMs, lockName, protections, directory } = options;
+    const timing = leaseTiming(leaseMs, options.untoldLeaseMs);
+    this.lease = new Lease({
+      ...options,
+      timing: protections ? timing : withoutDeadline(timing),
+      rowName: lockRowName(lockName),
+      writer: options.self,
+      onChange: (leads, token, why) => this.#onLeaseChange(leads, token, why),
+      onRow: (row) => this.#onRow(row),
+      mustYield: (call) => this.#mustYield(call),
+      fenced: protections,
+    });
+    // A node contends at once when it learns that the lease is free.
+    directory.onChange(() => {
+      if (directory.newest?.released === true) this.lease.checkNow();
+    });
+    this.#monitor = new LeaderMonitor({
+      ...options,
+      leadership: this.lease,
+      timing: leaseTiming(leaseMs),
+    });
+  }
+
+  get isLeader(): boolean {
+    return this.lease.heldLease() !== null;
+  }
+
+  /** The known leader. A hint that names this node while it does not lead is from an earlier process at its address. */
+  get leader(): LeaderHint | null {
+    const { leader } = this.options.directory;
+    return leader?.address === this.options.self && !this.isLeader ? null : leader;
+  }
+
+  start(): void {
+    this.lease.start();
+    this.#monitor.start();
+  }
+
+  /** Throws `no_leader` if no leader is known, and `unavailable` if the leader is not a member yet. */
+  checkReady(): void {
+    const { leader } = this;
+    if (leader === null) throw new HedgerowError("no_leader", "no leader is known yet");
+    const { address } = leader;
+    if (address === this.options.self || this.options.members().includes(address)) return;
+    throw new HedgerowError("unavailable", `not joined yet: the leader is ${address}`);
+  }
+
+  /** Called when a caller could not reach the leader. Reads the lock's row, at most every RECHECK_INTERVAL_MS. */
+  recheckLeader(): void {
+    const now = this.options.runtime.clock.now();
+    if (now - this.#recheckedAt < RECHECK_INTERVAL_MS) return;
+    this.#recheckedAt = now;
+    this.lease.checkNow();
+  }
+
+  /** Learns the leader from a read of the lock's row. */
+  learnRow({ writer, token, ageMs }: LockRow): void {
+    // A row that names this node proves nothing: this node leads only if its own commit was confirmed.
+    if (writer === this.options.self || !isAddress(writer)) return;
+    this.options.directory.learn({ address: writer, token, released: ageMs === Infinity });
+  }
+
+  /** Stops pinging the leader, and withdraws a request that the leader yields. */
+  stopMonitoring(): Promise<void> {
+    return this.#monitor.stop();
+  }
+
+  /** Stops contending. A leader releases its lease and tells the members. */
+  async resign(): Promise<void> {
+    const released = await this.lease.stop();
+    if (released !== null) await this.#announce(released, true);
+  }
+
+  /** Whether this node reaches fewer nodes than there are nodes that reach the store, but not this one. */
+  async #mustYield(call: CallOptions): Promise<boolean> {
+    const { store, lockName, self, leaseMs, reached } = this.options;
+    const askers = await readAskers(store, { lockName, holder: self }, leaseTiming(leaseMs), call);
+    return mustYield(self, reached(), askers);
+  }
+
+  #onRow(row: LockRow): void {
+    this.#monitor.onRow(row);
+    this.learnRow(row);
+    const { leader } = this.options.directory;
+    if (leader === null || leader.address === this.options.self) return;
+    this.options.onOtherLeader(leader.address, leader.address === row.writer);
+  }
+
+  #onLeaseChange(leads: boolean, token: number, why: string): void {
+    const { logger, self, directory, onLeaderChange } = this.options;
+    if (leads) logger.info("leading", { token });
+    else logger.info("no longer leading", { token, why });
+    directory.learn({ address: self, token, released: !leads });
+    if (leads) void this.#announce(token, false);
+    onLeaderChange(leads);
+  }
+
+  /** Announces a leader change to all members. Gossip informs members that miss the announcement. */
+  async #announce(token: number, released: boolean): Promise<void> {
+    const { self, members, peers, logger } = this.options;
+    const leader = hintToWire({ address: self, token, released });
+    const others = members().filter((member) => member !== self);
+    const call = { timeoutMs: ANNOUNCE_TIMEOUT_MS };
+    const missed = (member: Address) => (error: unknown) =>
+      logger.debug("announcement missed", { member, error: messageOf(error) });
+    await Promise.all(
+      others.map((member) =>
+        peers
+          .unary(member, PeerService.method.announce, leader ? { leader } : {}, call)
+          .catch(missed(member)),
+      ),
+    );
+  }
+}

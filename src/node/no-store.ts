@@ -1,0 +1,34 @@
+import { HedgerowError } from "../errors.ts";
+import { LeaderDirectory } from "../leader/directory.ts";
+import type { Leadership } from "../lease/lease.ts";
+
+// Stand-ins for the parts that a node without a store lacks.
+
+/** Returns a stand-in whose members all throw `not_supported`. `feature` names a member in that error. */
+export function missingPart<Part extends object>(
+  feature: string | ((member: string) => string),
+): Part {
+  return new Proxy({} as Part, {
+    get(_, member) {
+      if (typeof member === "symbol") return undefined;
+      throw needsStoreError(typeof feature === "string" ? feature : feature(member));
+    },
+  });
+}
+
+export const NO_LEADERSHIP: Leadership = { heldLease: () => null, invalidate() {} };
+
+/** The leader directory of a node without a store. Calls to the leader fail here, before anything is sent. */
+export class NoLeaders extends LeaderDirectory {
+  override get leader(): never {
+    throw needsStoreError("a leader");
+  }
+
+  /** Ignores leader hints: a node with a store that sends them belongs to another cluster. */
+  override learn(): void {}
+}
+
+export function needsStoreError(feature: string): HedgerowError {
+  const fix = "start all nodes with one --store, such as sqlite:./hedgerow.db";
+  return new HedgerowError("not_supported", `${feature} needs a store, and there is none: ${fix}`);
+}

@@ -16,7 +16,13 @@ const CALLS = {
   },
   log: {
     time: "log_time",
+    abilities: "log_abilities",
     append: "log_append",
+    commit: "log_append",
+    lookUp: "log_locate",
+    end: "log_end",
+    changes: "log_changes",
+    newest: "log_newest",
     read: "log_read",
     readPage: "log_read_page",
     readAfter: "log_read_after",
@@ -39,7 +45,7 @@ const CALLS = {
 export const STORE_CALLS = [
   "ping" as const,
   "identity" as const,
-  ...Object.values(CALLS).flatMap((names) => Object.values(names)),
+  ...new Set(Object.values(CALLS).flatMap((names) => Object.values(names))),
 ];
 export type StoreCall = (typeof STORE_CALLS)[number];
 export type StoreCounts = CallCounts<StoreCall>;

@@ -1,6 +1,10 @@
 import { HedgerowError } from "../errors.ts";
 import type { TableNames } from "./adapter.ts";
 import {
+  type Commit,
+  type LogAbilities,
+  type Lookup,
+  type PageSize,
   type Fence,
   type KeyStart,
   NO_APPEND_ID,
@@ -18,10 +22,13 @@ export const MAX_NAME_BYTES = 1024;
 export const MAX_KEY_BYTES = 4096;
 export const MAX_VALUE_BYTES = 2 * 1024 * 1024;
 export const MAX_ID_BYTES = 128;
-/** Maximum entries of one append. */
+/** Maximum rows of one commit. */
 export const MAX_BATCH_ENTRIES = 1000;
 /** Maximum bytes of a message or a broadcast, and of its reply. */
 export const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+
+/** Prefix of the rows that tell the leader which keys it must delete or erase later. */
+export const DUE_PREFIX = "__hedgerow/due/";
 
 const RESERVED_PREFIXES = ["__hedge/", "__hedgerow/", "__caller="];
 
@@ -199,6 +206,75 @@ export function checkAppend(entries: readonly NewEntry[], fence: Fence | null): 
   }
 }
 
+/** Checks a commit for a store with these abilities. */
+export function checkCommit(commit: Commit, fence: Fence | null, abilities: LogAbilities): void {
+  const { rows, expected, fences, validUntil } = commit;
+  if (fence !== null) checkFence(fence);
+  checkBatchSize(rows.length, expected.length, fences.length);
+  if (validUntil !== Infinity) checkWhole("validUntil", validUntil, 0);
+  const lastIds = new Map<string, string>();
+  for (const { key, id, value, leader } of rows) {
+    checkKey(key);
+    checkVersionId(id);
+    checkValue(value);
+    checkName(leader, "leader");
+    if (!mayFollow(lastIds.get(key), id, abilities.versionsPerKey)) {
+      throw invalid("this store cannot commit these versions of a key together: split the commit");
+    }
+    lastIds.set(key, id);
+  }
+  for (const { key, id } of expected) {
+    checkKey(key);
+    checkText("id", id, MAX_ID_BYTES);
+    if (!abilities.hasTableOrder && !lastIds.has(key)) {
+      throw invalid("this store checks only keys that the commit writes: drop the condition");
+    }
+  }
+  fences.forEach(checkFence);
+}
+
+/** Whether a commit may have a version with this id after the key's version with the id `previous`. */
+export function mayFollow(
+  previous: string | undefined,
+  id: string,
+  versionsPerKey: LogAbilities["versionsPerKey"],
+): boolean {
+  if (previous === undefined || versionsPerKey === "any") return true;
+  // Databases compare UTF-8, whose order may differ from that of JavaScript's texts.
+  return (
+    versionsPerKey === "rising-ids" && Buffer.compare(Buffer.from(previous), Buffer.from(id)) < 0
+  );
+}
+
+export function checkLookup({ keys, ids, locks }: Lookup): void {
+  checkBatchSize(keys.length, ids.length, locks.length);
+  keys.forEach(checkKey);
+  for (const { key, id } of ids) {
+    checkKey(key);
+    checkVersionId(id);
+  }
+  locks.forEach(checkLockRow);
+}
+
+/** Checks the arguments of a read by prefix. */
+export function checkPrefixRead(prefix: string, timestamp: number, { count }: PageSize): void {
+  checkText("prefix", prefix, MAX_KEY_BYTES);
+  checkWhole("a time", timestamp, 0);
+  checkCount(count);
+}
+
+/** Whether a read by prefix returns the key. */
+export function matchesPrefix(key: string, prefix: string): boolean {
+  return key.startsWith(prefix) && (prefix.startsWith("__hedgerow/") || !isReservedKey(key));
+}
+
+function checkBatchSize(...sizes: number[]): void {
+  const size = Math.max(...sizes);
+  if (size <= MAX_BATCH_ENTRIES) return;
+  const message = `a batch of ${size} entries, the limit is ${MAX_BATCH_ENTRIES}: split it`;
+  throw new HedgerowError("too_large", message);
+}
+
 export function checkConditions({ ifVersion, fence }: Pick<NewEntry, "ifVersion" | "fence">): void {
   if (ifVersion !== undefined && ifVersion !== "") checkVersionId(ifVersion);
   if (fence !== undefined) checkFence(fence);
@@ -207,10 +283,11 @@ export function checkConditions({ ifVersion, fence }: Pick<NewEntry, "ifVersion"
 export function checkTrim(keys: readonly Trim[], keep: number, limit: number, fence: Fence | null) {
   if (fence !== null) checkFence(fence);
   for (const { key, before } of keys) {
-    checkUserKey(key);
+    if (key.startsWith(DUE_PREFIX)) checkKey(key);
+    else checkUserKey(key);
     checkWhole("a time", before, 0);
   }
-  checkWhole("keep", keep, 1);
+  checkWhole("keep", keep, 0);
   checkCount(limit);
 }
 

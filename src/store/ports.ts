@@ -163,7 +163,7 @@ export interface Entry {
   /** `-` replaces the key's `-` row. Any other id adds a row that stays. */
   readonly id: string;
   readonly value: string;
-  /** Address of the writing node. */
+  /** Address of the writing node. In a table a mark may follow it, which stores do not interpret. */
   readonly leader: string;
 }
 
@@ -198,6 +198,84 @@ export type AppendOutcome =
   /** The database refused this entry alone: another transaction locks its row, or it cannot store a text. Not written. */
   | { readonly kind: "failed"; readonly error: HedgerowError };
 
+/** The version that a commit expects to be the newest of a key. */
+export interface ExpectedVersion {
+  readonly key: string;
+  /** Empty: the key has no version. */
+  readonly id: string;
+  /** Default: any timestamp. */
+  readonly timestamp?: number | undefined;
+}
+
+/** Rows that a store writes together, and their conditions. The conditions refer to the table before the commit. */
+export interface Commit {
+  /** In the order of their versions. May be empty. No two have the same key and id, except `-` rows. */
+  readonly rows: readonly Entry[];
+  /** At most one for each key. The keys need no rows. */
+  readonly expected: readonly ExpectedVersion[];
+  /** Locks that must have these tokens. */
+  readonly fences: readonly Fence[];
+  /** Last time at which the commit may take effect, by the clock of `LogStore.time`. Infinity: no limit. */
+  readonly validUntil: number;
+}
+
+export type CommitOutcome =
+  /** `timestamps` has one for each row. `time` is the log's time at the commit, minimum the greatest of them. */
+  | { readonly kind: "committed"; readonly timestamps: readonly number[]; readonly time: number }
+  /** A condition does not hold, or a row's key and id exist. Nothing was written. */
+  | { readonly kind: "refused" }
+  /** The database cannot write these keys: another transaction locks them, or it cannot store a text. Nothing was written. */
+  | { readonly kind: "failed"; readonly errors: ReadonlyMap<string, HedgerowError> };
+
+/** Data to read in one snapshot. */
+export interface Lookup {
+  /** Keys whose newest versions are read. */
+  readonly keys: readonly string[];
+  /** Versions to read. */
+  readonly ids: readonly Pick<Entry, "key" | "id">[];
+  /** Rows of the locks whose tokens are read. */
+  readonly locks: readonly string[];
+}
+
+/** A version without its value. */
+export type VersionHead = Omit<StoredEntry, "value">;
+
+/** The results of a lookup, in the order of its lists. null: none exists. */
+export interface LookupResult {
+  readonly newest: readonly (VersionHead | null)[];
+  /** A row of another program without a valid timestamp has timestamp 0. */
+  readonly versions: readonly (StoredEntry | null)[];
+  readonly tokens: readonly (number | null)[];
+  /** The log's time, read no earlier than the snapshot. */
+  readonly time: number;
+}
+
+/** A page of versions in the table's order. */
+export interface ChangePage {
+  readonly entries: readonly StoredEntry[];
+  /** Timestamp up to which all matching versions were read. Every later commit has greater timestamps. */
+  readonly position: number;
+  /** Whether `position` is before the table's end. The page may be empty even so, since each call's work is bounded. */
+  readonly more: boolean;
+}
+
+/** A page of keys with one version each, in the order of `LogStore.keys`. */
+export interface SnapshotPage {
+  readonly entries: readonly StoredEntry[];
+  /** Key after which the next page starts; null after the last page. A page may be empty and have a successor. */
+  readonly next: string | null;
+}
+
+export interface LogAbilities {
+  /**
+   * Whether the table has one order across keys. Without it `end`, `changes` and `newest` throw `not_supported`, and
+   * a commit may only expect versions of keys for which it has rows.
+   */
+  readonly hasTableOrder: boolean;
+  /** Rows of one key in a commit: one; several with rising ids, since they share a timestamp; or any. */
+  readonly versionsPerKey: "one" | "rising-ids" | "any";
+}
+
 /** Position of a version. A key's versions are ordered by (timestamp, id). */
 export interface LogCursor {
   readonly timestamp: number;
@@ -209,6 +287,11 @@ export interface KeyHistory {
   readonly key: string;
   readonly oldest: number;
   readonly newest: number;
+}
+
+/** A key's history, and the column `leader` of its newest version. */
+export interface ListedKey extends KeyHistory {
+  readonly leader?: string;
 }
 
 /** A key after which to start, or a text from which on to start, which need not be a key; null: the first key. */
@@ -239,8 +322,51 @@ export interface PageSize {
 export type ReadLimit = number;
 
 export interface LogStore {
-  /** Current time of the clock that timestamps versions, in microseconds since the epoch. */
+  /** Abilities may grow while the store is open. The store reads the database only until they are complete. */
+  abilities(options?: CallOptions): Promise<LogAbilities>;
+  /**
+   * The log's time, in microseconds since the epoch: the database's clock, or the table's greatest timestamp if that
+   * is greater and the table has one order.
+   */
   time(options?: CallOptions): Promise<number>;
+  /**
+   * Writes all rows or none. Refuses the commit if a condition does not hold, if a row's key and id exist, or if the
+   * log's time is after `validUntil`. A `-` row replaces its predecessor. Throws `too_large` for more than
+   * MAX_BATCH_ENTRIES rows, and `invalid_argument` for a commit beyond the store's abilities.
+   *
+   * If `versionsPerKey` is `any`, the rows get consecutive timestamps. After `committed`, all versions that were
+   * visible before the call are durable, even if the commit has no rows.
+   *
+   * With a fence, throws `fenced` and writes nothing unless the lock has the fence's token, which the transaction
+   * reads. null: a direct write.
+   */
+  commit(commit: Commit, fence: Fence | null, options?: CallOptions): Promise<CommitOutcome>;
+  /** Reads versions and tokens in one snapshot. Each list has at most MAX_BATCH_ENTRIES items. */
+  lookUp(lookup: Lookup, options?: CallOptions): Promise<LookupResult>;
+  /** The table's end: no version has a greater timestamp, and every later commit has. It never decreases. */
+  end(options?: CallOptions): Promise<number>;
+  /**
+   * Versions of the keys with a prefix whose timestamps are greater than `after`, in the order (timestamp, id, key).
+   * A page has all versions of a timestamp or none, even if it then exceeds `size`. Hedgerow's own keys match only a
+   * prefix that begins with `__hedgerow/`. If `after` is beyond the table's end, `position` is that end.
+   */
+  changes(
+    prefix: string,
+    after: number,
+    size: PageSize,
+    options?: CallOptions,
+  ): Promise<ChangePage>;
+  /**
+   * For each key with a prefix after the key `start` (null: from the first), its newest version among those up to the
+   * timestamp `at` and its `-` row. Skips keys without such a version. The prefix matches as in `changes`.
+   */
+  newest(
+    prefix: string,
+    at: number,
+    start: string | null,
+    size: PageSize,
+    options?: CallOptions,
+  ): Promise<SnapshotPage>;
   /**
    * Writes entries of different keys in one transaction. A conflict of one entry does not affect the others. Throws
    * `invalid_argument` for two entries of one key, and `too_large` for more than MAX_BATCH_ENTRIES.
@@ -278,11 +404,12 @@ export interface LogStore {
   /** When the version with this id was written, microseconds since the epoch; null if there is none. */
   locate(key: string, id: string, options?: CallOptions): Promise<number | null>;
   /** The first keys from a position on, at most `limit`, in the store's own order. */
-  keys(start: KeyStart, limit: number, options?: CallOptions): Promise<KeyHistory[]>;
+  keys(start: KeyStart, limit: number, options?: CallOptions): Promise<ListedKey[]>;
   /**
    * Deletes versions, the oldest of each key first, and at most `limit` in all. Returns their number. Keeps the
-   * newest `keep` of each key (at least 1), and its `-` row. Checks the fence like `append`. Throws
-   * `invalid_argument` for Hedgerow's own keys.
+   * newest `keep` of each key, and its `-` row. With `keep` 0 it deletes the `-` row too, and nothing remains of a key
+   * without versions. Checks the fence like `commit`. Throws `invalid_argument` for Hedgerow's own keys, except those
+   * that begin with DUE_PREFIX.
    */
   trim(
     keys: readonly Trim[],

@@ -14,7 +14,7 @@ interface Entry {
     /** `-` replaces the key's `-` row. Any other id adds a row that stays. */
     readonly id: string;
     readonly value: string;
-    /** Address of the writing node. */
+    /** Address of the writing node. In a table a mark may follow it, which stores do not interpret. */
     readonly leader: string;
 }
 interface StoredEntry extends Entry {

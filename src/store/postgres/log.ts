@@ -1,3 +1,4 @@
+import { UNPORTED_LOG } from "../unported-log.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { fenced, timeLeft, unknownOutcome } from "../calls.ts";
@@ -138,6 +139,7 @@ export function postgresLog({ reads, writes }: LogPools, tables: Tables): LogSto
   }
 
   return {
+    ...UNPORTED_LOG,
     async time(options = {}) {
       const [row] = await reads.read("time", options, `SELECT ${MICROS} AS micros`);
       return Number(row?.micros);

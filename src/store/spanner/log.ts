@@ -1,3 +1,4 @@
+import { UNPORTED_LOG } from "../unported-log.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { TableNames } from "../adapter.ts";
@@ -80,6 +81,7 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
   }
 
   return {
+    ...UNPORTED_LOG,
     time: (options = {}) => connection.time(options),
 
     async append(entries, fence, options = {}) {

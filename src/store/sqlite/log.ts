@@ -1,3 +1,4 @@
+import { UNPORTED_LOG } from "../unported-log.ts";
 import type { TableNames } from "../adapter.ts";
 import { fenced } from "../calls.ts";
 import {
@@ -145,6 +146,7 @@ export function sqliteLog(connection: Connection, rows: LogRows, logTable: strin
   }
 
   return {
+    ...UNPORTED_LOG,
     /** The machine's clock, which all users of the file share. */
     async time(options = {}) {
       return connection.read("time", options, () => connection.runtime.clock.wallMicros());

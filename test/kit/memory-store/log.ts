@@ -1,3 +1,4 @@
+import { UNPORTED_LOG } from "../../../src/store/unported-log.ts";
 import {
   checkAppend,
   checkCount,
@@ -25,6 +26,7 @@ import type { MemoryTables } from "./tables.ts";
 
 export function memoryLog(run: Run): LogStore {
   return {
+    ...UNPORTED_LOG,
     time: (options = {}) => run("time", options, ({ clock }) => clock.wallMicros()),
     append: (entries, fence, options = {}) =>
       run("append", options, (tables) => {

@@ -1,3 +1,4 @@
+import { UNPORTED_LOG } from "../../../src/store/unported-log.ts";
 import { type ErrorCode, HedgerowError } from "../../../src/errors.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import { timeLeft } from "../../../src/store/calls.ts";
@@ -160,6 +161,7 @@ export class StoreLink {
       },
       shards: (lockName) => this.#shards(this.database.shards(lockName)),
       log: {
+        ...UNPORTED_LOG,
         time: (options) => this.#call("time", options, () => log.time()),
         append: (entries, fence, options) =>
           this.#write(

@@ -1,21 +1,14 @@
 import { errorFields, HedgerowError, usageError } from "../errors.ts";
-import { type AwaitCommitsRequest, ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
+import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import { type AppendRequest, PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import { type Attempt, callLeader, notLeaderError } from "../leader/call-leader.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { CallLimiter } from "../flow/call-limiter.ts";
 import { type Address, type PeerRoute, serve, type ServedCall } from "../rpc/port.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
-import type { CallOptions } from "../runtime/runtime.ts";
 import { checkConditions, checkEntryId, checkUserKey, checkValue } from "../store/limits.ts";
-import {
-  type AppendOutcome,
-  type LogStore,
-  type NewEntry,
-  NO_APPEND_ID,
-  type StoredEntry,
-} from "../store/ports.ts";
-import { type CommitListener, Committer, notLeader, putBytes } from "./committer.ts";
+import { type AppendOutcome, type LogStore, type NewEntry, NO_APPEND_ID } from "../store/ports.ts";
+import { type CommitListener, Committer, putBytes } from "./committer.ts";
 import { Compactor } from "./compactor.ts";
 import type { GetOptions, PutOptions, PutResult, WatchOptions } from "./api.ts";
 import {
@@ -26,54 +19,43 @@ import {
   refusalError,
   unknownOutcome,
 } from "./conditions.ts";
-import { type KeyPage, type KeysOptions, readKeyPage } from "./key-page.ts";
-import { KeyWatchers, MAX_KEYS } from "./watch/key-watchers.ts";
+import { LogReader } from "./log-reader.ts";
 import type { LogOptions, StoredLogOptions } from "./options.ts";
-import { type PageOptions, readPage, type VersionPage } from "./page.ts";
-import { RecentCommits } from "./watch/recent-commits.ts";
 
 /** Pause before a direct write with an unknown outcome is repeated, in milliseconds. */
 const REPEAT_PAUSE_MS = 20;
-/** Default timeout of a get, in milliseconds. */
-const GET_TIMEOUT_MS = 10_000;
-/** Maximum milliseconds for which a watching node waits for a commit. */
-const MAX_WAIT_MS = 10_000;
 
 /** The parts of a log that has a table. */
 interface LogParts {
   readonly store: LogStore;
   readonly committer: Committer;
-  readonly commits: RecentCommits;
-  readonly watchers: KeyWatchers;
+  readonly reader: LogReader;
 }
 
 /**
  * The append-only key/value log. The leader writes, and each node reads from the store.
  *
  * A put passes a `CallLimiter` and goes to the leader, whose `Committer` writes all waiting puts in one transaction. A
- * direct put goes to the store instead. Each commit is reported to `RecentCommits`, which other nodes poll for their
- * watched keys, and to the `Compactor`, which deletes old versions. `KeyWatchers` serves this node's watches, and reads
- * the versions from the store.
+ * direct put goes to the store instead. Each commit is reported to the `LogReader`, which serves reads and watches,
+ * and to the `Compactor`, which deletes old versions.
  */
 export class Log {
   /** Handlers for requests from other nodes. */
   readonly routes: readonly PeerRoute[] = [
     serve(PeerService.method.append, (request, call) => this.serveAppend(request, call)),
     serve(ClaimService.method.awaitCommits, (request, call) =>
-      this.serveAwaitCommits(request, call),
+      this.reader.serveAwaitCommits(request, call),
     ),
   ];
   readonly #parts: LogParts | null;
   readonly #puts: CallLimiter;
-  /** Direct puts and gets need no leader, so they do not wait behind other puts. */
+  /** Direct puts need no leader, so they do not wait behind other puts. */
   readonly #directPuts: CallLimiter;
-  readonly #gets: CallLimiter;
 
   constructor(private readonly options: LogOptions) {
     const { runtime, shutdown } = options;
     this.#puts = new CallLimiter(runtime.clock, shutdown);
     this.#directPuts = new CallLimiter(runtime.clock, shutdown);
-    this.#gets = new CallLimiter(runtime.clock, shutdown);
     this.#parts = options.store && openParts({ ...options, store: options.store });
   }
 
@@ -121,46 +103,25 @@ export class Log {
     throw timestamp;
   }
 
-  /** Reads versions from this node's own connection to the store, newest first. See ReadLimit. */
-  async get(key: string, options: GetOptions = {}): Promise<StoredEntry[]> {
-    const { store } = this.#open();
-    checkUserKey(key);
-    const { limit = 0 } = options;
-    if (!Number.isSafeInteger(limit)) {
-      throw usageError(`get: limit ${limit}: give a whole number`);
-    }
-    return this.#read("get", options, key.length, (timeoutMs) =>
-      store.read(key, limit, { timeoutMs }),
-    );
+  /** Throws `not_supported` without a log table. */
+  get reader(): LogReader {
+    return this.#open().reader;
   }
 
-  /** Reads versions in pages. */
-  async getPage(key: string, options: PageOptions = {}): Promise<VersionPage> {
-    const { store } = this.#open();
-    checkUserKey(key);
-    const { limit, pageToken } = options;
-    return this.#read("get", options, key.length, (timeoutMs) =>
-      readPage(store, key, { limit, pageToken, timeoutMs }),
-    );
-  }
-
-  /** Reads users' keys by prefix, in pages. */
-  async keys(options: KeysOptions = {}): Promise<KeyPage> {
-    const { store } = this.#open();
-    return this.#read("keys", options, 0, (timeoutMs, { signal }) =>
-      readKeyPage(store, { ...options, timeoutMs, signal }),
-    );
+  /** See LogReader.get. */
+  async get(key: string, options?: GetOptions): ReturnType<LogReader["get"]> {
+    return this.reader.get(key, options);
   }
 
   /** Number of watchers on this node, and of puts that wait for it to write them. */
   get stats(): { readonly watching: number; readonly waiting: number } {
-    const { watchers, committer } = this.#parts ?? {};
-    return { watching: watchers?.size ?? 0, waiting: committer?.waiting ?? 0 };
+    const { reader, committer } = this.#parts ?? {};
+    return { watching: reader?.watching ?? 0, waiting: committer?.waiting ?? 0 };
   }
 
-  /** See HedgerowNode.watch. */
-  watch(key: string, { fromId, signal }: WatchOptions = {}): AsyncIterableIterator<StoredEntry> {
-    return this.#open().watchers.watch(key, fromId, signal);
+  /** See LogReader.watch. */
+  watch(key: string, options?: WatchOptions): ReturnType<LogReader["watch"]> {
+    return this.reader.watch(key, options);
   }
 
   /** Handles a put that another node sent to this one as the leader. */
@@ -179,38 +140,6 @@ export class Log {
       if (!HedgerowError.is(error, "not_leader")) throw error;
       throw notLeaderError(error.message, this.options);
     }
-  }
-
-  /** Tells a watching node which of its keys were written. */
-  async serveAwaitCommits(
-    { keys, since, token, waitMs }: AwaitCommitsRequest,
-    { timeoutMs, signal }: ServedCall,
-  ) {
-    const { commits } = this.#open();
-    if (keys.length > MAX_KEYS) {
-      throw usageError(`watch: more than ${MAX_KEYS} keys in one request`);
-    }
-    const claim = this.options.leadership.heldLease();
-    if (claim === null) throw notLeader("watch");
-    const seen = { token: Number(token), since: Number(since) };
-    const ms = Math.min(waitMs, MAX_WAIT_MS, timeoutMs);
-    const answer = await commits.next(claim.token, keys, seen, ms, signal);
-    return { keys: [...answer.keys], token: BigInt(answer.token), since: BigInt(answer.since) };
-  }
-
-  /** Runs a read of the store. `work` gets the remaining time in milliseconds. */
-  #read<T>(
-    what: string,
-    options: CallOptions,
-    bytes: number,
-    work: (timeoutMs: number, operation: Operation) => Promise<T>,
-  ): Promise<T> {
-    const { runtime, shutdown } = this.options;
-    const operation = new Operation(runtime.clock, what, options, GET_TIMEOUT_MS, shutdown);
-    return this.#gets.run(operation, bytes, async () => {
-      using _ = operation;
-      return await operation.race(work(operation.remainingMs(), operation));
-    });
   }
 
   /** Repeats an append with an unknown outcome, unless the entry has no id by which the store would recognize it. */
@@ -234,7 +163,7 @@ export class Log {
       if (outcome === undefined)
         throw new HedgerowError("internal", "an append returned no outcome");
       if (outcome.kind !== "written") throw refusalError(entry, outcome, repeated);
-      this.#parts?.watchers.written(entry.key);
+      this.reader.committed(null, [entry.key]);
       return outcome.timestamp;
     }
   }
@@ -275,12 +204,14 @@ export class Log {
 
 function openParts(options: StoredLogOptions): LogParts {
   const { store, leadership, runtime, directory, self, retention, shutdown } = options;
-  const commits = new RecentCommits(runtime.clock);
-  const watchers = new KeyWatchers(options);
+  const reader = new LogReader(options);
   const compactor = retention && new Compactor(options, retention);
   const warner = new RateLimitedWarner(runtime.clock, options.logger);
   const onCommit: CommitListener = ({ token }, entries, outcomes) => {
-    commits.add(token, entries);
+    reader.committed(
+      token,
+      entries.map(({ key }) => key),
+    );
     if (outcomes === null) return;
     compactor?.written(entries, outcomes);
     for (const outcome of outcomes) {
@@ -291,11 +222,10 @@ function openParts(options: StoredLogOptions): LogParts {
   const committer = new Committer(store, leadership, runtime.clock, onCommit, shutdown);
   directory.onChange(() => {
     const claim = leadership.heldLease();
-    if (claim === null) commits.end(notLeader("watch"));
-    else compactor?.lead(claim.token);
+    if (claim !== null) compactor?.lead(claim.token);
     if (directory.leader !== null && directory.leader.address !== self) committer.leaderChanged();
   });
-  return { store, committer, commits, watchers };
+  return { store, committer, reader };
 }
 
 /**

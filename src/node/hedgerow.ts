@@ -114,14 +114,14 @@ export class Hedgerow implements api.HedgerowNode {
   getPage(key: string, options?: PageOptions): Promise<VersionPage> {
     return this.#call("get", () => {
       given.check("getPage", { key }, options, given.PAGE_OPTIONS);
-      return this.core.log.getPage(key, options);
+      return this.core.log.reader.getPage(key, options);
     });
   }
 
   keys(options?: KeysOptions): Promise<KeyPage> {
     return this.#call("get", () => {
       given.check("keys", {}, options, given.KEYS_OPTIONS);
-      return this.core.log.keys(options);
+      return this.core.log.reader.keys(options);
     });
   }
 

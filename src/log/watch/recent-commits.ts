@@ -40,13 +40,13 @@ export class RecentCommits {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Records entries that were written with this token, or may have been. */
-  add(token: number, entries: readonly { readonly key: string }[]): void {
+  /** Records keys that were written with this token, or may have been. */
+  add(token: number, keys: readonly string[]): void {
     this.#turnTo(token);
-    for (const { key } of entries) this.#ring[this.#count++ % REMEMBERED] = key;
+    for (const key of keys) this.#ring[this.#count++ % REMEMBERED] = key;
     if (this.#polls.size === 0) return;
     const hit = new Set<Poll>();
-    for (const { key } of entries) {
+    for (const key of keys) {
       for (const poll of this.#pollsByKey.get(key) ?? []) {
         poll.hits.push(key);
         hit.add(poll);

@@ -12,8 +12,6 @@ import { Scheduler } from "../../simulation/world/scheduler.ts";
 const NOTHING: SeenCommits = { token: 0, since: 0 };
 const WAIT_MS = 10_000;
 
-const entries = (...keys: string[]) => keys.map((key) => ({ key }));
-
 function setUp() {
   const scheduler = new Scheduler();
   const commits = new RecentCommits(new Machine(scheduler));
@@ -36,22 +34,22 @@ async function settled<T>(promise: Promise<T>): Promise<T | "waiting"> {
 
 test("a node without a token is told of all its keys at once, then of new writes", async () => {
   const { commits, ask } = setUp();
-  commits.add(7, entries("x"));
+  commits.add(7, ["x"]);
   const first = (await settled(ask(7, ["a", "b"], NOTHING))) as CommitsAnswer;
   expect(first.keys).toEqual(["a", "b"]);
   const next = ask(7, ["a", "b"], first);
   expect(await settled(next)).toBe("waiting");
-  commits.add(7, entries("x", "y"));
+  commits.add(7, ["x", "y"]);
   expect(await settled(next)).toBe("waiting");
-  commits.add(7, entries("b", "x"));
+  commits.add(7, ["b", "x"]);
   expect(await settled(next)).toMatchObject({ keys: ["b"], token: 7 });
 });
 
 test("writes between two requests are reported by the second request, each key once", async () => {
   const { commits, ask } = setUp();
   const first = await ask(7, ["a", "b", "c"], NOTHING);
-  commits.add(7, entries("a", "x"));
-  commits.add(7, entries("a", "c"));
+  commits.add(7, ["a", "x"]);
+  commits.add(7, ["a", "c"]);
   const { keys } = (await settled(ask(7, ["a", "b", "c"], first))) as CommitsAnswer;
   expect(keys.toSorted()).toEqual(["a", "c"]);
 });
@@ -59,7 +57,7 @@ test("writes between two requests are reported by the second request, each key o
 test("a key that joins the request later is reported if it was written since the last response", async () => {
   const { commits, ask } = setUp();
   const first = await ask(7, ["a"], NOTHING);
-  commits.add(7, entries("late"));
+  commits.add(7, ["late"]);
   expect(await settled(ask(7, ["a", "late"], first))).toMatchObject({ keys: ["late"] });
 });
 
@@ -67,20 +65,23 @@ test("under another token all keys are reported, also to waiting nodes", async (
   const { commits, ask } = setUp();
   const first = await ask(7, ["a"], NOTHING);
   const waiting = ask(7, ["a"], first);
-  commits.add(8, entries("x"));
+  commits.add(8, ["x"]);
   expect(await settled(waiting)).toMatchObject({ keys: ["a"], token: 8 });
   expect(await settled(ask(8, ["a"], first))).toMatchObject({ keys: ["a"], token: 8 });
   // After a change of the token and back, the records of the first token are incomplete.
   const second = await ask(8, ["a"], first);
-  commits.add(7, entries("x"));
-  commits.add(8, entries(...Array.from({ length: 20 }, () => "x")));
+  commits.add(7, ["x"]);
+  commits.add(
+    8,
+    Array.from({ length: 20 }, () => "x"),
+  );
   expect(await settled(ask(8, ["a"], second))).toMatchObject({ keys: ["a"] });
 });
 
 test("a node that asks too late is told of all its keys", async () => {
   const { commits, ask } = setUp();
   const first = await ask(7, ["a"], NOTHING);
-  for (let i = 0; i < 4_097; i++) commits.add(7, entries("x"));
+  for (let i = 0; i < 4_097; i++) commits.add(7, ["x"]);
   expect(await settled(ask(7, ["a"], first))).toMatchObject({ keys: ["a"] });
 });
 
@@ -124,7 +125,7 @@ test("every write is reported, whatever the order of writes and requests", async
         } else if ("token" in now) {
           token = now.token;
         } else {
-          commits.add(token, entries(...now.write));
+          commits.add(token, now.write);
           for (const key of now.write) if (key !== "x") untold.add(key);
         }
       }

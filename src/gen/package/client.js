@@ -248,12 +248,14 @@ function onAbort(signal, run) {
 }
 
 // src/flow/deadlines.ts
-var RESOLUTION_MS = 5;
+var SCAN_AHEAD_MS = 5;
 var EXPIRED_PER_TURN = 100;
 
 class Deadlines {
   clock;
   #entries = new Set;
+  #soon = [];
+  #scanAt = Number.POSITIVE_INFINITY;
   #timer = null;
   #firesAt = Number.POSITIVE_INFINITY;
   constructor(clock) {
@@ -261,12 +263,14 @@ class Deadlines {
   }
   add(entry) {
     this.#entries.add(entry);
+    if (entry.deadline < this.#scanAt)
+      this.#scanAt = entry.deadline;
     if (entry.deadline < this.#firesAt)
       this.#arm(entry.deadline);
   }
   delete(entry) {
     if (this.#entries.delete(entry) && this.#entries.size === 0)
-      this.#disarm();
+      this.#clear();
   }
   get open() {
     return this.#entries;
@@ -281,27 +285,45 @@ class Deadlines {
     this.#timer = null;
     this.#firesAt = Number.POSITIVE_INFINITY;
   }
+  #clear() {
+    this.#disarm();
+    if (this.#soon.length > 0)
+      this.#soon = [];
+    this.#scanAt = Number.POSITIVE_INFINITY;
+  }
   #fire() {
     this.#disarm();
     const now = this.clock.now();
+    if (this.#scanAt <= now && this.#soonestAt > now)
+      this.#scan(now + SCAN_AHEAD_MS);
     const due = [];
-    let next = Number.POSITIVE_INFINITY;
-    for (const entry of this.#entries) {
-      if (entry.deadline > now) {
-        next = Math.min(next, Math.max(entry.deadline, now + RESOLUTION_MS));
-      } else if (due.length < EXPIRED_PER_TURN) {
+    while (this.#soonestAt <= now && due.length < EXPIRED_PER_TURN) {
+      const entry = this.#soon.pop();
+      if (this.#entries.delete(entry))
         due.push(entry);
-      } else {
-        next = now;
-        break;
-      }
     }
-    for (const entry of due)
-      this.#entries.delete(entry);
-    if (next < Number.POSITIVE_INFINITY)
-      this.#arm(next);
+    const next = Math.min(this.#soonestAt, this.#scanAt);
+    if (this.#entries.size === 0)
+      this.#clear();
+    else if (next < Number.POSITIVE_INFINITY)
+      this.#arm(Math.max(now, next));
     for (const entry of due)
       entry.expire();
+  }
+  get #soonestAt() {
+    return this.#soon.at(-1)?.deadline ?? Number.POSITIVE_INFINITY;
+  }
+  #scan(until) {
+    const soon = [];
+    let scanAt = Number.POSITIVE_INFINITY;
+    for (const entry of this.#entries) {
+      if (entry.deadline <= until)
+        soon.push(entry);
+      else if (entry.deadline < scanAt)
+        scanAt = entry.deadline;
+    }
+    this.#soon = soon.sort((a, b) => a.deadline - b.deadline).reverse();
+    this.#scanAt = scanAt;
   }
 }
 

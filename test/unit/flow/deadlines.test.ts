@@ -36,7 +36,7 @@ test("all entries share one timer, and without entries there is none", () => {
   expect(clock.timers.size).toBe(0);
 });
 
-test("deleted entries do not expire, and close deadlines share a timer", () => {
+test("deleted entries do not expire, and close deadlines do not delay each other", () => {
   const clock = new ManualClock();
   const deadlines = new Deadlines(clock);
   const expired: string[] = [];
@@ -46,8 +46,28 @@ test("deleted entries do not expire, and close deadlines share a timer", () => {
   deadlines.delete(gone);
   clock.pass(100);
   expect(expired).toEqual(["0"]);
-  clock.pass(5);
-  expect(expired).toEqual(["0", "1", "2", "3"]);
+  clock.pass(1);
+  expect(expired).toEqual(["0", "1"]);
+  deadlines.add(entryOf(clock, 0.5, expired, "added"));
+  clock.pass(0.5);
+  expect(expired).toEqual(["0", "1", "added"]);
+  clock.pass(1.5);
+  expect(expired).toEqual(["0", "1", "added", "2", "3"]);
+  expect(clock.timers.size).toBe(0);
+});
+
+test("if the timer fires slightly early, the entry still expires at its deadline", () => {
+  const clock = new ManualClock();
+  const early: Clock = Object.assign(Object.create(clock), {
+    now: () => clock.now(),
+    schedule: (ms: number, run: () => void) => clock.schedule(ms > 1 ? ms - 0.25 : ms, run),
+  });
+  const expired: string[] = [];
+  new Deadlines(early).add(entryOf(clock, 100, expired, "put"));
+  clock.pass(99.75);
+  expect(expired).toEqual([]);
+  clock.pass(0.25);
+  expect(expired).toEqual(["put"]);
 });
 
 test("an entry that is added while others expire is not lost", () => {

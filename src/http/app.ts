@@ -93,9 +93,14 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
   const { routes, timeoutMs } = api;
   const unary = unaryRoutes({ ...shared, routes, timeoutMs, next: streams });
   let tools: Promise<WireHandler> | null = null;
-  const loadTools = async () => {
-    const { registerTools } = await import("./grpc/tools.ts");
-    return connectHandlers((router) => registerTools(router, node, clock), shared);
+  const loadTools = async (): Promise<WireHandler> => {
+    const { createTools } = await import("./grpc/tools.ts");
+    const { routes, register } = createTools(node, clock);
+    const next = connectHandlers(register, shared);
+    // Callers need no token, so they cannot extend the timeout, and their small replies reserve no memory.
+    const limits = { maxTimeoutMs: DEFAULT_TIMEOUT_MS, reservationOf: undefined };
+    const unary = unaryRoutes({ ...shared, ...limits, routes, next });
+    return (request, server) => unary(request, server) ?? next(request, server);
   };
 
   app.use(async (c, next) => {

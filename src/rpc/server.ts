@@ -32,6 +32,8 @@ export interface UnaryOptions {
   readonly maxBytes?: number;
   /** Timeout of a call without its own. Default 10 s. */
   readonly timeoutMs?: number | undefined;
+  /** Longest timeout that a caller may give. Default: MAX_TIMEOUT_MS. */
+  readonly maxTimeoutMs?: number | undefined;
   /** Serves the same methods in other protocols, such as gRPC-Web. Default: they are rejected. */
   readonly next?: WireHandler;
   /** Returns the part of a URL that names a route. Default: the path. */
@@ -142,7 +144,7 @@ class UnaryService {
     try {
       if (route.traffic !== undefined) route.traffic.begun++;
       if (this.options.shutdown?.aborted) throw stopped();
-      const timeoutMs = checkHeaders(request.headers, this.options.timeoutMs);
+      const timeoutMs = checkHeaders(request.headers, this.options);
       if (timeoutMs > LONG_CALL_MS) server.timeout(request, 0);
       const deadline = this.options.clock.now() + timeoutMs + LATE_MS;
       const call = new CallInProgress(this.#deadlines, deadline, timeoutMs, request, reservation);
@@ -185,7 +187,10 @@ function formatOf(contentType: string | null): Format | null {
 }
 
 /** Returns the caller's timeout in milliseconds. Throws for headers that the protocol rejects. */
-function checkHeaders(headers: Headers, defaultMs = DEFAULT_TIMEOUT_MS): number {
+function checkHeaders(
+  headers: Headers,
+  { timeoutMs = DEFAULT_TIMEOUT_MS, maxTimeoutMs = MAX_TIMEOUT_MS }: UnaryOptions,
+): number {
   const encoding = headers.get("content-encoding");
   if (encoding !== null && encoding !== "identity") {
     throw new HedgerowError("not_supported", `content-encoding ${encoding}: send it uncompressed`);
@@ -195,11 +200,11 @@ function checkHeaders(headers: Headers, defaultMs = DEFAULT_TIMEOUT_MS): number 
     throw new HedgerowError("invalid_argument", `connect-protocol-version ${version}: only 1`);
   }
   const timeout = headers.get("connect-timeout-ms");
-  if (timeout === null) return defaultMs;
+  if (timeout === null) return timeoutMs;
   if (!TIMEOUT.test(timeout)) {
     throw new HedgerowError("invalid_argument", "connect-timeout-ms: at most 10 digits");
   }
-  return Math.min(Number(timeout), MAX_TIMEOUT_MS);
+  return Math.min(Number(timeout), maxTimeoutMs);
 }
 
 /** An incomplete body is no defect, since its caller has left. */

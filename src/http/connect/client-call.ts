@@ -18,21 +18,19 @@ import { EventLoopBudget } from "../../flow/event-loop-budget.ts";
 export interface MediaType {
   readonly protocol: "connect" | "grpc" | "grpc-web";
   readonly format: Format;
-  /** false for a unary call in Connect's protocol. */
-  readonly hasEnvelopes: boolean;
 }
 
 const MEDIA_TYPE =
-  /^application\/(?:(connect|grpc|grpc-web)(?:\+\b|$))?(proto|json)?(?:; ?charset=utf-?8)?$/;
+  /^application\/(connect|grpc|grpc-web)(?:\+\b|$)(proto|json)?(?:; ?charset=utf-?8)?$/;
 
-/** Returns null for other content types. */
+/** Returns null for other content types, also those of unary calls in Connect's protocol. */
 export function mediaTypeOf(contentType: string | null): MediaType | null {
   const [, protocol, format] = MEDIA_TYPE.exec(contentType?.toLowerCase() ?? "") ?? [];
   if (protocol === "grpc" || protocol === "grpc-web") {
-    return { protocol, format: format === "json" ? "json" : "proto", hasEnvelopes: true };
+    return { protocol, format: format === "json" ? "json" : "proto" };
   }
   if (format !== "proto" && format !== "json") return null;
-  return { protocol: "connect", format, hasEnvelopes: protocol !== undefined };
+  return { protocol: "connect", format };
 }
 
 export interface ClientCallOptions {
@@ -61,8 +59,8 @@ interface ClientRequest extends MediaType {
 }
 
 /**
- * Prepares a call of any kind in Connect's protocol (connectrpc.com/docs/protocol), gRPC or gRPC-Web (github.com/grpc/grpc,
- * doc/PROTOCOL-HTTP2.md and PROTOCOL-WEB.md). Connect's own handlers need ten times as many steps per message.
+ * Prepares a stream in Connect's protocol (connectrpc.com/docs/protocol), or any call in gRPC or gRPC-Web
+ * (github.com/grpc/grpc, doc/PROTOCOL-HTTP2.md and PROTOCOL-WEB.md). Connect's own handlers need ten times as many steps per message.
  */
 export function openCall(request: ClientRequest, options: ClientCallOptions) {
   const { spec, protocol, format, url, headers, chunks, caller, shutdown, reservation } = request;
@@ -116,8 +114,8 @@ export function openCall(request: ClientRequest, options: ClientCallOptions) {
   };
 }
 
-function checkEncoding({ protocol, hasEnvelopes, headers }: ClientRequest): void {
-  const prefix = protocol !== "connect" ? "grpc" : hasEnvelopes ? "connect-content" : "content";
+function checkEncoding({ protocol, headers }: ClientRequest): void {
+  const prefix = protocol === "connect" ? "connect-content" : "grpc";
   const encoding = headers.get(`${prefix}-encoding`) ?? "identity";
   if (encoding === "identity") return;
   const message = `unknown compression "${encoding}": send messages uncompressed`;

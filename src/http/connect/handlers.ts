@@ -10,13 +10,13 @@ import {
 import { endStreamToJson } from "@connectrpc/connect/protocol-connect";
 import { setTrailerStatus } from "@connectrpc/connect/protocol-grpc";
 import { trailerFlag, trailerSerialize } from "@connectrpc/connect/protocol-grpc-web";
-import { HedgerowError } from "../../errors.ts";
+import type { HedgerowError } from "../../errors.ts";
 import { pathOfUrl } from "../../rpc/base-route.ts";
 import { chunksOf } from "./chunks.ts";
 import { type ClientCallOptions, type MediaType, mediaTypeOf, openCall } from "./client-call.ts";
 import { DirectResponse } from "./direct-response.ts";
-import { END_OF_STREAM_FLAG, envelope, HEADER_BYTES } from "../../rpc/envelopes.ts";
-import { errorResponse, toConnectError } from "../../rpc/errors.ts";
+import { END_OF_STREAM_FLAG, envelope } from "../../rpc/envelopes.ts";
+import { toConnectError } from "../../rpc/errors.ts";
 import { MAX_CALL_BYTES } from "../../rpc/limits.ts";
 import type { ReplyReservation } from "../../rpc/unsent-replies.ts";
 import { stopped } from "../../rpc/call-in-progress.ts";
@@ -37,7 +37,7 @@ export interface ConnectHandlersOptions extends Omit<ClientCallOptions, "maxByte
 }
 
 /**
- * Serves the requests that `unaryRoutes` does not: streams, gRPC-Web, and unary calls of other services. `configure`
+ * Serves the requests that `unaryRoutes` does not: streams, and all calls in gRPC-Web. `configure`
  * registers services on the router. Their handlers may throw HedgerowErrors.
  */
 export function connectHandlers(
@@ -88,13 +88,11 @@ async function serve(
   const isUnary = spec.kind === "unary";
   const type = mediaTypeOf(headers.get("content-type"));
   // gRPC needs trailers, which Bun.serve cannot send.
-  const isServed =
-    type?.protocol === "connect" ? type.hasEnvelopes !== isUnary : type?.protocol === "grpc-web";
+  const isServed = type?.protocol === "grpc-web" || (type?.protocol === "connect" && !isUnary);
   if (method !== "POST") return new Response(null, { status: 405 });
   if (type === null || !isServed) return new Response(null, { status: 415 });
-  const { contextOf, endOf, maxBytes, reservationOf, shutdown } = options;
+  const { contextOf, endOf, reservationOf, shutdown } = options;
   const body = request.body ?? (new Response("").body as ReadableStream<Uint8Array>);
-  const messages = type.hasEnvelopes ? body : body.pipeThrough(enveloping(maxBytes));
   const isSmall = spec.kind === "server_streaming" || spec.kind === "bidi_streaming";
   const reservation = isUnary ? reservationOf?.(request, server) : undefined;
   const call = openCall(
@@ -103,7 +101,7 @@ async function serve(
       spec,
       url,
       headers,
-      chunks: chunksOf(messages, isSmall ? "small" : "large"),
+      chunks: chunksOf(body, isSmall ? "small" : "large"),
       caller: signal,
       shutdown: isUnary ? shutdown : (endOf?.(request) ?? shutdown),
       values: contextOf?.(request, server) ?? createContextValues(),
@@ -114,7 +112,6 @@ async function serve(
   );
   if (reservation !== undefined)
     signal.addEventListener("abort", () => reservation.release(), { once: true });
-  if (!type.hasEnvelopes) return answerOnce(call, type).finally(() => reservation?.release());
   // Asks proxies such as nginx not to buffer a stream.
   if (!isUnary) call.context.responseHeader.set("x-accel-buffering", "no");
   return answer(call, type, reservation);
@@ -152,33 +149,4 @@ function endOf(
   }
   const end = JSON.stringify(endStreamToJson(trailer, failure, undefined));
   return envelope(Buffer.from(end), END_OF_STREAM_FLAG);
-}
-
-/** The response to a unary call in Connect's protocol, which has no envelopes. */
-async function answerOnce({ context, reply }: OpenCall, { format }: MediaType): Promise<Response> {
-  let body: Uint8Array<ArrayBuffer> | null = null;
-  const error = await reply(Promise.resolve(), (bytes) => {
-    body = new Uint8Array(bytes.subarray(HEADER_BYTES));
-    return undefined;
-  });
-  if (error !== undefined) return errorResponse(error);
-  const headers = context.responseHeader;
-  headers.set("content-type", `application/${format}`);
-  return new Response(body, { headers });
-}
-
-/** Puts a whole body into one envelope, as in the other protocols. */
-function enveloping(maxBytes: number): TransformStream<Uint8Array, Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  return new TransformStream({
-    transform(chunk) {
-      bytes += chunk.length;
-      if (bytes > maxBytes) {
-        throw new HedgerowError("too_large", `the request is over ${maxBytes} bytes: shorten it`);
-      }
-      chunks.push(chunk);
-    },
-    flush: (controller) => controller.enqueue(envelope(Buffer.concat(chunks))),
-  });
 }

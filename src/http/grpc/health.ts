@@ -3,9 +3,11 @@ import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
 import {
   Health,
+  type HealthCheckRequest,
   HealthCheckResponse_ServingStatus as Status,
 } from "../../gen/grpc/health/v1/health_pb.ts";
 import type { HedgerowNode } from "../../node/api.ts";
+import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { clientAddressOf, type StreamGate } from "../access/client-address.ts";
@@ -15,17 +17,24 @@ const WATCH_INTERVAL_MS = 1_000;
 /** Milliseconds for which a result is reused, since clients without a token may call this endpoint often. */
 const FRESH_MS = 250;
 
+/** Handlers of services beside the client API. */
+export interface Handlers {
+  /** Unary methods in Connect's protocol. */
+  readonly routes: readonly PeerRoute[];
+  /** Registers the streams, and the unary methods for gRPC and gRPC-Web. */
+  register(router: ConnectRouter): void;
+}
+
 /**
  * Serves grpc.health.v1. Reports SERVING for each service, and for "", while `/readyz` reports ready. `gate` limits the
  * watchers. github.com/grpc/grpc/blob/master/doc/health-checking.md
  */
-export function registerHealth(
-  router: ConnectRouter,
+export function createHealth(
   services: readonly DescService[],
   node: HedgerowNode,
   clock: Clock,
   gate: StreamGate,
-): void {
+): Handlers {
   const names = ["", Health.typeName, ...services.map(({ typeName }) => typeName)];
   let checked = { at: Number.NEGATIVE_INFINITY, status: Promise.resolve(Status.UNKNOWN) };
   const readiness = (): Promise<Status> => {
@@ -39,22 +48,29 @@ export function registerHealth(
     }
     return checked.status;
   };
-  router.service(Health, {
-    async check({ service }) {
-      if (names.includes(service)) return { status: await readiness() };
-      throw new HedgerowError("not_found", `no service ${service} is served here`);
+  const check = async ({ service }: HealthCheckRequest) => {
+    if (names.includes(service)) return { status: await readiness() };
+    throw new HedgerowError("not_found", `no service ${service} is served here`);
+  };
+  const list = async () => {
+    const status = await readiness();
+    return { statuses: Object.fromEntries(names.map((name) => [name, { status }])) };
+  };
+  return {
+    routes: [serve(Health.method.check, check), serve(Health.method.list, list)],
+    register(router) {
+      router.service(Health, {
+        check,
+        list,
+        watch({ service }, context) {
+          gate.enter(clientAddressOf(context), context);
+          const now = async () =>
+            names.includes(service) ? await readiness() : Status.SERVICE_UNKNOWN;
+          return watch(clock, now, context.signal);
+        },
+      });
     },
-    async list() {
-      const status = await readiness();
-      return { statuses: Object.fromEntries(names.map((name) => [name, { status }])) };
-    },
-    watch({ service }, context) {
-      gate.enter(clientAddressOf(context), context);
-      const now = async () =>
-        names.includes(service) ? await readiness() : Status.SERVICE_UNKNOWN;
-      return watch(clock, now, context.signal);
-    },
-  });
+  };
 }
 
 async function* watch(clock: Clock, now: () => Promise<Status>, signal: AbortSignal) {

@@ -15,7 +15,7 @@ import { StreamTerminator } from "../stream-terminator.ts";
 import { CLIENT_WIRES } from "../connect/wires.ts";
 import type { GrpcServed } from "./listener.ts";
 import { endCall, refuseCall } from "./status.ts";
-import { registerTools } from "./tools.ts";
+import { createTools } from "./tools.ts";
 
 export type GrpcServiceOptions = Pick<
   HttpAppOptions,
@@ -30,7 +30,7 @@ export function createGrpcService(options: GrpcServiceOptions): GrpcServed {
   const ends = new StreamTerminator(tokens);
   const methods = registeredMethods((router) => {
     api.register(router);
-    registerTools(router, node, clock);
+    createTools(node, clock).register(router);
   });
   const reservationOf = (response: Http2ServerResponse) => {
     const { session } = response.stream;

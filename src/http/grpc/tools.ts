@@ -1,18 +1,23 @@
-import type { ConnectRouter } from "@connectrpc/connect";
 import { Health } from "../../gen/grpc/health/v1/health_pb.ts";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HedgerowNode } from "../../node/api.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { StreamGate } from "../access/client-address.ts";
-import { registerHealth } from "./health.ts";
+import { createHealth, type Handlers } from "./health.ts";
 import { registerReflection } from "./reflection.ts";
 
 /** Maximum streams per client. Clients without a token may open streams of the health service. */
 const MAX_STREAMS = 100;
 
-/** Registers health and reflection, which tools and load balancers expect from any gRPC server. */
-export function registerTools(router: ConnectRouter, node: HedgerowNode, clock: Clock): void {
+/** Creates health and reflection, which tools and load balancers expect from any gRPC server. */
+export function createTools(node: HedgerowNode, clock: Clock): Handlers {
   const gate = new StreamGate(MAX_STREAMS);
-  registerHealth(router, [HedgerowService], node, clock, gate);
-  registerReflection(router, [HedgerowService, Health], gate);
+  const health = createHealth([HedgerowService], node, clock, gate);
+  return {
+    routes: health.routes,
+    register(router) {
+      health.register(router);
+      registerReflection(router, [HedgerowService, Health], gate);
+    },
+  };
 }

@@ -33,7 +33,7 @@ test("C1: an incomplete gRPC request ends with the default timeout of a call", a
 });
 
 test.each([
-  [CHECK, "application/json"],
+  [CHECK, "application/grpc-web+json"],
   ["/hedgerow.v1.HedgerowService/WatchMembers", "application/connect+json"],
 ])("C1: an incomplete HTTP request of %s (%s) ends with it too", async (path, type) => {
   const clock = new ManualClock();
@@ -47,8 +47,18 @@ test.each([
   const text = response.then((ended) => ended.text());
   await until("the request is awaited", () => clock.timers.size > 0);
   clock.pass(DEFAULT_TIMEOUT_MS);
-  expect(await text).toContain("deadline_exceeded");
+  expect(await text).toMatch(/deadline_exceeded|grpc-status: 4\b/);
   await canceled.promise;
+});
+
+test("C1: an incomplete health check in Connect's protocol ends with it, even if it asks for more time", async () => {
+  const clock = new ManualClock();
+  const headers = { "content-type": "application/json", "connect-timeout-ms": "3600000" };
+  const init = { method: "POST", body: new ReadableStream(), headers };
+  const response = appKit({}, { clock }).ask(CHECK, init);
+  await until("the request is awaited", () => clock.timers.size > 0);
+  clock.pass(DEFAULT_TIMEOUT_MS + 50); // a handler's time to report its own timeout
+  expect(await (await response).text()).toContain(`not done within ${DEFAULT_TIMEOUT_MS} ms`);
 });
 
 test.each([

@@ -9,6 +9,8 @@ import { connectHandlers, stoppedReason } from "../../../src/http/connect/handle
 import { RenewableServer } from "../../../src/rpc/renewable.ts";
 import { clientTls, serverTls, type TlsMaterial } from "../../../src/tls/tls.ts";
 import { TestCluster } from "../rpc/kit/cluster.ts";
+import { serve } from "../../../src/rpc/port.ts";
+import { unaryRoutes } from "../../../src/rpc/server.ts";
 import { Echo } from "../rpc/kit/echo.ts";
 import { addressOf, atEnd, bytes, RecordingLogger, runtime } from "../rpc/kit/nodes.ts";
 import { httpServer } from "../rpc/kit/sockets.ts";
@@ -49,16 +51,16 @@ function streaming(service: Partial<ServiceImpl<typeof Echo>>, secure = false) {
   const { clock } = runtime;
   const implementation = { ...echoService, ...service };
   const end = new AbortController();
-  const handle = connectHandlers((router) => router.service(Echo, implementation), {
-    logger,
-    clock,
-    shutdown: end.signal,
-  });
+  const options = { logger, clock, shutdown: end.signal };
+  const streams = connectHandlers((router) => router.service(Echo, implementation), options);
+  const routes = [serve(Echo.method.unary, async ({ data }) => ({ data }))];
+  const unary = unaryRoutes({ ...options, routes });
   const server = new RenewableServer({
     host: "127.0.0.1",
     port: 0,
     tls: secure ? serverTls(cluster.member("s")) : undefined,
-    fetch: (request, server) => handle(request, server) ?? Response.error(),
+    fetch: (request, server) =>
+      unary(request, server) ?? streams(request, server) ?? Response.error(),
   });
   const stop = () => {
     end.abort(stoppedReason());

@@ -267,7 +267,7 @@ export function historyContract(makeWorld: MakeWorld): void {
       await expectCode(log.locate("k", "i".repeat(129)), "too_large");
       await expectCode(log.keys("k".repeat(MAX_KEY_BYTES + 1), 1), "too_large");
       await expectCode(log.trim([{ key: "k", before: -1 }], 1, 1, null), "invalid_argument");
-      await expectCode(log.trim([{ key: "k", before: 1 }], 0, 1, null), "invalid_argument");
+      await expectCode(log.trim([{ key: "k", before: 1 }], -1, 1, null), "invalid_argument");
     });
   });
 }

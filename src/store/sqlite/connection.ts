@@ -19,6 +19,7 @@ export class Connection {
   readonly #begin: Statement;
   readonly #commit: Statement;
   readonly #rollback: Statement;
+  readonly #snapshot: (work: () => unknown) => unknown;
   readonly #moved = new Int32Array(2);
   readonly #walBase: WalBase;
   readonly #blocked: BlockedWrites;
@@ -36,6 +37,7 @@ export class Connection {
     this.#begin = database.prepare("BEGIN IMMEDIATE");
     this.#commit = database.prepare("COMMIT");
     this.#rollback = database.prepare("ROLLBACK");
+    this.#snapshot = database.transaction((work: () => unknown) => work());
     this.#walBase = new WalBase(database, path);
     this.#blocked = new BlockedWrites(path, runtime.clock, logger);
     this.#checkpointer = new Checkpointer(path, this.#walBase, logger);
@@ -48,6 +50,16 @@ export class Connection {
   /** Runs `work`, which must read with a single statement. */
   read<T>(what: string, options: CallOptions, work: () => T): Promise<T> {
     return this.#attempt("read", what, options, work);
+  }
+
+  /** Runs `work`, whose statements all read the same state. */
+  readSnapshot<T>(what: string, options: CallOptions, work: () => T): Promise<T> {
+    return this.#attempt("read", what, options, () => this.#snapshot(work) as T);
+  }
+
+  /** Undoes the changes of the current `write`, whose work must then return. */
+  rollBack(): void {
+    this.#rollback.run();
   }
 
   /**
@@ -87,6 +99,7 @@ export class Connection {
       this.#checkpointer.transactionBegan();
       if (isUnrecorded) this.#walBase.record();
       const result = work();
+      if (!this.database.inTransaction) return result; // rolled back
       phase = "commit";
       this.#commit.run();
       this.#checkpointer.transactionCommitted();

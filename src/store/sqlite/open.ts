@@ -14,7 +14,8 @@ import { createFile, newPathProblem } from "./create-file.ts";
 import { fileError, isBusy, storeError } from "./errors.ts";
 import { sqliteLocks } from "./lock.ts";
 import { describeLockHolder } from "./lock-holder.ts";
-import { logRows, sqliteLog } from "./log.ts";
+import { sqliteLog } from "./log.ts";
+import { logRows } from "./log-rows.ts";
 import { warnOfMount } from "./mount.ts";
 import { checkOwner, createTables, markNew, TABLE_NAME_RULES } from "./schema.ts";
 import { sqliteSemaphores } from "./semaphores.ts";
@@ -132,7 +133,7 @@ function sqliteStore(connection: Connection, tables: TableNames): Store {
   return {
     lock: sqliteLocks(connection, lockTable),
     settings: sqliteSettings(connection, lockTable),
-    log: rows && sqliteLog(connection, rows, logTable),
+    log: rows && sqliteLog(connection, rows, tables),
     semaphores: rows && sqliteSemaphores(connection, rows, logTable),
     shards: (lockName) => sqliteShards(connection, lockTable, lockName),
     identity: async () => identity,

@@ -13,7 +13,7 @@ import {
   semaphoreRows,
 } from "../semaphore-rows.ts";
 import type { Connection } from "./connection.ts";
-import type { LogRows } from "./log.ts";
+import type { LogRows } from "./log-rows.ts";
 
 type Row = Omit<Entry, "leader">;
 

@@ -1,5 +1,5 @@
 import type { Clock } from "../../../src/runtime/runtime.ts";
-import type { Store, StoredEntry } from "../../../src/store/ports.ts";
+import type { LogAbilities, Store, StoredEntry } from "../../../src/store/ports.ts";
 import type { LockTable } from "./lock-table.ts";
 import { memoryStore } from "./store.ts";
 import { MemoryTables } from "./tables.ts";
@@ -31,6 +31,19 @@ export class MemoryDatabase {
     return this.#tables.locks;
   }
 
+  /**
+   * Default: all abilities, as on SQLite. Unless `versionsPerKey` is `any`, the rows of a commit share their timestamp,
+   * as on Spanner.
+   */
+  setAbilities(abilities: LogAbilities): void {
+    this.#tables.abilities = abilities;
+  }
+
+  /** All rows of the log table, oldest first. */
+  logRows(): StoredEntry[] {
+    return this.#tables.rowsAfter(0);
+  }
+
   /** Saves all rows. The returned function restores them, and returns the versions that this deletes. */
   snapshot(): () => StoredEntry[] {
     return this.#tables.snapshot();
@@ -38,7 +51,7 @@ export class MemoryDatabase {
 
   /** Adds a row to the log table, without the checks of a store. */
   insertLogRow(key: string, id: string, value: string, leader: string): void {
-    this.#tables.insert(key, id, value, leader);
+    this.#tables.insert({ key, id, value, leader });
   }
 
   /** Deletes a lock's row without the checks of a store. */

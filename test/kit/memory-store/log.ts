@@ -1,20 +1,35 @@
-import { UNPORTED_LOG } from "../../../src/store/unported-log.ts";
+import { HedgerowError } from "../../../src/errors.ts";
 import {
   checkAppend,
+  checkCommit,
   checkCount,
   checkKey,
+  checkLookup,
+  checkPrefixRead,
   checkTrim,
   checkVersionId,
   firstKeyFrom,
+  invalid,
+  matchesPrefix,
 } from "../../../src/store/limits.ts";
 import {
   type AppendOutcome,
+  type ChangePage,
+  type Commit,
+  type CommitOutcome,
+  type ExpectedVersion,
+  type LogCursor,
   type LogStore,
   NO_APPEND_ID,
   type NewEntry,
+  type PageSize,
+  type StoredEntry,
+  type VersionHead,
 } from "../../../src/store/ports.ts";
 import {
   type ConditionData,
+  entryBytes,
+  fillPage,
   isAlreadyStored,
   pageOf,
   readRange,
@@ -24,10 +39,55 @@ import {
 import { checkFenceToken, type Run } from "./store.ts";
 import type { MemoryTables } from "./tables.ts";
 
+/** Maximum rows that one call of `changes` scans. Small enough for tests to meet empty pages. */
+const MAX_SCANNED_ROWS = 200;
+
 export function memoryLog(run: Run): LogStore {
   return {
-    ...UNPORTED_LOG,
-    time: (options = {}) => run("time", options, ({ clock }) => clock.wallMicros()),
+    abilities: (options = {}) => run("abilities", options, ({ abilities }) => abilities),
+    time: (options = {}) => run("time", options, timeOf),
+    commit: (commit, fence, options = {}) =>
+      run("commit", options, (tables) => {
+        checkCommit(commit, fence, tables.abilities);
+        checkDistinctIds(commit);
+        checkFenceToken(tables, fence);
+        return mayCommit(tables, commit) ? insertRows(tables, commit) : { kind: "refused" };
+      }),
+    lookUp: (lookup, options = {}) =>
+      run("look up", options, (tables) => {
+        checkLookup(lookup);
+        return {
+          newest: lookup.keys.map((key) => headOf(tables.versions(key).at(-1))),
+          versions: lookup.ids.map(({ key, id }) => tables.find(key, id) ?? null),
+          tokens: lookup.locks.map((name) => tables.locks.token(name)),
+          time: timeOf(tables),
+        };
+      }),
+    end: (options = {}) =>
+      run("read the end", options, (tables) => {
+        checkTableOrder(tables);
+        return tables.end;
+      }),
+    changes: (prefix, after, size, options = {}) =>
+      run("read changes", options, (tables) => {
+        checkPrefixRead(prefix, after, size);
+        checkTableOrder(tables);
+        return changePage(tables, prefix, after, size);
+      }),
+    newest: (prefix, at, start, size, options = {}) =>
+      run("read a snapshot", options, (tables) => {
+        checkPrefixRead(prefix, at, size);
+        const from = firstKeyFrom(start);
+        checkTableOrder(tables);
+        const keys = keysFrom(tables, from).filter((key) => matchesPrefix(key, prefix));
+        const isSeen = ({ id, timestamp }: StoredEntry) => timestamp <= at || id === NO_APPEND_ID;
+        const found = keys.map((key) => ({ key, version: tables.versions(key).findLast(isSeen) }));
+        const bytesOf = ({ version }: (typeof found)[number]) =>
+          version ? entryBytes(version) : 0;
+        const { taken, more } = fillPage(found, bytesOf, size);
+        const entries = taken.flatMap(({ version }) => version ?? []);
+        return { entries, next: more ? (taken.at(-1)?.key ?? null) : null };
+      }),
     append: (entries, fence, options = {}) =>
       run("append", options, (tables) => {
         checkAppend(entries, fence);
@@ -46,16 +106,14 @@ export function memoryLog(run: Run): LogStore {
       run("read a page", options, (tables) => {
         checkKey(key);
         checkCount(size.count);
-        const end = before?.timestamp ?? Infinity;
-        const earlier = tables.versions(key).filter(({ timestamp }) => timestamp < end);
+        const earlier = tables.versions(key).filter((row) => !before || compare(row, before) < 0);
         return pageOf(earlier.reverse(), size);
       }),
     readAfter: (key, after, limit, options = {}) =>
       run("read on", options, (tables) => {
         checkKey(key);
         checkCount(limit);
-        const from = after?.timestamp ?? 0; // timestamps are unique
-        const later = tables.versions(key).filter(({ timestamp }) => timestamp > from);
+        const later = tables.versions(key).filter((row) => !after || compare(row, after) > 0);
         return later.slice(0, limit);
       }),
     locate: (key, id, options = {}) =>
@@ -68,11 +126,18 @@ export function memoryLog(run: Run): LogStore {
       run("list keys", options, (tables) => {
         const from = firstKeyFrom(start);
         checkCount(limit);
-        const keys = [...tables.keys()].filter((key) => key >= from).sort();
-        return keys.slice(0, limit).map((key) => {
-          const times = tables.versions(key).map(({ timestamp }) => timestamp);
-          return { key, oldest: times.at(0) ?? 0, newest: times.at(-1) ?? 0 };
-        });
+        return keysFrom(tables, from)
+          .slice(0, limit)
+          .map((key) => {
+            const versions = tables.versions(key);
+            const [oldest, newest] = [versions[0], versions.at(-1)] as [StoredEntry, StoredEntry];
+            return {
+              key,
+              oldest: oldest.timestamp,
+              newest: newest.timestamp,
+              leader: newest.leader,
+            };
+          });
       }),
     trim: (keys, keep, limit, fence, options = {}) =>
       run("trim", options, (tables) => {
@@ -81,8 +146,10 @@ export function memoryLog(run: Run): LogStore {
         const old = keys.flatMap(({ key, before }) =>
           tables
             .versions(key)
-            .slice(0, -keep)
-            .filter(({ id, timestamp }) => id !== NO_APPEND_ID && timestamp < before),
+            .slice(0, keep === 0 ? undefined : -keep)
+            .filter(
+              ({ id, timestamp }) => (keep === 0 || id !== NO_APPEND_ID) && timestamp < before,
+            ),
         );
         const removed = old.slice(0, limit);
         for (const { key, id } of removed) tables.remove(key, id);
@@ -91,8 +158,80 @@ export function memoryLog(run: Run): LogStore {
   };
 }
 
+function timeOf({ abilities, clock, end }: MemoryTables): number {
+  return Math.max(clock.wallMicros(), abilities.hasTableOrder ? end : 0);
+}
+
+function checkTableOrder({ abilities }: MemoryTables): void {
+  if (abilities.hasTableOrder) return;
+  throw new HedgerowError("not_supported", "the table has no order: run hedgerow schema apply");
+}
+
+/** Checks a rule of callers that real stores rely on. */
+function checkDistinctIds({ rows }: Commit): void {
+  const appended = rows.filter(({ id }) => id !== NO_APPEND_ID);
+  const distinct = new Set(appended.map(({ key, id }) => JSON.stringify([key, id])));
+  if (distinct.size < appended.length) throw invalid("a commit has a version twice: drop one");
+}
+
+function mayCommit(tables: MemoryTables, { rows, expected, fences, validUntil }: Commit): boolean {
+  const isNewest = ({ key, id, timestamp }: ExpectedVersion) => {
+    const newest = tables.versions(key).at(-1);
+    if (newest === undefined) return id === "";
+    return newest.id === id && (timestamp ?? newest.timestamp) === newest.timestamp;
+  };
+  return (
+    timeOf(tables) <= validUntil &&
+    expected.every(isNewest) &&
+    fences.every(({ name, token }) => tables.locks.token(name) === token) &&
+    rows.every(({ key, id }) => id === NO_APPEND_ID || tables.find(key, id) === undefined)
+  );
+}
+
+function insertRows(tables: MemoryTables, { rows }: Commit): CommitOutcome {
+  const first = tables.nextTimestamp();
+  const step = tables.abilities.versionsPerKey === "any" ? 1 : 0;
+  const timestamps = rows.map((row, n) => tables.insert(row, first + n * step));
+  return { kind: "committed", timestamps, time: Math.max(timeOf(tables), ...timestamps) };
+}
+
+function headOf(version: StoredEntry | undefined): VersionHead | null {
+  if (version === undefined) return null;
+  const { key, id, leader, timestamp } = version;
+  return { key, id, leader, timestamp };
+}
+
+function changePage(
+  tables: MemoryTables,
+  prefix: string,
+  after: number,
+  size: PageSize,
+): ChangePage {
+  const later = tables.rowsAfter(after);
+  const scanEnd = later[MAX_SCANNED_ROWS]?.timestamp ?? tables.end;
+  const matching = later
+    .filter(({ key, timestamp }) => timestamp <= scanEnd && matchesPrefix(key, prefix))
+    .sort((a, b) => compare(a, b) || compareTexts(a.key, b.key));
+  const { taken, more } = fillPage(matching, entryBytes, size);
+  const position = more ? (taken.at(-1) as StoredEntry).timestamp : scanEnd;
+  const entries = matching.filter(({ timestamp }) => timestamp <= position);
+  return { entries, position, more: position < tables.end };
+}
+
+function keysFrom(tables: MemoryTables, from: string): string[] {
+  return [...tables.keys()].filter((key) => key >= from).sort();
+}
+
+function compare(a: LogCursor, b: LogCursor): number {
+  return a.timestamp - b.timestamp || compareTexts(a.id, b.id);
+}
+
+function compareTexts(a: string, b: string): number {
+  return Buffer.compare(Buffer.from(a), Buffer.from(b));
+}
+
 function appendOne(tables: MemoryTables, entry: NewEntry): AppendOutcome {
-  const { key, id, value, leader } = entry;
+  const { key, id } = entry;
   const stored = tables.find(key, id);
   const found: ConditionData = {
     newestId: () => tables.versions(key).at(-1)?.id ?? "",
@@ -100,5 +239,5 @@ function appendOne(tables: MemoryTables, entry: NewEntry): AppendOutcome {
   };
   if (stored !== undefined && isAlreadyStored(entry, stored)) return repeated(entry, stored, found);
   const refused = refusal(entry, found);
-  return refused ?? { kind: "written", timestamp: tables.insert(key, id, value, leader) };
+  return refused ?? { kind: "written", timestamp: tables.insert(entry) };
 }

@@ -130,7 +130,7 @@ function memorySemaphores(run: Run): SemaphoreStore {
           const found = findRows(tables, change.semaphore);
           const { outcomes, remove, insert } = planPermitChange(found, change);
           for (const { key, id } of remove) tables.remove(key, id);
-          for (const { key, id, value, leader } of insert) tables.insert(key, id, value, leader);
+          for (const row of insert) tables.insert(row);
           return outcomes;
         });
       }),

@@ -1,13 +1,15 @@
 import type { Clock } from "../../../src/runtime/runtime.ts";
 import { rising } from "../../../src/store/store-rules.ts";
-import type { StoredEntry } from "../../../src/store/ports.ts";
+import type { Entry, LogAbilities, StoredEntry } from "../../../src/store/ports.ts";
 import { LockTable } from "./lock-table.ts";
 
 /** The tables of a database in memory with their basic operations, all synchronous. */
 export class MemoryTables {
   /** Versions by key and id. Those of one key are in order of their timestamps, which is the order of insertion. */
   readonly #versions = new Map<string, Map<string, StoredEntry>>();
-  #lastTimestamp = 0;
+  /** All rows in the order of their insertion, including those that were removed or replaced. */
+  readonly #inserted: StoredEntry[] = [];
+  abilities: LogAbilities = { hasTableOrder: true, versionsPerKey: "any" };
 
   constructor(
     readonly clock: Clock,
@@ -27,14 +29,29 @@ export class MemoryTables {
     return this.#versions.get(key)?.get(id);
   }
 
+  /** The greatest timestamp that a row ever had. */
+  get end(): number {
+    return this.#inserted.at(-1)?.timestamp ?? 0;
+  }
+
+  /** The rows with greater timestamps, oldest first. */
+  rowsAfter(timestamp: number): StoredEntry[] {
+    const first = this.#inserted.findLastIndex((row) => row.timestamp <= timestamp) + 1;
+    return this.#inserted.slice(first).filter((row) => this.find(row.key, row.id) === row);
+  }
+
+  nextTimestamp(): number {
+    return rising(this.clock.wallMicros(), this.end);
+  }
+
   /** Adds a row as the newest of the table. Replaces a row with the same key and id. */
-  insert(key: string, id: string, value: string, leader: string): number {
-    const timestamp = rising(this.clock.wallMicros(), this.#lastTimestamp);
-    this.#lastTimestamp = timestamp;
+  insert({ key, id, value, leader }: Entry, timestamp = this.nextTimestamp()): number {
+    const row = { key, id, value, leader, timestamp };
     const versions = this.#versions.get(key) ?? new Map<string, StoredEntry>();
     versions.delete(id);
-    versions.set(id, { key, id, value, leader, timestamp });
+    versions.set(id, row);
     this.#versions.set(key, versions);
+    this.#inserted.push(row);
     return timestamp;
   }
 

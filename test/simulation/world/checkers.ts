@@ -2,6 +2,7 @@ import { leaseTiming } from "../../../src/lease/timing.ts";
 import { LOCK_ROW_PREFIX } from "../../../src/store/limits.ts";
 import {
   type AppendOutcome,
+  type Commit,
   type Fence,
   type NewEntry,
   NO_APPEND_ID,
@@ -103,6 +104,14 @@ export class CommitChecker implements CommitObserver {
         `${writer} wrote as a former leader: ${this.holder} has token ${current}`,
       );
     }
+  }
+
+  /** Any node may commit without a fence. */
+  committed({ rows }: Commit, _timestamps: readonly number[], fence: Fence | null): void {
+    if (rows.length === 0 || fence === null || fence.token === this.#token) return;
+    this.violations.push(
+      `a write under token ${fence.token} committed after take-over ${this.#token}`,
+    );
   }
 
   #acquiredNamed(token: number, name: string): void {

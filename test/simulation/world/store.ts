@@ -1,11 +1,13 @@
-import { UNPORTED_LOG } from "../../../src/store/unported-log.ts";
 import { type ErrorCode, HedgerowError } from "../../../src/errors.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import { timeLeft } from "../../../src/store/calls.ts";
 import { isUsersRow } from "../../../src/store/limits.ts";
 import type {
   AppendOutcome,
+  Commit,
+  CommitOutcome,
   Fence,
+  LogAbilities,
   LogStore,
   NewEntry,
   StoredEntry,
@@ -55,6 +57,7 @@ export interface CommitObserver {
     outcomes: readonly AppendOutcome[],
     fence: Fence | null,
   ): void;
+  committed(commit: Commit, timestamps: readonly number[], fence: Fence | null): void;
   /** A replica became the primary. `lost`: versions that an asynchronous replica lacked; null for a synchronous one. */
   promoted(lost: readonly StoredEntry[] | null, at: number): void;
   /** A Go contender inserted the marker for an expired token. */
@@ -161,7 +164,24 @@ export class StoreLink {
       },
       shards: (lockName) => this.#shards(this.database.shards(lockName)),
       log: {
-        ...UNPORTED_LOG,
+        abilities: (options) => this.#abilities(log, options),
+        commit: (commit, fence, options) =>
+          this.#write(
+            "log",
+            "commit",
+            options,
+            () => this.#commit(log, commit, fence),
+            (outcome) => {
+              if (outcome.kind === "committed")
+                observer.committed(commit, outcome.timestamps, fence);
+            },
+          ),
+        lookUp: (lookup, options) => this.#call("look up", options, () => log.lookUp(lookup)),
+        end: (options) => this.#call("end", options, () => log.end()),
+        changes: (prefix, after, size, options) =>
+          this.#call("changes", options, () => log.changes(prefix, after, size)),
+        newest: (prefix, at, start, size, options) =>
+          this.#call("newest", options, () => log.newest(prefix, at, start, size)),
         time: (options) => this.#call("time", options, () => log.time()),
         append: (entries, fence, options) =>
           this.#write(
@@ -196,6 +216,19 @@ export class StoreLink {
       ping: (options) => this.#call("ping", options, () => this.database.ping()),
       close: async () => {},
     };
+  }
+
+  /** Like the real stores, asks the database only while abilities are missing. */
+  async #abilities(log: LogStore, options?: CallOptions): Promise<LogAbilities> {
+    const known = await log.abilities();
+    const isComplete = known.hasTableOrder && known.versionsPerKey !== "one";
+    return isComplete ? known : this.#call("abilities", options, () => log.abilities());
+  }
+
+  async #commit(log: LogStore, commit: Commit, fence: Fence | null): Promise<CommitOutcome> {
+    const { appendError } = this.faults;
+    if (appendError !== null) throw new HedgerowError(appendError, "store: commit refused");
+    return await log.commit(commit, fence);
   }
 
   async #append(log: LogStore, entries: readonly NewEntry[], fence: Fence | null) {

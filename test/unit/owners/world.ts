@@ -201,7 +201,7 @@ export class OwnersWorld {
       this.prng.fork(),
       this.faults,
       new Trace(false),
-      { acquired() {}, appended() {} } as never,
+      { acquired() {}, appended() {}, committed() {} } as never,
     ).store();
   }
 

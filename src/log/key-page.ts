@@ -45,8 +45,7 @@ export async function readKeyPage(
     const wanted = Math.min(BATCH, limit + 1 - keys.length);
     const found = await store.keys(start, wanted, call);
     let next: KeyStart = found.length < wanted ? null : (found.at(-1)?.key ?? null);
-    for (const history of found) {
-      const { key } = history;
+    for (const { key, oldest, newest } of found) {
       const past = pastReserved(key);
       if (past !== null) {
         next = { from: past };
@@ -59,7 +58,7 @@ export async function readKeyPage(
       if (last !== undefined && (keys.length === limit || bytes > MAX_BYTES)) {
         return { keys, nextPageToken: last.key };
       }
-      keys.push(history);
+      keys.push({ key, oldest, newest });
     }
     if (next === null) return { keys, nextPageToken: null };
     start = next;

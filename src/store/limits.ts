@@ -30,7 +30,7 @@ export const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
 /** Prefix of the rows that tell the leader which keys it must delete or erase later. */
 export const DUE_PREFIX = "__hedgerow/due/";
 
-const RESERVED_PREFIXES = ["__hedge/", "__hedgerow/", "__caller="];
+export const RESERVED_PREFIXES = ["__hedge/", "__hedgerow/", "__caller="];
 
 /** Checks the name of a lock or semaphore. Throws `invalid_argument` or `too_large`. */
 export function checkName(name: string, what = "name"): void {

@@ -13,7 +13,7 @@ import {
 } from "./errors.ts";
 import { LiveClient } from "./live-client.ts";
 import { Sessions } from "./sessions.ts";
-import { type ResultSize, Transaction, type Work } from "./transaction.ts";
+import { type ResultSize, type Snapshot, Transaction, type Work } from "./transaction.ts";
 import { microsOf, type Mutation, type Row, type Statement } from "./values.ts";
 
 /**
@@ -69,6 +69,15 @@ export class Connection implements AsyncDisposable {
     size?: ResultSize,
   ): Promise<readonly Columns[]> {
     return this.#run(what, options, (attempt) => attempt.query(statement, size));
+  }
+
+  /** Runs reads on one snapshot. They take no locks. */
+  readOnly<T>(
+    what: string,
+    options: CallOptions,
+    work: (snapshot: Snapshot) => Promise<T>,
+  ): Promise<T> {
+    return this.#run(what, options, work);
   }
 
   /** Like `query`, after all commits without a response have taken effect or can no longer. */

@@ -1,33 +1,30 @@
-import { UNPORTED_LOG } from "../unported-log.ts";
 import { HedgerowError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { TableNames } from "../adapter.ts";
 import { timeLeft } from "../calls.ts";
 import {
   checkAppend,
+  checkCommit,
   checkCount,
   checkKey,
+  checkLookup,
+  checkPrefixRead,
   checkTrim,
   checkVersionId,
   firstKeyFrom,
 } from "../limits.ts";
-import {
-  type LogCursor,
-  type LogStore,
-  NO_APPEND_ID,
-  type NewEntry,
-  type StoredEntry,
-} from "../ports.ts";
-import {
-  ENTRY_OVERHEAD_BYTES,
-  fillPage,
-  isConditional,
-  type ReadRange,
-  readRange,
-} from "../store-rules.ts";
+import type { LogAbilities, LogCursor, LogStore, NewEntry, StoredEntry } from "../ports.ts";
+import { fillPage, isConditional, type ReadRange, readRange } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
-import { appendEntries, checkFence, insertions } from "./log-writes.ts";
-import { deleteRows, microsOf, type Statement, statement } from "./values.ts";
+import { appendEntries, checkFence, commitRows, insertions } from "./log-writes.ts";
+import { ENTRY_COLUMNS, entryOf, NEWEST_ID, ENTRY_BYTES } from "./log-row.ts";
+import { lookUp } from "./look-up.ts";
+import { readChanges, readNewest } from "./prefix-reads.ts";
+import { deleteVersions, type OldVersion, oldVersions } from "./trim.ts";
+import { microsOf, type Statement, statement } from "./values.ts";
+
+/** The rows of a commit share its timestamp, so their ids decide their order. */
+const ABILITIES: LogAbilities = { hasTableOrder: true, versionsPerKey: "rising-ids" };
 
 /** All queries ignore rows without a timestamp. */
 export function spannerLog(connection: Connection, tables: TableNames): LogStore {
@@ -67,22 +64,52 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
     range: ReadRange,
     from: LogCursor | null,
   ): Promise<StoredEntry[]> {
-    const query = versions("id, value, leader, timestamp", key, range, from);
+    const query = versions(ENTRY_COLUMNS.join(", "), key, range, from);
     // Values of other programs may be so large that two exceed a plain response.
     const size = range.count === 1 ? "small" : "large";
     const rows = await connection.query(what, options, query, size);
-    return rows.map(([id, value, leader, timestamp]) => ({
-      key,
-      id: id ?? "",
-      value: value ?? "",
-      leader: leader ?? "",
-      timestamp: microsOf(timestamp) as number,
-    }));
+    return rows.map(entryOf);
+  }
+
+  function end(options: CallOptions = {}): Promise<number> {
+    return connection.readOnly("store", options, async (snapshot) => {
+      await snapshot.read(logTable, [["", ""]], ["id"]); // any read gets a timestamp
+      return snapshot.readMicros;
+    });
   }
 
   return {
-    ...UNPORTED_LOG,
-    time: (options = {}) => connection.time(options),
+    abilities: async () => ABILITIES,
+    time: end,
+    end,
+
+    async commit(commit, fence, options = {}) {
+      checkCommit(commit, fence, ABILITIES);
+      return commitRows(connection, tables, commit, fence, options);
+    },
+
+    async lookUp(lookup, options = {}) {
+      checkLookup(lookup);
+      return connection.readOnly("look up versions", options, async (snapshot) => {
+        const found = await lookUp(snapshot, tables, lookup);
+        return { ...found, time: snapshot.readMicros };
+      });
+    },
+
+    async changes(prefix, after, size, options = {}) {
+      checkPrefixRead(prefix, after, size);
+      return connection.readOnly("read changes", options, (snapshot) =>
+        readChanges(snapshot, logTable, prefix, after, size),
+      );
+    },
+
+    async newest(prefix, at, start, size, options = {}) {
+      checkPrefixRead(prefix, at, size);
+      const keys = { prefix, from: firstKeyFrom(start) };
+      return connection.readOnly("list", options, (snapshot) =>
+        readNewest(snapshot, logTable, keys, at, size),
+      );
+    },
 
     async append(entries, fence, options = {}) {
       checkAppend(entries, fence);
@@ -113,12 +140,10 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
       checkKey(key);
       checkCount(size.count);
       const rest = timeLeft(clock, options);
-      const texts = ["id", "value", "leader"].map((column) => `IFNULL(BYTE_LENGTH(${column}), 0)`);
       const range = { oldestFirst: false, count: size.count + 1 };
-      const query = versions(`${texts.join(" + ")}, id`, key, range, before);
+      const query = versions(`${ENTRY_BYTES}, id`, key, range, before);
       const sizes = await connection.query("read a page", options, query);
-      const around = Buffer.byteLength(key) + ENTRY_OVERHEAD_BYTES;
-      const { taken, more } = fillPage(sizes, ([bytes]) => Number(bytes) + around, size);
+      const { taken, more } = fillPage(sizes, ([bytes]) => Number(bytes), size);
       const last = taken.at(-1);
       if (last === undefined) return { entries: [], more };
       const found = { oldestFirst: false, count: taken.length };
@@ -145,46 +170,28 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
     async keys(start, limit, options = {}) {
       const from = firstKeyFrom(start);
       checkCount(limit);
-      const sql = `SELECT key, MIN(timestamp), MAX(timestamp) FROM ${table}
-        WHERE key >= @from AND timestamp IS NOT NULL GROUP BY key ORDER BY key LIMIT @limit`;
+      const sql = `SELECT key, oldest, newest, leader FROM (
+          SELECT key, MIN(timestamp) AS oldest, MAX(timestamp) AS newest, ${NEWEST_ID} AS id FROM ${table}
+          WHERE key >= @from AND timestamp IS NOT NULL GROUP BY key ORDER BY key LIMIT @limit
+        ) LEFT JOIN ${table} USING (key, id) ORDER BY key`;
       const rows = await connection.query("list keys", options, statement(sql, { from, limit }));
-      return rows.map(([key, oldest, newest]) => ({
+      return rows.map(([key, oldest, newest, leader]) => ({
         key: key ?? "",
         oldest: microsOf(oldest) as number,
         newest: microsOf(newest) as number,
+        leader: leader ?? "",
       }));
     },
 
-    /** Searches for old versions outside the transaction, so it locks no keys. Old versions stay old. */
     async trim(keys, keep, limit, fence, options = {}) {
       checkTrim(keys, keep, limit, fence);
       const rest = timeLeft(clock, options);
-      const query = statement(
-        `SELECT old.key, old.id FROM (
-            SELECT k, before, ARRAY(SELECT timestamp FROM ${table}
-              WHERE key = k AND timestamp IS NOT NULL
-              ORDER BY timestamp DESC LIMIT 1 OFFSET @newer)[SAFE_OFFSET(0)] AS bound
-            FROM UNNEST(@keys) AS k WITH OFFSET i JOIN UNNEST(@befores) AS before WITH OFFSET j ON i = j
-          ) AS kept JOIN ${table} AS old ON old.key = kept.k
-          WHERE old.timestamp < kept.bound AND old.timestamp < kept.before AND old.id != @replaced
-          ORDER BY old.key, old.timestamp, old.id LIMIT @limit`,
-        {
-          keys: keys.map(({ key }) => key),
-          befores: { micros: keys.map(({ before }) => before) },
-          newer: keep - 1,
-          replaced: NO_APPEND_ID,
-          limit,
-        },
-      );
-      const old = await connection.query<readonly string[]>("trim", options, query, "large");
-      if (fence === null) {
-        if (old.length > 0) await connection.write("trim", rest(), [deleteRows(logTable, old)]);
-        return old.length;
-      }
+      // Searches outside the transaction, which then locks no other versions.
+      const query = oldVersions(logTable, keys, keep, limit);
+      const old = await connection.query<OldVersion>("trim", options, query, "large");
       return connection.readWrite("trim", rest(), async (transaction) => {
         await checkFence(transaction, lockTable, fence);
-        if (old.length > 0) transaction.write(deleteRows(logTable, old));
-        return old.length;
+        return deleteVersions(transaction, logTable, old);
       });
     },
   };

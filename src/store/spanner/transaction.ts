@@ -6,6 +6,7 @@ import { callOptions, type SpannerClient } from "./client.ts";
 import { Grpc, grpcCode, isAborted, isSessionGone, isVague, leavesOpen } from "./errors.ts";
 import type { LiveClient } from "./live-client.ts";
 import {
+  epochMicros,
   type Key,
   keySet,
   type Mutation,
@@ -14,6 +15,7 @@ import {
   type Row,
   type Statement,
   streamedResult,
+  type Timestamp,
 } from "./values.ts";
 
 /** Pauses before a commit without a response, or a rollback, is sent again, in milliseconds. */
@@ -44,10 +46,15 @@ export type SessionState =
  */
 export type Work<T> = (transaction: Transaction) => Promise<T | ((commitMicros: number) => T)>;
 
-/** One attempt of a call, on its own session: a read, a write, or sequential reads and then writes. */
+/** Reads that all see the database at one timestamp, which the first read chooses. */
+export type Snapshot = Pick<Transaction, "read" | "query" | "readMicros">;
+
+/** One attempt of a call, on its own session: reads, a write, or sequential reads and then writes. */
 export class Transaction {
   /** The read-write transaction, which its first read begins; undefined outside of `readWrite`. */
   #selector: protos.google.spanner.v1.ITransactionSelector | undefined;
+  /** Timestamp of the reads outside of `readWrite`; null before the first. */
+  #readAt: Timestamp | null = null;
   #mutations: Mutation[] = [];
   #committing = false;
 
@@ -60,6 +67,11 @@ export class Transaction {
   /** Whether a commit was sent and not rejected. It may take effect later. */
   get committing(): boolean {
     return this.#committing;
+  }
+
+  /** Timestamp of the snapshot, in microseconds. It has all earlier commits, and later ones get greater timestamps. */
+  get readMicros(): number {
+    return epochMicros(this.#readAt ?? {});
   }
 
   /** Reads rows by key. Locks only these columns of these rows. Sends nothing without a key. */
@@ -132,17 +144,22 @@ export class Transaction {
   }
 
   #target() {
-    return { session: this.session, ...(this.#selector && { transaction: this.#selector }) };
+    const readOnly =
+      this.#readAt === null
+        ? { strong: true, returnReadTimestamp: true }
+        : { readTimestamp: this.#readAt };
+    return { session: this.session, transaction: this.#selector ?? { singleUse: { readOnly } } };
   }
 
   async #rows<Columns extends Row>(
     read: (client: SpannerClient, call: ReturnType<typeof callOptions>) => Promise<Result>,
   ): Promise<readonly Columns[]> {
     const isWriting = this.#selector !== undefined;
-    const { rows, begun } = await this.clients.use(this.operation, (client) =>
+    const { rows, begun, readAt } = await this.clients.use(this.operation, (client) =>
       read(client, callOptions(this.operation, isWriting)),
     );
     if (begun !== null) this.#selector = { id: begun };
+    this.#readAt ??= readAt;
     return rows as readonly Columns[];
   }
 
@@ -151,7 +168,8 @@ export class Transaction {
    * each time.
    */
   async #commitSurely({ clock, random }: Runtime): Promise<number> {
-    const transactionId = this.#selector?.id ?? null;
+    const transactionId = this.#selector?.id;
+    if (transactionId === undefined) return this.commitOnce(this.#mutations); // nothing was read
     for (let sent = 0; ; sent++) {
       try {
         return await this.#commit({ transactionId }, this.#mutations);
@@ -177,8 +195,7 @@ export class Transaction {
         this.#committing = true;
         return client.commit(request, call);
       });
-      const { seconds, nanos } = commitTimestamp ?? {};
-      return Number(seconds ?? 0) * 1_000_000 + Math.floor((nanos ?? 0) / 1_000);
+      return epochMicros(commitTimestamp ?? {});
     } catch (error) {
       this.#committing &&= isVague(error);
       throw error;

@@ -4,6 +4,7 @@ import { Grpc } from "./errors.ts";
 // Converts between plain texts and the messages of Spanner's API.
 type Value = protos.google.protobuf.IValue;
 type ResultSet = protos.google.spanner.v1.IResultSet;
+export type Timestamp = protos.google.protobuf.ITimestamp;
 export type PartialResultSet = protos.google.spanner.v1.IPartialResultSet;
 export type Statement = protos.google.spanner.v1.IExecuteSqlRequest;
 export type Mutation = protos.google.spanner.v1.IMutation;
@@ -36,6 +37,11 @@ export function microsOf(timestamp: string | null | undefined): number | null {
   const [, seconds, fraction = ""] = /^(.*?)(?:\.(\d+))?Z$/.exec(timestamp ?? "") ?? [];
   if (seconds === undefined) return null;
   return Date.parse(`${seconds}Z`) * 1_000 + Number(fraction.padEnd(6, "0").slice(0, 6));
+}
+
+/** Microseconds since the epoch of a commit's or a read's timestamp. */
+export function epochMicros({ seconds, nanos }: Timestamp): number {
+  return Number(seconds ?? 0) * 1_000_000 + Math.floor((nanos ?? 0) / 1_000);
 }
 
 /** A text, several texts, a whole number, or times in microseconds since the epoch. */
@@ -91,14 +97,16 @@ function write(table: string, rows: readonly Columns[]) {
   return { table, columns: Object.keys(rows[0] ?? {}), values };
 }
 
-/** The rows of a response, and the id of the transaction that the read has begun. */
 export interface Result {
   readonly rows: readonly Row[];
+  /** Id of the transaction that the read has begun. */
   readonly begun: Uint8Array | null;
+  /** The read's timestamp, if the request asked for it. */
+  readonly readAt: Timestamp | null;
 }
 
 export function resultOf({ rows, metadata }: ResultSet): Result {
-  return { rows: (rows ?? []).map(({ values }) => textsOf(values)), begun: begunBy(metadata) };
+  return { rows: (rows ?? []).map(({ values }) => textsOf(values)), ...transactionOf(metadata) };
 }
 
 /** A streamed response of Google's clients. Its events must be used, since iterating over it yields nothing. */
@@ -118,9 +126,9 @@ export function streamedResult(stream: AnswerStream, signal: AbortSignal): Promi
   const texts: (string | null)[] = [];
   let width = 0;
   let isCut = false;
-  let begun: Uint8Array | null = null;
+  let firstMetadata: ResultSet["metadata"];
   stream.on("data", ({ metadata, values, chunkedValue }) => {
-    begun ??= begunBy(metadata);
+    firstMetadata ??= metadata;
     width ||= metadata?.rowType?.fields?.length ?? 0;
     const [first, ...rest] = textsOf(values);
     if (first === undefined) return;
@@ -138,7 +146,7 @@ export function streamedResult(stream: AnswerStream, signal: AbortSignal): Promi
       }
       const rows: Row[] = [];
       for (let at = 0; at < texts.length; at += width) rows.push(texts.slice(at, at + width));
-      resolve({ rows, begun });
+      resolve({ rows, ...transactionOf(firstMetadata) });
     });
   });
 }
@@ -147,7 +155,8 @@ function textsOf(values: readonly Value[] | null | undefined): Row {
   return (values ?? []).map(({ stringValue }) => stringValue ?? null);
 }
 
-function begunBy(metadata: ResultSet["metadata"]): Uint8Array | null {
+function transactionOf(metadata: ResultSet["metadata"]): Omit<Result, "rows"> {
   const id = metadata?.transaction?.id as Uint8Array | undefined;
-  return id !== undefined && id.length > 0 ? id : null;
+  const begun = id !== undefined && id.length > 0 ? id : null;
+  return { begun, readAt: metadata?.transaction?.readTimestamp ?? null };
 }

@@ -188,7 +188,7 @@ test("old versions are searched outside the transaction that deletes them", asyn
   world.spanner.next("executeStreamingSql", { answer });
   expect(await world.log.trim([{ key: "a", before: 1_000 }], 1, 10, LEADER)).toBe(2);
   expect(world.trips).toEqual(["executeStreamingSql", "read", "commit"]);
-  expect(world.spanner.last("executeStreamingSql").request.transaction).toBeUndefined();
+  expect(world.spanner.last("executeStreamingSql").request.transaction).toHaveProperty("singleUse");
   const [{ delete: deleted }] = world.spanner.last("commit").request.mutations;
   expect(deleted.keySet.keys).toEqual([{ values: cells("a", "1") }, { values: cells("a", "2") }]);
 });

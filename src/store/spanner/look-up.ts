@@ -1,0 +1,57 @@
+import type { TableNames } from "../adapter.ts";
+import type { Lookup, LookupResult, StoredEntry, VersionHead } from "../ports.ts";
+import { ENTRY_COLUMNS, entryOf } from "./log-row.ts";
+import type { Transaction } from "./transaction.ts";
+import { microsOf, statement } from "./values.ts";
+
+/**
+ * Reads the database's clock, tokens and newest versions in one query, and versions by their ids in a second read.
+ * Of a lock's row it reads only the token. Renewals write only `heartbeat`, so they and commits never block each other.
+ */
+export async function lookUp(
+  reader: Pick<Transaction, "query" | "read">,
+  { lockTable, logTable }: TableNames,
+  { keys, ids, locks }: Lookup,
+): Promise<LookupResult> {
+  const selects = [`SELECT "time", "", "", "", "", CURRENT_TIMESTAMP()`];
+  if (locks.length > 0) {
+    selects.push(
+      `SELECT "lock", name, "", "", "", token FROM \`${lockTable}\` WHERE name IN UNNEST(@locks)`,
+    );
+  }
+  if (keys.length > 0) {
+    selects.push(
+      `SELECT "key", k, id, "", leader, timestamp FROM UNNEST(@keys) AS k, UNNEST(ARRAY(
+        SELECT AS STRUCT id, leader, timestamp FROM \`${logTable}\` WHERE key = k AND timestamp IS NOT NULL
+        ORDER BY timestamp DESC, id DESC LIMIT 1))`,
+    );
+  }
+  const query = statement(selects.join(" UNION ALL "), { locks, keys });
+  let time = 0;
+  const tokens = new Map<string, number | null>();
+  const newest = new Map<string, VersionHead>();
+  for (const [kind, ...columns] of await reader.query(query)) {
+    const { value: _, ...head } = entryOf(columns);
+    if (kind === "time") time = head.timestamp;
+    else if (kind === "lock") tokens.set(head.key, microsOf(columns.at(-1)));
+    else newest.set(head.key, head);
+  }
+  return {
+    newest: keys.map((key) => newest.get(key) ?? null),
+    versions: await readByIds(reader, logTable, ids),
+    tokens: locks.map((name) => tokens.get(name) ?? null),
+    time,
+  };
+}
+
+/** Versions in the order of their `ids`; null for those that do not exist. */
+export async function readByIds(
+  reader: Pick<Transaction, "read">,
+  logTable: string,
+  ids: Lookup["ids"],
+): Promise<(StoredEntry | null)[]> {
+  const primaryKeys = ids.map(({ key, id }) => [key, id]);
+  const rows = await reader.read(logTable, primaryKeys, ENTRY_COLUMNS, "large");
+  const byKey = Map.groupBy(rows.map(entryOf), ({ key }) => key);
+  return ids.map(({ key, id }) => byKey.get(key)?.find((entry) => entry.id === id) ?? null);
+}

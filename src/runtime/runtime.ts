@@ -27,7 +27,7 @@ export function machineBootId({ bootId }: Clock): string {
 export interface Random {
   /** A number in [0, 1). */
   next(): number;
-  /** A unique id of 26 characters that sorts by wall clock, to the millisecond. */
+  /** A unique id of 26 characters that sorts by wall clock. Within a millisecond each id is greater than the last. */
   id(): string;
 }
 
@@ -51,24 +51,34 @@ export function backoffMs(random: Random, attempt: number, baseMs: number, maxMs
 }
 
 const CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
-const TIME_CHARACTERS = 10;
+/** Positions in an id. */
+const TIME_END = 10;
+const SEQUENCE_END = 14;
 
 /** Bytes of the newest id. An id that is decoded from them takes a fifth of the memory of joined characters. */
 const characters = new Uint8Array(26);
 const text = new TextDecoder();
 let lastWallMs = -1;
 
-/** A ULID (github.com/ulid/spec): 48 bits of milliseconds, 80 random bits, Crockford's base 32. */
-export function ulid(wallMs: number, random5Bits: () => number): string {
+/**
+ * A ULID (github.com/ulid/spec) in Crockford's base 32: 48 bits of milliseconds, 20 bits of `sequence`, which orders
+ * the ids of a millisecond, and 60 random bits.
+ */
+export function ulid(wallMs: number, sequence: number, random5Bits: () => number): string {
   // Keeps the encoded time, since thousands of ids may be created in one millisecond.
   if (wallMs !== lastWallMs) {
     lastWallMs = wallMs;
-    for (let rest = wallMs, i = TIME_CHARACTERS; i-- > 0; rest = Math.floor(rest / 32)) {
-      characters[i] = CROCKFORD[rest % 32] as number;
-    }
+    encodeNumber(wallMs, 0, TIME_END);
   }
-  for (let i = TIME_CHARACTERS; i < characters.length; i++) {
+  encodeNumber(sequence, TIME_END, SEQUENCE_END);
+  for (let i = SEQUENCE_END; i < characters.length; i++) {
     characters[i] = CROCKFORD[random5Bits() & 31] as number;
   }
   return text.decode(characters);
+}
+
+function encodeNumber(value: number, start: number, end: number): void {
+  for (let rest = value, i = end; i-- > start; rest = Math.floor(rest / 32)) {
+    characters[i] = CROCKFORD[rest % 32] as number;
+  }
 }

@@ -25,7 +25,17 @@ export function webRandom(): Random {
     }
     return pool[used++] as number;
   };
-  return { next: Math.random, id: () => ulid(Date.now(), nextByte) };
+  let lastWallMs = -1;
+  let sequence = 0;
+  const id = () => {
+    const wallMs = Date.now();
+    // Starts at a random number below 2^19, which leaves room for 524,288 ids in the millisecond.
+    if (wallMs === lastWallMs) sequence++;
+    else sequence = (nextByte() << 11) | (nextByte() << 3) | (nextByte() & 7);
+    lastWallMs = wallMs;
+    return ulid(wallMs, sequence, nextByte);
+  };
+  return { next: Math.random, id };
 }
 
 export function webRuntime(): Runtime {

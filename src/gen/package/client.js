@@ -154,21 +154,26 @@ function backoffMs(random, attempt, baseMs, maxMs) {
   return full * (1 - random.next() / 2);
 }
 var CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
-var TIME_CHARACTERS = 10;
+var TIME_END = 10;
+var SEQUENCE_END = 14;
 var characters = new Uint8Array(26);
 var text = new TextDecoder;
 var lastWallMs = -1;
-function ulid(wallMs, random5Bits) {
+function ulid(wallMs, sequence, random5Bits) {
   if (wallMs !== lastWallMs) {
     lastWallMs = wallMs;
-    for (let rest = wallMs, i = TIME_CHARACTERS;i-- > 0; rest = Math.floor(rest / 32)) {
-      characters[i] = CROCKFORD[rest % 32];
-    }
+    encodeNumber(wallMs, 0, TIME_END);
   }
-  for (let i = TIME_CHARACTERS;i < characters.length; i++) {
+  encodeNumber(sequence, TIME_END, SEQUENCE_END);
+  for (let i = SEQUENCE_END;i < characters.length; i++) {
     characters[i] = CROCKFORD[random5Bits() & 31];
   }
   return text.decode(characters);
+}
+function encodeNumber(value, start, end) {
+  for (let rest = value, i = end;i-- > start; rest = Math.floor(rest / 32)) {
+    characters[i] = CROCKFORD[rest % 32];
+  }
 }
 
 // src/runtime/web.ts
@@ -191,7 +196,18 @@ function webRandom() {
     }
     return pool[used++];
   };
-  return { next: Math.random, id: () => ulid(Date.now(), nextByte) };
+  let lastWallMs = -1;
+  let sequence = 0;
+  const id = () => {
+    const wallMs = Date.now();
+    if (wallMs === lastWallMs)
+      sequence++;
+    else
+      sequence = nextByte() << 11 | nextByte() << 3 | nextByte() & 7;
+    lastWallMs = wallMs;
+    return ulid(wallMs, sequence, nextByte);
+  };
+  return { next: Math.random, id };
 }
 function webRuntime() {
   return { clock, random: webRandom() };

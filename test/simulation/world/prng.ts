@@ -17,7 +17,8 @@ export class Prng implements Random {
   }
 
   id(): string {
-    return ulid(0, () => this.int(32));
+    const sequence = [0, 0, 0, 0].reduce((high) => high * 32 + this.int(32), 0);
+    return ulid(0, sequence, () => this.int(32));
   }
 
   int(below: number): number {

@@ -52,10 +52,11 @@ test("a timer of 0 ms runs after other due work", async () => {
   expect(isDone).toBe(true);
 });
 
-test("ids are ULIDs that never repeat and sort by time", async () => {
+test("ids are ULIDs that never repeat and rise, also within a millisecond", async () => {
   const ids = Array.from({ length: 10_000 }, () => random.id());
   expect(new Set(ids).size).toBe(ids.length);
   for (const id of ids) expect(id).toMatch(/^[0-9A-HJKMNP-TV-Z]{26}$/);
+  expect(ids).toEqual(ids.toSorted());
   const [first = ""] = ids;
   await new Promise<void>((resolve) => clock.schedule(5, resolve));
   expect(random.id() > first).toBe(true);

@@ -1,13 +1,82 @@
 import { DUE_PREFIX } from "../../store/limits.ts";
+import type { Fence, StoredEntry, VersionHead } from "../../store/ports.ts";
+import { type Mark, ttlOf } from "../marks.ts";
 import type { Change, Write } from "../write.ts";
 
-/** The `-` rows that are committed with a write, and tell the leader what to delete or erase later. */
-export function dueRows({ changes, fence }: Write): Change[] {
-  return changes
-    .filter(({ mark }) => mark !== "" && mark !== "deleted")
-    .map(({ key, mark }) => ({
-      key: DUE_PREFIX + Bun.SHA256.hash(key, "base64url"),
-      value: JSON.stringify(mark === "ephemeral" ? { key, fence } : { key }),
-      mark,
-    }));
+// A due row tells the leader that a version needs work later. A key has at most one row of each kind, so a put with a
+// ttl never replaces the record of a pending purge.
+
+export type DueKind = "ttl" | "ephemeral" | "purge";
+
+/** The version for which a due row was written. */
+export interface DueVersion {
+  readonly key: string;
+  readonly id: string;
+  /** Timestamp of the due row: minimum that of the version, and before those of later commits. */
+  readonly timestamp: number;
+}
+
+export type DueRow = DueVersion &
+  (
+    | { readonly kind: "ttl"; readonly ttlMs: number }
+    | { readonly kind: "ephemeral"; readonly fence: Fence }
+    | { readonly kind: "purge" }
+  );
+
+export function duePrefix(kind: DueKind): string {
+  return `${DUE_PREFIX}${kind}/`;
+}
+
+export function dueKey(kind: DueKind, key: string): string {
+  return duePrefix(kind) + Bun.SHA256.hash(key, "base64url");
+}
+
+/** The `-` rows that are committed with a write. They must directly follow the write's own rows. */
+export function dueRows({ id, changes, fence }: Write): Change[] {
+  const rows: Change[] = [];
+  for (const { key, mark } of changes) {
+    const kind = kindOf(mark);
+    if (kind === null) continue;
+    const details = { ttl: { ttlMs: ttlOf(mark) }, ephemeral: { fence }, purge: {} }[kind];
+    rows.push({ key: dueKey(kind, key), value: JSON.stringify({ key, id, ...details }), mark: "" });
+  }
+  return rows;
+}
+
+function kindOf(mark: Mark): DueKind | null {
+  if (mark === "" || mark === "deleted") return null;
+  if (mark === "purged") return "purge";
+  return mark === "ephemeral" ? "ephemeral" : "ttl";
+}
+
+/** null for a row that this release does not understand. */
+export function parseDueRow({ key: rowKey, value, timestamp }: StoredEntry): DueRow | null {
+  const { key, id, ttlMs, fence } = parseFields(value);
+  if (typeof key !== "string" || typeof id !== "string") return null;
+  if (rowKey.startsWith(duePrefix("purge"))) return { kind: "purge", key, id, timestamp };
+  if (rowKey.startsWith(duePrefix("ttl")) && typeof ttlMs === "number") {
+    return { kind: "ttl", key, id, timestamp, ttlMs };
+  }
+  if (rowKey.startsWith(duePrefix("ephemeral")) && isFence(fence)) {
+    return { kind: "ephemeral", key, id, timestamp, fence };
+  }
+  return null;
+}
+
+function parseFields(json: string): Record<string, unknown> {
+  try {
+    return Object(JSON.parse(json));
+  } catch {
+    return {};
+  }
+}
+
+function isFence(value: unknown): value is Fence {
+  const { name, token } = Object(value) as Record<string, unknown>;
+  return typeof name === "string" && typeof token === "number";
+}
+
+/** Whether `head` is this version. A later `-` row has the same id, and a greater timestamp. */
+export function isSameVersion(due: DueVersion, head: VersionHead): boolean {
+  return head.id === due.id && head.timestamp <= due.timestamp;
 }

@@ -1,0 +1,20 @@
+import type { CallOptions } from "../../runtime/runtime.ts";
+import { type LogStore, NO_APPEND_ID, type StoredEntry } from "../../store/ports.ts";
+
+/** Key of the `-` row whose value is the floor: the greatest timestamp of a tombstone that may be erased. */
+export const FLOOR_KEY = "__hedgerow/floor";
+
+/** The floor's row; null if no key was ever erased. */
+export async function readFloorRow(
+  store: Pick<LogStore, "lookUp">,
+  options?: CallOptions,
+): Promise<StoredEntry | null> {
+  const ids = [{ key: FLOOR_KEY, id: NO_APPEND_ID }];
+  const { versions } = await store.lookUp({ keys: [], ids, locks: [] }, options);
+  return versions[0] ?? null;
+}
+
+/** A reader at a position below the floor may miss the deletion of a key. */
+export function floorOf(row: StoredEntry | null): number {
+  return row === null ? 0 : Number(row.value);
+}

@@ -3,6 +3,8 @@ import { type ErrorCode, HedgerowError, messageOf } from "../../errors.ts";
 
 /** The text with which `writeGuard` fails a statement. */
 export const GUARD_FAILURE = "hedgerow: an abandoned write was refused";
+/** The text with which a commit fails if another one has written a key that it checked. */
+export const RIVAL_COMMIT = "hedgerow: another commit came first";
 
 // SQLSTATE codes and classes from postgresql.org/docs/current/errcodes-appendix.html.
 const INVALID_TEXT = "22P02";
@@ -62,6 +64,7 @@ function sqlState(error: unknown): string | null {
 /** Whether the server rolled the statement back because of another one, whose effect a retry sees. */
 export function isRolledBack(error: unknown): boolean {
   const state = sqlState(error);
+  if (state === INVALID_TEXT) return messageOf(error).includes(RIVAL_COMMIT);
   return state === UNIQUE_VIOLATION || state === SERIALIZATION || state === DEADLOCK;
 }
 

@@ -1,6 +1,6 @@
 import { HedgerowError } from "../../errors.ts";
 import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
-import { timeLeft } from "../calls.ts";
+import { type TimedOptions, timeLeft } from "../calls.ts";
 import { OWN_ROW_PREFIX } from "../limits.ts";
 import type { Row, Value } from "./connection.ts";
 import { GUARD_FAILURE, isGuardFailure, isLockTimeout, isUntranslatable } from "./errors.ts";
@@ -41,6 +41,11 @@ export function raiseStatement({ lastTokens }: Tables): string {
       WHERE set_config('lock_timeout', '${LOCK_WAIT_MS}', true) IS NOT NULL AND ${DURABLE}
     ON CONFLICT (name) DO UPDATE SET token = CASE WHEN stored.token > $2::bigint THEN stored.token ELSE excluded.token END
     RETURNING token`;
+}
+
+/** Whether a call has the time for another wait for a lock. */
+export function mayWaitAgain({ timeoutMs }: TimedOptions): boolean {
+  return timeoutMs >= 2 * LOCK_WAIT_MS;
 }
 
 /** Items that share a statement. */
@@ -89,9 +94,7 @@ export class GuardedWriter {
     text: string,
     values: readonly Value[] = [],
   ): Promise<R[]> {
-    return this.#untilUnlocked(options, (rest) =>
-      this.#writeOnce<R>(what, rest, text, values, LOCK_WAIT_MS),
-    );
+    return this.#untilUnlocked(options, (rest) => this.writeOnce<R>(what, rest, text, values));
   }
 
   /**
@@ -107,10 +110,7 @@ export class GuardedWriter {
     const failing = this.#failingRows;
     const writePart = async (part: readonly Item[], lockWaitMs: number): Promise<void> => {
       try {
-        onWritten(
-          part,
-          await this.#writeOnce<Result>(what, rest(), ...statement(part), lockWaitMs),
-        );
+        onWritten(part, await this.writeOnce<Result>(what, rest(), ...statement(part), lockWaitMs));
         if (failing.size > 0) for (const item of part) failing.delete(rowOf(item));
       } catch (error) {
         if (!isLockTimeout(error) && !isUntranslatable(error)) throw error;
@@ -131,7 +131,7 @@ export class GuardedWriter {
     for (const item of apart) await writePart([item], PART_LOCK_WAIT_MS);
   }
 
-  /** Reads after all abandoned statements of this writer have been committed or can no longer be. */
+  /** Reads after `settle`. */
   async readSettled<R = Row>(
     what: string,
     options: CallOptions,
@@ -139,16 +139,22 @@ export class GuardedWriter {
     values: readonly Value[],
   ): Promise<R[]> {
     const rest = timeLeft(this.runtime.clock, options);
-    await this.#generations.settle(what, options);
+    await this.settle(what, options);
     return this.pool.read<R>(what, rest(), text, values);
   }
 
-  #writeOnce<R>(
+  /** Resolves when all abandoned statements of this writer have been committed or can no longer be. */
+  settle(what: string, options: CallOptions): Promise<void> {
+    return this.#generations.settle(what, options);
+  }
+
+  /** Runs a statement. Throws if it waits too long for a lock. */
+  writeOnce<R>(
     what: string,
     options: CallOptions,
     text: string,
     values: readonly Value[],
-    lockWaitMs: number,
+    lockWaitMs = LOCK_WAIT_MS,
   ): Promise<R[]> {
     return this.#generations.write(what, options, (generation, rest) =>
       this.pool
@@ -170,7 +176,7 @@ export class GuardedWriter {
       try {
         return await run(rest());
       } catch (error) {
-        if (!isLockTimeout(error) || rest().timeoutMs < 2 * LOCK_WAIT_MS) throw error;
+        if (!isLockTimeout(error) || !mayWaitAgain(rest())) throw error;
       }
     }
   }

@@ -2,7 +2,15 @@ import { UNPORTED_LOG } from "../unported-log.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { fenced, timeLeft, unknownOutcome } from "../calls.ts";
-import { checkAppend, checkCount, checkKey, checkTrim, checkVersionId } from "../limits.ts";
+import {
+  checkAppend,
+  checkCommit,
+  checkCount,
+  checkKey,
+  checkLookup,
+  checkTrim,
+  checkVersionId,
+} from "../limits.ts";
 import {
   type AppendOutcome,
   type Fence,
@@ -20,12 +28,22 @@ import {
   refusal,
   repeated,
 } from "../store-rules.ts";
+import { CommitWriter } from "./commit-writer.ts";
 import type { Row, Value } from "./connection.ts";
 import { isLockTimeout } from "./errors.ts";
 import { GuardedWriter, writeGuard } from "./guarded-writer.ts";
+import { lookUp } from "./look-up.ts";
 import { NewestReader, type Version } from "./newest-reader.ts";
 import type { ConnectionPool } from "./pool.ts";
-import { fenceTable, fenceValues, keyHash, MICROS, selectVersion, TIMELINE } from "./sql.ts";
+import {
+  fenceTable,
+  fenceValues,
+  keyHash,
+  MICROS,
+  selectNewest,
+  selectVersion,
+  TIMELINE,
+} from "./sql.ts";
 import type { Tables } from "./tables.ts";
 
 const NO_KEY = "00000000-0000-0000-0000-000000000000";
@@ -101,8 +119,9 @@ export function postgresLog({ reads, writes }: LogPools, tables: Tables): LogSto
   const table = tables.log;
   const { clock } = writes.runtime;
   const newestReader = new NewestReader(reads, tables);
+  const commits = new CommitWriter(writes, tables);
   const appender = (isFenced: boolean) => ({
-    writer: new GuardedWriter(writes, tables),
+    writer: isFenced ? commits.leaders : new GuardedWriter(writes, tables),
     plain: plainAppendStatement(tables, isFenced),
     general: generalAppendStatement(tables, isFenced),
   });
@@ -143,6 +162,19 @@ export function postgresLog({ reads, writes }: LogPools, tables: Tables): LogSto
     async time(options = {}) {
       const [row] = await reads.read("time", options, `SELECT ${MICROS} AS micros`);
       return Number(row?.micros);
+    },
+
+    async commit(commit, fence, options = {}) {
+      checkCommit(commit, fence, { hasTableOrder: false, versionsPerKey: "one" });
+      return commits.commit(commit, fence, options);
+    },
+
+    /** Waits for abandoned commits, since the caller acts on the rows that it does not find. */
+    async lookUp(lookup, options = {}) {
+      checkLookup(lookup);
+      const rest = timeLeft(clock, options);
+      await commits.settle("look up", rest);
+      return lookUp(reads, tables, MICROS, lookup, rest());
     },
 
     async append(entries, fence, options = {}) {
@@ -221,18 +253,19 @@ export function postgresLog({ reads, writes }: LogPools, tables: Tables): LogSto
       if (typeof start === "string") checkKey(start);
       checkCount(limit);
       // Long keys are sorted by their first characters.
-      const text = `SELECT k.key, first.timestamp AS oldest, last.timestamp AS newest FROM ${tables.keys} AS k,
+      const text = `SELECT k.key, first.timestamp AS oldest, last.timestamp AS newest, last.leader FROM ${tables.keys} AS k,
         LATERAL (SELECT timestamp FROM ${table} AS l WHERE l.hash = k.hash ORDER BY timestamp LIMIT 1) AS first,
-        LATERAL (SELECT timestamp FROM ${table} AS l WHERE l.hash = k.hash ORDER BY timestamp DESC LIMIT 1) AS last
+        LATERAL (${selectNewest(tables, "k.hash")}) AS last
         WHERE (left(k.key, 600) COLLATE "C", k.hash) > (left($1, 600) COLLATE "C", $2::uuid)
         ORDER BY left(k.key, 600) COLLATE "C", k.hash LIMIT $3::bigint`;
       const [from, hash] =
         typeof start === "string" ? [start, keyHash(start)] : [start?.from ?? "", NO_KEY];
       const rows = await reads.read("list keys", options, text, [from, hash, limit]);
-      return rows.map(({ key, oldest, newest }) => ({
+      return rows.map(({ key, oldest, newest, leader }) => ({
         key: String(key),
         oldest: Number(oldest),
         newest: Number(newest),
+        leader: String(leader),
       }));
     },
 

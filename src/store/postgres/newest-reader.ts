@@ -1,6 +1,7 @@
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { StoredEntry } from "../ports.ts";
 import type { ConnectionPool, SharedCall } from "./pool.ts";
+import { selectNewest } from "./sql.ts";
 import type { Tables } from "./tables.ts";
 
 /** Minimum keys per statement while more wait, since each statement has its own cost. */
@@ -31,9 +32,8 @@ export class NewestReader {
     private readonly pool: ConnectionPool,
     tables: Tables,
   ) {
-    this.#statement = `SELECT v.* FROM unnest($1::uuid[]) AS asked (hash),
-      LATERAL (SELECT hash, key, id, value, leader, timestamp FROM ${tables.log} AS l WHERE l.hash = asked.hash
-        ORDER BY timestamp DESC LIMIT 1) AS v`;
+    this.#statement = `SELECT v.hash, key, id, value, leader, timestamp FROM unnest($1::uuid[]) AS asked (hash),
+      LATERAL (${selectNewest(tables, "asked.hash")}) AS v`;
   }
 
   /** null for a key without versions. */

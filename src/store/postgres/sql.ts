@@ -47,9 +47,14 @@ export function prefixRange(text: string, prefix: string): string {
  * Selects the log's row with an id and a hash, by the primary key. With two equalities the planner may choose the index
  * by time, and read all versions of the key.
  */
-export function selectVersion(tables: Tables, id: string, hash: string): string {
-  return `SELECT * FROM (SELECT * FROM ${tables.log} AS next WHERE (next.id, next.hash) >= (${id}, ${hash})
+export function selectVersion(tables: Tables, id: string, hash: string, columns = "*"): string {
+  return `SELECT * FROM (SELECT ${columns} FROM ${tables.log} AS next WHERE (next.id, next.hash) >= (${id}, ${hash})
     ORDER BY next.id, next.hash LIMIT 1) AS next WHERE next.id = ${id} AND next.hash = ${hash}`;
+}
+
+/** Selects the newest version of the key with this hash. */
+export function selectNewest(tables: Tables, hash: string): string {
+  return `SELECT * FROM ${tables.log} AS l WHERE l.hash = ${hash} ORDER BY l.timestamp DESC LIMIT 1`;
 }
 
 /** Identifies a key in indexes, whose entries must be short: 128 bits of its SHA-256, as a uuid. */

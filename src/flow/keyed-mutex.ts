@@ -1,13 +1,14 @@
 import { HedgerowError } from "../errors.ts";
 import type { Operation } from "../runtime/operation.ts";
+import { WaitingList } from "./waiting-list.ts";
 
 /** Maximum callers per node, for all names together. */
 const MAX_WAITING = 10_000;
 
 /** One mutex per name, in FIFO order. */
 export class KeyedMutex {
-  /** By name: the current holder, followed by the waiting callers. Each is called when it holds the mutex. */
-  readonly #callers = new Map<string, Set<() => void>>();
+  /** The held mutexes by name, each with its waiting callers. */
+  readonly #held = new Map<string, WaitingList>();
   #waiting = 0;
 
   /** `what` names the locked things in errors. */
@@ -27,28 +28,35 @@ export class KeyedMutex {
       const message = `${MAX_WAITING} callers wait for ${this.what} on this node already: try again later`;
       throw new HedgerowError("overloaded", message);
     }
-    const callers = this.#callers.get(name) ?? new Set();
-    this.#callers.set(name, callers);
-    const { promise, resolve } = Promise.withResolvers<void>();
-    callers.add(resolve);
     this.#waiting++;
-    const leave = () => this.#leave(name, callers, resolve);
-    const turn = { [Symbol.dispose]: leave };
-    if (callers.size === 1) return turn;
-    return operation.race(promise).then(
-      () => turn,
-      (error: unknown) => {
-        leave();
-        throw error;
-      },
-    );
+    const waiters = this.#held.get(name);
+    if (waiters === undefined) {
+      this.#held.set(name, new WaitingList());
+      return this.#holding(name);
+    }
+    return waiters
+      .wait(operation, undefined, () => this.#passOn(name))
+      .then(
+        () => this.#holding(name),
+        (error: unknown) => {
+          this.#waiting--;
+          throw error;
+        },
+      );
   }
 
-  #leave(name: string, callers: Set<() => void>, caller: () => void): void {
-    if (!callers.delete(caller)) return;
-    this.#waiting--;
-    const [next] = callers;
-    if (next === undefined) this.#callers.delete(name);
-    else next();
+  #holding(name: string): Disposable {
+    let isHeld = true;
+    const release = () => {
+      if (!isHeld) return;
+      isHeld = false;
+      this.#waiting--;
+      this.#passOn(name);
+    };
+    return { [Symbol.dispose]: release };
+  }
+
+  #passOn(name: string): void {
+    if (this.#held.get(name)?.admitFirst() === false) this.#held.delete(name);
   }
 }

@@ -1,5 +1,6 @@
 import { createContextKey, type HandlerContext } from "@connectrpc/connect";
 import { HedgerowError } from "../errors.ts";
+import { WaitingList } from "../flow/waiting-list.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions, Clock, Timer } from "../runtime/runtime.ts";
 
@@ -42,7 +43,6 @@ type WaitOptions = CallOptions & { readonly timeoutMs: number };
 interface Waiter {
   readonly reply: ReplyReservation;
   readonly bytes: number;
-  readonly admit: () => void;
 }
 
 /** The replies of one client's connection. Only `UnsentReplies` changes it. */
@@ -50,7 +50,7 @@ class ClientConnection {
   unsent = 0;
   reserved = 0;
   readonly replies = new Set<ReplyReservation>();
-  readonly waiters = new Set<Waiter>();
+  readonly waiters = new WaitingList<Waiter>();
   /** Bytes of replies that the client has read. Used if the connection does not count sent bytes. */
   takenBytes = 0;
   takenBefore = 0;
@@ -112,15 +112,11 @@ export class UnsentReplies {
     const { connection } = reply;
     const { waiters } = connection;
     if (waiters.size === 0 && this.#fits(connection, bytes)) return this.#count(reply, bytes, 0);
-    const { promise, resolve: admit } = Promise.withResolvers<void>();
-    const waiter = { reply, bytes, admit };
-    waiters.add(waiter);
     this.#waiting.add(connection);
     using operation = new Operation(this.clock, "waiting for room", call, call.timeoutMs);
     try {
-      await operation.race(promise);
+      await waiters.wait(operation, { reply, bytes });
     } catch (error) {
-      waiters.delete(waiter);
       this.release(reply); // the call may have been admitted in the same moment
       throw HedgerowError.is(error, "timeout") ? unreadRepliesError() : error;
     }
@@ -189,13 +185,12 @@ export class UnsentReplies {
   #admit(): void {
     // A connection that was served moves to the end, and this loop reaches it again.
     for (const connection of this.#waiting) {
-      const [first] = connection.waiters;
+      const { first } = connection.waiters;
       if (first !== undefined && !this.#fits(connection, first.bytes)) continue;
       this.#waiting.delete(connection);
       if (first === undefined) continue;
-      connection.waiters.delete(first);
       this.#count(first.reply, first.bytes, 0);
-      first.admit();
+      connection.waiters.admitFirst();
       if (connection.waiters.size > 0) this.#waiting.add(connection);
     }
   }
@@ -221,7 +216,7 @@ export class UnsentReplies {
   /** Whether a call waits for memory that other clients' unread replies hold. */
   #isWaitedFor(): boolean {
     for (const connection of this.#waiting) {
-      const [first] = connection.waiters;
+      const { first } = connection.waiters;
       if (first !== undefined && this.#fitsConnection(connection, first.bytes)) return true;
     }
     return false;

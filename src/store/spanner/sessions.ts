@@ -1,4 +1,5 @@
 import { HedgerowError } from "../../errors.ts";
+import { WaitingList } from "../../flow/waiting-list.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import { callOptions } from "./client.ts";
 import type { LiveClient } from "./live-client.ts";
@@ -15,7 +16,7 @@ const DELETE_TIMEOUT_MS = 1_000;
  */
 export class Sessions {
   readonly #idle: string[] = [];
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting = new WaitingList();
   #lent = 0;
 
   constructor(
@@ -74,26 +75,14 @@ export class Sessions {
 
   /** Waits in FIFO order until a session is returned. */
   async #turn(operation: Operation): Promise<void> {
-    if (this.#waiting.length >= MAX_WAITING) {
+    if (this.#waiting.size >= MAX_WAITING) {
       const message = `${operation.what}: ${MAX_WAITING} calls to Spanner wait already: try again later`;
       throw new HedgerowError("overloaded", message, { retryDelayMs: 100 });
     }
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.#waiting.push(resolve);
-    try {
-      await operation.race(promise);
-    } catch (error) {
-      const at = this.#waiting.indexOf(resolve);
-      if (at >= 0) this.#waiting.splice(at, 1);
-      // The session was already handed to this call, and goes to the next one.
-      else this.#returned();
-      throw error;
-    }
+    await this.#waiting.wait(operation, undefined, () => this.#returned());
   }
 
   #returned(): void {
-    const next = this.#waiting.shift();
-    if (next === undefined) this.#lent--;
-    else next();
+    if (!this.#waiting.admitFirst()) this.#lent--;
   }
 }

@@ -1,6 +1,7 @@
 import type { DescMethod, MessageInitShape } from "@bufbuild/protobuf";
 import { type CallOptions, type Interceptor, makeAnyClient } from "@connectrpc/connect";
 import { createClient, type HedgerowClient } from "../client/client.ts";
+import { FetchFailure, UnknownMethod } from "../client/connection.ts";
 import type { ClientOptions } from "../client/options.ts";
 import { HedgerowError, usageError } from "../errors.ts";
 import {
@@ -169,18 +170,18 @@ export class OpenServers implements AsyncDisposable {
   /** The error of a call, with the fix for the command line. */
   explained(error: unknown): unknown {
     if (!(error instanceof HedgerowError)) return error;
-    const { code, message } = error;
+    const { code, message, cause } = error;
     const say = (text: string) => new HedgerowError(code, text, { cause: error });
-    const method = /^nothing is served at \/hedgerow\.v1\.HedgerowService\/(\w+):/.exec(message);
-    if (method !== null) {
+    if (cause instanceof UnknownMethod) {
       const fix = "update that node, or see that --server names its http listener";
-      return say(`${this.url} does not know ${method[1]}: ${fix}`);
+      return say(`${this.url} does not know ${cause.method}: ${fix}`);
     }
-    if (message.startsWith("the connection to ")) {
+    if (!(cause instanceof FetchFailure)) return error;
+    if (code === "outcome_unknown") {
       const fix = `if it does so again, see that a node's http listener is there, and that the URL says https where it speaks TLS`;
       return say(`${message}: ${fix}`);
     }
-    if (!message.startsWith(`${this.url} cannot be reached: `)) return error;
+    if (code !== "unavailable" || new URL(cause.url).origin !== this.url) return error;
     const fix = this.url.startsWith("https:")
       ? `${message}: see that it runs, and that --ca names its authority`
       : `no server answers at ${this.url}: start one with "hedgerow dev", or name another with --server`;

@@ -52,6 +52,33 @@ export function connectionTo(options: ConnectionOptions): Transport {
   };
 }
 
+/** The `cause` of a call's error if `fetch` failed. The call's code is `unavailable` if nothing was sent. */
+export class FetchFailure extends Error {
+  /** `url`: the node's listener. `cause`: the runtime's error. */
+  constructor(
+    readonly url: string,
+    cause: unknown,
+  ) {
+    super("fetch failed", { cause });
+  }
+}
+
+/** The `cause` of a call's error if the node lacks the method. */
+export class UnknownMethod extends Error {
+  constructor(
+    readonly method: string,
+    cause: unknown,
+  ) {
+    super(`unknown method ${method}`, { cause });
+  }
+}
+
+/**
+ * The text by which nodes of every release refuse an unknown method. Its code does not tell: `not_supported` also
+ * stands for a feature that is switched off, and the first release sends `not_found`.
+ */
+const UNKNOWN_METHOD = /^nothing is served at \S*\/(\w*)/;
+
 /** Converts a call's error into a HedgerowError. */
 export function failureOf(thrown: unknown): HedgerowError {
   if (thrown instanceof HedgerowError) return thrown;
@@ -59,9 +86,11 @@ export function failureOf(thrown: unknown): HedgerowError {
   const ended = error.code === Code.Canceled || error.code === Code.DeadlineExceeded;
   if (error.isWireError || ended || error.details.length > 0) {
     const told = fromConnectError(error);
-    // Nodes of every release respond with this text for an unknown method.
-    if (!told.message.startsWith("nothing is served at ")) return told;
-    return new HedgerowError("not_supported", `${told.message}: update the node`, { cause: error });
+    if (error.cause instanceof FetchFailure) return withCause(told, error.cause);
+    const method = UNKNOWN_METHOD.exec(told.message)?.[1];
+    if (method === undefined) return told;
+    const cause = new UnknownMethod(method, error);
+    return new HedgerowError("not_supported", `${told.message}: update the node`, { cause });
   }
   // The node did not send this error: its response broke off or is unreadable.
   const message = `the response is incomplete or unreadable: ${error.rawMessage}`;
@@ -104,8 +133,15 @@ async function exchange(
     throw errorFromResponse(response.status, response.header, body, url);
   } catch (thrown) {
     if (request.signal?.aborted) throw thrown;
-    throw toConnectError(errorFromFetch(reasonOf(thrown), shownUrl(url)));
+    const reason = reasonOf(thrown);
+    if (reason instanceof HedgerowError) throw toConnectError(reason);
+    const error = errorFromFetch(reason, shownUrl(url));
+    throw toConnectError(withCause(error, new FetchFailure(url, reason)));
   }
+}
+
+function withCause({ code, message }: HedgerowError, cause: FetchFailure): HedgerowError {
+  return new HedgerowError(code, message, { cause });
 }
 
 const CONNECT = /^application\/(connect\+)?proto\b/;

@@ -930,6 +930,23 @@ function connectionTo(options) {
     stream: (method, ...call) => (method.methodKind === "server_streaming" ? whole : streamed).stream(method, ...call)
   };
 }
+
+class FetchFailure extends Error {
+  url;
+  constructor(url, cause) {
+    super("fetch failed", { cause });
+    this.url = url;
+  }
+}
+
+class UnknownMethod extends Error {
+  method;
+  constructor(method, cause) {
+    super(`unknown method ${method}`, { cause });
+    this.method = method;
+  }
+}
+var UNKNOWN_METHOD = /^nothing is served at \S*\/(\w*)/;
 function failureOf(thrown) {
   if (thrown instanceof HedgerowError)
     return thrown;
@@ -937,9 +954,13 @@ function failureOf(thrown) {
   const ended = error.code === Code3.Canceled || error.code === Code3.DeadlineExceeded;
   if (error.isWireError || ended || error.details.length > 0) {
     const told = fromConnectError(error);
-    if (!told.message.startsWith("nothing is served at "))
+    if (error.cause instanceof FetchFailure)
+      return withCause(told, error.cause);
+    const method = UNKNOWN_METHOD.exec(told.message)?.[1];
+    if (method === undefined)
       return told;
-    return new HedgerowError("not_supported", `${told.message}: update the node`, { cause: error });
+    const cause = new UnknownMethod(method, error);
+    return new HedgerowError("not_supported", `${told.message}: update the node`, { cause });
   }
   const message = `the response is incomplete or unreadable: ${error.rawMessage}`;
   return new HedgerowError("outcome_unknown", message, { cause: error });
@@ -980,8 +1001,15 @@ async function exchange({ url, fetch: fetch2, headers, graceMs = 0 }, request, i
   } catch (thrown) {
     if (request.signal?.aborted)
       throw thrown;
-    throw toConnectError(errorFromFetch(reasonOf(thrown), shownUrl(url)));
+    const reason = reasonOf(thrown);
+    if (reason instanceof HedgerowError)
+      throw toConnectError(reason);
+    const error = errorFromFetch(reason, shownUrl(url));
+    throw toConnectError(withCause(error, new FetchFailure(url, reason)));
   }
+}
+function withCause({ code, message }, cause) {
+  return new HedgerowError(code, message, { cause });
 }
 var CONNECT = /^application\/(connect\+)?proto\b/;
 function noNode(url) {

@@ -9,7 +9,9 @@ import { toConnectError } from "../../rpc/errors.ts";
  */
 export function refuseCall(response: Http2ServerResponse, error: HedgerowError): void {
   if (response.headersSent || response.destroyed) return;
-  response.writeHead(200, { "content-type": "application/grpc" });
+  // Clients expect their own codec, even in a response without a message.
+  const isJson = response.req.headers["content-type"]?.startsWith("application/grpc+json") === true;
+  response.writeHead(200, { "content-type": `application/grpc${isJson ? "+json" : ""}` });
   endCall(response, new Headers(), error);
 }
 

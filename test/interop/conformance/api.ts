@@ -35,16 +35,18 @@ export function conformanceApi(clock: Clock): ClientApi {
     timeoutMs: 60_000,
     calls: new CallGate(),
     unsent: new UnsentReplies(clock),
+    // Registers single methods, as a node does. So the suite's method `Unimplemented` is unknown to the listener.
     register(router) {
-      router.service(ConformanceService, {
-        unary: (request, context) =>
-          answerOne(UnaryRequestSchema, [request], request.responseDefinition, context),
-        idempotentUnary: (request, context) =>
-          answerOne(IdempotentUnaryRequestSchema, [request], request.responseDefinition, context),
-        clientStream,
-        serverStream,
-        bidiStream,
-      });
+      const { method } = ConformanceService;
+      router.rpc(unary, (request, context) =>
+        answerOne(UnaryRequestSchema, [request], request.responseDefinition, context),
+      );
+      router.rpc(idempotentUnary, (request, context) =>
+        answerOne(IdempotentUnaryRequestSchema, [request], request.responseDefinition, context),
+      );
+      router.rpc(method.clientStream, clientStream);
+      router.rpc(method.serverStream, serverStream);
+      router.rpc(method.bidiStream, bidiStream);
     },
   };
 }

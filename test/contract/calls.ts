@@ -2,16 +2,27 @@ import { describe, expect, test } from "bun:test";
 import { type ErrorCode, HedgerowError } from "../../src/errors.ts";
 import type { CallOptions } from "../../src/runtime/runtime.ts";
 import type { Fence } from "../../src/store/ports.ts";
+import { append, commitOf } from "../kit/append.ts";
 import { expectCode } from "./errors.ts";
 import { entry, type FullStore, type MakeWorld, useWorld } from "./world.ts";
 import { lookedAtLater } from "../unit/rpc/kit/wait.ts";
 
+interface Prepared {
+  readonly fence: Fence;
+  readonly hasTableOrder: boolean;
+}
+
 /** Makes every call of a store once, on names that no test uses. */
-function everyCall(store: FullStore, fence: Fence, options?: CallOptions): Promise<unknown>[] {
+function everyCall(
+  store: FullStore,
+  { fence, hasTableOrder }: Prepared,
+  options?: CallOptions,
+): Promise<unknown>[] {
   const { lock, log, semaphores } = store;
   const takeOver = { writer: "w:1", expectedToken: null, leaseMs: 2_000, minAgeMs: 0 };
   const permit = { owner: "o", holder: "h:1", incarnation: 1, grant: "g", detached: false };
   const change = { semaphore: "fresh", limit: 1, release: [], acquire: [permit] };
+  const size = { count: 1, bytes: 1 };
   return lookedAtLater([
     store.ping(options),
     lock.read("fresh", options),
@@ -19,12 +30,19 @@ function everyCall(store: FullStore, fence: Fence, options?: CallOptions): Promi
     lock.renew(fence.name, fence.token, options),
     lock.release(fence.name, fence.token, options),
     log.time(options),
-    log.append([entry("fresh", "1", "v")], fence, options),
+    log.commit(commitOf([entry("fresh", "1", "v")]), fence, options),
     log.read("fresh", 0, options),
-    log.readPage("fresh", null, { count: 1, bytes: 1 }, options),
+    log.readPage("fresh", null, size, options),
     log.readAfter("fresh", null, 1, options),
-    log.locate("fresh", "1", options),
+    log.lookUp({ keys: ["fresh"], ids: [], locks: [] }, options),
     log.keys(null, 1, options),
+    ...(hasTableOrder
+      ? [
+          log.end(options),
+          log.changes("", 0, size, options),
+          log.newest("", 1, null, size, options),
+        ]
+      : []),
     log.trim([{ key: "fresh", before: 1 }], 1, 1, fence, options),
     semaphores.change([change], fence, options),
     semaphores.read("fresh", options),
@@ -47,6 +65,11 @@ export function callsContract(makeWorld: MakeWorld): void {
   describe("calls", () => {
     const { world, store, other, fence } = useWorld(makeWorld);
 
+    const prepare = async (): Promise<Prepared> => ({
+      ...(await store().log.abilities()),
+      fence: await fence(),
+    });
+
     /** Expects that no call of `everyCall` had an effect. */
     const expectNothingDone = async (claim: Fence): Promise<void> => {
       expect(await other().lock.read("fresh")).toBeNull();
@@ -57,24 +80,24 @@ export function callsContract(makeWorld: MakeWorld): void {
     };
 
     test("each call gets a response within its timeout", async () => {
-      const claim = await fence();
-      await Promise.all(everyCall(store(), claim, { timeoutMs: 5_000 }));
+      const prepared = await prepare();
+      await Promise.all(everyCall(store(), prepared, { timeoutMs: 5_000 }));
       await store().ping();
     });
 
     test.each(ENDED)("a call %s does nothing", async (_, options, code) => {
-      const claim = await fence();
-      for (const call of everyCall(store(), claim, options)) await expectCode(call, code);
-      await expectNothingDone(claim);
+      const prepared = await prepare();
+      for (const call of everyCall(store(), prepared, options)) await expectCode(call, code);
+      await expectNothingDone(prepared.fence);
     });
 
     test("a closed store throws `stopped`, can be closed again, and does not affect others", async () => {
-      const claim = await fence();
+      const prepared = await prepare();
       await store().close();
       await store().close();
-      for (const call of everyCall(store(), claim)) await expectCode(call, "stopped");
-      await expectNothingDone(claim);
-      await other().log.append([entry("k", "1", "v")], claim);
+      for (const call of everyCall(store(), prepared)) await expectCode(call, "stopped");
+      await expectNothingDone(prepared.fence);
+      await append(other().log, [entry("k", "1", "v")], prepared.fence);
       await other().ping();
     });
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { MAX_KEY_BYTES } from "../../src/store/limits.ts";
+import { DUE_PREFIX, MAX_KEY_BYTES } from "../../src/store/limits.ts";
 import {
   type LogCursor,
   type LogPage,
@@ -7,18 +7,14 @@ import {
   type PageSize,
   type StoredEntry,
 } from "../../src/store/ports.ts";
+import { append } from "../kit/append.ts";
 import { expectCode } from "./errors.ts";
-import { entry, type MakeWorld, useWorld } from "./world.ts";
+import { entry, LATER, type MakeWorld, readWhile, useWorld } from "./world.ts";
 
 /** Reads from a position in a key's history, lists of keys, and deletions of old versions. */
 export function historyContract(makeWorld: MakeWorld): void {
   describe("history", () => {
-    const { world, store, other, fence } = useWorld(makeWorld);
-    const put = async (key: string, id: string): Promise<number> => {
-      const [outcome] = await store().log.append([entry(key, id, `value ${id}`)], null);
-      if (outcome?.kind !== "written") throw new Error(`${key} ${id}: ${outcome?.kind}`);
-      return outcome.timestamp;
-    };
+    const { world, store, other, put, fence } = useWorld(makeWorld);
     const putAll = async (key: string, ids: readonly string[]): Promise<number[]> => {
       const timestamps = [];
       for (const id of ids) timestamps.push(await put(key, id));
@@ -72,25 +68,19 @@ export function historyContract(makeWorld: MakeWorld): void {
       });
 
       test("a reader that continues during concurrent writes reads each version once, in order", async () => {
-        let isDone = false;
         const writing = Promise.all(
           Array.from({ length: 60 }, (_, n) => {
             const { log } = n % 2 === 0 ? store() : other();
-            return log.append([entry("k", `id-${n}`, `${n}`)], null);
+            return append(log, [entry("k", `id-${n}`, `${n}`)]);
           }),
-        ).finally(() => {
-          isDone = true;
-        });
+        );
         const read: StoredEntry[] = [];
-        for (let isLast = false; !isLast;) {
-          isLast = isDone;
-          await new Promise(setImmediate); // lets the writers run if a read needs no I/O
+        await readWhile(writing, async () => {
           for (let page = null; page === null || page.length > 0;) {
             page = await other().log.readAfter("k", read.at(-1) ?? null, 4);
             read.push(...page);
           }
-        }
-        await writing;
+        });
         expect(new Set(read.map(({ id }) => id)).size).toBe(60);
         const order = (a: StoredEntry, b: StoredEntry) =>
           a.timestamp - b.timestamp || (a.id < b.id ? -1 : 1);
@@ -129,21 +119,17 @@ export function historyContract(makeWorld: MakeWorld): void {
           ["d", 4000],
           ["e", 4000],
         ] as const) {
-          await store().log.append([entry("k", id, "é".repeat(length / 2))], null);
+          await append(store().log, [entry("k", id, "é".repeat(length / 2))]);
         }
         const pages = [["e"], ["d", "c", "b"], ["a"]];
         expect(await readPages("k", { count: 100, bytes: 5000 })).toEqual(pages);
       });
     });
 
-    test("locate returns when a version was written, and null for a missing one", async () => {
-      const timestamp = await put("k", "a");
-      await put("l", "b");
-      expect(await other().log.locate("k", "a")).toBe(timestamp);
-      expect(await other().log.locate("k", "b")).toBeNull();
-      expect(await other().log.locate("k", NO_APPEND_ID)).toBeNull();
-      const replaced = await put("k", NO_APPEND_ID);
-      expect(await other().log.locate("k", NO_APPEND_ID)).toBe(replaced);
+    test("a key is listed with the column `leader` of its newest version", async () => {
+      await putAll("k", ["b", NO_APPEND_ID]);
+      await append(store().log, [{ ...entry("k", "a", ""), leader: "a:1 deleted" }]);
+      expect(await other().log.keys(null, 10)).toMatchObject([{ key: "k", leader: "a:1 deleted" }]);
     });
 
     test("keys are returned in pages, each once, with the times of their first and last version", async () => {
@@ -167,9 +153,7 @@ export function historyContract(makeWorld: MakeWorld): void {
     });
 
     describe("trim", () => {
-      const LATER = 4_000_000_000_000_000;
-
-      test("keeps the newest versions, at least one, and returns the number of deleted ones", async () => {
+      test("keeps the newest versions, and returns the number of deleted ones", async () => {
         const claim = await fence();
         await putAll("k", ["a", "b", "c", "d", "e"]);
         await putAll("l", ["a", "b", "c"]);
@@ -224,6 +208,42 @@ export function historyContract(makeWorld: MakeWorld): void {
         expect(await ids("k")).toEqual([NO_APPEND_ID, "c"]);
       });
 
+      test("with `keep` 0 deletes the `-` row too, and the key with its last version", async () => {
+        const [, , last = 0] = await putAll("k", ["a", NO_APPEND_ID, "b"]);
+        await put("l", "a");
+        expect(await store().log.trim([{ key: "k", before: last }], 0, 1, null)).toBe(1);
+        expect(await ids("k")).toEqual(["b", NO_APPEND_ID]);
+        expect(await store().log.trim([{ key: "k", before: last }], 0, 100, null)).toBe(1);
+        expect(await other().log.keys(null, 1)).toMatchObject([{ key: "k", oldest: last }]);
+        expect(await store().log.trim([{ key: "k", before: last + 1 }], 0, 100, null)).toBe(1);
+        expect(await ids("k")).toEqual([]);
+        expect(await other().log.keys(null, 1)).toMatchObject([{ key: "l" }]);
+        const found = await other().log.lookUp({
+          keys: ["k"],
+          ids: [{ key: "k", id: "b" }],
+          locks: [],
+        });
+        expect(found).toMatchObject({ newest: [null], versions: [null] });
+      });
+
+      test("a version that is written while its key is erased stays, and is listed", async () => {
+        for (let round = 0; round < 10; round++) {
+          const key = `k${round}`;
+          const before = (await put(key, NO_APPEND_ID)) + 1;
+          const id = round % 2 === 0 ? "new" : NO_APPEND_ID;
+          await Promise.all([other().log.trim([{ key, before }], 0, 10, null), put(key, id)]);
+          expect(await ids(key)).toEqual([id]);
+        }
+        expect((await other().log.keys(null, 100)).length).toBe(10);
+      });
+
+      test("deletes rows that tell when a key is due", async () => {
+        const key = `${DUE_PREFIX}1`;
+        await put(key, NO_APPEND_ID);
+        expect(await store().log.trim([{ key, before: LATER }], 0, 100, null)).toBe(1);
+        expect(await ids(key)).toEqual([]);
+      });
+
       test("C5: deletes nothing with a token other than the lock's", async () => {
         const claim = await fence();
         await putAll("k", ["a", "b", "c"]);
@@ -233,7 +253,7 @@ export function historyContract(makeWorld: MakeWorld): void {
         expect(await ids("k")).toEqual(["c", "b", "a"]);
       });
 
-      test("rejects Hedgerow's own rows", async () => {
+      test("rejects Hedgerow's other own rows", async () => {
         for (const key of ["__hedge/semaphore/s", "__hedgerow/ca", "__caller=a:1"]) {
           await putAll(key, ["a", "b"]);
           const keys = [
@@ -263,8 +283,6 @@ export function historyContract(makeWorld: MakeWorld): void {
         await expectCode(log.trim([{ key: "k", before: 1 }], 1, wrong, null), "invalid_argument");
       }
       await expectCode(log.readAfter("", null, 1), "invalid_argument");
-      await expectCode(log.locate("k", ""), "invalid_argument");
-      await expectCode(log.locate("k", "i".repeat(129)), "too_large");
       await expectCode(log.keys("k".repeat(MAX_KEY_BYTES + 1), 1), "too_large");
       await expectCode(log.trim([{ key: "k", before: -1 }], 1, 1, null), "invalid_argument");
       await expectCode(log.trim([{ key: "k", before: 1 }], -1, 1, null), "invalid_argument");

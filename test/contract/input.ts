@@ -7,6 +7,7 @@ import {
   MAX_VALUE_BYTES,
 } from "../../src/store/limits.ts";
 import type { Permit } from "../../src/store/ports.ts";
+import { append, commitOf } from "../kit/append.ts";
 import { expectCode } from "./errors.ts";
 import { entry, type MakeWorld, takeFence, useWorld } from "./world.ts";
 import { lookedAtLater } from "../unit/rpc/kit/wait.ts";
@@ -74,12 +75,21 @@ export function inputContract(makeWorld: MakeWorld): void {
         value: text,
         leader: text,
       }));
-      const outcomes = await store().log.append(entries, claim);
-      expect(await store().log.append(entries, claim)).toEqual(outcomes);
+      await append(store().log, entries, claim);
+      const found = await other().log.lookUp({ keys: AWKWARD, ids: entries, locks: [] });
+      expect(found.versions).toMatchObject(entries);
+      expect(found.newest).toMatchObject(
+        entries.map(({ key, id, leader }) => ({ key, id, leader })),
+      );
       for (const expected of entries) {
         const versions = await other().log.read(expected.key, -1);
         expect(versions).toEqual([{ ...expected, timestamp: expect.any(Number) }]);
       }
+      const next = commitOf(
+        entries.map((each) => ({ ...each, id: "next" })),
+        { expected: entries },
+      );
+      expect(await store().log.commit(next, claim)).toMatchObject({ kind: "committed" });
     });
 
     test("semaphores and owners of any text are stored exactly, and stay distinct", async () => {
@@ -106,7 +116,7 @@ export function inputContract(makeWorld: MakeWorld): void {
         value: `${"v".repeat(MAX_VALUE_BYTES - 4)}🦔`,
         leader: "l:1",
       };
-      await store().log.append([largest, entry("empty", "1", "")], null);
+      await append(store().log, [largest, entry("empty", "1", "")]);
       expect(await other().log.read(largest.key, 0)).toMatchObject([largest]);
       expect(await other().log.read("empty", 0)).toMatchObject([{ value: "" }]);
     });
@@ -121,8 +131,8 @@ export function inputContract(makeWorld: MakeWorld): void {
           lock.acquire({ ...takeOver, name: "fine", writer: name }),
           lock.renew(name, 1),
           lock.release(name, 1),
-          log.append([entry("k", "1", "v")], { ...claim, name }),
-          log.append([{ ...entry("k", "1", "v"), leader: name }], null),
+          append(log, [entry("k", "1", "v")], { ...claim, name }),
+          append(log, [{ ...entry("k", "1", "v"), leader: name }]),
           semaphores.change(taking({}, name), claim),
           semaphores.change(taking({}), { ...claim, name }),
           semaphores.change(taking({ owner: name }), claim),
@@ -156,7 +166,7 @@ export function inputContract(makeWorld: MakeWorld): void {
       ];
       for (const [change, code] of bad) {
         const batch = [entry("fine", "1", "v"), { ...entry("bad", "1", "v"), ...change }];
-        await expectCode(log.append(batch, null), code);
+        await expectCode(append(log, batch), code);
         expect(await log.read("fine", -1)).toEqual([]);
       }
       await expectCode(log.read("", 0), "invalid_argument");
@@ -173,7 +183,7 @@ export function inputContract(makeWorld: MakeWorld): void {
           lock.renew("demo", wrong),
           lock.release("demo", wrong),
           lock.acquire({ ...takeOver, name: "demo", expectedToken: wrong }),
-          log.append([], { ...claim, token: wrong }),
+          append(log, [], { ...claim, token: wrong }),
           semaphores.change([{ ...noPermits, limit: wrong }], claim),
           semaphores.change(taking({ incarnation: wrong }), claim),
         ];

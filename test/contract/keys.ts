@@ -1,16 +1,17 @@
 import { describe, expect, test } from "bun:test";
 import { type KeysOptions, readKeyPage } from "../../src/log/key-page.ts";
 import { MAX_KEY_BYTES } from "../../src/store/limits.ts";
+import { append } from "../kit/append.ts";
 import { expectCode } from "./errors.ts";
 import { entry, type MakeWorld, useWorld } from "./world.ts";
 
 export function keysContract(makeWorld: MakeWorld): void {
   describe("keys by prefix", () => {
-    const { store, other } = useWorld(makeWorld);
+    const { store, other, put } = useWorld(makeWorld);
     const write = (...keys: string[]) =>
-      store().log.append(
+      append(
+        store().log,
         keys.map((key) => entry(key, "1", "v")),
-        null,
       );
     const page = (options: KeysOptions) => readKeyPage(other().log, options);
     /** All keys with the prefix, in pages of at most `limit`. */
@@ -70,12 +71,9 @@ export function keysContract(makeWorld: MakeWorld): void {
     });
 
     test("a key is listed with the times of its oldest and newest version", async () => {
-      const times: number[] = [];
-      for (const id of ["1", "2", "3"]) {
-        const [outcome] = await store().log.append([entry("k", id, "v")], null);
-        if (outcome?.kind === "written") times.push(outcome.timestamp);
-      }
-      const [oldest = 0, , newest = 0] = times;
+      const oldest = await put("k", "1");
+      await put("k", "2");
+      const newest = await put("k", "3");
       expect((await page({})).keys).toEqual([{ key: "k", oldest, newest }]);
     });
 

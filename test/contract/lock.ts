@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import type { LockStore, TakeOver } from "../../src/store/ports.ts";
+import { append, commitOf } from "../kit/append.ts";
 import { expectCode } from "./errors.ts";
 import { entry, type MakeWorld, useWorld } from "./world.ts";
 
@@ -176,7 +177,7 @@ export function lockContract(makeWorld: MakeWorld): void {
       await world().deleteLockRow("demo");
       expect(await store().lock.renew("demo", claim.token)).toBe("lost");
       expect(await store().lock.release("demo", claim.token)).toBe("lost");
-      await expectCode(store().log.append([entry("k", "1", "v")], claim), "fenced");
+      await expectCode(append(store().log, [entry("k", "1", "v")], claim), "fenced");
       const judged = later("demo", claim.token, { minAgeMs: 0 });
       expect(await other().lock.acquire(judged)).toEqual({ kind: "refused", row: null });
       expect(await other().lock.read("demo")).toBeNull();
@@ -214,8 +215,8 @@ export function lockContract(makeWorld: MakeWorld): void {
         expect(await other().lock.remove(name, token)).toBe(true);
         expect(await store().lock.read(name)).toBeNull();
         expect(await store().lock.listReleased(null, 10)).toEqual([]);
-        const fenced = { ...entry("k", "1", "v"), fence: { name, token } };
-        expect(await store().log.append([fenced], null)).toEqual([{ kind: "fenced" }]);
+        const fenced = commitOf([entry("k", "1", "v")], { fences: [{ name, token }] });
+        expect(await store().log.commit(fenced, null)).toEqual({ kind: "refused" });
         // A contender that read the row before its deletion is refused. The next one gets a greater token.
         const late = await store().lock.acquire(later(name, token));
         expect(late).toEqual({ kind: "refused", row: null });

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import type { Fence, Permit, PermitChange } from "../../src/store/ports.ts";
+import { append } from "../kit/append.ts";
 import { expectCode } from "./errors.ts";
 import { type MakeWorld, useWorld } from "./world.ts";
 
@@ -155,7 +156,7 @@ export function semaphoresContract(makeWorld: MakeWorld): void {
     test("a user's entry with a semaphore's key as its id is no permit", async () => {
       const claim = await fence();
       const entry = { key: "mine", id: "__hedge/semaphore/s", value: "v", leader: "a:1" };
-      await store().log.append([entry], null);
+      await append(store().log, [entry]);
       expect(await owners("s")).toEqual([]);
       expect(await acquire("s", "a", claim)).toBe("acquired");
     });
@@ -188,14 +189,14 @@ export function semaphoresContract(makeWorld: MakeWorld): void {
       const claim = await fence();
       const created = { key: "__hedge/semaphore/s", id: "limit=1", value: "a:1", leader: "a:1" };
       // Only the Go system writes such ids.
-      await expectCode(store().log.append([created], null), "invalid_argument");
+      await expectCode(append(store().log, [created]), "invalid_argument");
       const row = {
         key: "__caller=10.0.0.9:8080",
         id: "__hedge/semaphore/s",
         value: "10.0.0.9:8080",
         leader: "10.0.0.9:8080",
       };
-      await store().log.append([row], null);
+      await append(store().log, [row]);
       const held = { owner: "10.0.0.9:8080", holder: "10.0.0.9:8080", incarnation: 0, grant: "" };
       expect(await other().semaphores.read("s")).toEqual({
         limit: null,

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { ShardRowNames } from "../../src/store/shard-rows.ts";
-import { type MakeWorld, useWorld } from "./world.ts";
+import { commitOf } from "../kit/append.ts";
+import { entry, type MakeWorld, useWorld } from "./world.ts";
 
 const info = (name: string) => `{"address":"${name}"}`;
 const session = (id: string) => ({ id, info: info(id) });
@@ -89,11 +90,11 @@ export function shardsContract(makeWorld: MakeWorld): void {
       const [held] = await a.take("a", never(7));
       const fence = { name: new ShardRowNames("app").shard(7), token: held?.token ?? 0 };
       const put = (id: string) =>
-        store().log.append([{ key: "k", id, value: "v", leader: "a:1", fence }], null);
-      expect(await put("1")).toMatchObject([{ kind: "written" }]);
+        store().log.commit(commitOf([entry("k", id, "v")], { fences: [fence] }), null);
+      expect(await put("1")).toMatchObject({ kind: "committed" });
       await a.close("a");
       await b.take("b", [held as never]);
-      expect(await put("2")).toEqual([{ kind: "fenced" }]);
+      expect(await put("2")).toEqual({ kind: "refused" });
     });
 
     test("sessions and shards of different clusters are separate", async () => {

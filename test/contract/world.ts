@@ -1,12 +1,13 @@
 import { afterEach, beforeEach } from "bun:test";
 import type {
+  Entry,
   Fence,
   LogStore,
-  NewEntry,
   SemaphoreStore,
   Store,
   TakeOver,
 } from "../../src/store/ports.ts";
+import { append } from "../kit/append.ts";
 
 /** An empty database for one test. */
 export interface World extends AsyncDisposable {
@@ -22,6 +23,9 @@ export interface World extends AsyncDisposable {
 
 /** Address of the node that the tests stand for. */
 export const WRITER = "10.0.0.1:8080";
+
+/** A time after all timestamps. */
+export const LATER = 4_000_000_000_000_000;
 
 export type MakeWorld<W extends World = World> = () => Promise<W>;
 
@@ -50,6 +54,12 @@ export function useWorld<W extends World>(makeWorld: MakeWorld<W>) {
     world: () => world,
     store: () => store,
     other: () => other,
+    /** Commits a version through the first connection. Returns its timestamp. */
+    put: async (key: string, id: string, value = `value ${id}`) =>
+      (await append(store.log, [entry(key, id, value)]))[0] as number,
+    /** Reads a key's values through the second connection, newest first. */
+    values: async (key: string, limit = -1) =>
+      (await other.log.read(key, limit)).map(({ value }) => value),
     /** Takes the lock `name` through the first connection. */
     fence: (name = "leader") => takeFence(store, name),
     /** Takes over a lock through the second connection, after 50 ms without a renewal. */
@@ -79,6 +89,27 @@ export async function takeFence(
   return { name, token: result.token };
 }
 
-export function entry(key: string, id: string, value: string): NewEntry {
+export function entry(key: string, id: string, value: string): Entry {
   return { key, id, value, leader: WRITER };
+}
+
+/** Calls `read` repeatedly during `writing`, and once after it. */
+export async function readWhile(
+  writing: Promise<unknown>,
+  read: () => Promise<void>,
+): Promise<void> {
+  let isDone = false;
+  const reading = async () => {
+    for (let isLast = false; !isLast;) {
+      isLast = isDone;
+      await read();
+      await new Promise(setImmediate); // lets the writers run if a read needs no I/O
+    }
+  };
+  await Promise.all([
+    writing.finally(() => {
+      isDone = true;
+    }),
+    reading(),
+  ]);
 }

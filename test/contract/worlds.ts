@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { systemRandom } from "../../src/runtime/system.ts";
+import type { LogAbilities } from "../../src/store/ports.ts";
 import { MemoryDatabase } from "../kit/memory-store/database.ts";
 import { openSqlite } from "../../src/store/sqlite/open.ts";
 import { HandClock } from "./clock.ts";
@@ -15,9 +16,10 @@ export interface HandWorld extends World {
 
 let memoryWorlds = 0;
 
-export async function memoryWorld(): Promise<HandWorld> {
+export async function memoryWorld(abilities?: LogAbilities): Promise<HandWorld> {
   const clock = new HandClock();
   const database = new MemoryDatabase(clock, `memory/${++memoryWorlds}`);
+  if (abilities !== undefined) database.setAbilities(abilities);
   return {
     clock,
     connect: async (options) => database.connect(options),

@@ -18,7 +18,7 @@ const WATCH_INTERVAL_MS = 1_000;
 const FRESH_MS = 250;
 
 /** Handlers of services beside the client API. */
-export interface Handlers {
+export interface ServiceHandlers {
   /** Unary methods in Connect's protocol. */
   readonly routes: readonly PeerRoute[];
   /** Registers the streams, and the unary methods for gRPC and gRPC-Web. */
@@ -34,7 +34,7 @@ export function createHealth(
   node: HedgerowNode,
   clock: Clock,
   gate: StreamGate,
-): Handlers {
+): ServiceHandlers {
   const names = ["", Health.typeName, ...services.map(({ typeName }) => typeName)];
   let checked = { at: Number.NEGATIVE_INFINITY, status: Promise.resolve(Status.UNKNOWN) };
   const readiness = (): Promise<Status> => {

@@ -3,14 +3,14 @@ import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HedgerowNode } from "../../node/api.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { StreamGate } from "../access/client-address.ts";
-import { createHealth, type Handlers } from "./health.ts";
+import { createHealth, type ServiceHandlers } from "./health.ts";
 import { registerReflection } from "./reflection.ts";
 
 /** Maximum streams per client. Clients without a token may open streams of the health service. */
 const MAX_STREAMS = 100;
 
 /** Creates health and reflection, which tools and load balancers expect from any gRPC server. */
-export function createTools(node: HedgerowNode, clock: Clock): Handlers {
+export function createTools(node: HedgerowNode, clock: Clock): ServiceHandlers {
   const gate = new StreamGate(MAX_STREAMS);
   const health = createHealth([HedgerowService], node, clock, gate);
   return {

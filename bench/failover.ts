@@ -2,7 +2,8 @@ import { join } from "node:path";
 import { hedgerowBinary, serveArguments } from "./binary.ts";
 import { Cluster, type Member } from "./clusters.ts";
 import type { Benchmark, Case, Contender, Target } from "./harness.ts";
-import { freePort, removeFolder, requireProgram, scratchFolder } from "./processes.ts";
+import { removeFolder, requireProgram, scratchFolder } from "./processes.ts";
+import { freePort } from "../test/kit/ports.ts";
 import { alwaysAtMost } from "./targets.ts";
 
 const NODES = [0, 1, 2];

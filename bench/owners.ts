@@ -3,7 +3,8 @@ import { join } from "node:path";
 import type { Subprocess } from "bun";
 import { hedgerowBinary, serveArguments } from "./binary.ts";
 import type { Benchmark, Case, Sample, Target } from "./harness.ts";
-import { endProcess, freePort, removeFolder, scratchFolder, startProgram } from "./processes.ts";
+import { endProcess, removeFolder, scratchFolder, startProgram } from "./processes.ts";
+import { freePort } from "../test/kit/ports.ts";
 import { alwaysAtMost } from "./targets.ts";
 
 const KEYS = 50;

@@ -92,13 +92,6 @@ export async function accepts(port: number): Promise<boolean> {
   }
 }
 
-/** Returns a port that is free now. */
-export function freePort(): number {
-  const listener = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
-  listener.stop(true);
-  return listener.port;
-}
-
 /** Throws NotHere if the program is not installed. */
 export function requireProgram(name: string, debianPackage: string): void {
   if (Bun.which(name) === null) {

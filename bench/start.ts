@@ -2,7 +2,8 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { binaryWithSqliteAlone, compiled, hedgerowBinary, serveArguments } from "./binary.ts";
 import type { Benchmark, Contender, Sample } from "./harness.ts";
-import { endProcess, freePort, removeFolder, scratchFolder, track } from "./processes.ts";
+import { endProcess, removeFolder, scratchFolder, track } from "./processes.ts";
+import { freePort } from "../test/kit/ports.ts";
 import { atMostAbove, atMostTimes } from "./targets.ts";
 
 const ANSWER_DEADLINE_MS = 10_000;

@@ -2,14 +2,8 @@
 import { join } from "node:path";
 import { NotHere } from "../harness.ts";
 import type { Server } from "../pair.ts";
-import {
-  accepts,
-  endProcess,
-  freePort,
-  removeFolder,
-  scratchFolder,
-  startProgram,
-} from "../processes.ts";
+import { accepts, endProcess, removeFolder, scratchFolder, startProgram } from "../processes.ts";
+import { freePort } from "../../test/kit/ports.ts";
 
 const TYPES = "type.googleapis.com/envoy.extensions.filters";
 const at = (port: number) => ({

@@ -5,12 +5,12 @@ import { fill, keysFor, VALUE } from "../keys.ts";
 import type { Server } from "../pair.ts";
 import {
   endProcess,
-  freePort,
   removeFolder,
   requireProgram,
   scratchFolder,
   startProgram,
 } from "../processes.ts";
+import { freePort } from "../../test/kit/ports.ts";
 import { playRole } from "../roles.ts";
 import { connectGrpcClient } from "./grpc-client.ts";
 

@@ -4,7 +4,8 @@ import { Hedgerow, type HedgerowNode } from "../../src/index.ts";
 import { fill, keysFor, VALUE } from "../keys.ts";
 import type { Call } from "../load.ts";
 import { roleServer, type Server } from "../pair.ts";
-import { freePort, removeFolder, scratchFolder, waitUntil } from "../processes.ts";
+import { removeFolder, scratchFolder, waitUntil } from "../processes.ts";
+import { freePort } from "../../test/kit/ports.ts";
 import { type Info, playRole } from "../roles.ts";
 
 const JOIN_DEADLINE_MS = 15_000;

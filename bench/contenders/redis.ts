@@ -5,12 +5,12 @@ import type { Server } from "../pair.ts";
 import {
   accepts,
   endProcess,
-  freePort,
   removeFolder,
   requireProgram,
   scratchFolder,
   startProgram,
 } from "../processes.ts";
+import { freePort } from "../../test/kit/ports.ts";
 import { playRole } from "../roles.ts";
 
 export async function startRedis(): Promise<Server> {

@@ -6,7 +6,8 @@ import { Router } from "../../src/router/router.ts";
 import { connectPeers } from "../../src/peers/peer-clients.ts";
 import { systemRuntime } from "../../src/runtime/system.ts";
 import { MemoryDatabase } from "../../test/kit/memory-store/database.ts";
-import { freePort, waitUntil } from "../processes.ts";
+import { waitUntil } from "../processes.ts";
+import { freePort } from "../../test/kit/ports.ts";
 import { playRole } from "../roles.ts";
 
 const SHARDS = 251;

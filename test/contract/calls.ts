@@ -3,9 +3,9 @@ import { type ErrorCode, HedgerowError } from "../../src/errors.ts";
 import type { CallOptions } from "../../src/runtime/runtime.ts";
 import type { Fence } from "../../src/store/ports.ts";
 import { append, commitOf } from "../kit/append.ts";
-import { expectCode } from "./errors.ts";
+import { expectCode } from "../kit/errors.ts";
 import { entry, type FullStore, type MakeWorld, useWorld } from "./world.ts";
-import { lookedAtLater } from "../unit/rpc/kit/wait.ts";
+import { lookedAtLater } from "../kit/wait.ts";
 
 interface Prepared {
   readonly fence: Fence;

@@ -7,7 +7,7 @@ import {
   NO_APPEND_ID,
 } from "../../src/store/ports.ts";
 import { append, commitOf } from "../kit/append.ts";
-import { expectCode } from "./errors.ts";
+import { expectCode } from "../kit/errors.ts";
 import { entry, type MakeWorld, useWorld } from "./world.ts";
 
 /** Commits, whose conditions the database checks in their transaction. */

@@ -8,7 +8,7 @@ import {
   type StoredEntry,
 } from "../../src/store/ports.ts";
 import { append } from "../kit/append.ts";
-import { expectCode } from "./errors.ts";
+import { expectCode } from "../kit/errors.ts";
 import { entry, LATER, type MakeWorld, readWhile, useWorld } from "./world.ts";
 
 /** Reads from a position in a key's history, lists of keys, and deletions of old versions. */

@@ -8,9 +8,9 @@ import {
 } from "../../src/store/limits.ts";
 import type { Permit } from "../../src/store/ports.ts";
 import { append, commitOf } from "../kit/append.ts";
-import { expectCode } from "./errors.ts";
+import { expectCode } from "../kit/errors.ts";
 import { entry, type MakeWorld, takeFence, useWorld } from "./world.ts";
-import { lookedAtLater } from "../unit/rpc/kit/wait.ts";
+import { lookedAtLater } from "../kit/wait.ts";
 
 /** Texts that wrong quoting, binding or decoding would change. */
 const AWKWARD = [

@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { type KeysOptions, readKeyPage } from "../../src/log/key-page.ts";
 import { MAX_KEY_BYTES } from "../../src/store/limits.ts";
 import { append } from "../kit/append.ts";
-import { expectCode } from "./errors.ts";
+import { expectCode } from "../kit/errors.ts";
 import { entry, type MakeWorld, useWorld } from "./world.ts";
 
 export function keysContract(makeWorld: MakeWorld): void {

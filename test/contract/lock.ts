@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import type { LockStore, TakeOver } from "../../src/store/ports.ts";
 import { append, commitOf } from "../kit/append.ts";
-import { expectCode } from "./errors.ts";
+import { expectCode } from "../kit/errors.ts";
 import { entry, type MakeWorld, useWorld } from "./world.ts";
 
 /** Longer than the round trips of a slow database. */

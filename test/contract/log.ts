@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { MAX_VALUE_BYTES } from "../../src/store/limits.ts";
 import { NO_APPEND_ID } from "../../src/store/ports.ts";
 import { append, commitOf } from "../kit/append.ts";
-import { expectCode } from "./errors.ts";
+import { expectCode } from "../kit/errors.ts";
 import { entry, type MakeWorld, useWorld } from "./world.ts";
 
 export function logContract(makeWorld: MakeWorld): void {

@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { MAX_BATCH_ENTRIES } from "../../src/store/limits.ts";
 import { type Lookup, NO_APPEND_ID } from "../../src/store/ports.ts";
 import { append } from "../kit/append.ts";
-import { expectCode } from "./errors.ts";
+import { expectCode } from "../kit/errors.ts";
 import { entry, type MakeWorld, readWhile, useWorld, WRITER } from "./world.ts";
 
 export function lookUpContract(makeWorld: MakeWorld): void {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import type { Fence, Permit, PermitChange } from "../../src/store/ports.ts";
 import { append } from "../kit/append.ts";
-import { expectCode } from "./errors.ts";
+import { expectCode } from "../kit/errors.ts";
 import { type MakeWorld, useWorld } from "./world.ts";
 
 export function semaphoresContract(makeWorld: MakeWorld): void {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { expectCode } from "./errors.ts";
+import { expectCode } from "../kit/errors.ts";
 import { type MakeWorld, takeFence, useWorld } from "./world.ts";
 
 export function settingsContract(makeWorld: MakeWorld): void {

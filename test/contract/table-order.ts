@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { DUE_PREFIX, MAX_KEY_BYTES } from "../../src/store/limits.ts";
 import { NO_APPEND_ID, type PageSize, type StoredEntry } from "../../src/store/ports.ts";
 import { append } from "../kit/append.ts";
-import { expectCode } from "./errors.ts";
+import { expectCode } from "../kit/errors.ts";
 import { entry, LATER, type MakeWorld, readWhile, useWorld } from "./world.ts";
 
 const LARGE: PageSize = { count: 1_000, bytes: 1e6 };

@@ -1,7 +1,7 @@
 import { expect } from "bun:test";
 import { PeerService } from "../../src/gen/hedgerow/v1/peer_pb.ts";
 import { connectPeers } from "../../src/peers/peer-clients.ts";
-import { addressOf, runtime } from "../unit/rpc/kit/nodes.ts";
+import { addressOf, runtime } from "../kit/rpc/nodes.ts";
 import { expectTypedByPeer } from "./kit/errors.ts";
 import { hostileBytes } from "./kit/messages.ts";
 import { hostileServer } from "./kit/responses.ts";

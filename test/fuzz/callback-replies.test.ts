@@ -1,7 +1,7 @@
 import { expect } from "bun:test";
 import { HedgerowError, messageOf } from "../../src/errors.ts";
-import { bytes } from "../unit/rpc/kit/nodes.ts";
-import { until } from "../unit/rpc/kit/wait.ts";
+import { bytes } from "../kit/rpc/nodes.ts";
+import { until } from "../kit/wait.ts";
 import { atEnd, callback, context } from "../unit/sidecar/kit.ts";
 import { randomBytes } from "./kit/bytes.ts";
 import { expectTyped } from "./kit/errors.ts";

@@ -2,7 +2,7 @@ import { expect } from "bun:test";
 import type { DescMethod } from "@bufbuild/protobuf";
 import { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { END_OF_STREAM_FLAG, envelope } from "../../src/rpc/envelopes.ts";
-import { cli } from "../unit/cli/cli-kit.ts";
+import { cli } from "../kit/cli/cli-kit.ts";
 import type { Prng } from "../simulation/world/prng.ts";
 import { join, mutate } from "./kit/bytes.ts";
 import { hostileBytes } from "./kit/messages.ts";

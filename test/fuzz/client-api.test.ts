@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect } from "bun:test";
 import { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { envelope } from "../../src/rpc/envelopes.ts";
 import { errorFromResponse } from "../../src/rpc/errors.ts";
-import { until } from "../unit/rpc/kit/wait.ts";
+import { until } from "../kit/wait.ts";
 import { mutate, randomBytes } from "./kit/bytes.ts";
 import { hostileBytes, hostileJson, type Plausible } from "./kit/messages.ts";
 import { RealNode } from "./kit/real-node.ts";

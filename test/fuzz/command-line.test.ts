@@ -1,8 +1,8 @@
 import { afterAll, expect } from "bun:test";
 import type { AnyCommandSpec } from "../../src/cli/command.ts";
 import { flagName } from "../../src/cli/flag.ts";
-import { cli } from "../unit/cli/cli-kit.ts";
-import { inFolder, Process } from "../unit/cli/process-kit.ts";
+import { cli } from "../kit/cli/cli-kit.ts";
+import { inFolder, Process } from "../kit/cli/process-kit.ts";
 import type { Prng } from "../simulation/world/prng.ts";
 import { randomBytes } from "./kit/bytes.ts";
 import { rounds, test } from "./kit/rounds.ts";

@@ -13,7 +13,7 @@ import { decode } from "../../src/rpc/codec.ts";
 import { errorFromResponse, fromBatchError } from "../../src/rpc/errors.ts";
 import { serve } from "../../src/rpc/port.ts";
 import { noSuchRoute, unaryRoutes } from "../../src/rpc/server.ts";
-import { RecordingLogger, runtime } from "../unit/rpc/kit/nodes.ts";
+import { RecordingLogger, runtime } from "../kit/rpc/nodes.ts";
 import type { Prng } from "../simulation/world/prng.ts";
 import { mutate, randomBytes } from "./kit/bytes.ts";
 import { expectTyped } from "./kit/errors.ts";

@@ -7,7 +7,7 @@ import { openSqlite } from "../../src/store/sqlite/open.ts";
 import { findMount } from "../../src/store/sqlite/mount.ts";
 import { connectFull } from "../contract/world.ts";
 import { sqliteWorld } from "../contract/worlds.ts";
-import { runtime } from "../unit/rpc/kit/nodes.ts";
+import { runtime } from "../kit/rpc/nodes.ts";
 import { expectTyped } from "./kit/errors.ts";
 import { RealNode } from "./kit/real-node.ts";
 import { rounds, test } from "./kit/rounds.ts";

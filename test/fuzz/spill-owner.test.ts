@@ -11,7 +11,7 @@ import type { Peers, PeerStreamInput, StreamKind } from "../../src/rpc/port.ts";
 import type { SpillStore } from "../../src/spill/api.ts";
 import { KEEP } from "../../src/spill/remote/wire.ts";
 import type { Prng } from "../simulation/world/prng.ts";
-import { record, spillOf } from "../unit/spill/kit.ts";
+import { record, spillOf } from "../kit/spill.ts";
 import { mutate, randomBytes } from "./kit/bytes.ts";
 import { expectTyped } from "./kit/errors.ts";
 import { hostileBytes, type Plausible } from "./kit/messages.ts";

@@ -4,10 +4,10 @@ import { type Received, type PeerStreamInput, serveStream } from "../../src/rpc/
 import { copyOf, LENT_BYTES, type Outgoing } from "../../src/peers/link/frames.ts";
 import { DEFAULT_STREAM_LIMITS } from "../../src/peers/link/limits.ts";
 import { StreamLink } from "../../src/peers/link/link.ts";
-import { ManualClock } from "../unit/rpc/kit/clock.ts";
-import { RecordingLogger } from "../unit/rpc/kit/nodes.ts";
-import { KIND } from "../unit/rpc/kit/streams.ts";
-import { failureOf, until } from "../unit/rpc/kit/wait.ts";
+import { ManualClock } from "../kit/manual-clock.ts";
+import { RecordingLogger } from "../kit/rpc/nodes.ts";
+import { KIND } from "../kit/rpc/streams.ts";
+import { failureOf, until } from "../kit/wait.ts";
 import { Prng } from "../simulation/world/prng.ts";
 import { chunksOf } from "./kit/bytes.ts";
 import { rounds, test } from "./kit/rounds.ts";

@@ -12,10 +12,10 @@ import { type Replies, type PeerStreamInput, serveStream } from "../../src/rpc/p
 import { copyOf, readFrames } from "../../src/peers/link/frames.ts";
 import { DEFAULT_STREAM_LIMITS } from "../../src/peers/link/limits.ts";
 import { StreamLink } from "../../src/peers/link/link.ts";
-import { ManualClock } from "../unit/rpc/kit/clock.ts";
-import { RecordingLogger } from "../unit/rpc/kit/nodes.ts";
-import { KIND } from "../unit/rpc/kit/streams.ts";
-import { until } from "../unit/rpc/kit/wait.ts";
+import { ManualClock } from "../kit/manual-clock.ts";
+import { RecordingLogger } from "../kit/rpc/nodes.ts";
+import { KIND } from "../kit/rpc/streams.ts";
+import { until } from "../kit/wait.ts";
 import type { Prng } from "../simulation/world/prng.ts";
 import { chunksOf, mutate, randomBytes } from "./kit/bytes.ts";
 import { expectTypedByPeer } from "./kit/errors.ts";

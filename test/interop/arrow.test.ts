@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { Folder, pour, record, spillOf } from "../unit/spill/kit.ts";
+import { Folder, pour, record, spillOf } from "../kit/spill.ts";
 
 const SCRIPT = join(import.meta.dir, "python/read_arrow.py");
 const RECORDS = 5_000;

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { RoutedCluster } from "../unit/router/cluster.ts";
-import { startApplication, until } from "../unit/router/endpoints.ts";
+import { startApplication } from "../unit/router/endpoints.ts";
+import { until } from "../kit/wait.ts";
 
 /** The cases that fail, with their reasons. */
 const EXCEPTIONS = {

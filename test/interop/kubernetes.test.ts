@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { cli } from "../unit/cli/cli-kit.ts";
+import { cli } from "../kit/cli/cli-kit.ts";
 import { kustomize } from "../repo/deploy/kustomize.ts";
 
 const deploy = join(import.meta.dir, "../../deploy");

@@ -4,7 +4,8 @@ import { credentials, loadPackageDefinition } from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { atEnd } from "../kit/at-end.ts";
 import { HoldCommand } from "../process/hold-command.ts";
-import { BINARY, Cluster, freePlaces, LONG, type Node, until } from "../process/processes.ts";
+import { BINARY, Cluster, freePlaces, LONG, type Node } from "../process/processes.ts";
+import { until } from "../kit/wait.ts";
 import { expectWithin, realTimeTests, Stopwatch } from "../kit/real-time.ts";
 import { PROXIES, RealProxy, type ProxyName } from "./proxy-kit.ts";
 
@@ -75,10 +76,14 @@ for (const name of PROXIES) {
       const write = async () => {
         const value = `v${written.length}`;
         written.push(value);
-        await until(`${value} is written`, 15_000, async () => {
-          return (await third.put("k", value, value)).ok;
-        });
-        await until(`watch prints ${value}`, 15_000, () => watched.values.includes(value));
+        await until(
+          `${value} is written`,
+          async () => {
+            return (await third.put("k", value, value)).ok;
+          },
+          15_000,
+        );
+        await until(`watch prints ${value}`, () => watched.values.includes(value), 15_000);
       };
       await write();
       await Bun.sleep(QUIET_MS);
@@ -144,7 +149,7 @@ test.each(PROXIES)(
           error === null ? resolve() : reject(error),
         ),
       );
-      await until(`the stream delivers ${value}`, 10_000, () => seen.includes(value));
+      await until(`the stream delivers ${value}`, () => seen.includes(value), 10_000);
       if (value === "a") await Bun.sleep(QUIET_MS);
     }
     expect(seen).toEqual(["a", "b"]);

@@ -3,7 +3,8 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts, until } from "../process/processes.ts";
+import { freePorts } from "../kit/ports.ts";
+import { until } from "../kit/wait.ts";
 
 /** The listeners behind a proxy, each as `host:port`. */
 export interface Backends {
@@ -239,10 +240,14 @@ export class RealProxy implements AsyncDisposable {
     });
     this.#child = child;
     const said = new Response(child.stderr).text();
-    await until(`${words[0]} listens`, 15_000, async () => {
-      if (child.exitCode !== null) throw new Error(`${words[0]} ended: ${await said}`);
-      return (await isListening(this.ports.http)) && (await isListening(this.ports.grpc));
-    });
+    await until(
+      `${words[0]} listens`,
+      async () => {
+        if (child.exitCode !== null) throw new Error(`${words[0]} ended: ${await said}`);
+        return (await isListening(this.ports.http)) && (await isListening(this.ports.grpc));
+      },
+      15_000,
+    );
   }
 
   async #stop(signal = this.program.stop): Promise<void> {

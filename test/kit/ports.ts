@@ -12,15 +12,26 @@ let unused: number[] = [];
 
 /** Returns a free port of 127.0.0.1, which no other test gets. */
 export function freePort(): number {
+  return freePortRange(1);
+}
+
+export function freePorts(count: number): number[] {
+  return Array.from({ length: count }, freePort);
+}
+
+/** Returns the first of `count` successive free ports. */
+export function freePortRange(count: number): number {
+  if (count >= BLOCK_PORTS) throw new Error(`${count} ports do not fit in a block: ask for fewer`);
   for (;;) {
-    const port = unused.pop();
-    if (port === undefined) {
-      unused = reserveBlock();
-      continue;
-    }
-    using listener = tryListen(port);
-    if (listener !== null) return port;
+    if (unused.length < count) unused = reserveBlock();
+    const ports = unused.splice(-count);
+    if (ports.every(isFree)) return ports[0] as number;
   }
+}
+
+function isFree(port: number): boolean {
+  using listener = tryListen(port);
+  return listener !== null;
 }
 
 function reserveBlock(): number[] {

@@ -3,7 +3,7 @@
 import { beforeEach, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { closeAll } from "./at-end.ts";
-import { until } from "../process/processes.ts";
+import { until } from "./wait.ts";
 
 export const MAX_RUNS = 5;
 /** Maximum milliseconds to wait for a condition that has missed its bound. */
@@ -56,7 +56,7 @@ export async function timeUntil(
   condition: () => boolean | Promise<boolean>,
 ): Promise<Duration> {
   const stopwatch = new Stopwatch();
-  await until(what, GIVE_UP_MS, condition);
+  await until(what, condition, GIVE_UP_MS);
   return stopwatch.read();
 }
 

@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { chown } from "node:fs/promises";
 import { temporaryFolder } from "../kit/at-end.ts";
 import { BASE_ENV, NONROOT } from "./base-image.ts";
-import { missingTools } from "./faults/root.ts";
-import { until } from "./processes.ts";
+import { missingTools } from "../kit/root.ts";
+import { until } from "../kit/wait.ts";
 
 /**
  * Runs "$@" as process 1 and as the base's user, who cannot get more rights. The root is read-only, except for the data
@@ -40,10 +40,14 @@ export async function makeData(): Promise<string> {
 
 /** Waits until the node with this HTTP port is ready. */
 export async function ready(port: number): Promise<void> {
-  await until("the node is ready", 15_000, async () => {
-    const response = await fetch(`http://127.0.0.1:${port}/readyz`).catch(() => null);
-    return response?.status === 200;
-  });
+  await until(
+    "the node is ready",
+    async () => {
+      const response = await fetch(`http://127.0.0.1:${port}/readyz`).catch(() => null);
+      return response?.status === 200;
+    },
+    15_000,
+  );
 }
 
 export interface ContainerOptions {
@@ -90,10 +94,14 @@ export class Container implements AsyncDisposable {
   /** Process id on the host of process 1 in the container. */
   async pid(): Promise<number> {
     let found: number | undefined;
-    await until("the binary runs", START_MS, () => {
-      found = this.#children().find((pid) => textOf(`/proc/${pid}/comm`) === "hedgerow\n");
-      return found !== undefined;
-    });
+    await until(
+      "the binary runs",
+      () => {
+        found = this.#children().find((pid) => textOf(`/proc/${pid}/comm`) === "hedgerow\n");
+        return found !== undefined;
+      },
+      START_MS,
+    );
     return found as number;
   }
 

@@ -4,9 +4,11 @@ import { expect, test } from "bun:test";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
-import { freePorts, PROGRAM } from "../unit/cli/process-kit.ts";
+import { PROGRAM } from "../kit/cli/process-kit.ts";
+import { until } from "../kit/wait.ts";
+import { freePortRange } from "../kit/ports.ts";
 import { expectWithin, realTimeTests, Stopwatch } from "../kit/real-time.ts";
-import { BINARY, until } from "./processes.ts";
+import { BINARY } from "./processes.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 const testInRealTime = realTimeTests(120_000);
@@ -38,10 +40,14 @@ class TerminalProgram implements AsyncDisposable {
   /** Waits until the terminal shows this, after the text of the previous wait. */
   async shows(pattern: RegExp, withinMs = 30_000): Promise<RegExpExecArray> {
     let found: RegExpExecArray | null = null;
-    await until(`the terminal shows ${pattern}`, withinMs, () => {
-      found = pattern.exec(this.output.slice(this.#readTo));
-      return found !== null || this.#child.exitCode !== null;
-    }).catch((error: Error) => {
+    await until(
+      `the terminal shows ${pattern}`,
+      () => {
+        found = pattern.exec(this.output.slice(this.#readTo));
+        return found !== null || this.#child.exitCode !== null;
+      },
+      withinMs,
+    ).catch((error: Error) => {
       throw new Error(`${error.message}:\n${this.output.slice(this.#readTo)}`);
     });
     if (found === null) throw new Error(`it ended without ${pattern}:\n${this.output}`);
@@ -62,7 +68,7 @@ class TerminalProgram implements AsyncDisposable {
 }
 
 function portFlags(): string[] {
-  const first = freePorts(6);
+  const first = freePortRange(6);
   return ["--http-port", `${first}`, "--peer-port", `${first + 3}`];
 }
 

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { BASE_ENV, makeBase, makeBuilder, NONROOT } from "./base-image.ts";
 import { Container, makeData, MISSING_FOR_CONTAINERS, ready } from "./container.ts";
-import { describeUnless, missingPrograms } from "./faults/root.ts";
-import { freePorts } from "./processes.ts";
+import { describeUnless, missingPrograms } from "../kit/root.ts";
+import { freePorts } from "../kit/ports.ts";
 
 const repository = join(import.meta.dir, "../..");
 const BUILD_MS = 300_000;

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { HocuspocusProvider } from "@hocuspocus/provider";
 import { applyUpdate, Doc } from "yjs";
 import { temporaryFolder } from "../kit/at-end.ts";
-import { Cluster, freePlaces, type Node, until } from "./processes.ts";
+import { Cluster, freePlaces, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 import { TcpBalancer } from "./tcp-balancer.ts";
 
 const SERVER = join(import.meta.dir, "children/editing-server.mjs");
@@ -123,11 +124,11 @@ async function stopServer({ server }: Pod): Promise<void> {
   await server.exited;
 }
 
-function isUp({ ports }: Pod): Promise<void> {
+function isUp({ ports }: Pod): Promise<unknown> {
   const answers = () =>
     fetch(`http://127.0.0.1:${ports.route}/`).then(
       ({ ok }) => ok,
       () => false,
     );
-  return until("the server answers through its node", 15_000, answers);
+  return until("the server answers through its node", answers, 15_000);
 }

@@ -1,7 +1,7 @@
 // A server of documents with its state in memory, behind the nodes of three pods, through a rolling restart.
 import { describe, expect, test } from "bun:test";
 import { type Editor, EditingPods } from "./editing-pods.ts";
-import { until } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 
 const DOCUMENTS = Array.from({ length: 12 }, (_, i) => `document-${i}`);
 const TYPE_EVERY_MS = 200;
@@ -57,10 +57,10 @@ describe.skipIf(Bun.which("node") === null)("documents in the memory of a server
   test("pods are replaced one by one: all see every edit, and it is stored", async () => {
     await using pods = await EditingPods.start();
     using editors = new Editors(pods);
-    await until("all are there", 15_000, () => editors.all.every(({ editor }) => editor.isSaved));
+    await until("all are there", () => editors.all.every(({ editor }) => editor.isSaved), 15_000);
     for (const pod of pods.pods) await pods.replace(pod);
     editors.stopTyping();
-    await until("all see all", 15_000, () => editors.incomplete.length === 0);
+    await until("all see all", () => editors.incomplete.length === 0, 15_000);
     for (const document of DOCUMENTS) {
       const texts = editors.all.filter((each) => each.document === document);
       expect(new Set(texts.map(({ editor }) => editor.text)).size).toBe(1);
@@ -75,9 +75,9 @@ describe.skipIf(Bun.which("node") === null)("documents in the memory of a server
   test("control: without the nodes between, people of one document do not see each other", async () => {
     await using pods = await EditingPods.start({ isRouted: false });
     using editors = new Editors(pods);
-    await until("all have typed", 15_000, () => editors.lines.size === DOCUMENTS.length);
+    await until("all have typed", () => editors.lines.size === DOCUMENTS.length, 15_000);
     editors.stopTyping();
-    await until("all is saved", 15_000, () => editors.all.every(({ editor }) => editor.isSaved));
+    await until("all is saved", () => editors.all.every(({ editor }) => editor.isSaved), 15_000);
     await Bun.sleep(3_000); // the servers store after 2 s
     expect(editors.incomplete).toEqual(DOCUMENTS);
   }, 180_000);

@@ -2,7 +2,8 @@
 import { mkdtemp, rename, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts, until } from "./processes.ts";
+import { freePorts } from "../kit/ports.ts";
+import { until } from "../kit/wait.ts";
 
 const CONFIG = join(import.meta.dir, "../../deploy/envoy/envoy.yaml");
 /** Response header with the endpoint that Envoy chose: `ip:port`. */
@@ -56,11 +57,14 @@ export class Envoy implements AsyncDisposable {
       folder,
       child,
     );
-    await until("Envoy answers", 15_000, () =>
-      fetch(envoy.url).then(
-        () => true,
-        () => false,
-      ),
+    await until(
+      "Envoy answers",
+      () =>
+        fetch(envoy.url).then(
+          () => true,
+          () => false,
+        ),
+      15_000,
     );
     return envoy;
   }
@@ -68,11 +72,15 @@ export class Envoy implements AsyncDisposable {
   /** Resolves when Envoy has read the endpoints. */
   async setEndpoints(endpoints: readonly string[]): Promise<void> {
     await writeEndpoints(this.folder, endpoints);
-    await until("Envoy has read the endpoints", 15_000, async () => {
-      const clusters = await (await fetch(`${this.adminUrl}/clusters`)).text();
-      const listed = clusters.match(/[\d.]+:\d+(?=::health_flags)/g);
-      return Bun.deepEquals(new Set(listed), new Set(endpoints));
-    });
+    await until(
+      "Envoy has read the endpoints",
+      async () => {
+        const clusters = await (await fetch(`${this.adminUrl}/clusters`)).text();
+        const listed = clusters.match(/[\d.]+:\d+(?=::health_flags)/g);
+        return Bun.deepEquals(new Set(listed), new Set(endpoints));
+      },
+      15_000,
+    );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -9,7 +9,8 @@ import {
 } from "../kit/real-time.ts";
 import { Callers } from "./faults/callers.ts";
 import { Recorder } from "./faults/recorder.ts";
-import { Cluster, LONG, type Node, until } from "./processes.ts";
+import { Cluster, LONG, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 import { describeOnStores, type StoreKind } from "./stores.ts";
 
 const RUNS = LONG ? 20 : 3;
@@ -21,7 +22,7 @@ async function failOver(kind: StoreKind, nodes: number, signal: NodeJS.Signals):
   const leader = await cluster.settled();
   const recorder = new Recorder();
   const callers = new Callers(cluster, recorder, 2, kind.pauseMs);
-  await until("the load is in progress", 10_000, () => recorder.acknowledged > 20);
+  await until("the load is in progress", () => recorder.acknowledged > 20, 10_000);
   const stopwatch = new Stopwatch();
   leader.signal(signal);
   await leader.exited();
@@ -38,8 +39,8 @@ async function untilWritable(nodes: readonly Node[]): Promise<void> {
   const writes = nodes.map((node) =>
     until(
       `${node.address} writes`,
-      20_000,
       async () => (await node.put("probe", "x", crypto.randomUUID(), 10_000)).ok,
+      20_000,
     ),
   );
   await Promise.all(writes);

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { temporaryFolder } from "../kit/at-end.ts";
-import { Process, until } from "../unit/cli/process-kit.ts";
+import { Process } from "../kit/cli/process-kit.ts";
+import { until } from "../kit/wait.ts";
 import { BINARY } from "./processes.ts";
 
 const LIMIT = "BUN_CONFIG_MAX_HTTP_REQUESTS";

@@ -6,8 +6,9 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
 import { Envoy, ENDPOINT_HEADER } from "./envoy.ts";
-import { describeUnless, missingPrograms } from "./faults/root.ts";
-import { BINARY, type FreePlace, freePlaces, LONG, Node, until } from "./processes.ts";
+import { describeUnless, missingPrograms } from "../kit/root.ts";
+import { BINARY, type FreePlace, freePlaces, LONG, Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 
 const SHARDS = 251;
 /** Number of joins, and of stops. */
@@ -81,11 +82,15 @@ class Gateway implements AsyncDisposable {
   async settled(): Promise<void> {
     const nodes = this.living.map(({ node }) => node);
     const share = Math.floor(SHARDS / nodes.length) - 1;
-    await until(`${nodes.length} nodes share the shards`, 15_000, async () => {
-      const held = await Promise.all(nodes.map(shardsHeld));
-      const all = held.reduce((sum, count) => sum + count, 0);
-      return all === SHARDS && held.every((count) => count >= share);
-    });
+    await until(
+      `${nodes.length} nodes share the shards`,
+      async () => {
+        const held = await Promise.all(nodes.map(shardsHeld));
+        const all = held.reduce((sum, count) => sum + count, 0);
+        return all === SHARDS && held.every((count) => count >= share);
+      },
+      15_000,
+    );
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -199,7 +204,7 @@ describeUnless(missingPrograms("envoy"), "behind an Envoy gateway", () => {
       expect(await leaving.node.exited()).toBe(0);
       await gateway.settled();
     }
-    await until("enough requests", 60_000, () => asked > 100 * ROUNDS);
+    await until("enough requests", () => asked > 100 * ROUNDS, 60_000);
     isOver = true;
     await Promise.all(callers);
     expect(lost).toEqual([]);

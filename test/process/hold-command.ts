@@ -1,9 +1,10 @@
 // The built binary's commands `lock` and `semaphore acquire`. Imports nothing of src.
 import { tmpdir } from "node:os";
 import { atEnd } from "../kit/at-end.ts";
-import { Process } from "../unit/cli/process-kit.ts";
+import { Process } from "../kit/cli/process-kit.ts";
 import { expectWithin, Stopwatch } from "../kit/real-time.ts";
-import { BINARY, type Node, until } from "./processes.ts";
+import { BINARY, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 
 /** Prints what `held` returns, and runs until it is killed. */
 export const HOLD = [
@@ -30,12 +31,16 @@ export class HoldCommand extends Process {
   /** Waits until the script has printed a line with this beginning. Returns the rest of the line. */
   async printed(beginning: string, withinMs = 10_000): Promise<string> {
     const line = () => this.stdout.split("\n").find((each) => each.startsWith(beginning));
-    await until(`the command prints ${beginning}`, withinMs, () => {
-      if (line() === undefined && this.child.exitCode !== null) {
-        throw new Error(`it ended with ${this.child.exitCode}: ${this.stdout}${this.stderr}`);
-      }
-      return line() !== undefined;
-    });
+    await until(
+      `the command prints ${beginning}`,
+      () => {
+        if (line() === undefined && this.child.exitCode !== null) {
+          throw new Error(`it ended with ${this.child.exitCode}: ${this.stdout}${this.stderr}`);
+        }
+        return line() !== undefined;
+      },
+      withinMs,
+    );
     return line()?.slice(beginning.length) ?? "";
   }
 
@@ -60,9 +65,13 @@ export async function inLine(
   count: number,
 ): Promise<void> {
   const sample = `hedgerow_claims_awaited{kind="${kind}"}`;
-  await until(`${count} wait`, 10_000, async () => {
-    const counts = await Promise.all(nodes.map((node) => node.metric(sample)));
-    return counts.reduce((sum, each) => sum + each, 0) >= count;
-  });
+  await until(
+    `${count} wait`,
+    async () => {
+      const counts = await Promise.all(nodes.map((node) => node.metric(sample)));
+      return counts.reduce((sum, each) => sum + each, 0) >= count;
+    },
+    10_000,
+  );
   await Bun.sleep(200);
 }

@@ -14,8 +14,10 @@ import {
   MISSING_FOR_CONTAINERS,
   ready,
 } from "./container.ts";
-import { describeUnless } from "./faults/root.ts";
-import { BINARY, freePorts, type Status, until } from "./processes.ts";
+import { describeUnless } from "../kit/root.ts";
+import { BINARY, type Status } from "./processes.ts";
+import { freePorts } from "../kit/ports.ts";
+import { until } from "../kit/wait.ts";
 
 /** Makes the image's root: the base, the binary and the data folder, as in the Dockerfile. */
 async function makeImage(): Promise<string> {
@@ -153,11 +155,11 @@ describeUnless(MISSING_FOR_CONTAINERS, "the image", () => {
 
       const anonymous = await fetch(`http://127.0.0.1:${first.http}/put`, { method: "POST" });
       expect(anonymous.status).toBe(401);
-      await until("the first leads", 15_000, async () => (await leads(first.http)) === true);
+      await until("the first leads", async () => (await leads(first.http)) === true, 15_000);
       expect(await demo(second.http, "/put", "key one")).toContain("value=one");
       expect(await demo(first.http, "/get", "key")).toContain("Value:one ");
       expect((await first.container.stop()).code).toBe(0);
-      await until("the second leads", 5_000, async () => (await leads(second.http)) === true);
+      await until("the second leads", async () => (await leads(second.http)) === true, 5_000);
       expect(await demo(second.http, "/put", "key two")).toContain("value=two");
       expect(await demo(second.http, "/get", "key")).toContain("Value:two ");
       const { code, stderr } = await second.container.stop();

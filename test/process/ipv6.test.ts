@@ -2,10 +2,11 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { $ } from "bun";
 import { atEnd } from "../kit/at-end.ts";
-import { Process, testFolder } from "../unit/cli/process-kit.ts";
+import { Process, testFolder } from "../kit/cli/process-kit.ts";
 import { resourcesOf, startOf } from "../repo/deploy/resources.ts";
-import { describeUnless, missingTools } from "./faults/root.ts";
-import { BINARY, until } from "./processes.ts";
+import { describeUnless, missingTools } from "../kit/root.ts";
+import { BINARY } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 
 const TOKEN = "0123456789abcdef".repeat(4);
 
@@ -52,7 +53,7 @@ describeUnless(missingTools("ip", "curl"), "pods with only IPv6", () => {
         pod.child.kill("SIGKILL");
         await pod.ended();
       });
-      await until(`${ip} starts or ends`, 20_000, () => /serving|^hedgerow/m.test(pod.stderr));
+      await until(`${ip} starts or ends`, () => /serving|^hedgerow/m.test(pod.stderr), 20_000);
       expect(pod.stderr).toContain('"serving"');
     }
 
@@ -66,7 +67,7 @@ describeUnless(missingTools("ip", "curl"), "pods with only IPv6", () => {
           .nothrow()
           .text();
       const isReady = async () => (await curl(9090, "/readyz")).startsWith("HTTP/1.1 200");
-      await until(`${to.ip} is ready`, 20_000, isReady);
+      await until(`${to.ip} is ready`, isReady, 20_000);
       const put = await curl(9090, "/put", "-H", `authorization: Bearer ${TOKEN}`, "-d", "a b");
       expect(put).toStartWith("HTTP/1.1 200");
       expect(await curl(8081, "/", "--http2-prior-knowledge")).toStartWith("HTTP/2 ");

@@ -1,10 +1,11 @@
 import { expect, test } from "bun:test";
 import { atEnd } from "../kit/at-end.ts";
-import { isAlive } from "../unit/cli/process-kit.ts";
+import { isAlive } from "../kit/cli/process-kit.ts";
 import { realTimeTests, within } from "../kit/real-time.ts";
 import { Relay } from "./faults/relay.ts";
 import { HOLD, HoldCommand, inLine } from "./hold-command.ts";
-import { Cluster, type Node, UNPROTECTED_BINARY, until } from "./processes.ts";
+import { Cluster, type Node, UNPROTECTED_BINARY } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 import { describeOnStores, untilConclusive } from "./stores.ts";
 
 /** Much longer than a hand-over, much shorter than the lease. */
@@ -126,7 +127,7 @@ describeOnStores("hedgerow lock", (kind) => {
     await untilConclusive(kind.pauseAttempts, async () => {
       const release = relay.holdBack();
       const first = lock({ url: `http://${relay.host}` }, HOLD, ...flags);
-      await until("the node holds it", 10_000, () => relay.heldBack > 0);
+      await until("the node holds it", () => relay.heldBack > 0, 10_000);
       second.signal("SIGSTOP");
       const next = lock(third, HOLD, ...flags);
       const taken = await next.held(6_000).catch(() => null);
@@ -187,7 +188,7 @@ describeOnStores("hedgerow lock without protections", (kind) => {
         const next = lock(third, HOLD, ...flags);
         const taken = await next.held(6_000).catch(() => null);
         second.signal("SIGCONT");
-        await until("the node answers", 5_000, async () => (await second.status()) !== null);
+        await until("the node answers", async () => (await second.status()) !== null, 5_000);
         const both = taken !== null && isAlive(pid) && isAlive(taken.pid);
         for (const command of [first, next]) command.signal("SIGTERM");
         await Promise.all([first.ended(), next.ended()]);

@@ -1,7 +1,8 @@
 // Programs with thousands of concurrent calls: these wait or are rejected, and the cluster is not affected.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { inFolder, until } from "../unit/cli/process-kit.ts";
+import { inFolder } from "../kit/cli/process-kit.ts";
+import { until } from "../kit/wait.ts";
 import { LoadProcess } from "../unit/node/load-process.ts";
 import type { Flood, Outcome } from "./children/many-calls.ts";
 

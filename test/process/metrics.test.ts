@@ -1,9 +1,11 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
-import { Collector } from "../unit/observe/collector.ts";
-import { describeUnless, missingPrograms } from "./faults/root.ts";
-import { Cluster, freePorts, until } from "./processes.ts";
+import { Collector } from "../kit/observe/collector.ts";
+import { describeUnless, missingPrograms } from "../kit/root.ts";
+import { Cluster } from "./processes.ts";
+import { freePorts } from "../kit/ports.ts";
+import { until } from "../kit/wait.ts";
 
 // A real Prometheus (Debian's package prometheus) scrapes a real cluster.
 
@@ -88,10 +90,14 @@ describeUnless(missingPrograms("prometheus"), "a Prometheus that scrapes", () =>
       for (const node of cluster.nodes) await node.put("key", "value", node.address);
       const targets = cluster.nodes.map(({ url }) => new URL(url).host);
       await using prometheus = await Prometheus.start(targets);
-      await until("Prometheus has scraped all nodes", CLIENTS_MS, async () => {
-        const up = await prometheus.query("up == 1").catch(() => []);
-        return up.length === targets.length;
-      });
+      await until(
+        "Prometheus has scraped all nodes",
+        async () => {
+          const up = await prometheus.query("up == 1").catch(() => []);
+          return up.length === targets.length;
+        },
+        CLIENTS_MS,
+      );
       const leads = await prometheus.query("hedgerow_is_leader == 1");
       expect(leads.map(({ metric }) => metric.instance)).toEqual([new URL(leader.url).host]);
       const peers = await prometheus.query('hedgerow_cluster_node_peers{state="participant"}');
@@ -105,7 +111,7 @@ describeUnless(missingPrograms("prometheus"), "a Prometheus that scrapes", () =>
       expect(traces.length).toBeGreaterThan(0);
       const isRecorded = (trace: string) =>
         collector.spans.some(({ traceId }) => traceId === trace);
-      await until("the traces of its exemplars", CLIENTS_MS, () => traces.every(isRecorded));
+      await until("the traces of its exemplars", () => traces.every(isRecorded), CLIENTS_MS);
       const alerts = await alertExpressions();
       expect(alerts.length).toBeGreaterThan(4);
       for (const alert of alerts)

@@ -1,10 +1,11 @@
 import { expect, test } from "bun:test";
 import { createClient } from "../../src/client/index.ts";
 import { Hedgerow } from "../../src/index.ts";
-import { inFolder } from "../unit/cli/process-kit.ts";
+import { inFolder } from "../kit/cli/process-kit.ts";
 import { LEADS, Program, programSource } from "../unit/node/program-kit.ts";
 import { conclusively, expectWithin, MAX_RUNS, Stopwatch } from "../kit/real-time.ts";
-import { BINARY, Cluster, LONG, type Node, until } from "./processes.ts";
+import { BINARY, Cluster, LONG, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 
 const KILLS = LONG ? 20 : 2;
 const CALLERS = 64;
@@ -93,7 +94,7 @@ test(
       await conclusively(async () => {
         const [leader, ...others] = await cluster.leaderAndFollowers();
         const callers = new Callers(others, CALLERS, `kill-${longestMs.length}`);
-        await until("the calls flow", 10_000, () => callers.calls.length > 10 * CALLERS);
+        await until("the calls flow", () => callers.calls.length > 10 * CALLERS, 10_000);
         const stopwatch = new Stopwatch();
         leader.signal("SIGKILL");
         await leader.exited();
@@ -140,10 +141,14 @@ async function withLeadingProgram(
     await program.printed(LEADS);
     const flags = ["--store", `sqlite:${folder}/hedgerow.db`, "--lease", ""];
     await using cluster = await Cluster.start({ nodes: 2, flags });
-    await until("the nodes join", 10_000, async () => {
-      const seen = await Promise.all(cluster.nodes.map((node) => node.status()));
-      return seen.every((status) => status?.members?.length === 3);
-    });
+    await until(
+      "the nodes join",
+      async () => {
+        const seen = await Promise.all(cluster.nodes.map((node) => node.status()));
+        return seen.every((status) => status?.members?.length === 3);
+      },
+      10_000,
+    );
     await run(program, cluster);
   });
 }

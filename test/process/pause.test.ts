@@ -1,15 +1,8 @@
 import { expect, test } from "bun:test";
 import { Callers } from "./faults/callers.ts";
 import { Recorder } from "./faults/recorder.ts";
-import {
-  BINARY,
-  Cluster,
-  type Entry,
-  LONG,
-  type Node,
-  UNPROTECTED_BINARY,
-  until,
-} from "./processes.ts";
+import { BINARY, Cluster, type Entry, LONG, type Node, UNPROTECTED_BINARY } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 import { describeOnStores, type StoreKind, untilConclusive } from "./stores.ts";
 
 const LEASE_MS = 2_000;
@@ -84,7 +77,7 @@ async function pauseLeader(kind: StoreKind, binary: string): Promise<Findings | 
   // From now on only the former leader can write.
   await registers.stop();
   former.signal("SIGCONT");
-  await until("the former leader answers", 5_000, async () => (await former.status()) !== null);
+  await until("the former leader answers", async () => (await former.status()) !== null, 5_000);
   await callers.stop();
   await Promise.all(patient);
   // The control's former leader never steps down.

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "../kit/ports.ts";
 import type { StoreSettings } from "./stores.ts";
+import { until } from "../kit/wait.ts";
 
 const dist = join(import.meta.dir, "../../dist");
 export const BINARY = join(dist, "hedgerow");
@@ -56,11 +57,6 @@ export interface Place {
   readonly within?: readonly string[];
 }
 
-/** Free ports of 127.0.0.1. */
-export function freePorts(count: number): number[] {
-  return Array.from({ length: count }, freePort);
-}
-
 /** A place on 127.0.0.1, with two more ports for programs beside the node. */
 export interface FreePlace extends Place {
   readonly spare: readonly [number, number];
@@ -73,19 +69,6 @@ export function freePlaces(count: number, { grpc = false } = {}): FreePlace[] {
     ...(grpc && { grpc: `127.0.0.1:${freePort()}` }),
     spare: [freePort(), freePort()],
   }));
-}
-
-/** Resolves when the condition holds. After the time limit `until` throws an error that names the condition. */
-export async function until(
-  what: string,
-  withinMs: number,
-  condition: () => boolean | Promise<boolean>,
-): Promise<void> {
-  const deadline = performance.now() + withinMs;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`${what}: not within ${withinMs} ms`);
-    await Bun.sleep(10);
-  }
 }
 
 /** A unary call of the client API, in JSON. Without a timeout the node's own applies. */
@@ -259,13 +242,17 @@ export class Cluster implements AsyncDisposable {
     let leader: Node | undefined;
     const { living } = this;
     let seen: (Status | null)[] = [];
-    const settled = until("all nodes know one leader and each other", withinMs, async () => {
-      seen = await Promise.all(living.map((node) => node.status()));
-      const named = new Set(seen.map((status) => status?.leader));
-      leader = living.find((node) => named.size === 1 && named.has(node.address));
-      const leads = leader !== undefined && seen[living.indexOf(leader)]?.isLeader === true;
-      return leads && seen.every((status) => (status?.members?.length ?? 0) === living.length);
-    });
+    const settled = until(
+      "all nodes know one leader and each other",
+      async () => {
+        seen = await Promise.all(living.map((node) => node.status()));
+        const named = new Set(seen.map((status) => status?.leader));
+        leader = living.find((node) => named.size === 1 && named.has(node.address));
+        const leads = leader !== undefined && seen[living.indexOf(leader)]?.isLeader === true;
+        return leads && seen.every((status) => (status?.members?.length ?? 0) === living.length);
+      },
+      withinMs,
+    );
     await settled.catch((error: Error) => {
       const views = living.map((node, i) => {
         const { leader: known, members } = seen[i] ?? {};

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
-import { Process } from "../unit/cli/process-kit.ts";
+import { Process } from "../kit/cli/process-kit.ts";
 import { RELEASES } from "../kit/released.ts";
 import { BINARY, Cluster, freePlaces, type FreePlace } from "./processes.ts";
 

@@ -5,7 +5,8 @@ import { connect } from "node:http2";
 import { join } from "node:path";
 import { atEnd, temporaryFolder } from "../kit/at-end.ts";
 import { expectWithin, realTimeTests, timeUntil, within } from "../kit/real-time.ts";
-import { Cluster, freePlaces, type Node, until } from "./processes.ts";
+import { Cluster, freePlaces, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 
 /** The file is read again every second. */
 const WITHIN_MS = 4_000;
@@ -90,11 +91,14 @@ testInRealTime(
     const flags = ["--client-token-file", file];
     await using cluster = await Cluster.start({ places: freePlaces(1, { grpc: true }), flags });
     const [node] = cluster.nodes as [Node];
-    await until("the node is ready", 15_000, () =>
-      fetch(`${node.url}/readyz`).then(
-        ({ ok }) => ok,
-        () => false,
-      ),
+    await until(
+      "the node is ready",
+      () =>
+        fetch(`${node.url}/readyz`).then(
+          ({ ok }) => ok,
+          () => false,
+        ),
+      15_000,
     );
 
     const streams = PROTOCOLS.flatMap((protocol) =>
@@ -114,7 +118,7 @@ testInRealTime(
       }),
     );
     const answering = streams.filter(({ method }) => !SILENT.includes(method));
-    await until("the streams flow", 10_000, () => answering.every(({ isAnswered }) => isAnswered));
+    await until("the streams flow", () => answering.every(({ isAnswered }) => isAnswered), 10_000);
     for (const protocol of PROTOCOLS) {
       const taken = { name: `${protocol}-${KEPT.token}`, leaseMs: 60_000 };
       streams.push(new Stream(node, protocol, REMOVED, "HoldLock", taken));

@@ -2,7 +2,8 @@
 import { expect } from "bun:test";
 import { createClient, HedgerowError, type HedgerowClient } from "../../src/client/index.ts";
 import { expectWithin, realTimeTests, Stopwatch, unlessStalled } from "../kit/real-time.ts";
-import { Cluster, type Node, until } from "./processes.ts";
+import { Cluster, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 
 const NODES = 5;
 const CALLERS = 8;
@@ -88,7 +89,7 @@ testInRealTime(
     await using cluster = await Cluster.start({ nodes: NODES, flags: ["--lease", "5s"] });
     await cluster.settled();
     const load = new MixedLoad(cluster.nodes);
-    await until("the load is in progress", 10_000, () => load.done > 100);
+    await until("the load is in progress", () => load.done > 100, 10_000);
     const stopwatch = new Stopwatch();
     for (const node of cluster.nodes) {
       node.signal("SIGTERM");

@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
 import { atEnd } from "../kit/at-end.ts";
-import { isAlive } from "../unit/cli/process-kit.ts";
+import { isAlive } from "../kit/cli/process-kit.ts";
 import { expectWithin, realTimeTests, timeUntil, within } from "../kit/real-time.ts";
 import { after, HOLD, HoldCommand, inLine } from "./hold-command.ts";
-import { Cluster, type Node, until } from "./processes.ts";
+import { Cluster, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 import { describeOnStores, untilConclusive } from "./stores.ts";
 
 /** Much longer than a hand-over, much shorter than a permit's lease. */
@@ -96,10 +97,14 @@ describeOnStores("semaphores", (kind) => {
       const { pid } = await first.held();
       const next = semaphore(third, "echo next", "--wait", "60s");
       leader.signal("SIGKILL");
-      await until("another leads", 10_000, async () => {
-        const { leader: known = leader.address } = (await third.status()) ?? {};
-        return known !== leader.address;
-      });
+      await until(
+        "another leads",
+        async () => {
+          const { leader: known = leader.address } = (await third.status()) ?? {};
+          return known !== leader.address;
+        },
+        10_000,
+      );
       await Bun.sleep(PERMIT_LEASE_MS);
       expect([isAlive(pid), next.stdout]).toEqual([true, ""]);
       first.signal("SIGTERM");

@@ -2,7 +2,8 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { hostname } from "node:os";
 import { Callers } from "./faults/callers.ts";
 import { Recorder } from "./faults/recorder.ts";
-import { Cluster, type Node, until } from "./processes.ts";
+import { Cluster, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 import { describeOnStores } from "./stores.ts";
 
 describeOnStores("serve", (kind) => {
@@ -61,7 +62,7 @@ describeOnStores("serve", (kind) => {
     const only = await own.settled();
     const recorder = new Recorder();
     const callers = new Callers(own, recorder, 8, 10);
-    await until("puts are written", 10_000, () => recorder.acknowledged > 10);
+    await until("puts are written", () => recorder.acknowledged > 10, 10_000);
     only.signal("SIGTERM");
     expect(await only.exited()).toBe(0);
     await callers.stop();

@@ -2,9 +2,10 @@
 import { beforeEach, expect, test } from "bun:test";
 import { tmpdir } from "node:os";
 import { atEnd } from "../kit/at-end.ts";
-import { Process } from "../unit/cli/process-kit.ts";
+import { Process } from "../kit/cli/process-kit.ts";
 import { HoldCommand } from "./hold-command.ts";
-import { BINARY, Cluster, type Node, until } from "./processes.ts";
+import { BINARY, Cluster, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 import { TcpBalancer } from "./tcp-balancer.ts";
 
 let cluster: Cluster;
@@ -48,13 +49,15 @@ test("watch prints each version once", async () => {
   const write = async (): Promise<void> => {
     const value = `${expected.length}`;
     const isWritten = async () => (await third.put("counter", value, `v${value}`)).ok;
-    await until(`${value} is written`, 20_000, isWritten);
+    await until(`${value} is written`, isWritten, 20_000);
     expected.push(value);
   };
   const linesOf = ({ stdout }: Process) => stdout.split("\n").slice(0, -1);
   const untilPrinted = () =>
-    until("the watches print all", 20_000, () =>
-      watches.every((watch) => linesOf(watch).length >= expected.length),
+    until(
+      "the watches print all",
+      () => watches.every((watch) => linesOf(watch).length >= expected.length),
+      20_000,
     );
   await write();
   await untilPrinted();

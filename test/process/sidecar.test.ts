@@ -3,8 +3,9 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describeUnless, missingPrograms } from "./faults/root.ts";
-import { Cluster, freePlaces, type Node, until } from "./processes.ts";
+import { describeUnless, missingPrograms } from "../kit/root.ts";
+import { Cluster, freePlaces, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 
 const examples = join(import.meta.dir, "../../examples/sidecar");
 const KEY = "5e884898da28047151d0e56f8dc6292773603d0d6aabbd62a11ef721d1542d8";
@@ -58,7 +59,7 @@ for (const { language, needs, command } of LANGUAGES) {
       });
       cluster = await Cluster.start({ places, flags: ["--callback-key-file", keys] });
       for (const { port } of services)
-        await until("the service listens", 10_000, () => listens(port));
+        await until("the service listens", () => listens(port), 10_000);
     }, 30_000);
 
     afterAll(async () => {
@@ -121,13 +122,13 @@ for (const { language, needs, command } of LANGUAGES) {
       }
       const warnings = () =>
         leader.stderr.split("\n").filter((line) => line.includes("did not accept"));
-      await until("the leader warns", 10_000, () => warnings().length > 0);
+      await until("the leader warns", () => warnings().length > 0, 10_000);
       expect(warnings()).toHaveLength(1);
       // Membership and the lease do not depend on the service. The other services answer broadcasts.
       expect((await caller.status())?.members?.length).toBe(3);
       expect((await caller.demo("/broadcast", "x")).text.match(/broadcast by/g)?.length).toBe(2);
       service.child = start(service.port);
-      await until("the service listens", 10_000, () => listens(service.port));
+      await until("the service listens", () => listens(service.port), 10_000);
       expect(await send(caller, "back")).toBe(replyOf("send", leader, 1, "back"));
     }, 30_000);
   });

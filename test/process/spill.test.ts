@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { atEnd } from "../kit/at-end.ts";
 import { expectWithin, realTimeTests, Stopwatch, within } from "../kit/real-time.ts";
 import { MISSING_FOR_DISKS, SmallDisk } from "./faults/small-disk.ts";
-import { describeUnless } from "./faults/root.ts";
-import { Cluster, LONG, type Node, until } from "./processes.ts";
+import { describeUnless } from "../kit/root.ts";
+import { Cluster, LONG, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 import { pour, readAround, readBack, scratchFiles } from "./spill-kit.ts";
 
 const MB = 1_000_000;
@@ -57,7 +58,7 @@ test(
       expect(read).toEqual({ ...poured, code: 0, stderr: "", brokenAt: -1 });
     }
     expect((await node.call("SpillClose", { name: "all" })).ok).toBe(true);
-    await until("all files are freed", 5_000, () => filesOf(cluster.nodes) === 0);
+    await until("all files are freed", () => filesOf(cluster.nodes) === 0, 5_000);
     expect(await node.demo("/sos", "")).toEqual({ status: 200, text: "OK\n" });
   },
   LONG ? 600_000 : 180_000,
@@ -89,10 +90,14 @@ test("P3: a host is killed: reading names the lost range and continues after it,
   expect(lost).toBeGreaterThan(5_000);
   expect(read + lost).toBe(poured.lines);
   let refusal = "";
-  await until("writing fails", 20_000, async () => {
-    ({ stderr: refusal } = await pour(owner, "a", 3 * MB));
-    return refusal.includes("are lost");
-  });
+  await until(
+    "writing fails",
+    async () => {
+      ({ stderr: refusal } = await pour(owner, "a", 3 * MB));
+      return refusal.includes("are lost");
+    },
+    20_000,
+  );
   expect(refusal).toContain(host.address);
   expect(cluster.living.length).toBe(2);
 }, 120_000);
@@ -114,7 +119,7 @@ test("P3: one host is killed and another suspended during writes and reads: no g
   const [owner, killed, suspended] = (await start(3, 8, 16)) as [Node, Node, Node];
   const hosts = [killed, suspended];
   const pouring = pour(owner, "a", 60 * MB, ["--expiry", "20s"]);
-  await until("both keep segments", 20_000, () => hosts.every((host) => filesOf([host]) > 1));
+  await until("both keep segments", () => hosts.every((host) => filesOf([host]) > 1), 20_000);
   killed.signal("SIGKILL");
   const poured = await pouring;
   // Either the write ended before the loss was known, or it failed with it.
@@ -149,7 +154,7 @@ test("P5: the owner is killed and restarted at its address: other nodes free its
   owner.signal("SIGKILL");
   await owner.exited();
   owner.start();
-  await until("the others have freed its segments", 20_000, () => filesOf(others) === 0);
+  await until("the others have freed its segments", () => filesOf(others) === 0, 20_000);
 }, 120_000);
 
 testInRealTime(
@@ -159,7 +164,7 @@ testInRealTime(
     host.signal("SIGSTOP");
     let chunks = 0;
     const reading = readBack(owner, "a", 0, () => chunks++);
-    await until("the command reads", 10_000, () => chunks > 0);
+    await until("the command reads", () => chunks > 0, 10_000);
     const stopwatch = new Stopwatch();
     expect((await owner.call("SpillClose", { name: "a" })).ok).toBe(true);
     const closing = stopwatch.read();

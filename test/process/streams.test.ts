@@ -7,7 +7,8 @@ import {
   unlessStalled,
   within,
 } from "../kit/real-time.ts";
-import { Cluster, freePlaces, LONG, type Node, until } from "./processes.ts";
+import { Cluster, freePlaces, LONG, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 import { type ClientStream, StreamClient } from "./stream-client.ts";
 
 const STREAMS = 100;
@@ -26,7 +27,7 @@ async function chat(stream: ClientStream): Promise<void> {
 async function openMany(client: StreamClient): Promise<ClientStream[]> {
   const streams = Array.from({ length: STREAMS }, () => client.open("StreamToLeader"));
   for (const stream of streams) void chat(stream);
-  await until("all flow", 10_000, () => streams.every(({ received }) => received.length >= 4));
+  await until("all flow", () => streams.every(({ received }) => received.length >= 4), 10_000);
   return streams;
 }
 
@@ -107,7 +108,7 @@ test.each(["connect", "grpc"] as const)(
     const tookMs = performance.now() - since;
     console.log(`${Math.round(tookMs)} ms, memory ${Math.round(before)} -> ${Math.round(most)} MB`);
     expect(most - before).toBeLessThan(200);
-    await until("memory falls back", 30_000, () => caller.memoryMb - before < 100);
+    await until("memory falls back", () => caller.memoryMb - before < 100, 30_000);
     expect(await streamsOf(caller)).toBe(0);
   },
   LONG ? 600_000 : 60_000,
@@ -134,13 +135,17 @@ testInRealTime(
     })();
     let last = -1;
     const stopwatch = new Stopwatch();
-    await until("the writer is held back", 90_000, async () => {
-      const now = sent;
-      await Bun.sleep(500);
-      const still = now === last && sent === now;
-      last = now;
-      return still;
-    });
+    await until(
+      "the writer is held back",
+      async () => {
+        const now = sent;
+        await Bun.sleep(500);
+        const still = now === last && sent === now;
+        last = now;
+        return still;
+      },
+      90_000,
+    );
     const filling = stopwatch.read();
     const nodes = [caller, leader];
     const before = nodes.map(({ memoryMb }) => memoryMb);

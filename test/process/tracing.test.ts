@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import { testFolder } from "../unit/cli/process-kit.ts";
-import { serve, startProcess } from "../unit/cli/serve-kit.ts";
-import { Collector, grpcCollector } from "../unit/observe/collector.ts";
+import { testFolder } from "../kit/cli/process-kit.ts";
+import { serve, startProcess } from "../kit/cli/serve-kit.ts";
+import { Collector, grpcCollector } from "../kit/observe/collector.ts";
 import { setVariables } from "../unit/observe/tracing-kit.ts";
 import { BINARY } from "./processes.ts";
 

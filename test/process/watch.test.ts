@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
 import { tmpdir } from "node:os";
 import { atEnd } from "../kit/at-end.ts";
-import { Process } from "../unit/cli/process-kit.ts";
+import { Process } from "../kit/cli/process-kit.ts";
 import { expectWithin, realTimeTests, Stopwatch } from "../kit/real-time.ts";
-import { BINARY, Cluster, type Node, until } from "./processes.ts";
+import { BINARY, Cluster, type Node } from "./processes.ts";
+import { until } from "../kit/wait.ts";
 import { describeOnStores } from "./stores.ts";
 
 /** `hedgerow watch key --from oldest`. */
@@ -67,9 +68,13 @@ describeOnStores("hedgerow watch, and puts on conditions", (kind) => {
 
   /** Puts through the node. Repeats the put with the same id until it is acknowledged. */
   const put = async (node: Node, value: string): Promise<void> => {
-    await until(`${value} is written`, 20_000, async () => {
-      return (await node.put("key", value, `id-${value}`, 3_000)).ok;
-    });
+    await until(
+      `${value} is written`,
+      async () => {
+        return (await node.put("key", value, `id-${value}`, 3_000)).ok;
+      },
+      20_000,
+    );
   };
 
   testInRealTime(
@@ -87,8 +92,10 @@ describeOnStores("hedgerow watch, and puts on conditions", (kind) => {
         }
       };
       await write(10);
-      await until("all three see them", 20_000, () =>
-        watches.every(({ values }) => values.length === expected.length),
+      await until(
+        "all three see them",
+        () => watches.every(({ values }) => values.length === expected.length),
+        20_000,
       );
       leader.signal("SIGKILL");
       await leader.exited();
@@ -101,13 +108,15 @@ describeOnStores("hedgerow watch, and puts on conditions", (kind) => {
       const stop = stopwatch.read();
       await write(10);
       const left = watches[cluster.nodes.indexOf(last)] as WatchCommand;
-      await until("the last one sees all", 10_000, () => left.values.length >= expected.length);
+      await until("the last one sees all", () => left.values.length >= expected.length, 10_000);
       expect(await left.interrupted()).toBe(0);
       expect(left.values).toEqual(expected);
       for (const watch of watches) {
         if (watch === left) continue;
-        await until("the watch waits for its server", 20_000, () =>
-          watch.stderr.includes("trying again"),
+        await until(
+          "the watch waits for its server",
+          () => watch.stderr.includes("trying again"),
+          20_000,
         );
         expect(await watch.interrupted()).toBe(0);
         expect(watch.values).toEqual(expected.slice(0, watch.values.length));
@@ -125,7 +134,7 @@ describeOnStores("hedgerow watch, and puts on conditions", (kind) => {
       for (let i = 0; i < 5; i++) sums.push(await increment(nodes, `${caller}-${i}`));
     };
     const counting = Promise.all([0, 1, 2, 3].map(count));
-    await until("some are counted", 20_000, () => sums.length >= 5);
+    await until("some are counted", () => sums.length >= 5, 20_000);
     leader.signal("SIGKILL");
     await counting;
     const all = Array.from({ length: 20 }, (_, i) => i + 1);

@@ -12,9 +12,9 @@ import { GrpcListener } from "../../../src/http/grpc/listener.ts";
 import { createGrpcService } from "../../../src/http/grpc/service.ts";
 import { encode } from "../../../src/rpc/codec.ts";
 import { envelope } from "../../../src/rpc/envelopes.ts";
-import { ManualClock } from "../../unit/rpc/kit/clock.ts";
-import { runtime } from "../../unit/rpc/kit/nodes.ts";
-import { until } from "../../unit/rpc/kit/wait.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { runtime } from "../../kit/rpc/nodes.ts";
+import { until } from "../../kit/wait.ts";
 import type { Prng } from "../../simulation/world/prng.ts";
 import { chunksOf, join, mutate } from "../kit/bytes.ts";
 import {
@@ -32,7 +32,7 @@ import { hostileBytes } from "../kit/messages.ts";
 import { RealNode } from "../kit/real-node.ts";
 import { rounds, test } from "../kit/rounds.ts";
 import { attack, hostile, PATIENCE_MS } from "../kit/sockets.ts";
-import { loneApi } from "../../unit/http/lone-api.ts";
+import { loneApi } from "../../kit/http/lone-api.ts";
 
 // The gRPC listener of a real node. It continues to serve after any input, and keeps nothing for closed connections.
 

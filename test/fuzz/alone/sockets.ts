@@ -1,7 +1,7 @@
 import { expect } from "bun:test";
 import { connect } from "node:tls";
-import { TestCluster } from "../../unit/rpc/kit/cluster.ts";
-import { addressOf, bytes, deliver, echo, listen, peers } from "../../unit/rpc/kit/nodes.ts";
+import { TestCluster } from "../../kit/rpc/cluster.ts";
+import { addressOf, bytes, deliver, echo, listen, peers } from "../../kit/rpc/nodes.ts";
 import { chunksOf } from "../kit/bytes.ts";
 import { RealNode } from "../kit/real-node.ts";
 import { test } from "../kit/rounds.ts";

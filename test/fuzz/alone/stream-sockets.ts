@@ -7,9 +7,9 @@ import {
 } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { envelope } from "../../../src/rpc/envelopes.ts";
 import { CARRY_PATH, STREAM_TYPE } from "../../../src/peers/link/server.ts";
-import { addressOf, bytes, listen, peers } from "../../unit/rpc/kit/nodes.ts";
-import { KIND, streamRoute, texts, textsOf } from "../../unit/rpc/kit/streams.ts";
-import { until } from "../../unit/rpc/kit/wait.ts";
+import { addressOf, bytes, listen, peers } from "../../kit/rpc/nodes.ts";
+import { KIND, streamRoute, texts, textsOf } from "../../kit/rpc/streams.ts";
+import { until } from "../../kit/wait.ts";
 import type { Prng } from "../../simulation/world/prng.ts";
 import { chunksOf, join, mutate } from "../kit/bytes.ts";
 import { hostileBytes, type Plausible } from "../kit/messages.ts";

@@ -7,9 +7,9 @@ import { Hedgerow } from "../../../src/node/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import type { IdleControl } from "../../../src/rpc/server.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { until } from "../../unit/rpc/kit/wait.ts";
-import { RecordingLogger } from "../../unit/rpc/kit/nodes.ts";
-import { loneApi } from "../../unit/http/lone-api.ts";
+import { until } from "../../kit/wait.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
+import { loneApi } from "../../kit/http/lone-api.ts";
 
 /** A node with its listeners and a new SQLite file. */
 export class RealNode implements AsyncDisposable {

@@ -1,4 +1,4 @@
-import { bytes } from "../../unit/rpc/kit/nodes.ts";
+import { bytes } from "../../kit/rpc/nodes.ts";
 import type { Prng } from "../../simulation/world/prng.ts";
 import { chunksOf, join, mutate } from "./bytes.ts";
 

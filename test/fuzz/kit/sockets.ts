@@ -1,6 +1,6 @@
 import { expect } from "bun:test";
 import { PeerService } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
-import { bytes } from "../../unit/rpc/kit/nodes.ts";
+import { bytes } from "../../kit/rpc/nodes.ts";
 import type { Prng } from "../../simulation/world/prng.ts";
 import { chunksOf, join, mutate, randomBytes } from "./bytes.ts";
 import { hostileBytes } from "./messages.ts";

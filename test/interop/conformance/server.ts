@@ -12,8 +12,8 @@ import {
   ServerCompatRequestSchema,
   ServerCompatResponseSchema,
 } from "../gen/connectrpc/conformance/v1/server_compat_pb.ts";
-import { fakeNode } from "../../unit/http/fake-node.ts";
-import { appFor } from "../../unit/http/serve-node.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
+import { appFor } from "../../kit/http/serve-node.ts";
 import { conformanceApi, UNARY_ROUTES, withMetadata } from "./api.ts";
 import { knowTypesOfSuite, showDetailsOfSuite } from "./errors.ts";
 import { readMessages, writeMessage } from "./framing.ts";

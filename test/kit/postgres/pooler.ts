@@ -2,7 +2,8 @@
 import { chownSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { AS_POSTGRES, freePort, type PostgresServer, type Settings } from "./server.ts";
+import { AS_POSTGRES, type PostgresServer, type Settings } from "./server.ts";
+import { freePort } from "../ports.ts";
 
 const BINARY = "/usr/sbin/pgbouncer";
 

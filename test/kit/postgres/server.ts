@@ -14,8 +14,6 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { freePort } from "../ports.ts";
 
-export { freePort };
-
 /** Folder of Debian's packages, with a folder for each version. */
 const VERSIONS = "/usr/lib/postgresql";
 const START_MS = 20_000;

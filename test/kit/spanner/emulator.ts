@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client, credentials } from "@grpc/grpc-js";
-import { freePort } from "../postgres/server.ts";
+import { freePort } from "../ports.ts";
 import { findBinary, findEmulator } from "./find.ts";
 
 const START_MS = 20_000;

@@ -1,4 +1,4 @@
-import { type Ran, cli } from "../../unit/cli/cli-kit.ts";
+import { type Ran, cli } from "../cli/cli-kit.ts";
 
 const VARIABLE = "SPANNER_EMULATOR_HOST";
 

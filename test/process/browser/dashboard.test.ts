@@ -5,8 +5,8 @@ import { version } from "../../../package.json";
 import { tokensOf } from "../../../src/http/access/tokens.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { Cluster } from "../processes.ts";
-import { fakeNode } from "../../unit/http/fake-node.ts";
-import { serveNode } from "../../unit/http/serve-node.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
+import { serveNode } from "../../kit/http/serve-node.ts";
 import { launchChromium, testInBrowser } from "./chromium.ts";
 import { openDashboard, violations } from "./page-kit.ts";
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect } from "bun:test";
 import type { Browser } from "playwright-core";
 import { type Dev, type Row, withDev } from "../../unit/cli/dev-kit.ts";
-import { until } from "../../unit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { launchChromium, testInBrowser } from "./chromium.ts";
 import { openDashboard, violations } from "./page-kit.ts";
 

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Process } from "../../unit/cli/process-kit.ts";
+import { Process } from "../../kit/cli/process-kit.ts";
 import { BINARY, Cluster, freePlaces, type Node } from "../processes.ts";
 
 const root = join(import.meta.dir, "../../..");

@@ -1,6 +1,7 @@
 // Controls: the checkers of the fault tests find what they look for.
 import { expect, test } from "bun:test";
-import { type Node, until } from "../processes.ts";
+import type { Node } from "../processes.ts";
+import { until } from "../../kit/wait.ts";
 import { type Claim, overAdmissions } from "./claims.ts";
 import { LeaderWatch } from "./leader-watch.ts";
 import { Recorder } from "./recorder.ts";
@@ -81,7 +82,7 @@ test("the leader watch finds a node that leads after its successor", async () =>
     status: async () => ({ node: address, isLeader: true, token }),
   });
   await using watch = new LeaderWatch([leader("former", "9"), leader("next", "10")], 2_000);
-  await until("a violation is found", 20_000, () => watch.violations.length > 0);
+  await until("a violation is found", () => watch.violations.length > 0, 20_000);
   expect(watch.violations[0]).toBe("former and next lead");
 });
 

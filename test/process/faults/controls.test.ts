@@ -1,5 +1,6 @@
 import { test } from "bun:test";
-import { Cluster, UNPROTECTED_BINARY, until } from "../processes.ts";
+import { Cluster, UNPROTECTED_BINARY } from "../processes.ts";
+import { until } from "../../kit/wait.ts";
 import { describeOnStores, type StoreKind, untilConclusive } from "../stores.ts";
 import { Holders, LOCK } from "./holders.ts";
 import { Recorder } from "./recorder.ts";
@@ -36,7 +37,7 @@ async function stopHolder(kind: StoreKind): Promise<string[] | null> {
   holders.begin([victim]);
   await first;
   holders.begin([leader, other]);
-  await until("they write", WRITES_MS, () => holders.guardedWrites > 10);
+  await until("they write", () => holders.guardedWrites > 10, WRITES_MS);
   victim.signal("SIGSTOP");
   const givenOn = await holders.given(all, GIVEN_ON_MS).then(
     () => true,
@@ -45,7 +46,7 @@ async function stopHolder(kind: StoreKind): Promise<string[] | null> {
   victim.signal("SIGCONT");
   if (givenOn) {
     const before = holders.guardedWrites;
-    await until("two write", WRITES_MS, () => holders.guardedWrites > before + WRITES);
+    await until("two write", () => holders.guardedWrites > before + WRITES, WRITES_MS);
   }
   await holders.stop();
   const violations = [...holders.violations(), ...(await recorder.violations(leader))];

@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { Cluster, LONG, until } from "../processes.ts";
+import { Cluster, LONG } from "../processes.ts";
+import { until } from "../../kit/wait.ts";
 import { SQLITE } from "../stores.ts";
 import { Figures } from "./figures.ts";
-import { describeUnless } from "./root.ts";
+import { describeUnless } from "../../kit/root.ts";
 import { MISSING_FOR_DISKS, SmallDisk } from "./small-disk.ts";
 import { Trial } from "./trial.ts";
 
@@ -26,16 +27,24 @@ describeUnless(MISSING_FOR_DISKS, "a full disk under SQLite", () => {
       const figures = new Figures();
       for (let i = 0; i < FILLINGS; i++) {
         const { acknowledged } = trial.recorder;
-        await until("puts are written", REFUSED_MS, () => {
-          return trial.recorder.acknowledged > acknowledged + 50;
-        });
+        await until(
+          "puts are written",
+          () => {
+            return trial.recorder.acknowledged > acknowledged + 50;
+          },
+          REFUSED_MS,
+        );
         disk.fill();
         const full = performance.now();
-        await until("a put is refused by the store", REFUSED_MS, async () => {
-          const put = { key: `large-${i}`, characters: LARGE };
-          const result = await trial.recorder.put(leader, put);
-          return result.kind === "refused" && result.code === "store_failed";
-        });
+        await until(
+          "a put is refused by the store",
+          async () => {
+            const put = { key: `large-${i}`, characters: LARGE };
+            const result = await trial.recorder.put(leader, put);
+            return result.kind === "refused" && result.code === "store_failed";
+          },
+          REFUSED_MS,
+        );
         await Bun.sleep(Math.max(0, 1.5 * LEASE_MS - (performance.now() - full)));
         disk.free();
         figures.worst("ms at worst to recover", await trial.writable(cluster.nodes));

@@ -1,4 +1,5 @@
-import { type Node, until } from "../processes.ts";
+import type { Node } from "../processes.ts";
+import { until } from "../../kit/wait.ts";
 import { type Claim, overAdmissions } from "./claims.ts";
 import { HoldFailure } from "./hold-stream.ts";
 import { holdOnce, type OwnClaim, type Wanted } from "./own-claim.ts";
@@ -72,10 +73,14 @@ export class Holders {
   /** Waits until each of these is granted once more. */
   async given(names: readonly string[], withinMs: number): Promise<void> {
     const before = this.#claims.length;
-    await until(`${names} are granted`, withinMs, () => {
-      const granted = new Set(this.#claims.slice(before).map((claim) => claim.name));
-      return names.every((each) => granted.has(each));
-    });
+    await until(
+      `${names} are granted`,
+      () => {
+        const granted = new Set(this.#claims.slice(before).map((claim) => claim.name));
+        return names.every((each) => granted.has(each));
+      },
+      withinMs,
+    );
   }
 
   /** Grants so far, of permits and of the lock. */

@@ -1,8 +1,9 @@
 // Nodes in network namespaces, with silent partitions and packet loss. Needs root and iproute2. Imports nothing of src.
-import { Cluster, type Place, until } from "../processes.ts";
+import { Cluster, type Place } from "../processes.ts";
+import { until } from "../../kit/wait.ts";
 import type { ClusterStore } from "../stores.ts";
 import { Relay } from "./relay.ts";
-import { missingTools } from "./root.ts";
+import { missingTools } from "../../kit/root.ts";
 
 /** Each node has one connection to its peers, one to the store, and one to its clients. */
 const WAYS = ["peers", "store", "clients"] as const;
@@ -130,10 +131,14 @@ export class Network implements AsyncDisposable {
   async retransmitted(): Promise<void> {
     const nodes = Array.from({ length: this.size }, (_, node) => node);
     const states = ["fin-wait-1", "closing", "last-ack"];
-    await until("closed connections have delivered their data", RETRANSMISSIONS_MS, async () => {
-      await Bun.sleep(200); // each look starts processes
-      return nodes.every((node) => this.#portsToStore(node, states).length === 0);
-    });
+    await until(
+      "closed connections have delivered their data",
+      async () => {
+        await Bun.sleep(200); // each look starts processes
+        return nodes.every((node) => this.#portsToStore(node, states).length === 0);
+      },
+      RETRANSMISSIONS_MS,
+    );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
-import { Cluster, LONG, type Node, until } from "../processes.ts";
+import { Cluster, LONG, type Node } from "../processes.ts";
+import { until } from "../../kit/wait.ts";
 import { Figures } from "./figures.ts";
 import { MISSING_FOR_NETWORKS, Network } from "./network.ts";
-import { describeUnless } from "./root.ts";
+import { describeUnless } from "../../kit/root.ts";
 import { Tenures } from "./tenures.ts";
 import { MAX_RUNS, withTimeBounds } from "./time-bounds.ts";
 
@@ -17,9 +18,13 @@ const ROUNDS = LONG ? 4 : 1;
 async function reachAll(nodes: readonly Node[]): Promise<void> {
   const reached = nodes.flatMap((node) =>
     KEYS.map((key) =>
-      until(`the owner of ${key} is reached through ${node.address}`, RECOVERY_MS, async () => {
-        return (await node.call("SendToOwner", { key }, LEASE_MS)).ok;
-      }),
+      until(
+        `the owner of ${key} is reached through ${node.address}`,
+        async () => {
+          return (await node.call("SendToOwner", { key }, LEASE_MS)).ok;
+        },
+        RECOVERY_MS,
+      ),
     ),
   );
   await Promise.all(reached);
@@ -39,7 +44,7 @@ describeUnless(MISSING_FOR_NETWORKS, "owners in partitions", () => {
         await using tenures = new Tenures(nodes, KEYS);
         for (let round = 0; round < ROUNDS; round++) {
           await reachAll(nodes);
-          await until("the poll sees an owner", RECOVERY_MS, () => tenures.owners().size > 0);
+          await until("the poll sees an owner", () => tenures.owners().size > 0, RECOVERY_MS);
           const victim = nodes.find(({ address }) => tenures.owners().has(address)) as Node;
           const others = nodes.filter((node) => node !== victim);
           network.cut(nodes.indexOf(victim), "peers");
@@ -49,9 +54,9 @@ describeUnless(MISSING_FOR_NETWORKS, "owners in partitions", () => {
           figures.worst("ms at worst until others owned the keys", movedMs);
           const owns = () => tenures.owners().has(victim.address);
           const what = "the node that is cut off owns no key";
-          await bounds.check(what, LEASE_MS, () => until(what, RECOVERY_MS, () => !owns()));
+          await bounds.check(what, LEASE_MS, () => until(what, () => !owns(), RECOVERY_MS));
           network.heal(nodes.indexOf(victim));
-          await until("the node owns keys again", RECOVERY_MS, owns);
+          await until("the node owns keys again", owns, RECOVERY_MS);
         }
         expect(await tenures.overlaps()).toEqual([]);
         figures.print("owners in partitions");

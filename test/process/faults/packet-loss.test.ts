@@ -2,13 +2,14 @@
 // retransmits the statement, which may arrive seconds after its repetition.
 import { expect, test } from "bun:test";
 import { PostgresServer } from "../../kit/postgres/server.ts";
-import { Cluster, LONG, until } from "../processes.ts";
+import { Cluster, LONG } from "../processes.ts";
+import { until } from "../../kit/wait.ts";
 import { POSTGRES, untilConclusive } from "../stores.ts";
 import { Figures } from "./figures.ts";
 import { MISSING_FOR_PACKET_LOSS, Network, type PacketLoss } from "./network.ts";
 import { describeOnRoutes, type Route } from "./postgres-routes.ts";
 import { Recorder } from "./recorder.ts";
-import { describeUnless } from "./root.ts";
+import { describeUnless } from "../../kit/root.ts";
 import { Trial } from "./trial.ts";
 
 /** Time for the server to run a statement that has arrived. */
@@ -100,9 +101,13 @@ async function interleaveDirectPut(route: Route): Promise<boolean> {
   const loss: PacketLoss = { direction: "from the store", sparesNewConnections: true };
   await network.losePackets([cluster.nodes.indexOf(leader)], loss, async () => {
     const older = recorder.put(leader, { ...put, id: "older" });
-    await until("a get shows the first attempt", 20_000, async () => {
-      return (await recorder.get(follower, put.key, 0))?.[0] === "older";
-    });
+    await until(
+      "a get shows the first attempt",
+      async () => {
+        return (await recorder.get(follower, put.key, 0))?.[0] === "older";
+      },
+      20_000,
+    );
     const newer = recorder.put(follower, { ...put, id: "newer", directWrite: true });
     isInterleaved = (await Promise.race([older, newer])) === (await newer);
     await older;

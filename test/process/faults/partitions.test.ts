@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
-import { LONG, type Node, until } from "../processes.ts";
+import { LONG, type Node } from "../processes.ts";
+import { until } from "../../kit/wait.ts";
 import { describeOnStores, type StoreKind } from "../stores.ts";
 import { Figures } from "./figures.ts";
 import { MISSING_FOR_NETWORKS, Network } from "./network.ts";
-import { describeUnless } from "./root.ts";
+import { describeUnless } from "../../kit/root.ts";
 import { MAX_RUNS, type TimeBounds, withTimeBounds } from "./time-bounds.ts";
 import { Trial } from "./trial.ts";
 
@@ -45,7 +46,7 @@ async function cutOff(
   const tookMs = await trial.writable(others);
   if (forMs >= DROPPED_MS) {
     const what = "its peers have dropped it";
-    await bounds.check(what, DROPPED_MS, () => until(what, WAIT_MS, () => dropped(others, victim)));
+    await bounds.check(what, DROPPED_MS, () => until(what, () => dropped(others, victim), WAIT_MS));
   }
   await Bun.sleep(Math.max(0, forMs - (performance.now() - from)));
   network.heal(nodes.indexOf(victim));
@@ -101,9 +102,13 @@ describeUnless(MISSING_FOR_NETWORKS, "with network namespaces", () => {
           const [leader, ...others] = await cluster.leaderAndFollowers();
           network.cut(cluster.nodes.indexOf(leader), "peers");
           const write = (node: Node) =>
-            until(`a write through ${node.address}`, WAIT_MS, async () => {
-              return (await node.put("key", node.address, node.address, 1_000)).ok;
-            });
+            until(
+              `a write through ${node.address}`,
+              async () => {
+                return (await node.put("key", node.address, node.address, 1_000)).ok;
+              },
+              WAIT_MS,
+            );
           const tookMs = await bounds.check("the others write", 3 * LEASE_MS, () =>
             Promise.all(others.map(write)),
           );

@@ -6,7 +6,7 @@ import { hasPgBouncer, PgBouncer } from "../../kit/postgres/pooler.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import type { PostgresServer } from "../../kit/postgres/server.ts";
 import { postgresSettings, type StoreSettings } from "../stores.ts";
-import { describeUnless } from "./root.ts";
+import { describeUnless } from "../../kit/root.ts";
 
 /** The address of a primary and its replicas, as the nodes know it. */
 export interface Endpoint extends AsyncDisposable {

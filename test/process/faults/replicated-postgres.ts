@@ -1,7 +1,7 @@
 // A PostgreSQL primary with a synchronous replica, and their faults. Imports nothing of src.
 import type { LatePromotion } from "../../kit/histories/log-model.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
-import { until } from "../processes.ts";
+import { until } from "../../kit/wait.ts";
 import type { StoreSettings } from "../stores.ts";
 import type { Endpoint, Route } from "./postgres-routes.ts";
 
@@ -25,10 +25,14 @@ export class ReplicatedPostgres implements AsyncDisposable {
     const replica = stack.use(await PostgresServer.replica(primary));
     await primary.sql("ALTER SYSTEM SET synchronous_standby_names = 'replica'");
     await primary.sql("SELECT pg_reload_conf()");
-    await until("the replica is synchronous", WAIT_MS, async () => {
-      const text = "SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'";
-      return (await primary.sql(text)).length > 0;
-    });
+    await until(
+      "the replica is synchronous",
+      async () => {
+        const text = "SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'";
+        return (await primary.sql(text)).length > 0;
+      },
+      WAIT_MS,
+    );
     const endpoint = stack.use(await route.open("127.0.0.1", primary, replica));
     return new ReplicatedPostgres(primary, replica, endpoint, stack.move());
   }
@@ -50,10 +54,16 @@ export class ReplicatedPostgres implements AsyncDisposable {
 
   /** Waits until at least `count` commits wait for the replica. */
   async commitsWait(count: number): Promise<void> {
-    await until("commits wait for the replica", WAIT_MS, async () => {
-      const waiting = await this.primary.sql(`SELECT 1 FROM ${CLIENTS} AND wait_event = 'SyncRep'`);
-      return waiting.length >= count;
-    });
+    await until(
+      "commits wait for the replica",
+      async () => {
+        const waiting = await this.primary.sql(
+          `SELECT 1 FROM ${CLIENTS} AND wait_event = 'SyncRep'`,
+        );
+        return waiting.length >= count;
+      },
+      WAIT_MS,
+    );
   }
 
   /** Suspends the replica while `work` runs. */

@@ -3,7 +3,7 @@ import { closeSync, openSync, rmSync, writeSync } from "node:fs";
 import { mkdtemp, rmdir } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { missingTools } from "./root.ts";
+import { missingTools } from "../../kit/root.ts";
 
 /** The missing requirement for a small disk; null if there is none. */
 export const MISSING_FOR_DISKS = missingTools("mount", "umount");

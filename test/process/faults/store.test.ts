@@ -5,7 +5,8 @@ import { PostgresServer } from "../../kit/postgres/server.ts";
 import { createDatabase, databasePath, dropDatabase } from "../../kit/spanner/database.ts";
 import { startEmulator } from "../../kit/spanner/emulator.ts";
 import { describeWithOwnEmulator } from "../../kit/spanner/rule.ts";
-import { BINARY, Cluster, LONG, type Node, UNPROTECTED_BINARY, until } from "../processes.ts";
+import { BINARY, Cluster, LONG, type Node, UNPROTECTED_BINARY } from "../processes.ts";
+import { until } from "../../kit/wait.ts";
 import { onPostgres, onSpanner, POSTGRES, type ServedStore, SPANNER } from "../stores.ts";
 import { Figures } from "./figures.ts";
 import { LeaderWatch } from "./leader-watch.ts";
@@ -103,9 +104,13 @@ function testFaults(
       await using trial = new Trial(kind, cluster);
       const figures = new Figures();
       relay.quality = BAD;
-      await until("writes go on", BAD_WAY_MS, () => {
-        return trial.recorder.acknowledged > WRITES_ON_A_BAD_WAY && relay.broken > 0;
-      });
+      await until(
+        "writes go on",
+        () => {
+          return trial.recorder.acknowledged > WRITES_ON_A_BAD_WAY && relay.broken > 0;
+        },
+        BAD_WAY_MS,
+      );
       relay.quality = PERFECT;
       await trial.settled();
       expect(await trial.finish()).toEqual([]);
@@ -129,7 +134,7 @@ describeWithOwnEmulator("Spanner out of reach", () => {
     await using watch = new LeaderWatch(world.cluster.nodes, LEASE_MS);
     world.server.pause();
     watch.storeGone();
-    await until("a violation is found", WAIT_MS, () => watch.violations.length > 0).finally(() =>
+    await until("a violation is found", () => watch.violations.length > 0, WAIT_MS).finally(() =>
       world.server.resume(),
     );
     expect(await watch.stop()).toContainEqual(expect.stringContaining("leads without a lease"));
@@ -149,7 +154,7 @@ describeWithOwnEmulator("Spanner out of reach", () => {
         };
         await using watch = new LeaderWatch(cluster.nodes, LEASE_MS);
         const recovery = (what: string, condition: () => Promise<boolean>) =>
-          bounds.check(what, RECOVERY_MS, () => until(what, WAIT_MS, condition));
+          bounds.check(what, RECOVERY_MS, () => until(what, condition, WAIT_MS));
         const restartEmpty = async () => {
           await server.stop("SIGKILL");
           watch.storeGone();

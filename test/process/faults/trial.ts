@@ -1,7 +1,8 @@
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Cluster, type Node, until } from "../processes.ts";
+import type { Cluster, Node } from "../processes.ts";
+import { until } from "../../kit/wait.ts";
 import type { StoreKind } from "../stores.ts";
 import { Callers, type PutShares } from "./callers.ts";
 import { Holders, LOCK } from "./holders.ts";
@@ -57,9 +58,13 @@ export class Trial implements AsyncDisposable {
     const from = performance.now();
     const key = `probes-${this.#probes++}`;
     const written = nodes.map((node) =>
-      until(`a write through ${node.address}`, RECOVERY_MS, async () => {
-        return (await this.recorder.put(node, { key })).kind === "written";
-      }),
+      until(
+        `a write through ${node.address}`,
+        async () => {
+          return (await this.recorder.put(node, { key })).kind === "written";
+        },
+        RECOVERY_MS,
+      ),
     );
     await this.#explained(Promise.all(written));
     return performance.now() - from;

@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { Hedgerow } from "../../../src/node/hedgerow.ts";
 import { CallCounts } from "../../../src/observe/call-counts.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { inFolder, until } from "../../unit/cli/process-kit.ts";
+import { inFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 
 const CALLS = 10_000;
 /** Rounds that measure the counting alone. They take a second in all, so no pause of the machine disturbs each. */

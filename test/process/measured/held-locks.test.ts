@@ -2,7 +2,7 @@ import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { Hedgerow } from "../../../src/node/hedgerow.ts";
-import { inFolder } from "../../unit/cli/process-kit.ts";
+import { inFolder } from "../../kit/cli/process-kit.ts";
 
 const LOCKS = 2_000;
 /** With more memory per lock, garbage collections block the event loop of a node with thousands of locks. */

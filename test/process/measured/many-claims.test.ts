@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { inFolder, until } from "../../unit/cli/process-kit.ts";
+import { inFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 import type { Claims, ClaimsOutcome } from "../../unit/node/children/many-claims.ts";
 import { LoadProcess } from "../../unit/node/load-process.ts";
 

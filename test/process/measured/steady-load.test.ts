@@ -3,7 +3,8 @@ import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { inFolder, until } from "../../unit/cli/process-kit.ts";
+import { inFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { LoadProcess } from "../../unit/node/load-process.ts";
 import type { SteadyLoad, SteadyOutcome } from "./children/steady-load.ts";
 

@@ -2,8 +2,9 @@ import { expect, test } from "bun:test";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
-import { describeUnless, missingTools } from "../faults/root.ts";
-import { Cluster, freePorts, LONG, type Place } from "../processes.ts";
+import { describeUnless, missingTools } from "../../kit/root.ts";
+import { Cluster, LONG, type Place } from "../processes.ts";
+import { freePorts } from "../../kit/ports.ts";
 import { conclusively, expectWithin, MAX_RUNS } from "../../kit/real-time.ts";
 import { whole } from "./lists.ts";
 

@@ -1,5 +1,5 @@
 // The member lists of nodes. Imports nothing of src.
-import { parseExposition, sampleOf } from "../../unit/observe/exposition.ts";
+import { parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
 import { type Duration, timeUntil } from "../../kit/real-time.ts";
 import type { Cluster, Node } from "../processes.ts";
 

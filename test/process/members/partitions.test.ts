@@ -9,8 +9,9 @@ import {
 } from "../../kit/real-time.ts";
 import { Figures } from "../faults/figures.ts";
 import { MISSING_FOR_NETWORKS, Network } from "../faults/network.ts";
-import { describeUnless } from "../faults/root.ts";
-import { BINARY, Cluster, LONG, Node, until } from "../processes.ts";
+import { describeUnless } from "../../kit/root.ts";
+import { BINARY, Cluster, LONG, Node } from "../processes.ts";
+import { until } from "../../kit/wait.ts";
 import { changesOf, isWhole, knows, lateProbes, listOf, metricsOf, whole } from "./lists.ts";
 
 // Cases M1 to M4 on real processes, each in its own network namespace.
@@ -57,7 +58,7 @@ function without(node: Node): Node[] {
 /** Restarts a killed node. Waits until the node responds. */
 async function restart(node: Node): Promise<void> {
   node.start();
-  await until("the node responds", 15_000, async () => (await node.status()) !== null);
+  await until("the node responds", async () => (await node.status()) !== null, 15_000);
 }
 
 describeUnless(MISSING_FOR_NETWORKS, "membership in namespaces", () => {
@@ -162,9 +163,13 @@ describeUnless(MISSING_FOR_NETWORKS, "membership in namespaces", () => {
         const stranger = new Node(folder, place, all, BINARY);
         stranger.start();
         try {
-          await until("the stranger leads itself", 10_000, async () => {
-            return (await stranger.status())?.isLeader === true;
-          });
+          await until(
+            "the stranger leads itself",
+            async () => {
+              return (await stranger.status())?.isLeader === true;
+            },
+            10_000,
+          );
           // The cluster calls its lost member, and the stranger calls its seeds.
           const refused = async () =>
             shares
@@ -173,11 +178,13 @@ describeUnless(MISSING_FOR_NETWORKS, "membership in namespaces", () => {
                   (sum, metrics) => sum + metrics("cluster_transport_tx_packets_failed_total"),
                   0,
                 );
-          await until("the stranger is refused", 15_000, () =>
-            stranger.stderr.includes("not joined"),
+          await until(
+            "the stranger is refused",
+            () => stranger.stderr.includes("not joined"),
+            15_000,
           );
           const atFirst = await refused();
-          await until("the cluster has tried it", 15_000, async () => (await refused()) > atFirst);
+          await until("the cluster has tried it", async () => (await refused()) > atFirst, 15_000);
           expect(await listOf(stranger)).toEqual([
             { address: node.address, incarnation: expect.any(String), state: "participant" },
           ]);
@@ -203,9 +210,13 @@ describeUnless(MISSING_FOR_NETWORKS, "membership in namespaces", () => {
         const sides = [cluster.nodes.slice(0, half), cluster.nodes.slice(half)] as const;
         network.split(sides[0].map((_, index) => index));
         const from = performance.now();
-        await until("each half knows itself alone", HALVES_MS, async () => {
-          return (await Promise.all(sides.map(isWhole))).every(Boolean);
-        });
+        await until(
+          "each half knows itself alone",
+          async () => {
+            return (await Promise.all(sides.map(isWhole))).every(Boolean);
+          },
+          HALVES_MS,
+        );
         figures.worst("ms at worst until halves know that they are", performance.now() - from);
         for (const node of sides[0]) network.heal(cluster.nodes.indexOf(node));
         const healed = await whole(cluster);

@@ -1,6 +1,6 @@
 // One version opens the database that the other version left behind in a crash.
 import { expect, test } from "bun:test";
-import { until } from "../../unit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { POSTGRES, SQLITE } from "../stores.ts";
 import { leaderOf, type Pod, podsOn, runsOf } from "./pod.ts";
 

@@ -2,7 +2,7 @@
 import { dirname, join } from "node:path";
 import type { HedgerowOptions } from "../../../src/index.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
-import { until } from "../../unit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 import type { ClusterStore, StoreKind } from "../stores.ts";
 import { LAST_RELEASE } from "../../kit/released.ts";
 import type { PodActions, PodEvent, PodMessage, PodRequest } from "./pod-program.ts";

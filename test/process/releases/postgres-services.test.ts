@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { until } from "../../unit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { urlOf } from "../../unit/node/postgres-kit.ts";
 import { PostgresProxy } from "../../kit/postgres/proxy.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";

@@ -1,6 +1,6 @@
 // Pods of the last release and today's pods in one cluster.
 import { expect, test } from "bun:test";
-import { until } from "../../unit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { POSTGRES, SQLITE } from "../stores.ts";
 import { leaderOf, type Pod, podsOn, runsOf, type StartPod, type Version } from "./pod.ts";
 import { DOCUMENTS, doubleOwners, doubleRuns, Traffic } from "./traffic.ts";

@@ -1,5 +1,5 @@
 // Puts and messages through the pods of a changing cluster, and the checks of what the pods did.
-import { until } from "../../unit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { type Pod, runsOf } from "./pod.ts";
 import type { PodEvent } from "./pod-program.ts";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { resolveFlags } from "../../../src/cli/flag.ts";
 import { SERVE_FLAGS } from "../../../src/cli/flags.ts";
-import { cli } from "../../unit/cli/cli-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
 import { kustomize } from "./kustomize.ts";
 import { resourcesOf, startOf } from "./resources.ts";
 

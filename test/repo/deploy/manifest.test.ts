@@ -4,7 +4,7 @@ import { environmentName, flagName, resolveFlags } from "../../../src/cli/flag.t
 import { SERVE_FLAGS } from "../../../src/cli/flags.ts";
 import { guard } from "../../../src/http/access/guard.ts";
 import { parseTokens } from "../../../src/http/access/tokens.ts";
-import { cli } from "../../unit/cli/cli-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
 import { type Resources, resourcesOf, startOf } from "./resources.ts";
 
 const root = join(import.meta.dir, "../../..");

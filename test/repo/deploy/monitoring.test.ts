@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { RealNode } from "../../fuzz/kit/real-node.ts";
-import { parseExposition } from "../../unit/observe/exposition.ts";
+import { parseExposition } from "../../kit/observe/exposition.ts";
 
 const folder = join(import.meta.dir, "../../../deploy/monitoring");
 const read = (name: string) => Bun.file(join(folder, name)).text();

@@ -1,12 +1,13 @@
 import { expect, test } from "bun:test";
-import { freePorts, until } from "../../unit/cli/process-kit.ts";
-import { cli } from "../../unit/cli/cli-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { freePort } from "../../kit/ports.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
 import { resourcesOf } from "../deploy/resources.ts";
 import { DocumentedPods } from "./pods.ts";
 
 test("the service of DEPLOY.md answers the probes of its manifest", async () => {
   await using pods = new DocumentedPods("DEPLOY.md");
-  const port = freePorts(1);
+  const port = freePort();
   await pods.start("service", port);
   const { stdout } = await cli(["k8s", "manifest", "--mode", "library"]);
   const [container] = resourcesOf(stdout).Deployment.spec.template.spec.containers;

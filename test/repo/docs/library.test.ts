@@ -1,5 +1,6 @@
 import { afterAll, expect, test } from "bun:test";
-import { freePorts, until } from "../../unit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { freePort } from "../../kit/ports.ts";
 import { DocumentedPods } from "./pods.ts";
 
 const pods = new DocumentedPods("LIBRARY.md");
@@ -20,7 +21,7 @@ for (const [name, lines] of Object.entries(PRINTED)) {
 }
 
 test('the program "mounted" of LIBRARY.md still serves the application\'s own page', async () => {
-  const port = freePorts(1);
+  const port = freePort();
   await pods.start("mounted", port);
   const page = () =>
     fetch(`http://127.0.0.1:${port}/`).then(

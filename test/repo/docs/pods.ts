@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Hedgerow } from "../../../src/index.ts";
-import { Process } from "../../unit/cli/process-kit.ts";
+import { Process } from "../../kit/cli/process-kit.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
 

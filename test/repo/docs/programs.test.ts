@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
-import { until } from "../../unit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { DocumentedPods } from "./pods.ts";
 
 const pods = new DocumentedPods("PROGRAMS.md");

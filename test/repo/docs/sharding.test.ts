@@ -1,6 +1,7 @@
 import { afterAll, afterEach, beforeAll, expect, test } from "bun:test";
 import type { Hedgerow } from "../../../src/index.ts";
-import { freePorts, until } from "../../unit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { freePort, freePortRange } from "../../kit/ports.ts";
 import { DocumentedPods } from "./pods.ts";
 
 // Runs each program of docs/SHARDING.md as two pods.
@@ -26,7 +27,7 @@ async function post(port: number, line: string): Promise<string> {
 }
 
 test("any pod can add to a document, and no line is lost when the owner ends", async () => {
-  const first = freePorts(2);
+  const first = freePortRange(2);
   const [pod] = await Promise.all([
     pods.start("documents", first),
     pods.start("documents", first + 1),
@@ -43,7 +44,7 @@ test("any pod can add to a document, and no line is lost when the owner ends", a
 }, 30_000);
 
 test("W1: if a sender gives up after 200 ms while its handler takes 600 ms, the next line is not lost", async () => {
-  const port = freePorts(1);
+  const port = freePort();
   const pod = await pods.start("documents", port, (source) =>
     source
       .replace("documents.delete(key);", `$& if (text.endsWith("slow\\n")) await Bun.sleep(600);`)

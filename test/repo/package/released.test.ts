@@ -2,7 +2,8 @@ import { describe, expect, test } from "bun:test";
 import { mkdir, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { atEnd } from "../../kit/at-end.ts";
-import { freePlaces, Node, type FreePlace, until } from "../../process/processes.ts";
+import { freePlaces, Node, type FreePlace } from "../../process/processes.ts";
+import { until } from "../../kit/wait.ts";
 import { FIRST_RELEASE, LAST_RELEASE, type Release } from "../../kit/released.ts";
 import { Project } from "./package-kit.ts";
 
@@ -53,7 +54,7 @@ describe.each(TOURS.map((tour) => [tour[0].name, ...tour] as const))(
           await node.exited();
         });
         node.start();
-        await until("it leads", 20_000, async () => (await node.status())?.isLeader === true);
+        await until("it leads", async () => (await node.status())?.isLeader === true, 20_000);
         const libraryOf = (path: string) => dirname(dirname(path));
         const expected = await runExample(project, release.text(page), libraryOf(program));
         expect(expected).toContain(line);

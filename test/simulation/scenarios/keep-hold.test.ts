@@ -6,7 +6,7 @@ import type { HandlerContext } from "@connectrpc/connect";
 import { RemoteHold, type RemoteHoldOptions } from "../../../src/cli/hold/remote-hold.ts";
 import { HoldLockRequestSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { holdLock } from "../../../src/http/api/hold.ts";
-import { fakeNode } from "../../unit/http/fake-node.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Machine, MAX_DRIFT } from "../world/machine.ts";
 import { Prng } from "../world/prng.ts";

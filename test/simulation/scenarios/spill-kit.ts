@@ -4,7 +4,7 @@ import type { SpillStore } from "../../../src/spill/api.ts";
 import { loadArrow } from "../../../src/spill/arrow-segment.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Machine } from "../world/machine.ts";
-import { pour } from "../../unit/spill/kit.ts";
+import { pour } from "../../kit/spill.ts";
 import { Story } from "./world.ts";
 
 export const RECORD_BYTES = 1_000;

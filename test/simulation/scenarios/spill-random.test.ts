@@ -3,7 +3,7 @@ import { HedgerowError } from "../../../src/errors.ts";
 import type { SpillStore } from "../../../src/spill/api.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Prng } from "../world/prng.ts";
-import { checkAll, pour } from "../../unit/spill/kit.ts";
+import { checkAll, pour } from "../../kit/spill.ts";
 import { claim, EXPIRY_MS, keptBy, RECORD_BYTES, spilled } from "./spill-kit.ts";
 import type { Story } from "./world.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import type { SpillStore } from "../../../src/spill/api.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
-import { checkAll, pour } from "../../unit/spill/kit.ts";
+import { checkAll, pour } from "../../kit/spill.ts";
 import {
   claim,
   EXPIRY_MS,

@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
 import { chmod, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { cli } from "./cli-kit.ts";
-import { testFolder, until } from "./process-kit.ts";
-import { serve } from "./serve-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
 
 const RW = "rw-0123456789abcdef";
 const RO = "ro-0123456789abcdef";

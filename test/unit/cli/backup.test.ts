@@ -4,8 +4,9 @@ import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runProgram } from "../../../src/cli/program.ts";
 import { startChild } from "../store/children.ts";
-import { cli, cliKit } from "./cli-kit.ts";
-import { PROGRAM, testFolder, until } from "./process-kit.ts";
+import { cli, cliKit } from "../../kit/cli/cli-kit.ts";
+import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 
 test("backup copies all committed data while a writer continues", async () => {
   const folder = await testFolder();

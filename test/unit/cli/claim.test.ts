@@ -3,7 +3,7 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { ClaimRequest, Granted } from "../../../src/cli/hold/claim.ts";
 import { runWhileHeld } from "../../../src/cli/hold/run-while-held.ts";
 import { HedgerowError } from "../../../src/errors.ts";
-import { cliKit } from "./cli-kit.ts";
+import { cliKit } from "../../kit/cli/cli-kit.ts";
 
 const lease = durationFromMs(60_000);
 const claim: Granted = { id: "a", lease };

@@ -2,9 +2,9 @@ import { describe, expect, test } from "bun:test";
 import { runProgram } from "../../../src/cli/program.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import type * as api from "../../../src/node/api.ts";
-import { fakeNode } from "../http/fake-node.ts";
-import { cli, cliKit } from "./cli-kit.ts";
-import { until } from "./process-kit.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
+import { cli, cliKit } from "../../kit/cli/cli-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { run, withServer } from "./server-kit.ts";
 
 describe("put and get", () => {

@@ -1,4 +1,6 @@
-import { freePorts, inFolder, isAlive, Process, until } from "./process-kit.ts";
+import { inFolder, isAlive, Process } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { freePortRange } from "../../kit/ports.ts";
 
 export interface Row {
   readonly node: number;
@@ -25,7 +27,7 @@ export function withDev(
   flags: readonly string[] = [],
 ): Promise<void> {
   return inFolder(async (folder) => {
-    const port = freePorts(2 * nodes);
+    const port = freePortRange(2 * nodes);
     const ports = ["--http-port", `${port}`, "--peer-port", `${port + nodes}`];
     const argv = ["dev", "--nodes", `${nodes}`, ...ports, "--lease", "2s", "--json", ...flags];
     const process = new Process(argv, folder);

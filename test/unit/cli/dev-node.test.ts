@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { LocalNode, type NodeProcess } from "../../../src/cli/dev/node.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { findAdapter } from "../../../src/store/open.ts";
-import { testFolder } from "./process-kit.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
 
 test("a node that writes is paused after its write, and the others can write", async () => {
   const path = join(await testFolder(), "x.db");

@@ -1,8 +1,10 @@
 import { expect, test } from "bun:test";
 import { readdir } from "node:fs/promises";
 import { withDev } from "./dev-kit.ts";
-import { freePorts, isAlive, testFolder, until } from "./process-kit.ts";
-import { startProcess } from "./serve-kit.ts";
+import { isAlive, testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { freePortRange } from "../../kit/ports.ts";
+import { startProcess } from "../../kit/cli/serve-kit.ts";
 
 test.each(["SIGINT", "SIGTERM", "SIGHUP", "SIGINT SIGINT"])(
   "%s ends dev with 0, and leaves no process and no file",
@@ -86,7 +88,7 @@ test.each([
   ["--http-port", 1],
   ["--peer-port", 3],
 ])("C9: with a busy port dev names %s, and leaves no process", async (flag, offset) => {
-  const port = freePorts(4);
+  const port = freePortRange(4);
   const busy = port + offset;
   using _ = Bun.listen({ hostname: "127.0.0.1", port: busy, socket: { data() {} } });
   const { stdout, stderr } = await failedStart(port);
@@ -95,7 +97,7 @@ test.each([
 });
 
 test("with an unusable store dev tells the cause once, and leaves no file", async () => {
-  const { stdout, stderr } = await failedStart(freePorts(4), "--store", "sqlite:/nowhere/x.db");
+  const { stdout, stderr } = await failedStart(freePortRange(4), "--store", "sqlite:/nowhere/x.db");
   expect(stderr).toMatch(/^hedgerow dev: node \d did not start: .*nowhere.*\n$/);
   expect(stdout).not.toContain("nowhere");
 });

@@ -4,9 +4,10 @@ import { join } from "node:path";
 import { ORDERS } from "../../../src/cli/dev/orders.ts";
 import type { Finding } from "../../../src/observe/finding.ts";
 import { FIRST_RELEASE } from "../../kit/released.ts";
-import { cli } from "./cli-kit.ts";
-import { PROGRAM, testFolder, until } from "./process-kit.ts";
-import { serve } from "./serve-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
+import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
 
 const MAIN = PROGRAM.at(-1) as string;
 const FAST_CLOCK = join(import.meta.dir, "children/fast-clock.ts");

@@ -13,9 +13,10 @@ import type { Finding } from "../../../src/observe/finding.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { openStore } from "../../../src/store/open.ts";
 import { startChild } from "../store/children.ts";
-import { cli } from "./cli-kit.ts";
-import { freePorts, testFolder } from "./process-kit.ts";
-import { ANY_PORTS, serve } from "./serve-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { freePort } from "../../kit/ports.ts";
+import { ANY_PORTS, serve } from "../../kit/cli/serve-kit.ts";
 
 const runtime = systemRuntime();
 const { clock } = runtime;
@@ -183,7 +184,7 @@ describe("network", () => {
 
   test("each peer is contacted; an invalid address is reported", async () => {
     using up = listen();
-    const [alive, dead] = [`127.0.0.1:${up.port}`, `127.0.0.1:${freePorts(1)}`];
+    const [alive, dead] = [`127.0.0.1:${up.port}`, `127.0.0.1:${freePort()}`];
     const findings = await checkPeers(new Set([alive, dead, "who knows"]), clock);
     const said = findings.map(({ says }) => says);
     expect(said).toContain(`${alive} takes connections`);
@@ -205,7 +206,7 @@ describe("the command", () => {
     const good = await cli(argv);
     expect(good.code).toBe(0);
     expect(good.stdout).toMatch(/^(ok {2}.+\n){7}$/);
-    const bad = await cli([...argv, "--join", `127.0.0.1:${freePorts(1)}`, "--json"]);
+    const bad = await cli([...argv, "--join", `127.0.0.1:${freePort()}`, "--json"]);
     expect(bad.code).toBe(1);
     const failed = (JSON.parse(bad.stdout) as Finding[]).filter(({ ok }) => !ok);
     expect(failed.map(({ check }) => check)).toEqual(["peer"]);

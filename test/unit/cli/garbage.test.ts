@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { collectUnderStreams, giveBackAfterBursts } from "../../../src/cli/serve/garbage.ts";
 import { EventLoopBudget } from "../../../src/flow/event-loop-budget.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 
 const MB = 1024 * 1024;
 

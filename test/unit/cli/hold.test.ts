@@ -4,9 +4,10 @@ import { join } from "node:path";
 import type { CliContext } from "../../../src/cli/context.ts";
 import { runProgram } from "../../../src/cli/program.ts";
 import { HedgerowError } from "../../../src/errors.ts";
-import { fakeLock, TOKEN } from "../http/fake-lock.ts";
-import { cliKit } from "./cli-kit.ts";
-import { isAlive, testFolder, until } from "./process-kit.ts";
+import { fakeLock, TOKEN } from "../../kit/http/fake-lock.ts";
+import { cliKit } from "../../kit/cli/cli-kit.ts";
+import { isAlive, testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { withServer } from "./server-kit.ts";
 
 let folder = "";

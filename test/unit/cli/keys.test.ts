@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { cli } from "./cli-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
 import { run, withServer } from "./server-kit.ts";
 
 const keysIn = (stdout: string) => (JSON.parse(stdout) as { key: string }[]).map(({ key }) => key);

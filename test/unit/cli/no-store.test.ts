@@ -1,12 +1,14 @@
 import { expect, test } from "bun:test";
-import { cli } from "./cli-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
 import { withDev } from "./dev-kit.ts";
-import { freePorts, testFolder, until } from "./process-kit.ts";
-import { ANY_PORTS, startProcess } from "./serve-kit.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { freePortRange } from "../../kit/ports.ts";
+import { ANY_PORTS, startProcess } from "../../kit/cli/serve-kit.ts";
 
 test("serve --store none: a node waits for the nodes to join, and needs no file", async () => {
   const folder = await testFolder();
-  const port = freePorts(4);
+  const port = freePortRange(4);
   const [first, second] = [port, port + 2];
   const start = (own: number) => {
     const listeners = ["--peer-addr", `127.0.0.1:${own}`, "--http-addr", `127.0.0.1:${own + 1}`];

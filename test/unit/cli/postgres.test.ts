@@ -2,7 +2,7 @@ import { SQL } from "bun";
 import { expect, test } from "bun:test";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { sharedPostgres } from "../../kit/postgres/server.ts";
-import { cli } from "./cli-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
 
 const SECRET = "postgres://somebody:hunter2@127.0.0.1:1/shop";
 

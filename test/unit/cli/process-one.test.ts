@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
-import { missingTools } from "../../process/faults/root.ts";
-import { fakeLock } from "../http/fake-lock.ts";
-import { PROGRAM, testFolder, until } from "./process-kit.ts";
+import { missingTools } from "../../kit/root.ts";
+import { fakeLock } from "../../kit/http/fake-lock.ts";
+import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { withServer } from "./server-kit.ts";
 
 const missing = missingTools("unshare");

@@ -4,8 +4,8 @@ import { version } from "../../../package.json";
 import { COMMANDS } from "../../../src/cli/commands.ts";
 import { runProgram } from "../../../src/cli/program.ts";
 import { MAX_KEY_BYTES, MAX_NAME_BYTES } from "../../../src/store/limits.ts";
-import { cli, cliKit } from "./cli-kit.ts";
-import { PROGRAM } from "./process-kit.ts";
+import { cli, cliKit } from "../../kit/cli/cli-kit.ts";
+import { PROGRAM } from "../../kit/cli/process-kit.ts";
 
 const NAMES = Object.entries(COMMANDS).flatMap(([name, entry]) =>
   "load" in entry

@@ -3,9 +3,9 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { schemaScript } from "../../../src/store/postgres/ddl.ts";
 import { ddlStatements } from "../../../src/store/spanner/ddl.ts";
-import { cli } from "./cli-kit.ts";
-import { PROGRAM, testFolder } from "./process-kit.ts";
-import { ANY_PORTS } from "./serve-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
+import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
+import { ANY_PORTS } from "../../kit/cli/serve-kit.ts";
 
 const SPANNER = "spanner:projects/p/instances/ii/databases/dd";
 const TABLES = { lockTable: "locktable", logTable: "logtable" };

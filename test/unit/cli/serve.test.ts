@@ -2,16 +2,18 @@ import { expect, test } from "bun:test";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { runProgram } from "../../../src/cli/program.ts";
-import { cliKit } from "./cli-kit.ts";
-import { freePorts, testFolder, until } from "./process-kit.ts";
-import { ANY_PORTS, serve, startProcess } from "./serve-kit.ts";
+import { cliKit } from "../../kit/cli/cli-kit.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { freePort } from "../../kit/ports.ts";
+import { ANY_PORTS, serve, startProcess } from "../../kit/cli/serve-kit.ts";
 import { withServer } from "./server-kit.ts";
 
 test.each(["--http-addr", "--peer-addr"])(
   "C9: serve with a busy port in %s names the flag, exits with 1 and listens nowhere",
   async (flag) => {
     using busy = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
-    const http = `127.0.0.1:${freePorts(1)}`;
+    const http = `127.0.0.1:${freePort()}`;
     const folder = await testFolder();
     const flags = ["--http-addr", http, flag, `127.0.0.1:${busy.port}`];
     const process = startProcess(["serve", ...ANY_PORTS, ...flags], folder);

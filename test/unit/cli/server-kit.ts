@@ -1,6 +1,6 @@
 import type * as api from "../../../src/node/api.ts";
-import { serveNode } from "../http/serve-node.ts";
-import { cli } from "./cli-kit.ts";
+import { serveNode } from "../../kit/http/serve-node.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
 
 /** Serves a fake node over HTTP while `use` runs. */
 export async function withServer<T>(

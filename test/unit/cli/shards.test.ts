@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
 import { Hedgerow, type OwnedKey } from "../../../src/index.ts";
-import { cli } from "./cli-kit.ts";
-import { testFolder, until } from "./process-kit.ts";
-import { serve } from "./serve-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
 
 test("shards are set while no node runs, and former owners cannot write afterwards", async () => {
   const store = `sqlite:${await testFolder()}/hedgerow.db`;

@@ -2,8 +2,9 @@ import { expect, test } from "bun:test";
 import { connect } from "node:net";
 import { atEnd } from "../../kit/at-end.ts";
 import { Hedgerow } from "../../../src/node/hedgerow.ts";
-import { PROGRAM, testFolder, until } from "./process-kit.ts";
-import { serve } from "./serve-kit.ts";
+import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
 
 const ANY_PORT = "127.0.0.1:0";
 // 1,024 is Debian's default limit for a process.

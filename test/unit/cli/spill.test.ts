@@ -2,8 +2,8 @@ import { afterEach, beforeEach, describe, expect, test } from "bun:test";
 import { explainedRead, explainedWrite } from "../../../src/cli/spill/explain.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { Spill } from "../../../src/spill/spill.ts";
-import { FakeFiles, spillOf, systemError } from "../spill/kit.ts";
-import { cli } from "./cli-kit.ts";
+import { FakeFiles, spillOf, systemError } from "../../kit/spill.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
 import { withServer } from "./server-kit.ts";
 
 let spill: Spill;

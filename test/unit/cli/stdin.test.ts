@@ -3,7 +3,7 @@ import { runProgram } from "../../../src/cli/program.ts";
 import type * as api from "../../../src/node/api.ts";
 import { MESSAGE_LIMIT_RANGE } from "../../../src/rpc/limits.ts";
 import { MAX_VALUE_BYTES } from "../../../src/store/limits.ts";
-import { cli, cliKit } from "./cli-kit.ts";
+import { cli, cliKit } from "../../kit/cli/cli-kit.ts";
 import { withServer } from "./server-kit.ts";
 
 /** Runs a command with this stdin. Returns its result, and what the node got. */

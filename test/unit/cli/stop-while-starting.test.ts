@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { openSqlite } from "../../../src/store/sqlite/open.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { freePorts, testFolder } from "./process-kit.ts";
-import { ANY_PORTS, startProcess } from "./serve-kit.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { freePortRange } from "../../kit/ports.ts";
+import { ANY_PORTS, startProcess } from "../../kit/cli/serve-kit.ts";
 
 /** Milliseconds after which a command waits for a locked file. */
 const START_MS = 1_500;
@@ -43,7 +44,7 @@ async function lockedSqlite(folder: string): Promise<SilentStore> {
   return { url: `sqlite:${path}`, env: {}, awaited: Bun.sleep(START_MS) };
 }
 
-const port = freePorts(2);
+const port = freePortRange(2);
 const dev = ["dev", "--nodes", "1", "--peer-port", `${port}`, "--http-port", `${port + 1}`];
 const COMMANDS = [["serve", ...ANY_PORTS], dev, ["doctor", ...ANY_PORTS]];
 

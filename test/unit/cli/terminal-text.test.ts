@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { PROGRAM, testFolder } from "./process-kit.ts";
-import { serve, startProcess } from "./serve-kit.ts";
+import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
+import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
 
 /** Sets the window's title, rings, clears the screen by a C1 control, deletes, and reverses the text. */
 const ESCAPES = "a\u001b]0;title\u0007\u009b2J\u007f\u202eb";

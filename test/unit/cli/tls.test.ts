@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { TestCluster } from "../rpc/kit/cluster.ts";
-import { cli } from "./cli-kit.ts";
-import { testFolder } from "./process-kit.ts";
-import { serve } from "./serve-kit.ts";
+import { TestCluster } from "../../kit/rpc/cluster.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
 
 test("serve --tls files shows the certificate of its files to peers", async () => {
   const { cert, key, ca } = new TestCluster().member("a");

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
-import { Collector, type Span } from "../observe/collector.ts";
-import { testFolder, until } from "./process-kit.ts";
-import { serve, startProcess } from "./serve-kit.ts";
+import { Collector, type Span } from "../../kit/observe/collector.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
 
 test("one trace of a forwarded put shows client, follower, leader and store", async () => {
   using collector = new Collector();

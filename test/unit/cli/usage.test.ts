@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { cli } from "./cli-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
 
 /** Invalid command lines without `hedgerow`, each with the start of its error line. */
 const REFUSED = {

@@ -2,7 +2,7 @@ import { expect } from "bun:test";
 import { HedgerowError } from "../../../src/client/index.ts";
 import type { HedgerowNode } from "../../../src/node/api.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { serveNode } from "../http/serve-node.ts";
+import { serveNode } from "../../kit/http/serve-node.ts";
 
 /** Serves a fake node until the test ends. Returns the URL of its HTTP listener. */
 export function serving(replaced: Partial<HedgerowNode> = {}): string {

@@ -1,7 +1,7 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { createClient, HedgerowError } from "../../../src/client/index.ts";
 import type { HedgerowNode } from "../../../src/node/api.ts";
-import { lookedAtLater, until } from "../rpc/kit/wait.ts";
+import { lookedAtLater, until } from "../../kit/wait.ts";
 import { failureOf, httpServer, NOBODY, serving } from "./client-kit.ts";
 
 const STREAM = { headers: { "content-type": "application/connect+proto" } };

@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import { createClient, type ErrorCode, HedgerowError } from "../../../src/client/index.ts";
 import type { HedgerowNode, PutOptions } from "../../../src/node/api.ts";
-import { fakeNode } from "../http/fake-node.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
 import { failing, failureOf, NOBODY, serving } from "./client-kit.ts";
 
 const error = (code: ErrorCode, retryDelayMs?: number) =>

@@ -5,8 +5,8 @@ import { Operation } from "../../../src/runtime/operation.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { failureOf } from "../rpc/kit/wait.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { failureOf } from "../../kit/wait.ts";
 
 const BOUNDS = { running: 2, runningBytes: 100, waiting: 3, waitingBytes: 100 };
 

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { Deadlines } from "../../../src/flow/deadlines.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 
 function entryOf(clock: Clock, ms: number, expired: string[], name: string) {
   return { deadline: clock.now() + ms, expire: () => void expired.push(name) };

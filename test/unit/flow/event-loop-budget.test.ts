@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { StreamBudget, EventLoopBudget } from "../../../src/flow/event-loop-budget.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 
 /** Milliseconds that a message takes. */
 const MESSAGE_MS = 1;

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { WaitingList } from "../../../src/flow/waiting-list.ts";
 import { Operation } from "../../../src/runtime/operation.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 
 function waitingList() {
   const clock = new ManualClock();

@@ -7,7 +7,7 @@ import { fromConnectError } from "../../../src/rpc/errors.ts";
 import { pathOf } from "../../../src/rpc/server.ts";
 import { appKit } from "./app-kit.ts";
 import { ClientListeners, PROTOCOLS } from "./client-listeners.ts";
-import { fakeNode } from "./fake-node.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
 
 type Method = keyof typeof HedgerowService.method;
 

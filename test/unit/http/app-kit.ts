@@ -3,10 +3,10 @@ import type { HttpAppOptions } from "../../../src/http/app.ts";
 import type { GuardRules } from "../../../src/http/access/guard.ts";
 import type { HedgerowNode } from "../../../src/node/api.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
-import { fakeNode } from "./fake-node.ts";
-import { appFor } from "./serve-node.ts";
-import { loneApi } from "./lone-api.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
+import { appFor } from "../../kit/http/serve-node.ts";
+import { loneApi } from "../../kit/http/lone-api.ts";
 
 export interface AppKit {
   /** Sends a request to the app, as `http://127.0.0.1:9090` unless the headers say otherwise. */

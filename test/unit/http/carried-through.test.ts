@@ -6,7 +6,7 @@ import type { CallOptions, Client } from "@connectrpc/connect";
 import type { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import type { MessageHandler } from "../../../src/node/api.ts";
 import { Hedgerow } from "../../../src/node/hedgerow.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { until } from "../../kit/wait.ts";
 import { ClientListeners, PROTOCOLS } from "./client-listeners.ts";
 
 /** Signals of the leader's handlers, by message. */

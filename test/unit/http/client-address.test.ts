@@ -4,9 +4,9 @@ import { clientOf, withClientAddress } from "../../../src/http/access/client-add
 import { TrustedProxies } from "../../../src/http/access/trusted-proxies.ts";
 import { envelope } from "../../../src/rpc/envelopes.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { fakeNode } from "./fake-node.ts";
-import { appFor } from "./serve-node.ts";
-import { loneApi } from "./lone-api.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
+import { appFor } from "../../kit/http/serve-node.ts";
+import { loneApi } from "../../kit/http/lone-api.ts";
 
 const trustedProxies = TrustedProxies.of(["10.0.0.0/8", "fd00::/8", "192.0.2.1"]);
 

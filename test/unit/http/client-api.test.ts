@@ -13,7 +13,7 @@ import { envelope } from "../../../src/rpc/envelopes.ts";
 import { fromConnectError } from "../../../src/rpc/errors.ts";
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../../../src/store/limits.ts";
 import { type AppKit, appKit } from "./app-kit.ts";
-import { fakeNode } from "./fake-node.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
 
 const PROTOCOLS = { connect: connectTransport, grpcWeb: grpcWebTransport } as const;
 

@@ -12,8 +12,8 @@ import type { HttpListener } from "../../../src/http/listener.ts";
 import type { HedgerowNode } from "../../../src/node/api.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { appFor, serveApp } from "./serve-node.ts";
-import { loneApi } from "./lone-api.ts";
+import { appFor, serveApp } from "../../kit/http/serve-node.ts";
+import { loneApi } from "../../kit/http/lone-api.ts";
 
 const clock = systemClock();
 const http1 = (baseUrl: string) => ({ baseUrl, httpVersion: "1.1" as const });

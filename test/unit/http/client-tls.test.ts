@@ -12,11 +12,11 @@ import { GrpcListener } from "../../../src/http/grpc/listener.ts";
 import { HttpListener } from "../../../src/http/listener.ts";
 import { type Der, oid } from "../../../src/tls/certificates.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { TestCluster, validity } from "../rpc/kit/cluster.ts";
-import { editedCertificate } from "../rpc/kit/edited-certificate.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { TestCluster, validity } from "../../kit/rpc/cluster.ts";
+import { editedCertificate } from "../../kit/rpc/edited-certificate.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
+import { until } from "../../kit/wait.ts";
 
 const clock = systemClock();
 let folder = "";

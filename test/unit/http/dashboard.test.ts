@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import { tokensOf } from "../../../src/http/access/tokens.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { fakeNode } from "./fake-node.ts";
-import { appFor } from "./serve-node.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
+import { appFor } from "../../kit/http/serve-node.ts";
 
 const HOST = "127.0.0.1:9090";
 const token = "0123456789abcdef0123456789abcdef";

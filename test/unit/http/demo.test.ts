@@ -5,8 +5,8 @@ import type * as api from "../../../src/node/api.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../../src/rpc/limits.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
 import { MAX_MESSAGE_BYTES } from "../../../src/store/limits.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { until } from "../../kit/wait.ts";
 import { appKit } from "./app-kit.ts";
 
 describe("/put", () => {

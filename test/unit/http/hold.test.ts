@@ -8,13 +8,13 @@ import type { Clock } from "../../../src/runtime/runtime.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
 import type { LeaseRequest } from "../../../src/semaphore/permit-leases.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { failureOf, until } from "../rpc/kit/wait.ts";
-import { fakeLock } from "./fake-lock.ts";
-import { fakeNode } from "./fake-node.ts";
-import { appFor, serveApp } from "./serve-node.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { failureOf, until } from "../../kit/wait.ts";
+import { fakeLock } from "../../kit/http/fake-lock.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
+import { appFor, serveApp } from "../../kit/http/serve-node.ts";
 import type { Semaphores } from "../../../src/semaphore/semaphores.ts";
-import { loneApi, loneParts, loneHolds } from "./lone-api.ts";
+import { loneApi, loneParts, loneHolds } from "../../kit/http/lone-api.ts";
 
 /** A client of a listener for this node. Its holds use the clock `time`. */
 function serving(

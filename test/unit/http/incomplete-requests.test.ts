@@ -4,13 +4,13 @@ import { expect, test } from "bun:test";
 import { drainBody } from "../../../src/http/body.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../../src/rpc/limits.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
+import { until } from "../../kit/wait.ts";
 import { appKit } from "./app-kit.ts";
-import { fakeNode } from "./fake-node.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
 import { GrpcKit } from "./grpc/grpc-kit.ts";
-import { appFor, serveApp } from "./serve-node.ts";
+import { appFor, serveApp } from "../../kit/http/serve-node.ts";
 
 const CHECK = "/grpc.health.v1.Health/Check";
 const PUT = "/hedgerow.v1.HedgerowService/Put";

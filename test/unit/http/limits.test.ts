@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { fromConnectError } from "../../../src/rpc/errors.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { until } from "../../kit/wait.ts";
 import { ClientListeners, PROTOCOLS } from "./client-listeners.ts";
-import { fakeNode } from "./fake-node.ts";
-import { loneApi } from "./lone-api.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
+import { loneApi } from "../../kit/http/lone-api.ts";
 
 const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 let listeners: ClientListeners;

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Hedgerow } from "../../../src/node/hedgerow.ts";
 import { RealNode } from "../../fuzz/kit/real-node.ts";
-import { Collector } from "../observe/collector.ts";
-import { type Exposed, parseExposition, sampleOf } from "../observe/exposition.ts";
+import { Collector } from "../../kit/observe/collector.ts";
+import { type Exposed, parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
 
 const SECRET = "only-the-store-knows-this";
 

@@ -7,10 +7,10 @@ import { createClientApi } from "../../../src/http/api/client-api.ts";
 import type { HttpListener } from "../../../src/http/listener.ts";
 import { Hedgerow, memoryNetwork, type OwnedKey } from "../../../src/index.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { cli } from "../cli/cli-kit.ts";
-import { parseExposition, sampleOf } from "../observe/exposition.ts";
-import { failureOf, until } from "../rpc/kit/wait.ts";
-import { appFor, serveApp } from "./serve-node.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
+import { parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
+import { failureOf, until } from "../../kit/wait.ts";
+import { appFor, serveApp } from "../../kit/http/serve-node.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hedgerow-http-owners-"));
 const network = memoryNetwork();

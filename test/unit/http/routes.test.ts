@@ -3,11 +3,11 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { envelope } from "../../../src/rpc/envelopes.ts";
 import { UnsentReplies } from "../../../src/rpc/unsent-replies.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { until } from "../../kit/wait.ts";
 import { appKit } from "./app-kit.ts";
-import { fakeNode } from "./fake-node.ts";
-import { loneApi } from "./lone-api.ts";
-import { appFor } from "./serve-node.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
+import { loneApi } from "../../kit/http/lone-api.ts";
+import { appFor } from "../../kit/http/serve-node.ts";
 
 const hang = () => new Promise<void>(() => {});
 const fail = () => Promise.reject(new HedgerowError("no_leader", "no leader is known yet"));

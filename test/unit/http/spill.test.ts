@@ -7,8 +7,8 @@ import { spillWrite } from "../../../src/http/api/spill.ts";
 import type { HedgerowNode } from "../../../src/node/api.ts";
 import { stoppedReason } from "../../../src/http/connect/handlers.ts";
 import type { Spill } from "../../../src/spill/spill.ts";
-import { failureOf } from "../rpc/kit/wait.ts";
-import { spillOf } from "../spill/kit.ts";
+import { failureOf } from "../../kit/wait.ts";
+import { spillOf } from "../../kit/spill.ts";
 
 type Request = MessageInitShape<typeof SpillWriteRequestSchema>;
 

@@ -4,11 +4,11 @@ import { connect } from "node:net";
 import { expect, test } from "bun:test";
 import type { Served } from "../../../src/http/listener.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { withoutLong } from "../rpc/kit/clock.ts";
-import { until } from "../rpc/kit/wait.ts";
-import { fakeNode } from "./fake-node.ts";
+import { withoutLong } from "../../kit/manual-clock.ts";
+import { until } from "../../kit/wait.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
 import { GrpcKit } from "./grpc/grpc-kit.ts";
-import { appFor, serveApp } from "./serve-node.ts";
+import { appFor, serveApp } from "../../kit/http/serve-node.ts";
 
 /** Without long timers, so a stop that waits for an incomplete request never ends. */
 const clock = withoutLong(systemClock());

@@ -2,10 +2,10 @@ import { expect, test } from "bun:test";
 import { createClient } from "../../../src/client/client.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import type * as api from "../../../src/node/api.ts";
-import { atEnd, bytes } from "../rpc/kit/nodes.ts";
-import { failureOf } from "../rpc/kit/wait.ts";
+import { atEnd, bytes } from "../../kit/rpc/nodes.ts";
+import { failureOf } from "../../kit/wait.ts";
 import { appKit } from "./app-kit.ts";
-import { serveNode } from "./serve-node.ts";
+import { serveNode } from "../../kit/http/serve-node.ts";
 
 /** Starts a listener for a node until the test is over, and returns a client. */
 function clientOf(replaced: Partial<api.HedgerowNode>) {

@@ -8,9 +8,9 @@ import {
   RELOAD_TOKENS_MS,
   tokensOf,
 } from "../../../src/http/access/tokens.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
+import { until } from "../../kit/wait.ts";
 
 const A = "a".repeat(16);
 const B = "B-._~+/0123456789==";

@@ -3,7 +3,7 @@ import type { WatchMembersResponse } from "../../../src/gen/hedgerow/v1/hedgerow
 import type { MemberInfo, MembersObserver, ObserveOptions } from "../../../src/node/api.ts";
 import { watchMembers } from "../../../src/http/api/watches.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { fakeNode } from "./fake-node.ts";
+import { fakeNode } from "../../kit/http/fake-node.ts";
 
 function memberAt(address: string): MemberInfo {
   return { name: address, address, incarnation: 1, state: "participant", suspect: false };

@@ -4,7 +4,7 @@ import { callLeader } from "../../../src/leader/call-leader.ts";
 import { LeaderDirectory } from "../../../src/leader/directory.ts";
 import { Operation } from "../../../src/runtime/operation.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
-import { failureOf } from "../rpc/kit/wait.ts";
+import { failureOf } from "../../kit/wait.ts";
 
 const runtime = systemRuntime();
 const directory = new LeaderDirectory(() => false);

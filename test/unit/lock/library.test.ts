@@ -3,9 +3,9 @@ import { join } from "node:path";
 import type { Hedgerow } from "../../../src/node/hedgerow.ts";
 import type { HeldLock } from "../../../src/index.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
-import { startPair } from "../node/started.ts";
-import { expectCode } from "../../contract/errors.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { startPair } from "../../kit/started.ts";
+import { expectCode } from "../../kit/errors.ts";
+import { until } from "../../kit/wait.ts";
 
 /** Starts two nodes on one database. */
 async function start(): Promise<[Hedgerow, Hedgerow]> {

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import { Committer } from "../../../src/log/committer.ts";
 import { type AppendOutcome, type NewEntry, NO_APPEND_ID } from "../../../src/store/ports.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 
 const TIMEOUT_MS = 1_000;
 

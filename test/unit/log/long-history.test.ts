@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createClient } from "../../../src/client/index.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { openSqlite } from "../../../src/store/sqlite/open.ts";
-import { cli } from "../cli/cli-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
 import { RealNode } from "../../fuzz/kit/real-node.ts";
 
 const VERSIONS = 20_000;

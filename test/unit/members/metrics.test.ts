@@ -3,10 +3,10 @@ import { Liveness, PeerState, toWire } from "../../../src/members/member.ts";
 import { Observers } from "../../../src/members/observers.ts";
 import { memberMetrics } from "../../../src/node/metrics.ts";
 import { prometheusText } from "../../../src/observe/prometheus.ts";
-import { parseExposition, sampleOf } from "../observe/exposition.ts";
-import { failureOf } from "../rpc/kit/wait.ts";
+import { parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
+import { failureOf } from "../../kit/wait.ts";
 import type { SwarmNode } from "../../simulation/swarm/swarm.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 import { memberAt, ping, runningSwarm } from "./kit.ts";
 
 const clock = new ManualClock();

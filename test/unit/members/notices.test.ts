@@ -6,7 +6,7 @@ import {
   noticeToWire,
 } from "../../../src/members/notices.ts";
 import { MAX_MEMBERS, MAX_NOTICES } from "../../../src/members/timing.ts";
-import { failureOf } from "../rpc/kit/wait.ts";
+import { failureOf } from "../../kit/wait.ts";
 import type { Swarm, SwarmNode } from "../../simulation/swarm/swarm.ts";
 import { memberAt, ping, runningSwarm } from "./kit.ts";
 

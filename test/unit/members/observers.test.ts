@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { type MemberRecord, PeerState } from "../../../src/members/member.ts";
 import { Observers } from "../../../src/members/observers.ts";
 import { recordOf } from "../../simulation/swarm/swarm.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 
 const clock = new ManualClock();
 

@@ -7,7 +7,7 @@ import { MemberTable } from "../../../src/members/table.ts";
 import { FAST_PROFILE } from "../../../src/members/timing.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import type { Peers } from "../../../src/rpc/port.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 import { Prng } from "../../simulation/world/prng.ts";
 import { recordOf } from "../../simulation/swarm/swarm.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { type Branch, FanOut } from "../../../src/messaging/fan-out.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 
 type Message = Uint8Array | string;
 

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { ClaimList, type ClaimListOptions } from "../../../src/node/claims/claim-list.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import type { ListedLock } from "../../../src/store/ports.ts";
-import { expectCode } from "../../contract/errors.ts";
+import { expectCode } from "../../kit/errors.ts";
 
 const ROW = { token: 7, writer: "b:1", heartbeatId: "1", ageMs: null, leaseMs: 2_000 };
 const signal = undefined;

@@ -2,10 +2,10 @@ import { expect, test } from "bun:test";
 import { Hedgerow } from "../../../src/node/hedgerow.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { Relay } from "../../process/faults/relay.ts";
-import { appFor } from "../http/serve-node.ts";
+import { appFor } from "../../kit/http/serve-node.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../kit/postgres/server.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { until } from "../../kit/wait.ts";
 
 describeWithPostgres("a node whose PostgreSQL server is gone", () => {
   test("warns once, however many of its leases end", async () => {

@@ -5,9 +5,9 @@ import type { NodeHandler } from "../../../src/node/api.ts";
 import type { Hedgerow } from "../../../src/node/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
-import { TestCluster } from "../rpc/kit/cluster.ts";
-import { failureOf, until } from "../rpc/kit/wait.ts";
-import { start } from "./started.ts";
+import { TestCluster } from "../../kit/rpc/cluster.ts";
+import { failureOf, until } from "../../kit/wait.ts";
+import { start } from "../../kit/started.ts";
 
 /** Starts an application's server, which has its own page at `/`. */
 type Application = (port: number, node: () => NodeHandler | null) => Bun.Server<undefined>;

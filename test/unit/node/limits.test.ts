@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { Hedgerow } from "../../../src/node/hedgerow.ts";
-import { failureOf, until } from "../rpc/kit/wait.ts";
-import { startPair } from "./started.ts";
+import { failureOf, until } from "../../kit/wait.ts";
+import { startPair } from "../../kit/started.ts";
 
 /** Sends a broadcast to the other node. Returns the reply's bytes, or the error's code. */
 async function answerOf(node: Hedgerow, data: Uint8Array): Promise<number | string> {

@@ -5,8 +5,8 @@ import type { Hedgerow } from "../../../src/node/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../../src/peers/memory-network.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
-import { failureOf, until } from "../rpc/kit/wait.ts";
-import { start as startNode, startPair } from "./started.ts";
+import { failureOf, until } from "../../kit/wait.ts";
+import { start as startNode, startPair } from "../../kit/started.ts";
 
 const start = (network: MemoryNetwork, options: HedgerowOptions = {}) =>
   startNode({ store: "none", network, ...options });

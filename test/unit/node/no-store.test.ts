@@ -3,8 +3,8 @@ import { join } from "node:path";
 import type { Hedgerow } from "../../../src/node/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
-import { failureOf, until } from "../rpc/kit/wait.ts";
-import { start as startNode } from "./started.ts";
+import { failureOf, until } from "../../kit/wait.ts";
+import { start as startNode } from "../../kit/started.ts";
 
 const start = (options: HedgerowOptions = {}) =>
   startNode({

@@ -2,7 +2,8 @@ import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
-import { type Node, until } from "../../process/processes.ts";
+import type { Node } from "../../process/processes.ts";
+import { until } from "../../kit/wait.ts";
 import { clusterOf, startNode } from "./source-node.ts";
 
 const FLAGS = ["--lease", "2s", "--tls", "none"];
@@ -43,7 +44,7 @@ test("a cluster stays separate from another one's node at its dead leader's addr
   await leader.exited();
   const stranger = startNode(theirs, { flags: FLAGS, place: leader.place });
   // Until the lease ends, the other nodes take the stranger for their leader.
-  await until("the stranger answers", 10_000, async () => (await stranger.status()) !== null);
+  await until("the stranger answers", async () => (await stranger.status()) !== null, 10_000);
   await Promise.all(rest.map((node) => putThrough(node, node.address)));
   await clusterOf(...rest);
   await clusterOf(stranger);

@@ -6,7 +6,7 @@ import { parseDuration } from "../../../src/node/options/setting-kinds.ts";
 import { checkOptions, type HedgerowOptions } from "../../../src/node/options/options.ts";
 import { optionsOf } from "../../../src/node/options/settings.ts";
 import { memoryNetwork } from "../../../src/peers/memory-network.ts";
-import { failureOf } from "../rpc/kit/wait.ts";
+import { failureOf } from "../../kit/wait.ts";
 
 test("without options a node has the defaults that are documented", () => {
   expect(checkOptions({})).toMatchObject({

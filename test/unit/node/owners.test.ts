@@ -8,7 +8,7 @@ import {
   type HedgerowOptions,
   type OwnedKey,
 } from "../../../src/index.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { until } from "../../kit/wait.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hedgerow-owners-"));
 const store = `sqlite:${join(folder, "test.db")}`;

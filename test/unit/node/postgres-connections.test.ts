@@ -4,7 +4,7 @@ import { PostgresProxy } from "../../kit/postgres/proxy.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../kit/postgres/server.ts";
 import { countBackends, createUser } from "../../kit/postgres/services.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { until } from "../../kit/wait.ts";
 import { startLeader, startNode, untilOneCluster, urlOf } from "./postgres-kit.ts";
 import type { Hedgerow } from "../../../src/node/hedgerow.ts";
 

@@ -1,8 +1,8 @@
 import { Hedgerow } from "../../../src/node/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
+import { until } from "../../kit/wait.ts";
 
 type Host = { readonly host: string };
 
@@ -34,7 +34,7 @@ export async function startLeader(store: string, options: HedgerowOptions = {}) 
 }
 
 /** Waits until the nodes know each other, and agree on the leader. */
-export function untilOneCluster(...nodes: readonly Hedgerow[]): Promise<void> {
+export function untilOneCluster(...nodes: readonly Hedgerow[]): Promise<unknown> {
   const leader = () => nodes.find(({ isLeader }) => isLeader)?.address;
   return until("the nodes form one cluster", () =>
     nodes.every((node) => node.members().length === nodes.length && node.leader === leader()),

@@ -1,13 +1,13 @@
 import { expect, test } from "bun:test";
 import { atEnd } from "../../kit/at-end.ts";
-import { Process, testFolder } from "../cli/process-kit.ts";
+import { Process, testFolder } from "../../kit/cli/process-kit.ts";
 import { Relay } from "../../process/faults/relay.ts";
 import { hasPgBouncer, PgBouncer } from "../../kit/postgres/pooler.ts";
 import { PostgresProxy } from "../../kit/postgres/proxy.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
 import { restoreDump } from "../../kit/postgres/services.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { until } from "../../kit/wait.ts";
 import { startLeader, startNode, untilOneCluster, urlOf } from "./postgres-kit.ts";
 
 const testWithPgBouncer = test.skipIf(!hasPgBouncer);

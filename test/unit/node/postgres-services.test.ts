@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Hedgerow } from "../../../src/node/hedgerow.ts";
-import { cli } from "../cli/cli-kit.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
 import { PostgresProxy, type UnknownParameters } from "../../kit/postgres/proxy.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../kit/postgres/server.ts";
@@ -11,7 +11,7 @@ import {
   refuseSetting,
   WAL_FUNCTIONS,
 } from "../../kit/postgres/services.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { until } from "../../kit/wait.ts";
 import { startLeader, startNode, untilOneCluster, urlOf } from "./postgres-kit.ts";
 
 /** Expects that a lock, a put with its fence, a get and a permit work at each node. */

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { freePorts, inFolder } from "../cli/process-kit.ts";
+import { inFolder } from "../../kit/cli/process-kit.ts";
+import { freePort } from "../../kit/ports.ts";
 import { Hedgerow } from "../../../src/index.ts";
 import { lockRowName } from "../../../src/lease/row-name.ts";
 import { LEADS, Program, programSource } from "./program-kit.ts";
@@ -17,7 +18,7 @@ test.each([
 ])("a lock was left by %s", (_, pid, isTaken) =>
   inFolder(async (folder) => {
     const store = `sqlite:${folder}/cluster.db`;
-    const address = `127.0.0.1:${freePorts(1)}`;
+    const address = `127.0.0.1:${freePort()}`;
     await using node = await Hedgerow.start({ store, address, tls: "none", lease: "30s" });
     await node.put("key", "value");
     const name = lockRowName("hedgerow");

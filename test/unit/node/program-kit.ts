@@ -1,5 +1,7 @@
 import { join } from "node:path";
-import { freePorts, Process, until } from "../cli/process-kit.ts";
+import { Process } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { freePort } from "../../kit/ports.ts";
 
 const LIBRARY = join(import.meta.dir, "../../../src/index.ts");
 
@@ -11,7 +13,7 @@ export const RESIGNED = "resigned";
 export function programSource(body: string): string {
   return `
     import { Hedgerow } from ${JSON.stringify(LIBRARY)};
-    const start = (port = ${freePorts(1)}) => Hedgerow.start({
+    const start = (port = ${freePort()}) => Hedgerow.start({
       store: process.env.STORE ?? "sqlite:cluster.db",
       address: \`127.0.0.1:\${port}\`,
       tls: "none",

@@ -8,8 +8,9 @@ import { yieldRequestRow } from "../../../src/leader/yield-requests.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { openStore } from "../../../src/store/open.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
-import { cli } from "../cli/cli-kit.ts";
-import { type Node, until } from "../../process/processes.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
+import type { Node } from "../../process/processes.ts";
+import { until } from "../../kit/wait.ts";
 import { FIRST_RELEASE, LAST_RELEASE, RELEASES } from "../../kit/released.ts";
 import { clusterOf, startNode } from "./source-node.ts";
 
@@ -124,9 +125,13 @@ test("a node of the first release continues to lead, and can restart, despite re
   released.signal("SIGTERM");
   await released.exited();
   released.start();
-  await until("the node writes again", 10_000, async () => {
-    return (await released.put("key", "value", "second", 1_000)).ok;
-  });
+  await until(
+    "the node writes again",
+    async () => {
+      return (await released.put("key", "value", "second", 1_000)).ok;
+    },
+    10_000,
+  );
 }, 60_000);
 
 test("commands that a node of the first release does not know ask for an update of the node", async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { inFolder } from "../cli/process-kit.ts";
+import { inFolder } from "../../kit/cli/process-kit.ts";
 import { LEADS, Program, programSource } from "./program-kit.ts";
 
 const SAVES = 3;

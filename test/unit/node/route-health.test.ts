@@ -6,10 +6,10 @@ import { ApplicationMonitor } from "../../../src/node/node-route.ts";
 import { HealthCheck } from "../../../src/router/health-check.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
-import { cli } from "../cli/cli-kit.ts";
-import { freePorts } from "../cli/process-kit.ts";
-import { serve } from "../cli/serve-kit.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
+import { freePort } from "../../kit/ports.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { CLIENTS, keysShared, metricOf, newStore, startPod, startService } from "./route-pods.ts";
 
 const { clock } = systemRuntime();
@@ -138,7 +138,7 @@ test("if --route-key is given twice, both sources count, in their order", async 
     port: 0,
     fetch: ({ headers }) => new Response(headers.get("hedgerow-lock")),
   });
-  const route = `${HOST}:${freePorts(1)}`;
+  const route = `${HOST}:${freePort()}`;
   await serve(await temporaryFolder(), [
     ...["--shards", "251", "--route", route, "--route-to", `${HOST}:${service.port}`],
     ...["--route-key", "query:first", "--route-key", "query:second"],

@@ -5,9 +5,9 @@ import type { Hedgerow } from "../../../src/node/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
-import { freePorts } from "../cli/process-kit.ts";
-import { until } from "../rpc/kit/wait.ts";
-import { start } from "./started.ts";
+import { freePort } from "../../kit/ports.ts";
+import { until } from "../../kit/wait.ts";
+import { start } from "../../kit/started.ts";
 
 export type RouteOptions = Omit<NonNullable<HedgerowOptions["route"]>, "listen" | "to">;
 
@@ -23,7 +23,7 @@ export const SHARDS = 31;
 export const newStore = async () => `sqlite:${await temporaryFolder()}/test.db`;
 
 export async function startPod(store: string, to: number, options: RouteOptions): Promise<Pod> {
-  const port = Number(freePorts(1));
+  const port = freePort();
   const warnings: string[] = [];
   const node = await start({
     store,

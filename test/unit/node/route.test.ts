@@ -2,9 +2,9 @@ import { expect, test } from "bun:test";
 import type { Hedgerow } from "../../../src/node/hedgerow.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
-import { freePorts } from "../cli/process-kit.ts";
-import { until } from "../rpc/kit/wait.ts";
-import { start } from "./started.ts";
+import { freePort } from "../../kit/ports.ts";
+import { until } from "../../kit/wait.ts";
+import { start } from "../../kit/started.ts";
 
 /** A node with its application, and the address for clients. */
 interface Pod {
@@ -19,7 +19,7 @@ async function startPod(store: string, name: string): Promise<Pod> {
     fetch: (request) => new Response(`${name} ${request.headers.get("x-shard-key")}`),
   });
   atEnd(() => application.stop(true));
-  const listen = `127.0.0.1:${freePorts(1)}`;
+  const listen = `127.0.0.1:${freePort()}`;
   const route = { listen, to: application.url.href };
   const node = await start({ store, address: "127.0.0.1:0", tls: "none", shards: 251, route });
   return { node, url: `http://${listen}` };
@@ -49,8 +49,8 @@ test("a node whose service does not answer for 5 s warns once, and refuses to sh
   const logger = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
   const shared = { store, address: "127.0.0.1:0", tls: "none", shards: 31, logger } as const;
   const startRoute = (listen: string, to: string) => start({ ...shared, route: { listen, to } });
-  const port = freePorts(1);
-  const service = `127.0.0.1:${freePorts(1)}`;
+  const port = freePort();
+  const service = `127.0.0.1:${freePort()}`;
   for (const to of [`127.0.0.1:${port}`, `http://localhost:${port}`]) {
     await expect(startRoute(`:${port}`, to)).rejects.toThrow("are one address: give your service");
   }

@@ -6,9 +6,9 @@ import { MemberSharder } from "../../../src/node/member-sharder.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { maglev, ring } from "../../../src/hashing/algorithms.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
-import { failureOf, until } from "../rpc/kit/wait.ts";
-import { start as startNode } from "./started.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
+import { failureOf, until } from "../../kit/wait.ts";
+import { start as startNode } from "../../kit/started.ts";
 
 const start = (options: HedgerowOptions = {}) =>
   startNode({ store: "none", tls: "none", address: "127.0.0.1:0", ...options });

@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
-import { describeUnless, missingTools } from "../../process/faults/root.ts";
-import { freePorts, inFolder, until } from "../cli/process-kit.ts";
+import { describeUnless, missingTools } from "../../kit/root.ts";
+import { inFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { freePort, freePortRange } from "../../kit/ports.ts";
 import { Hedgerow } from "../../../src/index.ts";
 import { LEADS, Program, programSource, RESIGNED } from "./program-kit.ts";
 
@@ -18,7 +20,7 @@ async function endLeader(signal: NodeJS.Signals, body = SERVING, ready = LEADS) 
     await program.printed(ready);
     await using next = await Hedgerow.start({
       store: `sqlite:${folder}/cluster.db`,
-      address: `127.0.0.1:${freePorts(1)}`,
+      address: `127.0.0.1:${freePort()}`,
       tls: "none",
       lease: "30s",
     });
@@ -82,7 +84,7 @@ test("a program that handles SIGTERM itself keeps its node until stop()", () =>
 
 test("SIGTERM for a program with two nodes stops both", () =>
   inFolder(async (folder) => {
-    const body = `const nodes = await Promise.all([${freePorts(2)}, ${freePorts(2)}].map(start));
+    const body = `const nodes = await Promise.all([${freePortRange(2)}, ${freePortRange(2)}].map(start));
       console.log("both started");`;
     await using program = await Program.run(folder, programSource(body));
     await program.printed(LEADS);

@@ -1,7 +1,8 @@
 // Nodes that run from source, each in a process of its own.
 import { join } from "node:path";
 import { atEnd } from "../../kit/at-end.ts";
-import { freePlaces, Node, type Place, until } from "../../process/processes.ts";
+import { freePlaces, Node, type Place } from "../../process/processes.ts";
+import { until } from "../../kit/wait.ts";
 
 const PROGRAM = join(import.meta.dir, "../../../src/main.ts");
 
@@ -29,15 +30,19 @@ export function startNode(folder: string, options: SourceNodeOptions = {}): Node
 export async function clusterOf(...expected: Node[]): Promise<Node> {
   const addresses = expected.map(({ address }) => address).sort();
   let leader: Node | undefined;
-  await until(`a cluster of ${addresses}`, 20_000, async () => {
-    const seen = await Promise.all(expected.map((node) => node.status()));
-    leader = expected.find((_, i) => seen[i]?.isLeader);
-    return seen.every(
-      (status) =>
-        status?.leader === leader?.address &&
-        Bun.deepEquals(status?.members?.map(({ address }) => address).sort(), addresses),
-    );
-  }).catch((error: Error) => {
+  await until(
+    `a cluster of ${addresses}`,
+    async () => {
+      const seen = await Promise.all(expected.map((node) => node.status()));
+      leader = expected.find((_, i) => seen[i]?.isLeader);
+      return seen.every(
+        (status) =>
+          status?.leader === leader?.address &&
+          Bun.deepEquals(status?.members?.map(({ address }) => address).sort(), addresses),
+      );
+    },
+    20_000,
+  ).catch((error: Error) => {
     throw new Error([error.message, ...expected.map(({ stderr }) => stderr)].join("\n"));
   });
   return leader as Node;

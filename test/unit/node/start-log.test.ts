@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
 import { realpath } from "node:fs/promises";
 import { join } from "node:path";
-import { Process, testFolder, until } from "../cli/process-kit.ts";
-import { ANY_PORTS, startProcess } from "../cli/serve-kit.ts";
+import { Process, testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { ANY_PORTS, startProcess } from "../../kit/cli/serve-kit.ts";
 
 const IN_POD = { KUBERNETES_SERVICE_HOST: "127.0.0.1" };
 const NO_STORE_WARNING = "no store is given, so each pod is its own cluster";

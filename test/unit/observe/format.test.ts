@@ -7,7 +7,7 @@ import {
   type LogLine,
   oneLine,
 } from "../../../src/observe/format.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 
 const clock = new ManualClock();
 const levels = ["debug", "info", "warn", "error"] as const;

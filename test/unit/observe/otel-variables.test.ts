@@ -2,9 +2,11 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import type { HedgerowOptions } from "../../../src/index.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { freePorts, testFolder, until } from "../cli/process-kit.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
-import { Collector, grpcCollector } from "./collector.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { freePort } from "../../kit/ports.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
+import { Collector, grpcCollector } from "../../kit/observe/collector.ts";
 import { putOverHttp, setVariables, withNode } from "./tracing-kit.ts";
 
 const SAMPLED = "00-0af7651916cd43dd8448eb211c80319c-1111111111111111-01";
@@ -205,7 +207,7 @@ test("a collector that is not on loopback is reached through HTTP_PROXY", async 
     await using node = await Hedgerow.start({ store: "none", network: memoryNetwork(), onBroadcast() {} });
     await node.broadcast("hello");`;
   // 0.0.0.0 is this machine, but does not count as loopback.
-  const collector = `http://0.0.0.0:${freePorts(1)}`;
+  const collector = `http://0.0.0.0:${freePort()}`;
   const env = { HTTP_PROXY: proxy.url, OTEL_EXPORTER_OTLP_ENDPOINT: collector };
   const child = Bun.spawn([process.execPath, "-e", program], { env, timeout: 30_000 });
   expect(await child.exited).toBe(0);

@@ -10,8 +10,9 @@ import {
 } from "@opentelemetry/sdk-trace";
 import { Hedgerow, type HedgerowOptions } from "../../../src/index.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { testFolder, until } from "../cli/process-kit.ts";
-import { Collector } from "./collector.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { Collector } from "../../kit/observe/collector.ts";
 import { setVariables, withNode } from "./tracing-kit.ts";
 
 /** Registers OpenTelemetry's SDK as a program does, until the test ends. Returns a function for the ended spans. */

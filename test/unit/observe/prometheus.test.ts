@@ -3,8 +3,8 @@ import { CallCounts, Histogram } from "../../../src/observe/call-counts.ts";
 import { by, metrics } from "../../../src/observe/families.ts";
 import { prometheusText } from "../../../src/observe/prometheus.ts";
 import { HedgerowError } from "../../../src/errors.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { parseExposition, sampleOf } from "./exposition.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
 
 test("each kind of metric has the specified format", () => {
   const sizes = new Histogram([1, 2.5]);

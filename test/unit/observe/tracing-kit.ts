@@ -4,8 +4,9 @@ import { Hedgerow, type HedgerowOptions, memoryNetwork } from "../../../src/inde
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { inFolder, until } from "../cli/process-kit.ts";
-import { loneApi } from "../http/lone-api.ts";
+import { inFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { loneApi } from "../../kit/http/lone-api.ts";
 
 /** Runs `use` with a node that leads its own cluster. */
 export function withNode(

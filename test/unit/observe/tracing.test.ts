@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { Hedgerow, memoryNetwork } from "../../../src/index.ts";
-import { inFolder, until } from "../cli/process-kit.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
-import { Collector, type Span } from "./collector.ts";
+import { inFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
+import { Collector, type Span } from "../../kit/observe/collector.ts";
 import { putOverHttp, withNode } from "./tracing-kit.ts";
 
 const named = (spans: readonly Span[], name: string) => spans.filter((span) => span.name === name);

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Hedgerow } from "../../../src/node/hedgerow.ts";
-import { testFolder } from "../cli/process-kit.ts";
-import { start } from "../node/started.ts";
-import { failureOf } from "../rpc/kit/wait.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { start } from "../../kit/started.ts";
+import { failureOf } from "../../kit/wait.ts";
 
 test("R8: the library's sendToOwner fails at once in a handler that awaits its own key", async () => {
   const node: Hedgerow = await start({

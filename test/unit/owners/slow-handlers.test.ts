@@ -4,7 +4,7 @@ import type { NodeConfig } from "../../../src/node/config.ts";
 import type { KeyHandler } from "../../../src/owners/key-messages.ts";
 import { DEFAULT_STREAM_LIMITS } from "../../../src/peers/link/limits.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
 import { Story } from "../../simulation/scenarios/world.ts";
 import type { SimulatedNode } from "../../simulation/world/cluster.ts";
 

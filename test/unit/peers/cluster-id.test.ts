@@ -5,7 +5,7 @@ import { ClusterId } from "../../../src/peers/cluster-id.ts";
 import { PeerEndpoint } from "../../../src/peers/endpoint.ts";
 import { ProcessNetwork } from "../../../src/peers/memory-network.ts";
 import { serve } from "../../../src/rpc/port.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 import {
   addressOf,
   append,
@@ -15,10 +15,10 @@ import {
   listen,
   peers,
   runtime,
-} from "../rpc/kit/nodes.ts";
-import { httpServer } from "../rpc/kit/sockets.ts";
-import { echoStream, KIND, texts, textsOf } from "../rpc/kit/streams.ts";
-import { lookedAtLater } from "../rpc/kit/wait.ts";
+} from "../../kit/rpc/nodes.ts";
+import { httpServer } from "../../kit/rpc/sockets.ts";
+import { echoStream, KIND, texts, textsOf } from "../../kit/rpc/streams.ts";
+import { lookedAtLater } from "../../kit/wait.ts";
 
 const LABEL = "table/grün & co";
 

@@ -13,9 +13,9 @@ import {
   echo,
   listen,
   peers,
-} from "../rpc/kit/nodes.ts";
-import { httpServer } from "../rpc/kit/sockets.ts";
-import { failureOf, until } from "../rpc/kit/wait.ts";
+} from "../../kit/rpc/nodes.ts";
+import { httpServer } from "../../kit/rpc/sockets.ts";
+import { failureOf, until } from "../../kit/wait.ts";
 
 /** A listener, a client of it, and the methods of the requests between them. */
 function counted(...routes: PeerRoute[]) {

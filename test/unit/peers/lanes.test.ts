@@ -13,8 +13,8 @@ import {
   echo,
   listen,
   pair,
-} from "../rpc/kit/nodes.ts";
-import { until } from "../rpc/kit/wait.ts";
+} from "../../kit/rpc/nodes.ts";
+import { until } from "../../kit/wait.ts";
 
 const { deliverBroadcast } = PeerService.method;
 const { ping, pingIndirect, sync } = GossipService.method;

@@ -2,8 +2,8 @@ import { expect, test } from "bun:test";
 import { connect } from "node:tls";
 import { HedgerowError } from "../../../src/errors.ts";
 import { clientTls } from "../../../src/tls/tls.ts";
-import { withoutLong } from "../rpc/kit/clock.ts";
-import { TestCluster } from "../rpc/kit/cluster.ts";
+import { withoutLong } from "../../kit/manual-clock.ts";
+import { TestCluster } from "../../kit/rpc/cluster.ts";
 import {
   addressOf,
   bytes,
@@ -14,8 +14,8 @@ import {
   listen,
   pair,
   runtime,
-} from "../rpc/kit/nodes.ts";
-import { failureOf, until } from "../rpc/kit/wait.ts";
+} from "../../kit/rpc/nodes.ts";
+import { failureOf, until } from "../../kit/wait.ts";
 
 function bindFailure(options: { host?: string; port?: number }): HedgerowError {
   try {

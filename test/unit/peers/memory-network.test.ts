@@ -5,8 +5,8 @@ import { type EndpointOptions, PeerEndpoint } from "../../../src/peers/endpoint.
 import { ProcessNetwork } from "../../../src/peers/memory-network.ts";
 import { connectPeers } from "../../../src/peers/peer-clients.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
-import { echoStream, KIND, streamRoute, texts, textsOf } from "../rpc/kit/streams.ts";
-import { failureOf, until } from "../rpc/kit/wait.ts";
+import { echoStream, KIND, streamRoute, texts, textsOf } from "../../kit/rpc/streams.ts";
+import { failureOf, until } from "../../kit/wait.ts";
 
 const { clock } = systemRuntime();
 const ADDRESS = "a:1";

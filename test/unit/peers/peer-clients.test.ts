@@ -10,10 +10,10 @@ import {
   pair,
   peers,
   RecordingLogger,
-} from "../rpc/kit/nodes.ts";
+} from "../../kit/rpc/nodes.ts";
 import { silenceableProxy } from "../rpc/kit/proxy.ts";
-import { httpServer, rawServer } from "../rpc/kit/sockets.ts";
-import { failureOf, until } from "../rpc/kit/wait.ts";
+import { httpServer, rawServer } from "../../kit/rpc/sockets.ts";
+import { failureOf, until } from "../../kit/wait.ts";
 
 const SECURE = [false, true];
 /** The head that nodes of the first release send. */

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import { bytes, deliver, deliverRoute, echo, pair } from "../rpc/kit/nodes.ts";
+import { bytes, deliver, deliverRoute, echo, pair } from "../../kit/rpc/nodes.ts";
 import { silenceableProxy } from "../rpc/kit/proxy.ts";
-import { failureOf } from "../rpc/kit/wait.ts";
+import { failureOf } from "../../kit/wait.ts";
 
 test.each([false, true])(
   "a silent connection is replaced after one timeout (TLS %p)",

@@ -8,13 +8,13 @@ import { envelope } from "../../../src/rpc/envelopes.ts";
 import { connectHandlers, stoppedReason } from "../../../src/http/connect/handlers.ts";
 import { RenewableServer } from "../../../src/rpc/renewable.ts";
 import { clientTls, serverTls, type TlsMaterial } from "../../../src/tls/tls.ts";
-import { TestCluster } from "../rpc/kit/cluster.ts";
+import { TestCluster } from "../../kit/rpc/cluster.ts";
 import { serve } from "../../../src/rpc/port.ts";
 import { unaryRoutes } from "../../../src/rpc/server.ts";
-import { Echo } from "../rpc/kit/echo.ts";
-import { addressOf, atEnd, bytes, RecordingLogger, runtime } from "../rpc/kit/nodes.ts";
-import { httpServer } from "../rpc/kit/sockets.ts";
-import { failureOf, until, untilStill } from "../rpc/kit/wait.ts";
+import { Echo } from "../../kit/rpc/echo.ts";
+import { addressOf, atEnd, bytes, RecordingLogger, runtime } from "../../kit/rpc/nodes.ts";
+import { httpServer } from "../../kit/rpc/sockets.ts";
+import { failureOf, until, untilStill } from "../../kit/wait.ts";
 
 const cluster = new TestCluster();
 const SECURE = [false, true];

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { Application } from "../../../src/router/application.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
-import { expectCode } from "../../contract/errors.ts";
+import { expectCode } from "../../kit/errors.ts";
 
 const LISTENER = `
   const { port } = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });

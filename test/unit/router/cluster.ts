@@ -6,7 +6,8 @@ import { ApplicationMonitor } from "../../../src/node/node-route.ts";
 import { Owners } from "../../../src/owners/owners.ts";
 import { Router, type RouterOptions } from "../../../src/router/router.ts";
 import { MemoryDatabase } from "../../kit/memory-store/database.ts";
-import { atEnd, listen, peers, runtime } from "../rpc/kit/nodes.ts";
+import { atEnd, listen, peers, runtime } from "../../kit/rpc/nodes.ts";
+import { freePort } from "../../kit/ports.ts";
 
 const SHARDS = 31;
 
@@ -133,10 +134,4 @@ export async function startServer(listener: RequestListener): Promise<number> {
     server.close();
   });
   return (server.address() as { port: number }).port;
-}
-
-export function freePort(): number {
-  const listener = Bun.listen({ ...LOCAL, socket: { data() {} } });
-  listener.stop(true);
-  return listener.port;
 }

@@ -1,14 +1,7 @@
 import { expect, test } from "bun:test";
 import type { RequestListener } from "node:http";
-import {
-  freePort,
-  LOCAL,
-  portOf,
-  RoutedCluster,
-  type RoutedNode,
-  startServer,
-  twoNodes,
-} from "./cluster.ts";
+import { LOCAL, portOf, RoutedCluster, type RoutedNode, startServer, twoNodes } from "./cluster.ts";
+import { freePort } from "../../kit/ports.ts";
 
 /** Starts a single node in front of this application. */
 async function startRouted(listener: RequestListener): Promise<RoutedNode> {

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
-import { atEnd } from "../rpc/kit/nodes.ts";
+import { atEnd } from "../../kit/rpc/nodes.ts";
 import { RoutedCluster } from "./cluster.ts";
-import { connectClient, until, VERSIONS } from "./endpoints.ts";
+import { connectClient, VERSIONS } from "./endpoints.ts";
+import { until } from "../../kit/wait.ts";
 
 const SERVICE = `
   const { port } = Bun.serve({

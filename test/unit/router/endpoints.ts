@@ -4,7 +4,7 @@ import type { Field, Fields } from "../../../src/router/http2/hpack.ts";
 import { END, type Stream } from "../../../src/router/http2/stream.ts";
 import { SOCKET_HANDLERS, SocketPipe } from "../../../src/router/pipe.ts";
 import { BodyReader } from "../../../src/rpc/body-reader.ts";
-import { atEnd, runtime } from "../rpc/kit/nodes.ts";
+import { atEnd, runtime } from "../../kit/rpc/nodes.ts";
 import { LOCAL, portOf } from "./cluster.ts";
 
 // Clients and applications that a test moves step by step, and that record what they receive. Heads have the form of
@@ -226,11 +226,4 @@ export async function connectClient(version: Version, port: number): Promise<Sid
   const pipe = await connectPipe(port);
   if (version === "HTTP/1.1") return new Http1Side(pipe);
   return new Http2Side(pipe, new Http2Connection({ pipe, onClosed() {} }).reserve());
-}
-
-/** Waits for the condition. Throws after 10 s. */
-export async function until(isMet: () => unknown): Promise<void> {
-  for (const end = performance.now() + 10_000; !isMet(); await Bun.sleep(1)) {
-    if (performance.now() > end) throw new Error(`this did not happen: ${isMet}`);
-  }
 }

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import * as grpc from "@grpc/grpc-js";
-import { atEnd } from "../rpc/kit/nodes.ts";
+import { atEnd } from "../../kit/rpc/nodes.ts";
 import { type RoutedNode, twoNodes } from "./cluster.ts";
 
 const bytes = {

@@ -6,7 +6,7 @@ import {
   type ServerHttp2Stream,
 } from "node:http2";
 import type { AddressInfo } from "node:net";
-import { atEnd } from "../rpc/kit/nodes.ts";
+import { atEnd } from "../../kit/rpc/nodes.ts";
 import { twoNodes } from "./cluster.ts";
 
 /** Starts an application that responds with the length of the body and its trailers. Returns the port. */

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import type { Peers } from "../../../src/rpc/port.ts";
-import { peers } from "../rpc/kit/nodes.ts";
-import { received } from "../rpc/kit/streams.ts";
+import { peers } from "../../kit/rpc/nodes.ts";
+import { received } from "../../kit/rpc/streams.ts";
 import { LOCAL, portOf, RoutedCluster } from "./cluster.ts";
 
 test("a stopping node waits until other nodes have read its responses", async () => {

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { connect, createServer, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { DEFAULT_STREAM_LIMITS } from "../../../src/peers/link/limits.ts";
-import { atEnd } from "../rpc/kit/nodes.ts";
+import { atEnd } from "../../kit/rpc/nodes.ts";
 import { twoNodes } from "./cluster.ts";
 
 const CONNECTIONS = 5;

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { EventSource } from "eventsource";
-import { atEnd } from "../rpc/kit/nodes.ts";
+import { atEnd } from "../../kit/rpc/nodes.ts";
 import {
   LOCAL,
   portOf,

@@ -3,15 +3,9 @@ import { join } from "node:path";
 import type { Fields } from "../../../src/router/http2/hpack.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { LAST_RELEASE } from "../../kit/released.ts";
-import { freePort } from "./cluster.ts";
-import {
-  connectClient,
-  type Side,
-  startApplication,
-  until,
-  VERSIONS,
-  type Version,
-} from "./endpoints.ts";
+import { freePort } from "../../kit/ports.ts";
+import { until } from "../../kit/wait.ts";
+import { connectClient, type Side, startApplication, VERSIONS, type Version } from "./endpoints.ts";
 
 // Routers in processes of `hedgerow serve`: with signals, and beside the last release.
 

@@ -1,13 +1,14 @@
 import { describe, expect, test } from "bun:test";
 import type { Fields } from "../../../src/router/http2/hpack.ts";
 import type { RouterOptions } from "../../../src/router/router.ts";
-import { freePort, RoutedCluster, type RoutedNode, twoNodes } from "./cluster.ts";
+import { RoutedCluster, type RoutedNode, twoNodes } from "./cluster.ts";
+import { freePort } from "../../kit/ports.ts";
+import { until } from "../../kit/wait.ts";
 import {
   connectClient,
   listenForPipes,
   type Side,
   startApplication,
-  until,
   VERSIONS,
   type Version,
 } from "./endpoints.ts";

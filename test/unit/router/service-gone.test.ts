@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Peers } from "../../../src/rpc/port.ts";
-import { atEnd, peers } from "../rpc/kit/nodes.ts";
+import { atEnd, peers } from "../../kit/rpc/nodes.ts";
 import { RoutedCluster } from "./cluster.ts";
 
 const SERVICE = `

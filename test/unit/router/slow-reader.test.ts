@@ -3,7 +3,8 @@ import { Http2Connection } from "../../../src/router/http2/connection.ts";
 import type { Fields } from "../../../src/router/http2/hpack.ts";
 import { NO_STREAM_SINK, type Stream } from "../../../src/router/http2/stream.ts";
 import { LOCAL, portOf, twoNodes } from "./cluster.ts";
-import { connectPipe, listenForPipes, until } from "./endpoints.ts";
+import { connectPipe, listenForPipes } from "./endpoints.ts";
+import { until } from "../../kit/wait.ts";
 
 const MESSAGE_BYTES = 1_000_000;
 /** Size of the head of a frame with a message. */

@@ -13,10 +13,10 @@ import {
   listenForPipes,
   type Side,
   startApplication,
-  until,
   VERSIONS,
   type Version,
 } from "./endpoints.ts";
+import { until } from "../../kit/wait.ts";
 
 // Random requests go to an application directly, through the owner's router, and through another node's. Client and
 // application must see the same each time. A request depends only on its seed: `SEED=17 bun test FILE` begins with it.

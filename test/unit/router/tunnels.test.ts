@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import type { Pipe } from "../../../src/router/pipe.ts";
 import { twoNodes } from "./cluster.ts";
-import { connectPipe, listenForPipes, until } from "./endpoints.ts";
+import { connectPipe, listenForPipes } from "./endpoints.ts";
+import { until } from "../../kit/wait.ts";
 
 /** One end of a connection, with what it has received. */
 class End {

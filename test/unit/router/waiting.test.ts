@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Peers } from "../../../src/rpc/port.ts";
-import { peers } from "../rpc/kit/nodes.ts";
+import { peers } from "../../kit/rpc/nodes.ts";
 import { LOCAL, portOf, RoutedCluster, twoNodes } from "./cluster.ts";
 
 test("an event stream without a first event follows its key through any number of moves", async () => {

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
 import { createClient } from "../../../src/client/index.ts";
-import { cli } from "../cli/cli-kit.ts";
-import { append, peers } from "./kit/nodes.ts";
-import { httpServer } from "./kit/sockets.ts";
-import { failureOf } from "./kit/wait.ts";
+import { cli } from "../../kit/cli/cli-kit.ts";
+import { append, peers } from "../../kit/rpc/nodes.ts";
+import { httpServer } from "../../kit/rpc/sockets.ts";
+import { failureOf } from "../../kit/wait.ts";
 
 test.each<[string, (request: Request) => HeadersInit]>([
   ["no content type", () => ({})],

@@ -13,8 +13,8 @@ import {
   toBatchError,
   toConnectError,
 } from "../../../src/rpc/errors.ts";
-import { freePort } from "./kit/sockets.ts";
-import { failureOf } from "./kit/wait.ts";
+import { freePort } from "../../kit/ports.ts";
+import { failureOf } from "../../kit/wait.ts";
 
 const codes = Object.keys(ERROR_CODES) as ErrorCode[];
 const leader = { address: "10.0.0.1:8080", token: 1_750_000_000_000_001, released: true };

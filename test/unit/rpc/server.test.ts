@@ -8,8 +8,15 @@ import {
 import { MAX_CALL_BYTES, MAX_TIMEOUT_MS } from "../../../src/rpc/limits.ts";
 import type { PeerListenerOptions } from "../../../src/peers/listener.ts";
 import type { ServedCall } from "../../../src/rpc/port.ts";
-import { addressOf, bytes, deliverRoute, echo, listen, RecordingLogger } from "./kit/nodes.ts";
-import { until } from "./kit/wait.ts";
+import {
+  addressOf,
+  bytes,
+  deliverRoute,
+  echo,
+  listen,
+  RecordingLogger,
+} from "../../kit/rpc/nodes.ts";
+import { until } from "../../kit/wait.ts";
 
 const PROTO = { "content-type": "application/proto" };
 const JSON_TYPE = { "content-type": "application/json" };

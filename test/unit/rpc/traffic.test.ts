@@ -6,11 +6,11 @@ import { ClusterId } from "../../../src/peers/cluster-id.ts";
 import { trafficMetrics } from "../../../src/peers/metrics.ts";
 import { serve } from "../../../src/rpc/port.ts";
 import { type MethodTraffic, Traffic } from "../../../src/rpc/traffic.ts";
-import { parseExposition, sampleOf } from "../observe/exposition.ts";
-import { echoStream, KIND, texts, textsOf } from "./kit/streams.ts";
-import { freePort } from "./kit/sockets.ts";
-import { failureOf, until } from "./kit/wait.ts";
-import { append, bytes, deliver, deliverRoute, pair, peers } from "./kit/nodes.ts";
+import { parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
+import { echoStream, KIND, texts, textsOf } from "../../kit/rpc/streams.ts";
+import { freePort } from "../../kit/ports.ts";
+import { failureOf, until } from "../../kit/wait.ts";
+import { append, bytes, deliver, deliverRoute, pair, peers } from "../../kit/rpc/nodes.ts";
 
 function numbers({ begun, ok, errors, requestBytes, replyBytes }: MethodTraffic) {
   return { begun, ok, errors: Object.fromEntries(errors), requestBytes, replyBytes };

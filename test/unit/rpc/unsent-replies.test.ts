@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { LOOK_EVERY_MS, ReplyReservation, UnsentReplies } from "../../../src/rpc/unsent-replies.ts";
-import { ManualClock } from "./kit/clock.ts";
-import { failureOf } from "./kit/wait.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { failureOf } from "../../kit/wait.ts";
 
 const LIMITS = { connectionBytes: 100_000, totalBytes: 250_000 };
 const PATIENT = { timeoutMs: 5_000 };

@@ -15,7 +15,7 @@ import { SemaphoreTerm } from "../../../src/semaphore/leader/semaphore-term.ts";
 import { SemaphoreServer } from "../../../src/semaphore/leader/semaphore-server.ts";
 import { permitTiming } from "../../../src/semaphore/timing.ts";
 import type { SemaphoreStore } from "../../../src/store/ports.ts";
-import { expectCode } from "../../contract/errors.ts";
+import { expectCode } from "../../kit/errors.ts";
 import { MemoryDatabase } from "../../kit/memory-store/database.ts";
 
 const runtime = systemRuntime();

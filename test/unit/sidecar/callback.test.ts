@@ -3,9 +3,9 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { Operation } from "../../../src/runtime/operation.ts";
 import { WARN_EVERY_MS } from "../../../src/sidecar/callback.ts";
 import { sign } from "../../../src/sidecar/signature.ts";
-import { freePorts } from "../cli/process-kit.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { freePort } from "../../kit/ports.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { until } from "../../kit/wait.ts";
 import { bytes, callback, context, problemOf, runtime, service } from "./kit.ts";
 
 /** The `hedgerow-` headers. */
@@ -158,7 +158,7 @@ test("a stop closes a request in its grace period, and leaves no timer", async (
 test("a dead service gives a clear error, and one warning in half a minute", async () => {
   const schedule = runtime.clock.schedule.bind(runtime.clock);
   const clock = Object.assign(new ManualClock(), { schedule });
-  const url = new URL(`http://127.0.0.1:${freePorts(1)}/@team/messages?key=secret`);
+  const url = new URL(`http://127.0.0.1:${freePort()}/@team/messages?key=secret`);
   const { handle, logger } = callback(url, { runtime: { ...runtime, clock } });
   const fail = async () =>
     expect(await problemOf(handle(bytes("x"), context()))).toBe(
@@ -174,7 +174,7 @@ test("a dead service gives a clear error, and one warning in half a minute", asy
 });
 
 test("a starting service gets the message once it listens", async () => {
-  const port = freePorts(1);
+  const port = freePort();
   const clock = new ManualClock();
   const url = new URL(`http://127.0.0.1:${port}/`);
   const { handle } = callback(url, { runtime: { ...runtime, clock } });

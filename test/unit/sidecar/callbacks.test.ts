@@ -6,10 +6,10 @@ import {
   openCallbacks,
   RELOAD_KEYS_MS,
 } from "../../../src/sidecar/callbacks.ts";
-import { testFolder } from "../cli/process-kit.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
+import { until } from "../../kit/wait.ts";
 import { atEnd, bytes, context, runtime, service } from "./kit.ts";
 
 const KEY = "k".repeat(32);

@@ -3,7 +3,8 @@ import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { sign } from "../../../src/sidecar/signature.ts";
-import { freePorts, until } from "../cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { freePort } from "../../kit/ports.ts";
 import { callback, context } from "./kit.ts";
 
 // Tests the replies and refusals of the examples. test/process runs the examples behind real nodes.
@@ -41,7 +42,7 @@ for (const { language, needs, command } of EXAMPLES) {
       temporary = await mkdtemp(join(tmpdir(), "hedgerow-example-"));
       const keys = join(temporary, "keys");
       await writeFile(keys, `# the old one and the new one\n${OTHER_KEY}\n\n${KEY}`);
-      const port = freePorts(1);
+      const port = freePort();
       url = new URL(`http://127.0.0.1:${port}/send?x=1`);
       child = Bun.spawn(command(port, keys), {
         env: { ...process.env, TMPDIR: temporary },
@@ -112,7 +113,7 @@ for (const { language, needs, command } of EXAMPLES) {
     });
 
     test.skipIf(process.getuid?.() !== 0)("process 1 of a container ends at SIGTERM", async () => {
-      const port = freePorts(1);
+      const port = freePort();
       const own = await mkdtemp(join(tmpdir(), "hedgerow-example-")); // SIGKILL leaves files of open connections
       const outer = Bun.spawn(
         ["unshare", "--pid", "--fork", "--kill-child", ...command(port, join(temporary, "keys"))],

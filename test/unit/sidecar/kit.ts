@@ -3,7 +3,7 @@ import type { MessageContext } from "../../../src/node/api.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { Callback, type CallbackOptions } from "../../../src/sidecar/callback.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
 
 export const runtime = systemRuntime();
 

@@ -1,9 +1,9 @@
 // Real `hedgerow serve` processes before a service whose requests take long, or call the cluster.
 import { expect, test } from "bun:test";
 import { createClient, type HedgerowClient } from "../../../src/client/index.ts";
-import { testFolder } from "../cli/process-kit.ts";
-import { serve } from "../cli/serve-kit.ts";
-import { failureOf, until } from "../rpc/kit/wait.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
+import { failureOf, until } from "../../kit/wait.ts";
 import { bytes, service } from "./kit.ts";
 
 const text = (data: Uint8Array) => new TextDecoder().decode(data);

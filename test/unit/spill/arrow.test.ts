@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { tableFromIPC } from "@uwdata/flechette";
 import { tableFromIPC as apacheTable } from "apache-arrow";
-import { Folder, pour, record, spillOf } from "./kit.ts";
+import { Folder, pour, record, spillOf } from "../../kit/spill.ts";
 
 test("segments from memory and from disk are Arrow files with all records in order, for two libraries", async () => {
   using folder = new Folder();

@@ -6,7 +6,7 @@ import { StoredSegment } from "../../../src/spill/catalog.ts";
 import { MAX_SEGMENT_BYTES } from "../../../src/spill/limits.ts";
 import { Loader } from "../../../src/spill/loader.ts";
 import { Segment } from "../../../src/spill/segment.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 
 function world(limit = 1_000) {
   const clock = new ManualClock();

@@ -6,8 +6,8 @@ import type { Peers } from "../../../src/rpc/port.ts";
 import { Budget } from "../../../src/spill/budget.ts";
 import { isNoticeable, LocalCapacity } from "../../../src/spill/remote/local-capacity.ts";
 import { type PeerCapacity, PeerCapacities } from "../../../src/spill/remote/peer-capacities.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { FakeFiles } from "./kit.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { FakeFiles } from "../../kit/spill.ts";
 
 const MB = 1 << 20;
 const [A, B, C] = ["10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1"] as const;

@@ -5,7 +5,7 @@ import {
   RunningChecksum,
   RunningChecksums,
 } from "../../../src/spill/checksum.ts";
-import { random } from "./kit.ts";
+import { random } from "../../kit/spill.ts";
 
 test("P8: a flipped bit in any 4 KiB of many blocks changes both halves of the checksum", () => {
   const bytes = random(3 * BLOCK + 5_000);

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { outcomeOf, spillOf } from "./kit.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { outcomeOf, spillOf } from "../../kit/spill.ts";
 
 test("an expired or closed store is remembered, and the error has the time", async () => {
   const clock = new ManualClock();

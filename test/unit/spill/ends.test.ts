@@ -14,8 +14,8 @@ import {
   spillOf,
   systemError,
   unlinkedFiles,
-  until,
-} from "./kit.ts";
+} from "../../kit/spill.ts";
+import { until } from "../../kit/wait.ts";
 
 const ON_DISK = { memoryBytes: 0, diskBytes: 1 << 20 };
 

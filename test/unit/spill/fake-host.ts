@@ -6,9 +6,10 @@ import type { SpillLimits } from "../../../src/spill/api.ts";
 import { isRemote } from "../../../src/spill/catalog.ts";
 import type { LocalSpillStore } from "../../../src/spill/local-spill-store.ts";
 import { CALLS, FETCH, KEEP } from "../../../src/spill/remote/wire.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { received } from "../rpc/kit/streams.ts";
-import { pour, type SpillSettings, spillOf, until } from "./kit.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { received } from "../../kit/rpc/streams.ts";
+import { pour, type SpillSettings, spillOf } from "../../kit/spill.ts";
+import { until } from "../../kit/wait.ts";
 
 type Sent = AsyncGenerator<Uint8Array, undefined, undefined>;
 

@@ -3,7 +3,7 @@ import type { RemoteLocation, RemoteSegments } from "../../../src/spill/catalog.
 import type { RemoteLeases } from "../../../src/spill/remote/remote-leases.ts";
 import type { ArrowSegment } from "../../../src/spill/arrow-segment.ts";
 import type { StoreOptions } from "../../../src/spill/local-spill-store.ts";
-import { localStore } from "./kit.ts";
+import { localStore } from "../../kit/spill.ts";
 
 /** A segment that is being sent. */
 export interface Put {

@@ -11,8 +11,9 @@ import {
   holdOnDisk,
 } from "../../../src/spill/remote/hosted-segment.ts";
 import { KEEP } from "../../../src/spill/remote/wire.ts";
-import { received } from "../rpc/kit/streams.ts";
-import { Folder, outcomeOf, spillOf, unlinkedFiles, until } from "./kit.ts";
+import { received } from "../../kit/rpc/streams.ts";
+import { Folder, outcomeOf, spillOf, unlinkedFiles } from "../../kit/spill.ts";
+import { until } from "../../kit/wait.ts";
 
 const BYTES = 4_096;
 

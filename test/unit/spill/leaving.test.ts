@@ -5,7 +5,8 @@ import { isRemote } from "../../../src/spill/catalog.ts";
 import type { LocalSpillStore } from "../../../src/spill/local-spill-store.ts";
 import { FETCH, KEEP } from "../../../src/spill/remote/wire.ts";
 import { storeBesideHost } from "./fake-host.ts";
-import { outcomeOf, pour, record, until } from "./kit.ts";
+import { outcomeOf, pour, record } from "../../kit/spill.ts";
+import { until } from "../../kit/wait.ts";
 import { RECORD_BYTES, SpillCluster } from "./nodes.ts";
 
 interface Scene {

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { checkAll, FakeFiles, Folder, outcomeOf, pour, record, spillOf, until } from "./kit.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { checkAll, FakeFiles, Folder, outcomeOf, pour, record, spillOf } from "../../kit/spill.ts";
+import { until } from "../../kit/wait.ts";
 
 const ON_DISK = { memoryBytes: 0, diskBytes: 1 << 20 };
 

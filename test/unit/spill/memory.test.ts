@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { Folder } from "./kit.ts";
+import { Folder } from "../../kit/spill.ts";
 
 /** Set by `bun run accept`. */
 const LONG = process.env.HEDGEROW_LONG === "1";

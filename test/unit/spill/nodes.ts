@@ -9,9 +9,9 @@ import type { Compression } from "../../../src/spill/limits.ts";
 import type { NoticePublisher } from "../../../src/spill/remote/wire.ts";
 import { Spill } from "../../../src/spill/spill.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { freePorts } from "../cli/process-kit.ts";
-import { withoutLong } from "../rpc/kit/clock.ts";
-import { Folder } from "./kit.ts";
+import { freePort } from "../../kit/ports.ts";
+import { withoutLong } from "../../kit/manual-clock.ts";
+import { Folder } from "../../kit/spill.ts";
 
 export const MB = 1 << 20;
 export const RECORD_BYTES = 1_000;
@@ -119,7 +119,7 @@ export class SpillNode {
   constructor(
     { members, notices, folder }: SpillCluster,
     { patient = false, memoryBytes = 4 * MB, diskBytes = 2 * MB, compression }: NodeSettings,
-    port = freePorts(1), // the stores need the address before the listener is open
+    port = freePort(), // the stores need the address before the listener is open
   ) {
     const runtime = systemRuntime();
     const clock = patient ? withoutLong(runtime.clock) : runtime.clock;

@@ -2,7 +2,8 @@ import { expect, test } from "bun:test";
 import { RoomResponseSchema } from "../../../src/gen/hedgerow/v1/spill_pb.ts";
 import { encode } from "../../../src/rpc/codec.ts";
 import { FETCH, KEEP } from "../../../src/spill/remote/wire.ts";
-import { checkAll, fill, fillUpTo, outcomeOf, pour, record, until } from "./kit.ts";
+import { checkAll, fill, fillUpTo, outcomeOf, pour, record } from "../../kit/spill.ts";
+import { until } from "../../kit/wait.ts";
 import { MB, RECORD_BYTES, SpillCluster, type SpillNode } from "./nodes.ts";
 
 const SMALL = { memoryBytes: 256 << 10, diskBytes: 0 };

@@ -6,7 +6,7 @@ import type { Packed, RemoteSegments } from "../../../src/spill/catalog.ts";
 import { CompressedSegments, pack, unpack } from "../../../src/spill/remote/packing.ts";
 import type { Layout, ArrowSegment } from "../../../src/spill/arrow-segment.ts";
 import { storeBesideHost } from "./fake-host.ts";
-import { checkAll, outcomeOf, pour, random, record } from "./kit.ts";
+import { checkAll, outcomeOf, pour, random, record } from "../../kit/spill.ts";
 import { MB, RECORD_BYTES, SpillCluster, used } from "./nodes.ts";
 
 const never = new AbortController().signal;

@@ -2,10 +2,11 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { SpillStore } from "../../../src/spill/api.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 import { storeBesideHost } from "./fake-host.ts";
 import { FakeRemoteSegments, type Put, storeBeside } from "./fake-remote.ts";
-import { checkAll, FakeFiles, outcomeOf, pour, record, systemError, until } from "./kit.ts";
+import { checkAll, FakeFiles, outcomeOf, pour, record, systemError } from "../../kit/spill.ts";
+import { until } from "../../kit/wait.ts";
 
 const KB = 1 << 10;
 

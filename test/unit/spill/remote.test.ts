@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { checkAll, fill, outcomeOf, pour, record, until, untilRejected } from "./kit.ts";
+import { checkAll, fill, outcomeOf, pour, record, untilRejected } from "../../kit/spill.ts";
+import { until } from "../../kit/wait.ts";
 import { MB, RECORD_BYTES, SpillCluster, used } from "./nodes.ts";
 
 /** Two nodes, and a store of the first one with these records. The rest of them is on the second node. */

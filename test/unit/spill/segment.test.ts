@@ -4,8 +4,8 @@ import { Batch } from "../../../src/spill/batch.ts";
 import { Budget } from "../../../src/spill/budget.ts";
 import { BufferPool, type RecordBuffer } from "../../../src/spill/buffer-pool.ts";
 import { Segment, segmentBytes } from "../../../src/spill/segment.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { checkAll, FakeFiles, localStore, outcomeOf, record } from "./kit.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { checkAll, FakeFiles, localStore, outcomeOf, record } from "../../kit/spill.ts";
 
 /** Fails like a system without memory while `none` is true. */
 class ScarceBuffers extends BufferPool {

@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { SpillStore } from "../../../src/spill/api.ts";
-import type { ManualClock } from "../rpc/kit/clock.ts";
+import type { ManualClock } from "../../kit/manual-clock.ts";
 import { HOST, storeBesideHost } from "./fake-host.ts";
-import { checkAll, outcomeOf, until, untilRejected } from "./kit.ts";
+import { checkAll, outcomeOf, untilRejected } from "../../kit/spill.ts";
+import { until } from "../../kit/wait.ts";
 
 const RECORDS = 4_000;
 const EXPIRY_MS = 30_000;

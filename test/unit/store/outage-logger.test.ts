@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import { type ErrorCode, HedgerowError } from "../../../src/errors.ts";
 import { OutageLogger } from "../../../src/store/outage-logger.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
 
 test("an outage is logged once, and its end once, however many calls fail", async () => {
   const clock = new ManualClock();

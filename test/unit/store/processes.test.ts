@@ -1,9 +1,9 @@
 import { Database } from "bun:sqlite";
 import { beforeEach, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { expectCode } from "../../contract/errors.ts";
+import { expectCode } from "../../kit/errors.ts";
 import { entry as entryOf } from "../../contract/world.ts";
-import { RecordingLogger } from "../rpc/kit/nodes.ts";
+import { RecordingLogger } from "../../kit/rpc/nodes.ts";
 import { type Child, startChild } from "./children.ts";
 import { newPath, openFile } from "./sqlite/kit.ts";
 

@@ -10,7 +10,7 @@ import {
   time,
   utf8,
 } from "../../../src/tls/certificates.ts";
-import { validity } from "../rpc/kit/cluster.ts";
+import { validity } from "../../kit/rpc/cluster.ts";
 
 function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex");

@@ -8,8 +8,8 @@ import { createAuthority } from "../../../src/tls/certificates.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { MemoryDatabase } from "../../kit/memory-store/database.ts";
 import type { TlsMaterial } from "../../../src/tls/tls.ts";
-import { validity } from "../rpc/kit/cluster.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { validity } from "../../kit/rpc/cluster.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 import {
   addressOf,
   atEnd,
@@ -18,7 +18,7 @@ import {
   listen,
   peers,
   RecordingLogger,
-} from "../rpc/kit/nodes.ts";
+} from "../../kit/rpc/nodes.ts";
 
 const runtime = systemRuntime();
 const MINUTE_MS = 60_000;

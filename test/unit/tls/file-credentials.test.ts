@@ -6,11 +6,11 @@ import { openCredentials } from "../../../src/tls/credentials.ts";
 import { RELOAD_FILES_MS } from "../../../src/tls/file-credentials.ts";
 import { bits, oid } from "../../../src/tls/certificates.ts";
 import type { TlsFiles, TlsMaterial } from "../../../src/tls/tls.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
-import { TestCluster, validity } from "../rpc/kit/cluster.ts";
-import { editedCertificate } from "../rpc/kit/edited-certificate.ts";
-import { atEnd, RecordingLogger, runtime } from "../rpc/kit/nodes.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+import { TestCluster, validity } from "../../kit/rpc/cluster.ts";
+import { editedCertificate } from "../../kit/rpc/edited-certificate.ts";
+import { atEnd, RecordingLogger, runtime } from "../../kit/rpc/nodes.ts";
+import { until } from "../../kit/wait.ts";
 
 const cluster = new TestCluster();
 let files: TlsFiles = { cert: "", key: "", ca: "" };

@@ -2,8 +2,8 @@ import { createPrivateKey } from "node:crypto";
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { readCertificates, readKeyPair } from "../../../src/tls/pem.ts";
-import { inFolder } from "../cli/process-kit.ts";
-import { TestCluster } from "../rpc/kit/cluster.ts";
+import { inFolder } from "../../kit/cli/process-kit.ts";
+import { TestCluster } from "../../kit/rpc/cluster.ts";
 
 const cluster = new TestCluster();
 const own = cluster.member("a");

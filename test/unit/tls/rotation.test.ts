@@ -8,7 +8,7 @@ import {
   SETTLING_MS,
 } from "../../../src/tls/authority.ts";
 import { MemoryDatabase } from "../../kit/memory-store/database.ts";
-import { ManualClock } from "../rpc/kit/clock.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 
 function start() {
   const clock = new ManualClock();

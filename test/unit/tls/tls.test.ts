@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
 import { clientTls, type TlsMaterial } from "../../../src/tls/tls.ts";
-import { TestCluster, validity } from "../rpc/kit/cluster.ts";
-import { otherName } from "../rpc/kit/edited-certificate.ts";
-import { addressOf, bytes, deliver, deliverRoute, listen, peers } from "../rpc/kit/nodes.ts";
-import { failureOf } from "../rpc/kit/wait.ts";
+import { TestCluster, validity } from "../../kit/rpc/cluster.ts";
+import { otherName } from "../../kit/rpc/edited-certificate.ts";
+import { addressOf, bytes, deliver, deliverRoute, listen, peers } from "../../kit/rpc/nodes.ts";
+import { failureOf } from "../../kit/wait.ts";
 
 const cluster = new TestCluster();
 const foreign = new TestCluster();

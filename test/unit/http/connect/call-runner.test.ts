@@ -5,8 +5,8 @@ import { publicError } from "../../../../src/rpc/errors.ts";
 import { CallContext } from "../../../../src/http/connect/call-context.ts";
 import { type ReplySink, CallRunner } from "../../../../src/http/connect/call-runner.ts";
 import { EventLoopBudget } from "../../../../src/flow/event-loop-budget.ts";
-import { Echo } from "../../rpc/kit/echo.ts";
-import { runtime } from "../../rpc/kit/nodes.ts";
+import { Echo } from "../../../kit/rpc/echo.ts";
+import { runtime } from "../../../kit/rpc/nodes.ts";
 
 const { clock } = runtime;
 

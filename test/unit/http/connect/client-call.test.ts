@@ -4,8 +4,8 @@ import { silentLogger } from "../../../../src/observe/logger.ts";
 import { chunksOf } from "../../../../src/http/connect/chunks.ts";
 import { mediaTypeOf, openCall } from "../../../../src/http/connect/client-call.ts";
 import { envelope } from "../../../../src/rpc/envelopes.ts";
-import { ManualClock } from "../../rpc/kit/clock.ts";
-import { Echo } from "../../rpc/kit/echo.ts";
+import { ManualClock } from "../../../kit/manual-clock.ts";
+import { Echo } from "../../../kit/rpc/echo.ts";
 
 /** A call of Echo's unary method with these headers. */
 function call(

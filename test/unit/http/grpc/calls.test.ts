@@ -6,9 +6,9 @@ import { HedgerowService } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts"
 import { PeerService } from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { GrpcListener } from "../../../../src/http/grpc/listener.ts";
 import { fromConnectError } from "../../../../src/rpc/errors.ts";
-import { withoutLong } from "../../rpc/kit/clock.ts";
+import { withoutLong } from "../../../kit/manual-clock.ts";
 import { clock, GrpcKit } from "./grpc-kit.ts";
-import { failureOf, lookedAtLater } from "../../rpc/kit/wait.ts";
+import { failureOf, lookedAtLater } from "../../../kit/wait.ts";
 
 async function errorOf(call: Promise<unknown>): Promise<HedgerowError> {
   return fromConnectError((await failureOf(call)) as ConnectError);

@@ -3,8 +3,8 @@ import { connect as connectTcp, type Socket } from "node:net";
 import { expect, test } from "bun:test";
 import { QUIET_MS } from "../../../../src/http/grpc/connections.ts";
 import { GrpcListener } from "../../../../src/http/grpc/listener.ts";
-import { ManualClock } from "../../rpc/kit/clock.ts";
-import { until } from "../../rpc/kit/wait.ts";
+import { ManualClock } from "../../../kit/manual-clock.ts";
+import { until } from "../../../kit/wait.ts";
 
 async function listening() {
   const clock = new ManualClock();

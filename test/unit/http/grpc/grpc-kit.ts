@@ -8,8 +8,8 @@ import type { HedgerowNode } from "../../../../src/node/api.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
 import type { Clock } from "../../../../src/runtime/runtime.ts";
 import { systemClock } from "../../../../src/runtime/system.ts";
-import { fakeNode } from "../fake-node.ts";
-import { loneApi } from "../lone-api.ts";
+import { fakeNode } from "../../../kit/http/fake-node.ts";
+import { loneApi } from "../../../kit/http/lone-api.ts";
 
 export const clock = systemClock();
 

@@ -5,7 +5,7 @@ import {
   Health,
   HealthCheckResponse_ServingStatus as Status,
 } from "../../../../src/gen/grpc/health/v1/health_pb.ts";
-import { failureOf, until } from "../../rpc/kit/wait.ts";
+import { failureOf, until } from "../../../kit/wait.ts";
 import { GrpcKit } from "./grpc-kit.ts";
 
 const SERVICE = "hedgerow.v1.HedgerowService";

@@ -20,10 +20,10 @@ import {
   windowBytes,
 } from "../../../../src/peers/link/limits.ts";
 import { StreamLink } from "../../../../src/peers/link/link.ts";
-import { ManualClock } from "../../rpc/kit/clock.ts";
-import { RecordingLogger } from "../../rpc/kit/nodes.ts";
-import { KIND } from "../../rpc/kit/streams.ts";
-import { until } from "../../rpc/kit/wait.ts";
+import { ManualClock } from "../../../kit/manual-clock.ts";
+import { RecordingLogger } from "../../../kit/rpc/nodes.ts";
+import { KIND } from "../../../kit/rpc/streams.ts";
+import { until } from "../../../kit/wait.ts";
 
 const KB = 1024;
 const MB = KB * KB;

@@ -2,9 +2,9 @@ import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../../src/errors.ts";
 import type { PeerStreamInput } from "../../../../src/rpc/port.ts";
 import { sendOverSocket } from "../../../../src/peers/link/over-socket.ts";
-import { addressOf, listen, peers } from "../../rpc/kit/nodes.ts";
-import { KIND, streamRoute, texts } from "../../rpc/kit/streams.ts";
-import { failureOf, until } from "../../rpc/kit/wait.ts";
+import { addressOf, listen, peers } from "../../../kit/rpc/nodes.ts";
+import { KIND, streamRoute, texts } from "../../../kit/rpc/streams.ts";
+import { failureOf, until } from "../../../kit/wait.ts";
 
 // `each` passes replies on as they arrive, and frees their memory. test/fuzz/stream-lending.test.ts overwrites freed
 // memory.

@@ -16,12 +16,12 @@ import { DEFAULT_STREAM_LIMITS } from "../../../../src/peers/link/limits.ts";
 import { StreamLink } from "../../../../src/peers/link/link.ts";
 import { openLoopback } from "../../../../src/peers/link/loopback.ts";
 import { STREAM_TYPE } from "../../../../src/peers/link/server.ts";
-import { ManualClock } from "../../rpc/kit/clock.ts";
-import { atEnd, listen, pair, peers, runtime } from "../../rpc/kit/nodes.ts";
+import { ManualClock } from "../../../kit/manual-clock.ts";
+import { atEnd, listen, pair, peers, runtime } from "../../../kit/rpc/nodes.ts";
 import { silenceableProxy } from "../../rpc/kit/proxy.ts";
-import { rawServer } from "../../rpc/kit/sockets.ts";
-import { KIND, streamRoute } from "../../rpc/kit/streams.ts";
-import { until } from "../../rpc/kit/wait.ts";
+import { rawServer } from "../../../kit/rpc/sockets.ts";
+import { KIND, streamRoute } from "../../../kit/rpc/streams.ts";
+import { until } from "../../../kit/wait.ts";
 
 // Large messages are sent without a copy. A transport must therefore send a message before it asks for the next one.
 

@@ -4,11 +4,11 @@ import { HedgerowError } from "../../../../src/errors.ts";
 import { serveStream, type PeerStreamInput, type StreamRoute } from "../../../../src/rpc/port.ts";
 import { DEFAULT_STREAM_LIMITS, type StreamLimits } from "../../../../src/peers/link/limits.ts";
 import { sleep } from "../../../../src/runtime/operation.ts";
-import { cluster, pair, runtime } from "../../rpc/kit/nodes.ts";
+import { cluster, pair, runtime } from "../../../kit/rpc/nodes.ts";
 import { silenceableProxy } from "../../rpc/kit/proxy.ts";
-import { freePort } from "../../rpc/kit/sockets.ts";
-import { echoStream, KIND, streamRoute, texts, textsOf } from "../../rpc/kit/streams.ts";
-import { failureOf, until, untilStill } from "../../rpc/kit/wait.ts";
+import { freePort } from "../../../kit/ports.ts";
+import { echoStream, KIND, streamRoute, texts, textsOf } from "../../../kit/rpc/streams.ts";
+import { failureOf, until, untilStill } from "../../../kit/wait.ts";
 
 const SECURE = [false, true];
 const CHUNK = new Uint8Array(64 * 1024);

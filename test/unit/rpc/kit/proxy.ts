@@ -1,5 +1,5 @@
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { atEnd } from "./nodes.ts";
+import { atEnd } from "../../../kit/rpc/nodes.ts";
 
 /** A proxy for a listener. After `silence` it drops all data, but keeps the connections open. */
 export async function silenceableProxy(port: number) {

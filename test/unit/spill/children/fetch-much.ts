@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import type { Compression } from "../../../../src/spill/limits.ts";
 import { spillBesideHost } from "../fake-host.ts";
-import { checkAll, clock, pour, record } from "../kit.ts";
+import { checkAll, clock, pour, record } from "../../../kit/spill.ts";
 
 const MB = 1_000_000;
 const RECORDS = 100_000;

@@ -6,12 +6,12 @@ import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { openPostgres } from "../../../../src/store/postgres/open.ts";
 import { schemaScript } from "../../../../src/store/postgres/ddl.ts";
 import { atEnd } from "../../../kit/at-end.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { entry, type FullStore, takeFence } from "../../../contract/world.ts";
-import { start } from "../../node/started.ts";
+import { start } from "../../../kit/started.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { type PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
-import { until } from "../../rpc/kit/wait.ts";
+import { until } from "../../../kit/wait.ts";
 import { openTables } from "./kit.ts";
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `k${i}`);

@@ -3,7 +3,7 @@ import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { openStore } from "../../../../src/store/open.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
 

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
 import { Relay } from "../../../process/faults/relay.ts";
 import { entry } from "../../../contract/world.ts";
-import { start } from "../../node/started.ts";
+import { start } from "../../../kit/started.ts";
 import { NarrowRelay } from "../../../kit/postgres/narrow-relay.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { sharedPostgres } from "../../../kit/postgres/server.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Fence } from "../../../../src/store/ports.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { entry, type FullStore, takeFence } from "../../../contract/world.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";

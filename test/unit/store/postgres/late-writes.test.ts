@@ -1,14 +1,14 @@
 import { describe, expect, test } from "bun:test";
 import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
 import { atEnd } from "../../../kit/at-end.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { entry, type FullStore, takeFence, WRITER } from "../../../contract/world.ts";
-import { start } from "../../node/started.ts";
+import { start } from "../../../kit/started.ts";
 import { LateRelay } from "../../../kit/postgres/late-relay.ts";
 import { hasPgBouncer, PgBouncer } from "../../../kit/postgres/pooler.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
-import { until } from "../../rpc/kit/wait.ts";
+import { until } from "../../../kit/wait.ts";
 import { openTables } from "./kit.ts";
 
 /** Runs a call whose statement with the text "withheld" is withheld, until the call has ended with an unknown outcome. */

@@ -8,11 +8,11 @@ import { ConnectionPool } from "../../../../src/store/postgres/pool.ts";
 import { qualifyTables } from "../../../../src/store/postgres/tables.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { Relay } from "../../../process/faults/relay.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { entry } from "../../../contract/world.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { type PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
-import { until } from "../../rpc/kit/wait.ts";
+import { until } from "../../../kit/wait.ts";
 import { openTables } from "./kit.ts";
 
 /** Opens the table `NAME_log` of the shared server through a relay, and writes the first version of a key. */
@@ -36,7 +36,7 @@ async function hold(server: PostgresServer, statement: string): Promise<() => Pr
 }
 
 /** Waits until `count` other statements wait for a lock. `table` occurs near their start. */
-function blocked(server: PostgresServer, table: string, count: number): Promise<void> {
+function blocked(server: PostgresServer, table: string, count: number): Promise<unknown> {
   const query = `SELECT count(*)::int AS count FROM pg_stat_activity
     WHERE wait_event_type = 'Lock' AND query LIKE '%"${table}"%' AND pid <> pg_backend_pid()`;
   return until(`${count} wait`, async () => (await server.sql(query))[0]?.count === count);

@@ -4,7 +4,7 @@ import { entry, type FullStore } from "../../../contract/world.ts";
 import { hasPgBouncer, PgBouncer } from "../../../kit/postgres/pooler.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
-import { until } from "../../rpc/kit/wait.ts";
+import { until } from "../../../kit/wait.ts";
 import { openTables } from "./kit.ts";
 
 const KEYS = 40_000;

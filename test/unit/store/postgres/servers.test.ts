@@ -4,7 +4,7 @@ import type { ServerHistory, Store } from "../../../../src/store/ports.ts";
 import { openPostgres } from "../../../../src/store/postgres/open.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { Relay } from "../../../process/faults/relay.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { entry } from "../../../contract/world.ts";
 import { PostgresProxy } from "../../../kit/postgres/proxy.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";

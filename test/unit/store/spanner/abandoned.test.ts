@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { HedgerowError } from "../../../../src/errors.ts";
 import { Grpc } from "../../../../src/store/spanner/errors.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { ENDS, FakeWorld, outcome, refusal } from "./fake.ts";
 
 /** Whether the next call reuses a session. */

@@ -4,7 +4,7 @@ import { Grpc } from "../../../../src/store/spanner/errors.ts";
 import { spannerLocks } from "../../../../src/store/spanner/lock.ts";
 import { spannerLog } from "../../../../src/store/spanner/log.ts";
 import { keySet } from "../../../../src/store/spanner/values.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { entry } from "../../../contract/world.ts";
 import { type Call, COMMIT_MICROS, FakeWorld, type Script, settled } from "./fake.ts";
 

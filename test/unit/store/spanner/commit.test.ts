@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { Grpc } from "../../../../src/store/spanner/errors.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { COMMIT_MICROS, ENDS, FakeWorld, MUTATIONS, outcome, refusal } from "./fake.ts";
 
 /** Codes after which a commit certainly did nothing, with the codes of the errors. */

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import type { ConnectionOptions } from "../../../../src/store/spanner/connection.ts";
 import { Grpc } from "../../../../src/store/spanner/errors.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { COMMIT_MICROS, FakeSpanner, FakeWorld, outcome } from "./fake.ts";
 
 const State = { IDLE: 0, CONNECTING: 1, READY: 2, TRANSIENT_FAILURE: 3 };

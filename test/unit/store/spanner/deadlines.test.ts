@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import type { CallOptions } from "../../../../src/runtime/runtime.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { FakeWorld, type Method, MUTATIONS, settled } from "./fake.ts";
 
 /** A call of each kind, with its calls to Spanner in order. */

@@ -4,7 +4,7 @@ import type { SpannerClient } from "../../../../src/store/spanner/client.ts";
 import { Connection, type ConnectionOptions } from "../../../../src/store/spanner/connection.ts";
 import { Grpc } from "../../../../src/store/spanner/errors.ts";
 import { deleteRows, type Mutation } from "../../../../src/store/spanner/values.ts";
-import { ManualClock } from "../../rpc/kit/clock.ts";
+import { ManualClock } from "../../../kit/manual-clock.ts";
 import { FakeStream } from "./stream.ts";
 
 export type Method =

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { Grpc } from "../../../../src/store/spanner/errors.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { type Call, FakeSpanner, FakeWorld, outcome, settled } from "./fake.ts";
 
 const SILENT_MS = 1_500;

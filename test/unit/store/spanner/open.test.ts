@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
 import { tablesOf } from "../../../../src/store/spanner/ddl.ts";
 import { openSpanner } from "../../../../src/store/spanner/open.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { entry, type FullStore } from "../../../contract/world.ts";
-import { ManualClock } from "../../rpc/kit/clock.ts";
+import { ManualClock } from "../../../kit/manual-clock.ts";
 import { COMMIT_MICROS, FakeSpanner, outcome, settled } from "./fake.ts";
 
 const TABLES = { lockTable: "locktable", logTable: "logtable" };

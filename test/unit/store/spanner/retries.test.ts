@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import type { HedgerowError } from "../../../../src/errors.ts";
 import { Grpc, grpcCode } from "../../../../src/store/spanner/errors.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { type Call, COMMIT_MICROS, FakeWorld, outcome, refusal } from "./fake.ts";
 
 const sessionGone = () => refusal(Grpc.NOT_FOUND, "Session");

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { Grpc } from "../../../../src/store/spanner/errors.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { COMMIT_MICROS, FakeWorld, outcome, settled } from "./fake.ts";
 
 /** Creates a world with a transaction whose commit and rollback get no response. */

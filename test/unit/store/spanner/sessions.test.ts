@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import type { CallOptions } from "../../../../src/runtime/runtime.ts";
 import { Grpc } from "../../../../src/store/spanner/errors.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { FakeWorld, outcome, refusal, settled } from "./fake.ts";
 
 const MAX_SESSIONS = 64;

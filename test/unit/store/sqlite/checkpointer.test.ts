@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { RecordingLogger } from "../../rpc/kit/nodes.ts";
+import { RecordingLogger } from "../../../kit/rpc/nodes.ts";
 import { scriptPath, startCommand } from "../children.ts";
 import { newPath, openFile } from "./kit.ts";
 

@@ -4,7 +4,7 @@ import { chmodSync, existsSync, mkdirSync, renameSync, statSync, writeFileSync }
 import { dirname, join, resolve } from "node:path";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { openStore } from "../../../../src/store/open.ts";
-import { expectCode } from "../../../contract/errors.ts";
+import { expectCode } from "../../../kit/errors.ts";
 import { entry } from "../../../contract/world.ts";
 import { scriptPath, startCommand } from "../children.ts";
 import { newPath, openFile } from "./kit.ts";

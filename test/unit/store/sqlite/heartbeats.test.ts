@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import type { Connection } from "../../../../src/store/sqlite/connection.ts";
 import { HeartbeatWriter } from "../../../../src/store/sqlite/heartbeats.ts";
-import { ManualClock } from "../../rpc/kit/clock.ts";
+import { ManualClock } from "../../../kit/manual-clock.ts";
 
 test("releases at the same moment share one timer, so their transactions do not block the event loop", async () => {
   const clock = new ManualClock();

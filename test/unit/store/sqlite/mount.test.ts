@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describeMount, findMount, warnOfMount } from "../../../../src/store/sqlite/mount.ts";
-import { RecordingLogger } from "../../rpc/kit/nodes.ts";
+import { RecordingLogger } from "../../../kit/rpc/nodes.ts";
 
 const MOUNTS = `1 1 0:2 / / rw - rootfs rootfs rw
 28 1 254:0 / / rw,relatime - ext4 /dev/vda rw

@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
 import { leaseTiming } from "../../../../../src/lease/timing.ts";
-import { freePorts, inFolder, Process, until } from "../../../cli/process-kit.ts";
+import { inFolder, Process } from "../../../../kit/cli/process-kit.ts";
+import { until } from "../../../../kit/wait.ts";
+import { freePortRange } from "../../../../kit/ports.ts";
 import {
   type FaultyWorld,
   faultyWorld,
@@ -30,7 +32,7 @@ class Served implements AsyncDisposable {
     private readonly folder: string,
     private readonly path: string,
   ) {
-    const port = freePorts(2);
+    const port = freePortRange(2);
     this.peer = `127.0.0.1:${port}`;
     this.#http = `127.0.0.1:${port + 1}`;
   }

@@ -3,9 +3,9 @@ import { type ErrorCode, HedgerowError } from "../../../../../src/errors.ts";
 import type { CallOptions } from "../../../../../src/runtime/runtime.ts";
 import type { Fence } from "../../../../../src/store/ports.ts";
 import { atEnd } from "../../../../kit/at-end.ts";
-import { expectCode } from "../../../../contract/errors.ts";
+import { expectCode } from "../../../../kit/errors.ts";
 import { connectFull, entry, type FullStore, takeFence } from "../../../../contract/world.ts";
-import { until } from "../../../rpc/kit/wait.ts";
+import { until } from "../../../../kit/wait.ts";
 import {
   type Duration,
   expectWithin,

@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
-import { cli } from "../../../cli/cli-kit.ts";
-import { freePorts, inFolder, Process, until } from "../../../cli/process-kit.ts";
+import { cli } from "../../../../kit/cli/cli-kit.ts";
+import { inFolder, Process } from "../../../../kit/cli/process-kit.ts";
+import { until } from "../../../../kit/wait.ts";
+import { freePortRange } from "../../../../kit/ports.ts";
 import { freshDatabase } from "../../../../kit/spanner/database.ts";
 import { finish, GoContender } from "../../../../kit/spanner/go-contender.ts";
 import { GO_ID, GO_LEASE_MS, insertGoRow, NAME } from "../../../../kit/spanner/go-kit.ts";
@@ -22,7 +24,7 @@ describeWithEmulator("a node on a database of the Go system", () => {
       await go.put("k", "with spaces");
 
       await inFolder(async (folder) => {
-        const port = freePorts(2);
+        const port = freePortRange(2);
         const peer = `127.0.0.1:${port}`;
         const http = `127.0.0.1:${port + 1}`;
         const node = new Process(

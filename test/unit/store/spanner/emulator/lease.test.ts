@@ -1,6 +1,6 @@
 import { expect } from "bun:test";
 import { leaseTiming } from "../../../../../src/lease/timing.ts";
-import { until } from "../../../cli/process-kit.ts";
+import { until } from "../../../../kit/wait.ts";
 import {
   expectWithin,
   realTimeTests,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import type { Finding } from "../../../../../src/observe/finding.ts";
 import { NODE_PERMISSIONS } from "../../../../../src/store/spanner/doctor.ts";
-import { freePorts } from "../../../cli/process-kit.ts";
+import { freePort } from "../../../../kit/ports.ts";
 import {
   type Answers,
   EMPTY_DATABASE,
@@ -83,8 +83,8 @@ describe("doctor", () => {
 });
 
 test("a refused connection is reported in one line at once", async () => {
-  const host = `127.0.0.1:${freePorts(1)}`;
-  const listeners = ["--http-addr", "127.0.0.1:0", "--peer-addr", `127.0.0.1:${freePorts(1)}`];
+  const host = `127.0.0.1:${freePort()}`;
+  const listeners = ["--http-addr", "127.0.0.1:0", "--peer-addr", `127.0.0.1:${freePort()}`];
   for (const argv of [
     ["schema", "apply"],
     ["serve", ...listeners],

@@ -3,7 +3,7 @@ import { DatabaseAdminClient } from "@google-cloud/spanner-api";
 import { systemRuntime } from "../../../../../src/runtime/system.ts";
 import { openStore } from "../../../../../src/store/open.ts";
 import { ddlStatements } from "../../../../../src/store/spanner/ddl.ts";
-import { freePorts } from "../../../cli/process-kit.ts";
+import { freePort } from "../../../../kit/ports.ts";
 import {
   changeSchema,
   deleteInstance,
@@ -208,7 +208,7 @@ describeWithEmulator("serve on a database that is not ready", () => {
     cliOn(
       await sharedEmulator(),
       ...["serve", "--store", `spanner:${path}`, ...flags],
-      ...["--http-addr", "127.0.0.1:0", "--peer-addr", `127.0.0.1:${freePorts(1)}`],
+      ...["--http-addr", "127.0.0.1:0", "--peer-addr", `127.0.0.1:${freePort()}`],
     );
 
   test("names the missing parts in one line, with the command that creates them", async () => {

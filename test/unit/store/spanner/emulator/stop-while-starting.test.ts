@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { AUTHORITY_KEY } from "../../../../../src/tls/authority.ts";
-import { freePorts, inFolder, Process } from "../../../cli/process-kit.ts";
+import { inFolder, Process } from "../../../../kit/cli/process-kit.ts";
+import { freePortRange } from "../../../../kit/ports.ts";
 import { freshDatabase, GO_SYSTEM_TABLES } from "../../../../kit/spanner/database.ts";
 import { TcpProxy } from "../../../../kit/spanner/proxy.ts";
 import { describeWithEmulator } from "../../../../kit/spanner/rule.ts";
@@ -13,7 +14,7 @@ describeWithEmulator("while a node starts", () => {
       await using database = await freshDatabase(GO_SYSTEM_TABLES);
       await using proxy = await TcpProxy.before(database.host);
       const { passed } = proxy.loseReplyTo(AUTHORITY_KEY);
-      const port = freePorts(2);
+      const port = freePortRange(2);
       const peer = ["--peer-addr", `127.0.0.1:${port}`];
       const http = ["--http-addr", `127.0.0.1:${port + 1}`];
       const argv = ["serve", ...peer, ...http, "--store", `spanner:${database.path}`];

@@ -1,13 +1,30 @@
-/** Resolves when `condition` is true. Throws after `timeoutMs`. */
-export async function until(
+type Condition<T> = () => T | Promise<T>;
+
+const DEFAULT_WITHIN_MS = 25_000;
+const LONGEST_PAUSE_MS = 10;
+
+/**
+ * Returns the first truthy result of `condition`. Throws if there is none within `withinMs`. The error names `what`, or
+ * else quotes the condition.
+ */
+export function until<T>(
   what: string,
-  condition: () => boolean | Promise<boolean>,
-  timeoutMs = 20_000,
-): Promise<void> {
-  const giveUpAt = Date.now() + timeoutMs;
-  while (!(await condition())) {
-    if (Date.now() > giveUpAt) throw new Error(`not within ${timeoutMs} ms: ${what}`);
-    await Bun.sleep(2);
+  condition: Condition<T>,
+  withinMs?: number,
+): Promise<NonNullable<T>>;
+export function until<T>(condition: Condition<T>, withinMs?: number): Promise<NonNullable<T>>;
+export async function until<T>(
+  what: string | Condition<T>,
+  condition?: Condition<T> | number,
+  withinMs = DEFAULT_WITHIN_MS,
+): Promise<NonNullable<T>> {
+  if (typeof what !== "string") return until(String(what), what, condition as number | undefined);
+  const deadline = performance.now() + withinMs;
+  for (let attempt = 0; ; attempt++) {
+    const met = await (condition as Condition<T>)();
+    if (met) return met;
+    if (performance.now() > deadline) throw new Error(`${what}: not within ${withinMs} ms`);
+    await Bun.sleep(Math.min(LONGEST_PAUSE_MS, 1 + attempt / 4));
   }
 }
 

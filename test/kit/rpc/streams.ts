@@ -1,12 +1,7 @@
-import { StreamOpeningSchema } from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
-import { freeBufferPart } from "../../../../src/runtime/free-buffer.ts";
-import type {
-  Received,
-  PeerStreamInput,
-  StreamKind,
-  StreamRules,
-} from "../../../../src/rpc/port.ts";
-import { type ServedStream, serveStream } from "../../../../src/rpc/port.ts";
+import { StreamOpeningSchema } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
+import { freeBufferPart } from "../../../src/runtime/free-buffer.ts";
+import type { Received, PeerStreamInput, StreamKind, StreamRules } from "../../../src/rpc/port.ts";
+import { type ServedStream, serveStream } from "../../../src/rpc/port.ts";
 
 export const KIND: StreamKind<typeof StreamOpeningSchema> = {
   name: "test",

@@ -1,18 +1,19 @@
 import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type ErrorCode, HedgerowError } from "../../../src/errors.ts";
-import { silentLogger } from "../../../src/observe/logger.ts";
-import { RateLimitedWarner } from "../../../src/observe/rate-limited-warner.ts";
-import type { ScratchFile, ScratchFiles } from "../../../src/runtime/scratch.ts";
-import { systemClock } from "../../../src/runtime/system.ts";
-import { systemScratch } from "../../../src/runtime/system-scratch.ts";
-import type { SpillStore } from "../../../src/spill/api.ts";
-import { Budget } from "../../../src/spill/budget.ts";
-import { BufferPool } from "../../../src/spill/buffer-pool.ts";
-import { completeLimits } from "../../../src/spill/limits.ts";
-import { LocalSpillStore, type StoreOptions } from "../../../src/spill/local-spill-store.ts";
-import { Spill, type SpillOptions } from "../../../src/spill/spill.ts";
+import { type ErrorCode, HedgerowError } from "../../src/errors.ts";
+import { silentLogger } from "../../src/observe/logger.ts";
+import { RateLimitedWarner } from "../../src/observe/rate-limited-warner.ts";
+import type { ScratchFile, ScratchFiles } from "../../src/runtime/scratch.ts";
+import { systemClock } from "../../src/runtime/system.ts";
+import { systemScratch } from "../../src/runtime/system-scratch.ts";
+import type { SpillStore } from "../../src/spill/api.ts";
+import { Budget } from "../../src/spill/budget.ts";
+import { BufferPool } from "../../src/spill/buffer-pool.ts";
+import { completeLimits } from "../../src/spill/limits.ts";
+import { LocalSpillStore, type StoreOptions } from "../../src/spill/local-spill-store.ts";
+import { Spill, type SpillOptions } from "../../src/spill/spill.ts";
+import { until } from "./wait.ts";
 
 export const clock = systemClock();
 
@@ -156,18 +157,6 @@ export async function checkAll(store: SpillStore, bytes = 100, from = 0): Promis
     }
   }
   return i - from;
-}
-
-/** Waits until the condition holds. */
-export async function until(
-  condition: () => boolean | Promise<boolean>,
-  ms = 20_000,
-): Promise<void> {
-  const deadline = performance.now() + ms;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`not within ${ms} ms: ${condition}`);
-    await Bun.sleep(5);
-  }
 }
 
 /** The result of a call, or the code of its HedgerowError. */

@@ -1,4 +1,4 @@
-import type { Clock } from "../../../../src/runtime/runtime.ts";
+import type { Clock } from "../../src/runtime/runtime.ts";
 
 /** A clock with timers. The test moves it. */
 export class ManualClock implements Clock {

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { atEnd } from "../../kit/at-end.ts";
+import { atEnd } from "../at-end.ts";
 
 const MAIN = join(import.meta.dir, "../../../src/main.ts");
 
@@ -49,21 +49,6 @@ async function collect(
   for await (const chunk of stream) take(decoder.decode(chunk, { stream: true }));
 }
 
-/** Returns the first true result of `condition`. Throws an error with `what` if there is none in time. */
-export async function until<T>(
-  what: string,
-  condition: () => T | Promise<T>,
-  withinMs = 25_000,
-): Promise<NonNullable<T>> {
-  const deadline = performance.now() + withinMs;
-  for (;;) {
-    const met = await condition();
-    if (met) return met;
-    if (performance.now() > deadline) throw new Error(`${what}: not within ${withinMs} ms`);
-    await Bun.sleep(10);
-  }
-}
-
 /** A new folder, which is removed when the test ends. */
 export async function testFolder(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "hedgerow-cli-test-"));
@@ -78,24 +63,6 @@ export async function inFolder<T>(use: (folder: string) => Promise<T>): Promise<
     return await use(folder);
   } finally {
     await rm(folder, { recursive: true, force: true });
-  }
-}
-
-/** The first of `count` successive ports that are free now. */
-export function freePorts(count: number): number {
-  for (;;) {
-    const first = 20_000 + Math.floor(Math.random() * 12_000);
-    const ports = Array.from({ length: count }, (_, index) => first + index);
-    if (ports.every(isFree)) return first;
-  }
-}
-
-function isFree(port: number): boolean {
-  try {
-    Bun.listen({ hostname: "127.0.0.1", port, socket: { data() {} } }).stop(true);
-    return true;
-  } catch {
-    return false;
   }
 }
 

@@ -1,4 +1,3 @@
-import { freePorts } from "../../cli/process-kit.ts";
 import { atEnd } from "./nodes.ts";
 
 export interface RawServer {
@@ -56,9 +55,4 @@ export function httpServer(fetch: (request: Request) => Response | Promise<Respo
   const server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
   atEnd(() => server.stop(true));
   return `127.0.0.1:${server.port}`;
-}
-
-/** A local port without a listener. */
-export function freePort(): number {
-  return freePorts(1); // outside the range that the kernel gives to connections
 }

@@ -1,8 +1,8 @@
-import { atEnd } from "../../kit/at-end.ts";
-import { Hedgerow } from "../../../src/node/hedgerow.ts";
-import type { HedgerowOptions } from "../../../src/node/options/options.ts";
-import { memoryNetwork } from "../../../src/peers/memory-network.ts";
-import { until } from "../rpc/kit/wait.ts";
+import { atEnd } from "./at-end.ts";
+import { Hedgerow } from "../../src/node/hedgerow.ts";
+import type { HedgerowOptions } from "../../src/node/options/options.ts";
+import { memoryNetwork } from "../../src/peers/memory-network.ts";
+import { until } from "./wait.ts";
 
 /** Starts a node, which is stopped when the test is over. */
 export async function start(options: HedgerowOptions): Promise<Hedgerow> {

@@ -1,5 +1,6 @@
-import { atEnd } from "../../kit/at-end.ts";
-import { Process, until } from "./process-kit.ts";
+import { atEnd } from "../at-end.ts";
+import { Process } from "./process-kit.ts";
+import { until } from "../wait.ts";
 
 /** Listeners at free ports. */
 export const ANY_PORTS = ["--peer-addr", "127.0.0.1:0", "--http-addr", "127.0.0.1:0"];

@@ -1,6 +1,6 @@
 import { createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
-import { atEnd } from "../../kit/at-end.ts";
+import { atEnd } from "../at-end.ts";
 
 interface Attribute {
   readonly key: string;

@@ -5,7 +5,7 @@ import {
   type DeliverRequestSchema,
   type DeliverResponseSchema,
   file_hedgerow_v1_peer,
-} from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
+} from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 
 type Method<Kind> = {
   methodKind: Kind;

@@ -2,8 +2,8 @@ import {
   createAuthority,
   issueCertificate,
   type KeyAndCertificate,
-} from "../../../../src/tls/certificates.ts";
-import type { TlsMaterial } from "../../../../src/tls/tls.ts";
+} from "../../../src/tls/certificates.ts";
+import type { TlsMaterial } from "../../../src/tls/tls.ts";
 
 const DAY_MS = 86_400_000;
 

@@ -1,23 +1,23 @@
-import { PeerService } from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
-import { type Logger, silentLogger } from "../../../../src/observe/logger.ts";
+import { PeerService } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
+import { type Logger, silentLogger } from "../../../src/observe/logger.ts";
 import {
   type PeerListener,
   type PeerListenerOptions,
   startPeerListener,
-} from "../../../../src/peers/listener.ts";
+} from "../../../src/peers/listener.ts";
 import {
   connectPeers,
   type PeerClients,
   type PeersOptions,
-} from "../../../../src/peers/peer-clients.ts";
-import { type PeerHandler, type PeerRoute, serve } from "../../../../src/rpc/port.ts";
-import { systemRuntime } from "../../../../src/runtime/system.ts";
-import { atEnd } from "../../../kit/at-end.ts";
+} from "../../../src/peers/peer-clients.ts";
+import { type PeerHandler, type PeerRoute, serve } from "../../../src/rpc/port.ts";
+import { systemRuntime } from "../../../src/runtime/system.ts";
+import { atEnd } from "../at-end.ts";
 import { TestCluster } from "./cluster.ts";
 import type {
   DeliverRequestSchema,
   DeliverResponseSchema,
-} from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
+} from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 
 export const runtime = systemRuntime();
 export { atEnd };

@@ -1,12 +1,6 @@
 import { createPrivateKey, sign, X509Certificate } from "node:crypto";
-import {
-  bits,
-  type Der,
-  NODE_DNS_NAME,
-  sequence,
-  tagged,
-} from "../../../../src/tls/certificates.ts";
-import type { TlsMaterial } from "../../../../src/tls/tls.ts";
+import { bits, type Der, NODE_DNS_NAME, sequence, tagged } from "../../../src/tls/certificates.ts";
+import type { TlsMaterial } from "../../../src/tls/tls.ts";
 import type { TestCluster } from "./cluster.ts";
 
 /** Header bytes of a DER element with 256 to 65,535 bytes: the tag, 0x82 and the length. */

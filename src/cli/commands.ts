@@ -30,6 +30,10 @@ export const COMMANDS: Readonly<Record<string, Listed | Group>> = {
         summary: "create what is missing in the database",
         load: () => import("./commands/schema-apply.ts"),
       },
+      upgrade: {
+        summary: "allow deletes, expiry and transactions in an existing log",
+        load: () => import("./commands/schema-upgrade.ts"),
+      },
     },
   },
   ca: {

@@ -10,6 +10,7 @@ import type { OpenedStore, StoreReport, TableNames } from "../../store/adapter.t
 import { adapterFor, NO_STORE, openStore } from "../../store/open.ts";
 import type { LockRow, Store } from "../../store/ports.ts";
 import { durationText } from "../values.ts";
+import { checkLogFormat } from "./log-format.ts";
 import { takesConnections } from "./network.ts";
 
 const PING_TIMEOUT_MS = 2_000;
@@ -31,15 +32,25 @@ export async function checkStore(question: StoreQuestion, runtime: Runtime): Pro
       "none: nobody leads; members, broadcasts, sharders and spill stores do without; serve takes it with --tls files or none";
     return { findings: [fine("store", says)], writtenMs: null, leader: null };
   }
-  const open = () => inspectStore(question, runtime);
-  return adapterFor(spec).check(spec, { lockTable, logTable, runtime, open });
+  let format: readonly Finding[] = [];
+  const open = async () => {
+    await using stack = new AsyncDisposableStack();
+    const store = await openStore(spec, { ...question, runtime, lockedMs: PING_TIMEOUT_MS });
+    stack.defer(() => store.close());
+    const opened = await inspectStore(store, question, runtime);
+    format = await checkLogFormat(store, { timeoutMs: PING_TIMEOUT_MS });
+    return opened;
+  };
+  const report = await adapterFor(spec).check(spec, { lockTable, logTable, runtime, open });
+  return { ...report, findings: [...report.findings, ...format] };
 }
 
-/** Opens the store like a node, reads the leader, and closes the store. */
-async function inspectStore(question: StoreQuestion, runtime: Runtime): Promise<OpenedStore> {
-  await using stack = new AsyncDisposableStack();
-  const store = await openStore(question.spec, { ...question, runtime, lockedMs: PING_TIMEOUT_MS });
-  stack.defer(() => store.close());
+/** Measures the store's speed, and reads the leader. */
+async function inspectStore(
+  store: Store,
+  question: StoreQuestion,
+  runtime: Runtime,
+): Promise<OpenedStore> {
   const started = runtime.clock.now();
   await store.ping({ timeoutMs: PING_TIMEOUT_MS });
   const pingMs = Math.ceil(runtime.clock.now() - started);

@@ -2,6 +2,7 @@ import { HedgerowError } from "../../errors.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
 import type { TableNames } from "../adapter.ts";
+import { raiseFormatSetting } from "../format-setting.ts";
 import { Admin } from "./admin.ts";
 import { makeClient } from "./client.ts";
 import { Connection } from "./connection.ts";
@@ -9,6 +10,7 @@ import { checkTableNames } from "./ddl.ts";
 import { missingResource } from "./errors.ts";
 import { type Inspection, inspectSchema } from "./inspect.ts";
 import { type DatabasePath, parsePath, type SpannerLocation } from "./path.ts";
+import { spannerSettings } from "./settings.ts";
 
 const DEFAULT_TIMEOUT_MS = 600_000;
 /** Maximum number of inspections. Each inspection but the last finds missing parts. */
@@ -17,7 +19,7 @@ const MAX_LOOKS = 10;
 /**
  * Creates what the database lacks: tables, columns, the index and the database itself. Creates an instance only on
  * the emulator, since elsewhere it costs money. Returns what was added, as in `table locktable`. Can be repeated, and
- * run from several places at once.
+ * run from several places at once. Tables that it creates together get the newest log format.
  *
  * Throws `store_failed` if something existing would have to be changed, and `timeout` after 10 minutes by default.
  * Spanner completes work that it has begun.
@@ -26,7 +28,7 @@ export async function applySchema(
   options: TableNames & SpannerLocation & { readonly runtime: Runtime },
   call: CallOptions,
 ): Promise<string[]> {
-  const { path, emulatorHost, runtime } = options;
+  const { path, emulatorHost, runtime, lockTable, logTable } = options;
   const database = parsePath(path);
   checkTableNames(options);
   using operation = new Operation(runtime.clock, "schema apply", call, DEFAULT_TIMEOUT_MS);
@@ -35,7 +37,12 @@ export async function applySchema(
   const client = await operation.race(makeClient(emulatorHost));
   await using connection = new Connection({ client, database: path, runtime });
   try {
-    return await converge(database, () => inspectSchema(connection, options, { signal }), admin);
+    const inspect = () => inspectSchema(connection, options, { signal });
+    const added = await converge(database, inspect, admin);
+    if ([lockTable, logTable].every((table) => added.includes(`table ${table}`))) {
+      await raiseFormatSetting(spannerSettings(connection, lockTable), false, { signal });
+    }
+    return added;
   } catch (error) {
     const { ended } = operation;
     if (!admin.hasBegun || ended === null || error !== ended) throw error;

@@ -2,8 +2,7 @@ import { HedgerowError } from "../../errors.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { OpenOptions, TableNames } from "../adapter.ts";
 import { databaseId } from "../calls.ts";
-import { checkSetting, settingRow } from "../limits.ts";
-import type { SettingStore, Store } from "../ports.ts";
+import type { Store } from "../ports.ts";
 import { makeClient, type SpannerClient } from "./client.ts";
 import { Connection } from "./connection.ts";
 import { checkSchema } from "./inspect.ts";
@@ -11,8 +10,8 @@ import { spannerLocks } from "./lock.ts";
 import { spannerLog } from "./log.ts";
 import { parsePath, type SpannerLocation } from "./path.ts";
 import { spannerSemaphores } from "./semaphores.ts";
+import { spannerSettings } from "./settings.ts";
 import { spannerShards } from "./shards.ts";
-import { insertOrUpdate, statement } from "./values.ts";
 
 /**
  * Opens a Spanner database whose tables exist. Throws `invalid_argument` for an invalid path or table name,
@@ -81,28 +80,6 @@ function spannerStore(
 
     async close() {
       await Promise.all([lockConnection.close(), connection.close()]);
-    },
-  };
-}
-
-/** Settings as rows of the lock table with only a writer. */
-function spannerSettings(connection: Connection, lockTable: string): SettingStore {
-  return {
-    async read(name, options = {}) {
-      const sql = `SELECT writer FROM \`${lockTable}\` WHERE name = @name`;
-      const query = statement(sql, { name: settingRow(name) });
-      const [[writer = null] = []] = await connection.query("read a setting", options, query);
-      return writer;
-    },
-
-    async change(name, from, to, options = {}) {
-      const row = checkSetting(name, to);
-      return connection.readWrite("change a setting", options, async (transaction) => {
-        const [[writer = null] = []] = await transaction.read(lockTable, [row], ["writer"]);
-        if (writer !== from) return writer;
-        transaction.write(insertOrUpdate(lockTable, { name: row, writer: to }));
-        return to;
-      });
     },
   };
 }

@@ -1,7 +1,8 @@
 import type { Database } from "bun:sqlite";
 import { statSync } from "node:fs";
 import type { TableNames } from "../adapter.ts";
-import type { TableNameRules } from "../limits.ts";
+import { LOG_FORMAT_SETTING, NEW_TABLES_FORMAT } from "../format-setting.ts";
+import { settingRow, type TableNameRules } from "../limits.ts";
 import { fileError } from "./errors.ts";
 
 /** "HDGR" in the header of each of Hedgerow's files. */
@@ -57,6 +58,8 @@ export function checkOwner(database: Database, path: string): boolean {
 
 /** Creates missing tables. SCHEMA.md explains their design. */
 export function createTables(database: Database, { lockTable, logTable }: TableNames): void {
+  const existing = "SELECT 1 FROM sqlite_schema WHERE name COLLATE NOCASE IN (?, ?)";
+  const areNew = database.query(existing).get(lockTable, logTable) === null;
   database.run(`CREATE TABLE IF NOT EXISTS ${META_TABLE} (
     name TEXT PRIMARY KEY, value INTEGER NOT NULL) STRICT, WITHOUT ROWID`);
   database.run(`CREATE TABLE IF NOT EXISTS "${lockTable}" (
@@ -70,6 +73,10 @@ export function createTables(database: Database, { lockTable, logTable }: TableN
       `CREATE UNIQUE INDEX IF NOT EXISTS "${logTable}_by_id" ON "${logTable}" (id, key)`,
     );
     database.run(`CREATE INDEX IF NOT EXISTS "${logTable}_by_key" ON "${logTable}" (key)`);
+    if (areNew) {
+      const setting = [settingRow(LOG_FORMAT_SETTING), NEW_TABLES_FORMAT];
+      database.run(`INSERT INTO "${lockTable}" (name, writer) VALUES (?, ?)`, setting);
+    }
   }
   database.run(`PRAGMA application_id = ${APPLICATION_ID}`);
   database.run(`PRAGMA user_version = ${SCHEMA_VERSION}`);

@@ -1,4 +1,6 @@
 import type { Clock } from "../../../src/runtime/runtime.ts";
+import { LOG_FORMAT_SETTING, NEW_TABLES_FORMAT } from "../../../src/store/format-setting.ts";
+import { settingRow } from "../../../src/store/limits.ts";
 import type { LogAbilities, Store, StoredEntry } from "../../../src/store/ports.ts";
 import type { LockTable } from "./lock-table.ts";
 import { memoryStore } from "./store.ts";
@@ -19,6 +21,7 @@ export class MemoryDatabase {
     locks?: LockTable,
   ) {
     this.#tables = new MemoryTables(clock, locks);
+    this.locks.setSetting(settingRow(LOG_FORMAT_SETTING), NEW_TABLES_FORMAT);
   }
 
   /** Creates a store for one node. `log` false: without a log table. Default true. */

@@ -240,3 +240,41 @@ describeWithEmulator("serve on a database that is not ready", () => {
     }
   });
 });
+
+describeWithEmulator("the log's format", () => {
+  async function storedFormat(path: string): Promise<unknown> {
+    await using sql = new Sql(await sharedEmulator(), path);
+    const rows = await sql.query(
+      "SELECT writer FROM locktable WHERE ENDS_WITH(name, '/log-format')",
+    );
+    return rows[0]?.[0];
+  }
+
+  test("tables that schema apply creates have format 2, and still allow Go readers", async () => {
+    await using database = await unused();
+    await apply(database.path);
+    expect(await storedFormat(database.path)).toBe("2");
+  });
+
+  test("tables of the Go system keep their format until schema upgrade, which never lowers it", async () => {
+    await using database = await freshDatabase();
+    const { host, path } = database;
+    const upgrade = async (...flags: string[]) => {
+      const { code } = await cliOn(
+        host,
+        "schema",
+        "upgrade",
+        "--store",
+        `spanner:${path}`,
+        ...flags,
+      );
+      expect(code).toBe(0);
+      return storedFormat(path);
+    };
+    await apply(path);
+    expect(await storedFormat(path)).toBeUndefined();
+    expect(await upgrade()).toBe("2");
+    expect(await upgrade("--no-go-readers")).toBe("2 no-go-readers");
+    expect(await upgrade()).toBe("2 no-go-readers");
+  });
+});

@@ -1,0 +1,26 @@
+import { checkSetting, settingRow } from "../limits.ts";
+import type { SettingStore } from "../ports.ts";
+import type { Connection } from "./connection.ts";
+import { insertOrUpdate, statement } from "./values.ts";
+
+/** Settings as rows of the lock table with only a writer. */
+export function spannerSettings(connection: Connection, lockTable: string): SettingStore {
+  return {
+    async read(name, options = {}) {
+      const sql = `SELECT writer FROM \`${lockTable}\` WHERE name = @name`;
+      const query = statement(sql, { name: settingRow(name) });
+      const [[writer = null] = []] = await connection.query("read a setting", options, query);
+      return writer;
+    },
+
+    async change(name, from, to, options = {}) {
+      const row = checkSetting(name, to);
+      return connection.readWrite("change a setting", options, async (transaction) => {
+        const [[writer = null] = []] = await transaction.read(lockTable, [row], ["writer"]);
+        if (writer !== from) return writer;
+        transaction.write(insertOrUpdate(lockTable, { name: row, writer: to }));
+        return to;
+      });
+    },
+  };
+}

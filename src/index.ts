@@ -70,5 +70,12 @@ export type { SpillBatch } from "./spill/batch.ts";
 export type { KeyHistory, ReadLimit, StoredEntry } from "./store/ports.ts";
 export type { KeyHandler, OwnedKey } from "./owners/key-messages.ts";
 export type { KeySet, OwnedChange, OwnedObserver } from "./owners/owners.ts";
-export type { LeaderTerm } from "./tasks/node-tasks.ts";
-export type { ScheduledJob, ScheduledRun } from "./tasks/schedule.ts";
+export type {
+  LeaderTerm,
+  RunInfo,
+  RunOutcome,
+  ScheduledJob,
+  ScheduledRun,
+  ScheduleInfo,
+  ScheduleOptions,
+} from "./tasks/api.ts";

@@ -133,6 +133,42 @@ type MethodExamples = {
   claims: Methods["claims"];
   /**
    * @example
+   * const { schedules } = await client.schedules({});
+   * for (const { name, runs } of schedules) console.log(name, runs[0]?.outcome);
+   */
+  schedules: Methods["schedules"];
+  /**
+   * @example
+   * const { runs } = await client.scheduleRuns({ name: "report" });
+   */
+  scheduleRuns: Methods["scheduleRuns"];
+  /**
+   * @example
+   * for (const { name, runs } of (await client.schedules({})).schedules) {
+   *   if (runs[0]?.outcome === "failed") await client.runSchedule({ name });
+   * }
+   */
+  runSchedule: Methods["runSchedule"];
+  /**
+   * @example
+   * const schedule = { name: "report", cron: "30 2 * * *", timeZone: "Europe/Berlin" };
+   * const { run, token, declared } = await client.acquireRun({ ...schedule, wait: { seconds: 1n } });
+   */
+  acquireRun: Methods["acquireRun"];
+  /**
+   * @example
+   * const { run, token } = await client.acquireRun({ name: "report", cron: "30 2 * * *", wait: { seconds: 0n } });
+   * if (run) await client.renewRun({ name: "report", token }); // again after each quarter of the lease
+   */
+  renewRun: Methods["renewRun"];
+  /**
+   * @example
+   * const { run, token } = await client.acquireRun({ name: "report", cron: "30 2 * * *", wait: { seconds: 0n } });
+   * if (run) await client.finishRun({ name: "report", token, outcome: "ok" });
+   */
+  finishRun: Methods["finishRun"];
+  /**
+   * @example
    * async function* requests() {
    *   yield { name: "orders", records: [new TextEncoder().encode("order 1")] };
    * }

@@ -21,6 +21,8 @@ const IDEMPOTENCY: Readonly<Record<Exclude<Method, "put">, Idempotency>> = {
   spillRead: "none",
   spillStats: "none",
   claims: "none",
+  schedules: "none",
+  scheduleRuns: "none",
   keepHold: "same",
   // At worst, a lock without a holder stays locked until its lease expires.
   acquireLock: "same",
@@ -28,6 +30,11 @@ const IDEMPOTENCY: Readonly<Record<Exclude<Method, "put">, Idempotency>> = {
   // An owner has one permit, and a repeated call extends it.
   acquireSemaphore: "same",
   releaseSemaphore: "same",
+  // At worst, an attempt without a client counts as crashed when its lease expires.
+  acquireRun: "same",
+  renewRun: "same",
+  finishRun: "same",
+  runSchedule: "twice",
   send: "twice",
   sendToOwner: "twice",
   broadcast: "twice",

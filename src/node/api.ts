@@ -5,8 +5,13 @@ import type { OwnedObserver } from "../owners/owners.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { SpillLimits, SpillStore } from "../spill/api.ts";
 import type { StoredEntry } from "../store/ports.ts";
-import type { LeaderTerm } from "../tasks/node-tasks.ts";
-import type { ScheduledJob } from "../tasks/schedule.ts";
+import type {
+  LeaderTerm,
+  RunInfo,
+  ScheduledJob,
+  ScheduleInfo,
+  ScheduleOptions,
+} from "../tasks/api.ts";
 import type * as types from "./api-types.ts";
 
 export type * from "./api-types.ts";
@@ -380,18 +385,44 @@ export interface ClusterTasks {
    */
   whileLeader(task: (term: LeaderTerm) => unknown): () => void;
   /**
-   * Runs `job` at the times of a cron expression, once in the whole cluster. If the node that runs the job crashes,
-   * another node runs it again, with `attempt` 2. If no node was running at several scheduled times, only the last run
-   * is made up for.
+   * Runs `job` at the times of a cron expression, once in the whole cluster. If the node that runs the job stops or
+   * crashes, another node runs it again, with `attempt` 2. If no node was running at several scheduled times, only the
+   * last run is made up for. A job that throws is logged, and recorded as `failed`.
    *
-   * Times are in the time zone of the process, which must be the same on all nodes. The schedule uses a lock and a
-   * key, both named `schedule/` plus its name. The schedule ends on this node when you call the returned function.
-   * Throws `invalid_argument`.
+   * The expression and zone of the node that started last count for all nodes, from that start on. The schedule uses a
+   * lock and a key, both named `schedule/` plus its name, and keys that begin with `__schedule/`. The returned function
+   * ends the schedule on this node, as a stop does. Throws `invalid_argument`.
    *
    * @example
-   * node.schedule("report", "30 2 * * *", ({ time, attempt }) => {
-   *   console.log("report of", time, "attempt", attempt);
-   * });
+   * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };
+   * node.schedule("report", "30 2 * * *", ({ time }) => console.log("report of", time), options);
    */
-  schedule(name: string, cron: string, job: ScheduledJob): () => void;
+  schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): () => void;
+  /**
+   * Lists the schedules of the whole cluster, sorted by name.
+   *
+   * @example
+   * for (const { name, next, runs } of await node.schedules()) console.log(name, next, runs[0]?.outcome);
+   */
+  schedules(options?: CallOptions): Promise<ScheduleInfo[]>;
+  /**
+   * Returns the last 100 entries of a schedule's history, newest first; none for an unknown schedule.
+   *
+   * @example
+   * for (const { time, attempt, outcome, error } of await node.runs("report")) console.log(time, attempt, outcome, error);
+   */
+  runs(name: string, options?: CallOptions): Promise<RunInfo[]>;
+  /**
+   * Runs a schedule's job once, now, in any process that declares the schedule. Resolves when the run has begun. The
+   * run is not repeated after a failure or a crash, and does not change the schedule's next time.
+   *
+   * Throws `taken` while the job runs, `not_found` for an unknown schedule, `no_handler` if no process begins the run
+   * within 5 s, and `not_supported` if the schedule has a `legacyHolder`.
+   *
+   * @example
+   * for (const { name, runs } of await node.schedules()) {
+   *   if (runs[0]?.outcome === "failed") await node.runSchedule(name);
+   * }
+   */
+  runSchedule(name: string, options?: CallOptions): Promise<RunInfo>;
 }

@@ -20,6 +20,8 @@ const CALLBACK: Kind = ["a function", (given) => typeof given === "function"];
 /** The arguments and options of all methods. Those with the same name are of the same kind. */
 const KINDS = {
   addresses: TEXTS,
+  attempts: NUMBER,
+  catchUp: YES_NO,
   cron: TEXT,
   data: [
     "a string or a Uint8Array",
@@ -35,6 +37,7 @@ const KINDS = {
       isObject(given) && isText(Reflect.get(given, "name")) && isText(Reflect.get(given, "token")),
   ],
   fromId: TEXT,
+  graceMs: MILLISECONDS,
   id: TEXT,
   ifVersion: TEXT,
   // A lone string or Uint8Array is rejected: it would be sent character by character, or byte by byte.
@@ -73,6 +76,7 @@ const KINDS = {
   ],
   task: CALLBACK,
   timeoutMs: MILLISECONDS,
+  timeZone: TEXT,
   value: TEXT,
 } as const satisfies Record<string, Kind>;
 
@@ -100,6 +104,14 @@ export const STREAM_BROADCAST_OPTIONS: Names = [...STREAM_OPTIONS, "skipSelf", "
 export const LOCK_OPTIONS: Names = ["leaseMs"];
 export const PERMIT_OPTIONS: Names = [...CALL_OPTIONS, "owner", "detached"];
 export const SPILL_LIMITS: Names = ["memoryBytes", "diskBytes", "expiryMs"];
+export const SCHEDULE_OPTIONS: Names = [
+  "timeZone",
+  "attempts",
+  "retries",
+  "timeoutMs",
+  "catchUp",
+  "graceMs",
+];
 export const METRICS_OPTIONS: Names = ["openMetrics"];
 export const OBSERVE_OPTIONS: Names = ["participantsOnly"];
 

@@ -24,6 +24,7 @@ import { Semaphores } from "../semaphore/semaphores.ts";
 import { Spill } from "../spill/spill.ts";
 import type { Store } from "../store/ports.ts";
 import { NodeTasks } from "../tasks/node-tasks.ts";
+import { Schedules } from "../tasks/schedules.ts";
 import type * as api from "./api.ts";
 import type { NodeConfig } from "./config.ts";
 import { ClusterReporter } from "./cluster-report.ts";
@@ -65,7 +66,7 @@ interface NodePart {
 /** The parts that the client API uses beside the library's methods. */
 export interface ClientParts extends Pick<
   Core,
-  "claims" | "holds" | "locks" | "owners" | "semaphores"
+  "claims" | "holds" | "locks" | "owners" | "schedules" | "semaphores"
 > {
   readonly reporter: Pick<ClusterReporter, "report">;
 }
@@ -90,6 +91,7 @@ export class Core {
   readonly messaging: Messaging;
   readonly streams: Streams;
   readonly tasks: NodeTasks;
+  readonly schedules: Schedules;
   readonly spill: Spill;
   readonly holds: HoldDirectory;
   readonly reporter: ClusterReporter;
@@ -214,9 +216,13 @@ export class Core {
     this.messaging = this.#add(new Messaging({ ...config, ...shared }));
     this.streams = this.#add(new Streams({ ...config, ...shared }));
     const { locks, log } = this;
-    this.tasks = this.#add(
-      new NodeTasks({ ...shared, lockName, locks, log, owners: () => this.owners }),
-    );
+    this.tasks = this.#add(new NodeTasks({ ...shared, lockName, owners: () => this.owners }));
+    this.schedules =
+      store === null
+        ? missingPart("a schedule")
+        : this.#add(
+            new Schedules({ ...shared, name: config.name, locks, log, lockRows: store.lock }),
+          );
     this.spill = this.#add(
       new Spill({
         clock,
@@ -313,7 +319,7 @@ export class Core {
   }
 
   async metrics(): Promise<Family[]> {
-    const { memberSideMetrics, storeMetrics } = await import("./metrics.ts");
+    const { memberSideMetrics, storeMetrics, taskMetrics } = await import("./metrics.ts");
     const members = memberSideMetrics({
       gossip: this.#gossip,
       observers: this.#observers,
@@ -324,7 +330,8 @@ export class Core {
     if (election === null) return members;
     const { lease, leader } = election;
     const shards = this.#owners?.keeper.stats ?? {};
-    return [...members, ...storeMetrics({ lease, leader, log, locks, semaphores, shards })];
+    const stored = storeMetrics({ lease, leader, log, locks, semaphores, shards });
+    return [...members, ...stored, ...taskMetrics(this.tasks, this.schedules)];
   }
 
   get state(): api.PeerStateName {
@@ -402,15 +409,15 @@ export class Core {
       this.#gossip.become(PeerState.TERMINATING);
     }
     this.#running = false;
-    const tasksEnded = this.tasks.stop();
     const { election } = this;
     if (election === null) return;
+    const tasksEnded = [this.tasks.stop(), this.schedules.stop()].filter((ended) => ended !== null);
     const withdrawn = election.stopMonitoring();
     const handedOver = this.#owners?.stop();
     // The node keeps its lease and locks until its tasks have ended.
-    if (tasksEnded !== null) {
+    if (tasksEnded.length > 0) {
       this.#awaitsTasks = true;
-      await tasksEnded;
+      await Promise.all(tasksEnded);
       this.#awaitsTasks = false;
     }
     const unlocked = this.locks.stop();

@@ -13,6 +13,7 @@ const NODE_CALLS = [
   "broadcast",
   "lock",
   "semaphore",
+  "run_schedule",
   "join",
   "change_state",
 ] as const;

@@ -18,8 +18,13 @@ import { startLog } from "./start-log.ts";
 import { traceStream } from "./tracing.ts";
 import type { OwnedKey } from "../owners/key-messages.ts";
 import type { OwnedObserver } from "../owners/owners.ts";
-import type { LeaderTerm } from "../tasks/node-tasks.ts";
-import type { ScheduledJob } from "../tasks/schedule.ts";
+import type {
+  LeaderTerm,
+  RunInfo,
+  ScheduledJob,
+  ScheduleInfo,
+  ScheduleOptions,
+} from "../tasks/api.ts";
 
 /** Maximum milliseconds that a stop waits for calls in progress. */
 const DRAIN_MS = 2_000;
@@ -271,10 +276,31 @@ export class Hedgerow implements api.HedgerowNode {
     return outsideTraces(() => this.core.tasks.whileLeader(task));
   }
 
-  schedule(name: string, cron: string, job: ScheduledJob): () => void {
+  schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): () => void {
     if (this.#stopping !== null) throw stopped();
-    given.check("schedule", { name, cron, job });
-    return outsideTraces(() => this.core.tasks.schedule(name, cron, job));
+    given.check("schedule", { name, cron, job }, options, given.SCHEDULE_OPTIONS);
+    return outsideTraces(() => this.core.schedules.add(name, cron, job, options));
+  }
+
+  schedules(options?: CallOptions): Promise<ScheduleInfo[]> {
+    return this.#call("get", () => {
+      given.check("schedules", {}, options, given.CALL_OPTIONS);
+      return this.core.schedules.admin.list(options);
+    });
+  }
+
+  runs(name: string, options?: CallOptions): Promise<RunInfo[]> {
+    return this.#call("get", () => {
+      given.check("runs", { name }, options, given.CALL_OPTIONS);
+      return this.core.schedules.admin.runs(name, options);
+    });
+  }
+
+  runSchedule(name: string, options?: CallOptions): Promise<RunInfo> {
+    return this.#call("run_schedule", () => {
+      given.check("runSchedule", { name }, options, given.CALL_OPTIONS);
+      return this.core.schedules.admin.runNow(name, options);
+    });
   }
 
   handler(): api.NodeHandler {

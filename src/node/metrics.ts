@@ -11,6 +11,9 @@ import type { ShardStats } from "../owners/keeper.ts";
 import { trafficMetrics } from "../peers/metrics.ts";
 import type { Semaphores } from "../semaphore/semaphores.ts";
 import type { Spill } from "../spill/spill.ts";
+import type { NodeTasks } from "../tasks/node-tasks.ts";
+import { OUTCOMES } from "../tasks/schedule-state.ts";
+import type { Schedules } from "../tasks/schedules.ts";
 import type { PeerStateName } from "./api.ts";
 import type { NodeCounts } from "./counts.ts";
 import { memberInfo } from "./member-info.ts";
@@ -140,6 +143,27 @@ export function storeMetrics(measured: MeasuredStore): Family[] {
       How often this node got a shard (gained) and gave one up (lost).
     counter hedgerow_shard_sessions_lost_total ${sessionsLost}
       How often this node lost all its shards at once: its session ended or was renewed too late.`;
+}
+
+export function taskMetrics({ failures }: NodeTasks, { monitor }: Schedules): Family[] {
+  const schedules = [...monitor.stats];
+  const runs = schedules.flatMap(([schedule, { outcomes }]) =>
+    OUTCOMES.map((outcome) => ({ labels: { schedule, outcome }, value: outcomes[outcome] ?? 0 })),
+  );
+  const times = (which: "lastSuccess" | "lastFailure") =>
+    schedules.map(([schedule, stats]) => ({
+      labels: { schedule },
+      value: (stats[which] ?? 0) / 1e3,
+    }));
+  const failed = by("kind", { leader: failures.whileLeader, owner: failures.whileOwner });
+  return metrics`
+    counter hedgerow_schedule_runs_total ${runs}
+      Attempts and skipped or given-up times that this node recorded, by outcome.
+    gauge hedgerow_schedule_last_success_timestamp_seconds ${times("lastSuccess")}
+      When the schedule's job last succeeded on any node, seconds since the epoch; 0: never.
+    gauge hedgerow_schedule_last_failure_timestamp_seconds ${times("lastFailure")}
+      When a run last failed or timed out with no retry left, or was given up; 0: never.
+    counter hedgerow_task_failures_total ${failed} How often tasks of whileLeader and whileOwner threw.`;
 }
 
 /**

@@ -35,8 +35,8 @@ export class ProcessNode {
   readonly evaluation: object = EVALUATION;
   /** Locks that the node holds in its store, by name. */
   readonly locks = new Map<string, LeftLock>();
-  /** Milliseconds that the stop may take in addition, for routed requests. */
-  drainMs = 0;
+  /** Milliseconds that the stop may take in addition, for routed requests and scheduled jobs. */
+  drainMs = () => 0;
   readonly #all: ProcessNodes;
   readonly #starting = new AbortController();
   /** Aborts when the process stops the node during its start. */
@@ -117,7 +117,7 @@ class ProcessNodes {
     const now = this.clock.now();
     if (this.#signaledAt === null) {
       this.#signaledAt = now;
-      const drainMs = Math.max(0, ...[...this.#nodes].map((node) => node.drainMs));
+      const drainMs = Math.max(0, ...[...this.#nodes].map((node) => node.drainMs()));
       this.clock.schedule(STOP_LIMIT_MS + drainMs, () => this.#end(signal));
       void this.#stop([...this.#nodes]).then(() => this.#end(signal));
     } else if (now - this.#signaledAt >= signals.SAME_SIGNAL_MS) {

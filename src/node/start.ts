@@ -137,8 +137,8 @@ export async function startNode<N extends { stop(): Promise<void> }>(
   const listener = outsideTraces(() => openTo(serving, checked, peerAddress, credentials, runtime));
   opening.defer(() => listener.stop());
   opening.defer(() => core.stop());
+  processNode.drainMs = () => (route?.drainMs ?? 0) + (store === null ? 0 : core.schedules.graceMs);
   if (nodeRoute !== undefined) {
-    processNode.drainMs = route?.drainMs ?? 0;
     opening.use(nodeRoute);
     outsideTraces(() => nodeRoute.start());
   }

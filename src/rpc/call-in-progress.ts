@@ -16,8 +16,9 @@ export class CallInProgress implements ServedCall, Expiring {
     private readonly deadlines: Deadlines,
     readonly deadline: number,
     readonly timeoutMs: number,
-    private readonly caller?: Pick<Request, "headers" | "signal">,
+    private readonly caller?: Request,
     readonly reply?: ReplyReservation | undefined,
+    private readonly server?: { requestIP?(request: Request): { readonly address: string } | null },
   ) {}
 
   /** Created at first use, since most handlers do not need it, and it costs as much as decoding the request. */
@@ -39,6 +40,10 @@ export class CallInProgress implements ServedCall, Expiring {
 
   get headers(): Headers | undefined {
     return this.caller?.headers;
+  }
+
+  get remoteAddress(): string | undefined {
+    return this.caller && this.server?.requestIP?.(this.caller)?.address;
   }
 
   /** Returns the result of `work`, or throws `timeout` at the deadline. */

@@ -58,6 +58,8 @@ export interface ServedCall {
   readonly trace?: TraceHeaders | undefined;
   /** Headers of the request. Absent for calls in a batch, and for a node's calls to itself. */
   readonly headers?: Headers | undefined;
+  /** IP address of the connection's other end. Absent like `headers`. */
+  readonly remoteAddress?: string | undefined;
   /** Reserves memory for the reply. Only for clients' calls. */
   readonly reply?: ReplyReservation | undefined;
   /** Maximum milliseconds to wait for that memory. Default: nine tenths of `timeoutMs`. */

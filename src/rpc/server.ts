@@ -147,7 +147,14 @@ class UnaryService {
       const timeoutMs = checkHeaders(request.headers, this.options);
       if (timeoutMs > LONG_CALL_MS) server.timeout(request, 0);
       const deadline = this.options.clock.now() + timeoutMs + LATE_MS;
-      const call = new CallInProgress(this.#deadlines, deadline, timeoutMs, request, reservation);
+      const call = new CallInProgress(
+        this.#deadlines,
+        deadline,
+        timeoutMs,
+        request,
+        reservation,
+        server,
+      );
       body = await call.within(() => readBody(request, "request", this.#maxBytes));
       call.isWhole = true;
       if (route.traffic !== undefined) route.traffic.requestBytes += body.length;

@@ -80,7 +80,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "store/spanner/values.ts": "rows-spanner.test.ts",
   "store/sqlite/lock-holder.ts": SYSTEM,
   "store/sqlite/mount.ts": "rows-node.test.ts",
-  "tasks/schedule.ts": "rows-owners.test.ts",
+  "tasks/": "rows-schedules.test.ts",
 };
 
 test("every file in src that decodes data is listed with its test", async () => {

@@ -1566,6 +1566,423 @@ type Claimant = Message<"hedgerow.v1.Claimant"> & {
  */
 declare const ClaimantSchema: GenMessage<Claimant>;
 /**
+ * @generated from message hedgerow.v1.SchedulesRequest
+ */
+type SchedulesRequest = Message<"hedgerow.v1.SchedulesRequest"> & {};
+/**
+ * Describes the message hedgerow.v1.SchedulesRequest.
+ * Use `create(SchedulesRequestSchema)` to create a new message.
+ */
+declare const SchedulesRequestSchema: GenMessage<SchedulesRequest>;
+/**
+ * @generated from message hedgerow.v1.SchedulesResponse
+ */
+type SchedulesResponse = Message<"hedgerow.v1.SchedulesResponse"> & {
+    /**
+     * Sorted by name.
+     *
+     * @generated from field: repeated hedgerow.v1.ScheduleStatus schedules = 1;
+     */
+    schedules: ScheduleStatus[];
+};
+/**
+ * Describes the message hedgerow.v1.SchedulesResponse.
+ * Use `create(SchedulesResponseSchema)` to create a new message.
+ */
+declare const SchedulesResponseSchema: GenMessage<SchedulesResponse>;
+/**
+ * @generated from message hedgerow.v1.ScheduleStatus
+ */
+type ScheduleStatus = Message<"hedgerow.v1.ScheduleStatus"> & {
+    /**
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * The cron expression that counts. Empty if only a `legacy_holder` has run the schedule.
+     *
+     * @generated from field: string cron = 2;
+     */
+    cron: string;
+    /**
+     * Time zone of the expression, such as `Europe/Berlin`.
+     *
+     * @generated from field: string time_zone = 3;
+     */
+    timeZone: string;
+    /**
+     * Time of the next attempt. In the past if no process runs the schedule. Absent with a `legacy_holder`.
+     *
+     * @generated from field: google.protobuf.Timestamp next = 4;
+     */
+    next?: Timestamp | undefined;
+    /**
+     * End of the last run with the outcome `ok`. Absent if there was none.
+     *
+     * @generated from field: google.protobuf.Timestamp last_success = 5;
+     */
+    lastSuccess?: Timestamp | undefined;
+    /**
+     * The last 10 entries of the history, newest first.
+     *
+     * @generated from field: repeated hedgerow.v1.RunStatus runs = 6;
+     */
+    runs: RunStatus[];
+    /**
+     * Address of a node of a release without histories that holds the schedule's lock. That node's expression and rules
+     * count, and its runs are not recorded. Empty if there is none.
+     *
+     * @generated from field: string legacy_holder = 7;
+     */
+    legacyHolder: string;
+};
+/**
+ * Describes the message hedgerow.v1.ScheduleStatus.
+ * Use `create(ScheduleStatusSchema)` to create a new message.
+ */
+declare const ScheduleStatusSchema: GenMessage<ScheduleStatus>;
+/**
+ * An entry of a schedule's history: an attempt, or a time that was skipped or given up.
+ *
+ * @generated from message hedgerow.v1.RunStatus
+ */
+type RunStatus = Message<"hedgerow.v1.RunStatus"> & {
+    /**
+     * Scheduled time. For a run by hand: the time of the request.
+     *
+     * @generated from field: google.protobuf.Timestamp time = 1;
+     */
+    time?: Timestamp | undefined;
+    /**
+     * Number of the attempt, from 1. For `given_up`: of the last attempt. 0 for `skipped`.
+     *
+     * @generated from field: uint32 attempt = 2;
+     */
+    attempt: number;
+    /**
+     * Name of the node or `worker` that ran the attempt or recorded the entry. Empty if unknown.
+     *
+     * @generated from field: string node = 3;
+     */
+    node: string;
+    /**
+     * Absent for `skipped` and `given_up`, and if the time is unknown.
+     *
+     * @generated from field: google.protobuf.Timestamp began = 4;
+     */
+    began?: Timestamp | undefined;
+    /**
+     * Absent while the attempt runs. After a crash: when another process noticed the crash.
+     *
+     * @generated from field: google.protobuf.Timestamp ended = 5;
+     */
+    ended?: Timestamp | undefined;
+    /**
+     * `ok`, `failed`, `timed_out`, `interrupted` (its process stopped, crashed or lost the lock), `given_up` (too many
+     * attempts have crashed) or `skipped` (the time was missed). Empty while the attempt runs.
+     *
+     * @generated from field: string outcome = 6;
+     */
+    outcome: string;
+    /**
+     * Reason for an outcome other than `ok`, maximum 500 characters.
+     *
+     * @generated from field: string error = 7;
+     */
+    error: string;
+    /**
+     * Whether the run was requested with RunSchedule.
+     *
+     * @generated from field: bool manual = 8;
+     */
+    manual: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.RunStatus.
+ * Use `create(RunStatusSchema)` to create a new message.
+ */
+declare const RunStatusSchema: GenMessage<RunStatus>;
+/**
+ * @generated from message hedgerow.v1.ScheduleRunsRequest
+ */
+type ScheduleRunsRequest = Message<"hedgerow.v1.ScheduleRunsRequest"> & {
+    /**
+     * Name of the schedule.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+};
+/**
+ * Describes the message hedgerow.v1.ScheduleRunsRequest.
+ * Use `create(ScheduleRunsRequestSchema)` to create a new message.
+ */
+declare const ScheduleRunsRequestSchema: GenMessage<ScheduleRunsRequest>;
+/**
+ * @generated from message hedgerow.v1.ScheduleRunsResponse
+ */
+type ScheduleRunsResponse = Message<"hedgerow.v1.ScheduleRunsResponse"> & {
+    /**
+     * Newest first.
+     *
+     * @generated from field: repeated hedgerow.v1.RunStatus runs = 1;
+     */
+    runs: RunStatus[];
+};
+/**
+ * Describes the message hedgerow.v1.ScheduleRunsResponse.
+ * Use `create(ScheduleRunsResponseSchema)` to create a new message.
+ */
+declare const ScheduleRunsResponseSchema: GenMessage<ScheduleRunsResponse>;
+/**
+ * @generated from message hedgerow.v1.RunScheduleRequest
+ */
+type RunScheduleRequest = Message<"hedgerow.v1.RunScheduleRequest"> & {
+    /**
+     * Name of the schedule.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+};
+/**
+ * Describes the message hedgerow.v1.RunScheduleRequest.
+ * Use `create(RunScheduleRequestSchema)` to create a new message.
+ */
+declare const RunScheduleRequestSchema: GenMessage<RunScheduleRequest>;
+/**
+ * @generated from message hedgerow.v1.RunScheduleResponse
+ */
+type RunScheduleResponse = Message<"hedgerow.v1.RunScheduleResponse"> & {
+    /**
+     * The run that has begun. A short job may have ended already.
+     *
+     * @generated from field: hedgerow.v1.RunStatus run = 1;
+     */
+    run?: RunStatus | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.RunScheduleResponse.
+ * Use `create(RunScheduleResponseSchema)` to create a new message.
+ */
+declare const RunScheduleResponseSchema: GenMessage<RunScheduleResponse>;
+/**
+ * @generated from message hedgerow.v1.AcquireRunRequest
+ */
+type AcquireRunRequest = Message<"hedgerow.v1.AcquireRunRequest"> & {
+    /**
+     * Name of the schedule, 1 to 1,015 bytes.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * Five fields, as in `30 2 * * *`, or a name such as `@hourly`.
+     *
+     * @generated from field: string cron = 2;
+     */
+    cron: string;
+    /**
+     * IANA name of the expression's time zone, such as `Europe/Berlin`. Empty: UTC.
+     *
+     * @generated from field: string time_zone = 3;
+     */
+    timeZone: string;
+    /**
+     * Number of crashed attempts after which a run is given up. 0: 3.
+     *
+     * @generated from field: uint32 attempts = 4;
+     */
+    attempts: number;
+    /**
+     * How often a job that fails or times out is repeated, after 1 s, 2 s, 4 s, up to a minute.
+     *
+     * @generated from field: uint32 retries = 5;
+     */
+    retries: number;
+    /**
+     * Maximum time of an attempt. Unset: no limit.
+     *
+     * @generated from field: google.protobuf.Duration timeout = 6;
+     */
+    timeout?: Duration | undefined;
+    /**
+     * Whether the last missed time is made up for. Unset: true.
+     *
+     * @generated from field: optional bool catch_up = 7;
+     */
+    catchUp?: boolean | undefined;
+    /**
+     * Your name in the history, such as a host name, maximum 1,024 bytes. Empty: your IP address.
+     *
+     * @generated from field: string worker = 8;
+     */
+    worker: string;
+    /**
+     * Maximum time to wait for an attempt. 0: look once. Unset, and at most: four fifths of the call's timeout.
+     *
+     * @generated from field: google.protobuf.Duration wait = 9;
+     */
+    wait?: Duration | undefined;
+    /**
+     * False in the first call of your process, then `declared` of the last response. With false, `cron` and `time_zone`
+     * replace the stored ones. With true, you follow those of a process that started later, and the node reads the
+     * database only when a run is due.
+     *
+     * @generated from field: bool declared = 10;
+     */
+    declared: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.AcquireRunRequest.
+ * Use `create(AcquireRunRequestSchema)` to create a new message.
+ */
+declare const AcquireRunRequestSchema: GenMessage<AcquireRunRequest>;
+/**
+ * @generated from message hedgerow.v1.AcquireRunResponse
+ */
+type AcquireRunResponse = Message<"hedgerow.v1.AcquireRunResponse"> & {
+    /**
+     * The attempt that you must run. Absent if none was due within `wait`: call again.
+     *
+     * @generated from field: hedgerow.v1.RunStatus run = 1;
+     */
+    run?: RunStatus | undefined;
+    /**
+     * Name of the schedule's lock. Use it with `token` in PutRequest.fence.
+     *
+     * @generated from field: string lock = 2;
+     */
+    lock: string;
+    /**
+     * Fencing token of the attempt, for RenewRun and FinishRun: decimal microseconds since the epoch.
+     *
+     * @generated from field: string token = 3;
+     */
+    token: string;
+    /**
+     * You hold the attempt for this long from when you sent the request. If the call had to wait, renew the lease before
+     * you begin the job.
+     *
+     * @generated from field: google.protobuf.Duration lease = 4;
+     */
+    lease?: Duration | undefined;
+    /**
+     * Value for `declared` in your next request.
+     *
+     * @generated from field: bool declared = 5;
+     */
+    declared: boolean;
+    /**
+     * The expression and zone that count, if a process that started later has declared other ones than yours.
+     *
+     * @generated from field: string overruled_by = 6;
+     */
+    overruledBy: string;
+};
+/**
+ * Describes the message hedgerow.v1.AcquireRunResponse.
+ * Use `create(AcquireRunResponseSchema)` to create a new message.
+ */
+declare const AcquireRunResponseSchema: GenMessage<AcquireRunResponse>;
+/**
+ * @generated from message hedgerow.v1.RenewRunRequest
+ */
+type RenewRunRequest = Message<"hedgerow.v1.RenewRunRequest"> & {
+    /**
+     * Name of the schedule.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * The `token` of the response with which you got the attempt.
+     *
+     * @generated from field: string token = 2;
+     */
+    token: string;
+};
+/**
+ * Describes the message hedgerow.v1.RenewRunRequest.
+ * Use `create(RenewRunRequestSchema)` to create a new message.
+ */
+declare const RenewRunRequestSchema: GenMessage<RenewRunRequest>;
+/**
+ * @generated from message hedgerow.v1.RenewRunResponse
+ */
+type RenewRunResponse = Message<"hedgerow.v1.RenewRunResponse"> & {
+    /**
+     * You hold the attempt for this long from when you sent the request. Measure with a monotonic clock.
+     *
+     * @generated from field: google.protobuf.Duration lease = 1;
+     */
+    lease?: Duration | undefined;
+    /**
+     * Whether the attempt's `timeout` is over. Stop the job, and call FinishRun. Renewals fail 5 seconds after the
+     * timeout.
+     *
+     * @generated from field: bool timed_out = 2;
+     */
+    timedOut: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.RenewRunResponse.
+ * Use `create(RenewRunResponseSchema)` to create a new message.
+ */
+declare const RenewRunResponseSchema: GenMessage<RenewRunResponse>;
+/**
+ * @generated from message hedgerow.v1.FinishRunRequest
+ */
+type FinishRunRequest = Message<"hedgerow.v1.FinishRunRequest"> & {
+    /**
+     * Name of the schedule.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * The `token` of the response with which you got the attempt.
+     *
+     * @generated from field: string token = 2;
+     */
+    token: string;
+    /**
+     * `ok`, `failed`, `timed_out`, or `interrupted` if your process stops before the job is done. An interrupted job runs
+     * again at once, and the attempt does not count towards `attempts`. After the `timeout`, each outcome is recorded as
+     * `timed_out`.
+     *
+     * @generated from field: string outcome = 3;
+     */
+    outcome: string;
+    /**
+     * Reason for an outcome other than `ok`. The history keeps the first 500 characters.
+     *
+     * @generated from field: string error = 4;
+     */
+    error: string;
+};
+/**
+ * Describes the message hedgerow.v1.FinishRunRequest.
+ * Use `create(FinishRunRequestSchema)` to create a new message.
+ */
+declare const FinishRunRequestSchema: GenMessage<FinishRunRequest>;
+/**
+ * @generated from message hedgerow.v1.FinishRunResponse
+ */
+type FinishRunResponse = Message<"hedgerow.v1.FinishRunResponse"> & {
+    /**
+     * The attempt as recorded.
+     *
+     * @generated from field: hedgerow.v1.RunStatus run = 1;
+     */
+    run?: RunStatus | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.FinishRunResponse.
+ * Use `create(FinishRunResponseSchema)` to create a new message.
+ */
+declare const FinishRunResponseSchema: GenMessage<FinishRunResponse>;
+/**
  * @generated from message hedgerow.v1.SpillWriteRequest
  */
 type SpillWriteRequest = Message<"hedgerow.v1.SpillWriteRequest"> & {
@@ -2209,6 +2626,88 @@ declare const HedgerowService: GenService<{
         output: typeof ClaimsResponseSchema;
     };
     /**
+     * Lists the schedules of the cluster, each with its next time and its last 10 runs.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.Schedules
+     */
+    schedules: {
+        methodKind: "unary";
+        input: typeof SchedulesRequestSchema;
+        output: typeof SchedulesResponseSchema;
+    };
+    /**
+     * Returns the last 100 runs of a schedule, newest first. Returns no runs for an unknown schedule.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.ScheduleRuns
+     */
+    scheduleRuns: {
+        methodKind: "unary";
+        input: typeof ScheduleRunsRequestSchema;
+        output: typeof ScheduleRunsResponseSchema;
+    };
+    /**
+     * Runs a schedule's job once, now, in one of the processes that declare the schedule. Responds when the run has
+     * begun. The run is not repeated after a failure or a crash, and does not change the schedule's next time.
+     *
+     * - `not_found`: there is no such schedule.
+     * - `taken`: the job is running. Try again when the run has ended.
+     * - `no_handler`: no process has begun the run within 5 seconds, and none will. Start one that declares the schedule.
+     * - `not_supported`: the schedule has a `legacy_holder`. Update that node.
+     * - `timeout`, `outcome_unknown`, `stopped`: the run may still begin. Check with ScheduleRuns.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.RunSchedule
+     */
+    runSchedule: {
+        methodKind: "unary";
+        input: typeof RunScheduleRequestSchema;
+        output: typeof RunScheduleResponseSchema;
+    };
+    /**
+     * Declares a schedule, waits for its next attempt, and gives the attempt to you. Of all callers and library nodes
+     * with this schedule, one gets each attempt. Any node takes each of these calls:
+     *
+     * 1. Call AcquireRun until a response has a `run`. Pass on `declared` from each response to the next request.
+     * 2. Call RenewRun. Begin the job when it has responded, and call it again after every quarter of the `lease`.
+     * 3. Stop the job when the `lease` of the last response is over, or a response has `timed_out`.
+     * 4. Call FinishRun with the job's outcome, and go on with step 1.
+     *
+     * An attempt whose lease ends counts as crashed. So does one whose response to AcquireRun is lost.
+     *
+     * - `conflict`: the key `schedule/NAME` holds other data. Use another name.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.AcquireRun
+     */
+    acquireRun: {
+        methodKind: "unary";
+        input: typeof AcquireRunRequestSchema;
+        output: typeof AcquireRunResponseSchema;
+    };
+    /**
+     * Renews the lease of an attempt from AcquireRun.
+     *
+     * - `claim_lost`: the attempt has ended, and another may have begun. Stop the job.
+     * - Any other error: call again until the `lease` is over.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.RenewRun
+     */
+    renewRun: {
+        methodKind: "unary";
+        input: typeof RenewRunRequestSchema;
+        output: typeof RenewRunResponseSchema;
+    };
+    /**
+     * Records the outcome of an attempt from AcquireRun, and releases the schedule's lock. Safe to repeat.
+     *
+     * - `claim_lost`: the lease was over, and the attempt has been recorded as crashed.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.FinishRun
+     */
+    finishRun: {
+        methodKind: "unary";
+        input: typeof FinishRunRequestSchema;
+        output: typeof FinishRunResponseSchema;
+    };
+    /**
      * Appends records to a spill store of this node. Creates the store if it does not exist. The response comes when all
      * records are stored.
      *
@@ -2398,6 +2897,42 @@ type MethodExamples = {
     claims: Methods["claims"];
     /**
      * @example
+     * const { schedules } = await client.schedules({});
+     * for (const { name, runs } of schedules) console.log(name, runs[0]?.outcome);
+     */
+    schedules: Methods["schedules"];
+    /**
+     * @example
+     * const { runs } = await client.scheduleRuns({ name: "report" });
+     */
+    scheduleRuns: Methods["scheduleRuns"];
+    /**
+     * @example
+     * for (const { name, runs } of (await client.schedules({})).schedules) {
+     *   if (runs[0]?.outcome === "failed") await client.runSchedule({ name });
+     * }
+     */
+    runSchedule: Methods["runSchedule"];
+    /**
+     * @example
+     * const schedule = { name: "report", cron: "30 2 * * *", timeZone: "Europe/Berlin" };
+     * const { run, token, declared } = await client.acquireRun({ ...schedule, wait: { seconds: 1n } });
+     */
+    acquireRun: Methods["acquireRun"];
+    /**
+     * @example
+     * const { run, token } = await client.acquireRun({ name: "report", cron: "30 2 * * *", wait: { seconds: 0n } });
+     * if (run) await client.renewRun({ name: "report", token }); // again after each quarter of the lease
+     */
+    renewRun: Methods["renewRun"];
+    /**
+     * @example
+     * const { run, token } = await client.acquireRun({ name: "report", cron: "30 2 * * *", wait: { seconds: 0n } });
+     * if (run) await client.finishRun({ name: "report", token, outcome: "ok" });
+     */
+    finishRun: Methods["finishRun"];
+    /**
+     * @example
      * async function* requests() {
      *   yield { name: "orders", records: [new TextEncoder().encode("order 1")] };
      * }
@@ -2467,5 +3002,5 @@ interface ClientOptions {
  */
 declare function createClient(options: ClientOptions): HedgerowClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BroadcastRequestSchema, BroadcastResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, EntrySchema, ErrorDetailSchema, FenceSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyInfoSchema, KeysRequestSchema, KeysResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, createClient, file_hedgerow_v1_hedgerow };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BroadcastRequest, BroadcastResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, Entry, ErrorDetail, Fence, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyInfo, KeysRequest, KeysResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BroadcastRequestSchema, BroadcastResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyInfoSchema, KeysRequestSchema, KeysResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, createClient, file_hedgerow_v1_hedgerow };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BroadcastRequest, BroadcastResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, Entry, ErrorDetail, Fence, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyInfo, KeysRequest, KeysResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse };

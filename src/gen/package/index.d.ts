@@ -365,60 +365,6 @@ interface TierStats {
     readonly bytes: number;
 }
 
-interface PutOptions extends CallOptions {
-    /** Replaces the key's single `-` row. Appended versions stay. */
-    readonly noAppend?: boolean | undefined;
-    /** Writes from this node, without the leader's fencing token. Conditions are still checked. */
-    readonly directWrite?: boolean | undefined;
-    /** Id of the entry. A retry with the same id and value writes nothing twice. Default: a new ULID. */
-    readonly id?: string | undefined;
-    /**
-     * Id that the key's newest version must have; empty: the key must have no version; `-`: the newest version must be
-     * the `-` row, whatever its value. Otherwise the put throws `conflict`, whose `current` is the id of the newest
-     * version.
-     *
-     * If an entry with this id and value exists already, the put succeeds without this check: it is a retry after a
-     * lost reply.
-     */
-    readonly ifVersion?: string | undefined;
-    /**
-     * Name and token of a HeldLock. The put throws `fenced` unless the lock still has this token. The database checks
-     * it in the transaction of the write. For the leader lock, use the name `hedge/spindle/lockname/` plus its lock
-     * name, and `node.token`.
-     */
-    readonly fence?: {
-        readonly name: string;
-        readonly token: string;
-    } | undefined;
-}
-interface WatchOptions {
-    /** Starts after the version with this id; empty: starts with the oldest version. Default: only new versions. */
-    readonly fromId?: string | undefined;
-    readonly signal?: AbortSignal | undefined;
-}
-interface PutResult {
-    readonly id: string;
-    /** Microseconds since the epoch. */
-    readonly timestamp: number;
-}
-interface GetOptions extends CallOptions {
-    readonly limit?: ReadLimit | undefined;
-}
-
-/** One run of a scheduled job. Pass it to `put` as `fence`. */
-interface ScheduledRun {
-    /** Scheduled time of the run. */
-    readonly time: Date;
-    /** Number of the attempt, from 1. From 2 on, another node began the job before and did not finish it. */
-    readonly attempt: number;
-    /** Aborts when another node may run the job, and when this node stops. */
-    readonly signal: AbortSignal;
-    /** Name of the lock that the running node holds. */
-    readonly name: string;
-    readonly token: string;
-}
-type ScheduledJob = (run: ScheduledRun) => unknown;
-
 /** One term of this node as leader. Pass it to `put` as `fence`. */
 interface LeaderTerm {
     /** Name of the leader lock. */
@@ -427,6 +373,78 @@ interface LeaderTerm {
     readonly token: string;
     /** Aborts when the node no longer leads, and when the task is ended. */
     readonly signal: AbortSignal;
+}
+/** One run of a scheduled job. Pass it to `put` as `fence`. */
+interface ScheduledRun {
+    /** Scheduled time of the run. For a run by hand: the time of the request. */
+    readonly time: Date;
+    /** Number of the attempt, from 1. From 2 on, an earlier attempt was interrupted or has failed. */
+    readonly attempt: number;
+    /** Aborts before another node may run the job, after `timeoutMs`, and `graceMs` after this node begins to stop. */
+    readonly signal: AbortSignal;
+    /** Name of the lock that the running node holds. */
+    readonly name: string;
+    readonly token: string;
+}
+type ScheduledJob = (run: ScheduledRun) => unknown;
+interface ScheduleOptions {
+    /** IANA name of the expression's time zone, such as `Europe/Berlin`. Default: the zone of the process. */
+    readonly timeZone?: string | undefined;
+    /** Number of crashed attempts after which a run is given up. Attempts that a stop ends do not count. Default 3. */
+    readonly attempts?: number | undefined;
+    /** How often a job that throws or times out is repeated, after 1 s, 2 s, 4 s, up to a minute. Default 0. */
+    readonly retries?: number | undefined;
+    /** Milliseconds after which an attempt's signal aborts, and its outcome is `timed_out`. Default: no limit. */
+    readonly timeoutMs?: number | undefined;
+    /** Whether the last missed time is made up for. Other missed times are `skipped`. Default true. */
+    readonly catchUp?: boolean | undefined;
+    /** Milliseconds that a running job may continue after its node begins to stop, before its signal aborts. Default 0. */
+    readonly graceMs?: number | undefined;
+}
+/**
+ * - `ok`: the job returned before its signal aborted.
+ * - `failed`: the job threw.
+ * - `timed_out`: the job took longer than `timeoutMs`.
+ * - `interrupted`: its node stopped, crashed or lost the schedule's lock.
+ * - `given_up`: `attempts` attempts have crashed, and no further one begins.
+ * - `skipped`: the time was missed, and is not made up for.
+ */
+type RunOutcome = "ok" | "failed" | "timed_out" | "interrupted" | "given_up" | "skipped";
+/** An entry of a schedule's history: an attempt, or a time that was skipped or given up. */
+interface RunInfo {
+    /** Scheduled time. For a run by hand: the time of the request. */
+    readonly time: Date;
+    /** Number of the attempt, from 1. For `given_up`: of the last attempt. 0 for `skipped`. */
+    readonly attempt: number;
+    /** Name of the node or client that ran the attempt or recorded the entry. Empty if unknown. */
+    readonly node: string;
+    /** null for `skipped` and `given_up`, and if the time is unknown. */
+    readonly began: Date | null;
+    /** null while the attempt runs. After a crash: when another node noticed the crash. */
+    readonly ended: Date | null;
+    /** null while the attempt runs. */
+    readonly outcome: RunOutcome | null;
+    /** Reason for an outcome other than `ok`, maximum 500 characters; else null. */
+    readonly error: string | null;
+    /** Whether the run was requested by hand. */
+    readonly manual: boolean;
+}
+interface ScheduleInfo {
+    readonly name: string;
+    /** Empty if only nodes of a release without histories have run the schedule. */
+    readonly cron: string;
+    readonly timeZone: string;
+    /** Time of the next attempt. In the past if no process runs the schedule. null with `legacyHolder`. */
+    readonly next: Date | null;
+    /** End of the last run with the outcome `ok`; null if there was none. */
+    readonly lastSuccess: Date | null;
+    /** The last 10 entries of the history, newest first. */
+    readonly runs: readonly RunInfo[];
+    /**
+     * Address of a node of a release without histories that holds the schedule's lock; else null. That node's expression
+     * and rules count, and its runs are not recorded.
+     */
+    readonly legacyHolder: string | null;
 }
 
 /** A member of the cluster, as sharders need it. */
@@ -590,6 +608,46 @@ interface MaglevOptions {
  * sharder.update([{ name: "a", state: "participant", hashKey: "10.0.0.1:3000" }]);
  */
 declare function maglev<T extends ShardNode = ShardNode>(options?: MaglevOptions): Sharder<T>;
+
+interface PutOptions extends CallOptions {
+    /** Replaces the key's single `-` row. Appended versions stay. */
+    readonly noAppend?: boolean | undefined;
+    /** Writes from this node, without the leader's fencing token. Conditions are still checked. */
+    readonly directWrite?: boolean | undefined;
+    /** Id of the entry. A retry with the same id and value writes nothing twice. Default: a new ULID. */
+    readonly id?: string | undefined;
+    /**
+     * Id that the key's newest version must have; empty: the key must have no version; `-`: the newest version must be
+     * the `-` row, whatever its value. Otherwise the put throws `conflict`, whose `current` is the id of the newest
+     * version.
+     *
+     * If an entry with this id and value exists already, the put succeeds without this check: it is a retry after a
+     * lost reply.
+     */
+    readonly ifVersion?: string | undefined;
+    /**
+     * Name and token of a HeldLock. The put throws `fenced` unless the lock still has this token. The database checks
+     * it in the transaction of the write. For the leader lock, use the name `hedge/spindle/lockname/` plus its lock
+     * name, and `node.token`.
+     */
+    readonly fence?: {
+        readonly name: string;
+        readonly token: string;
+    } | undefined;
+}
+interface WatchOptions {
+    /** Starts after the version with this id; empty: starts with the oldest version. Default: only new versions. */
+    readonly fromId?: string | undefined;
+    readonly signal?: AbortSignal | undefined;
+}
+interface PutResult {
+    readonly id: string;
+    /** Microseconds since the epoch. */
+    readonly timestamp: number;
+}
+interface GetOptions extends CallOptions {
+    readonly limit?: ReadLimit | undefined;
+}
 
 interface MetricsOptions {
     /**
@@ -1140,20 +1198,46 @@ interface ClusterTasks {
      */
     whileLeader(task: (term: LeaderTerm) => unknown): () => void;
     /**
-     * Runs `job` at the times of a cron expression, once in the whole cluster. If the node that runs the job crashes,
-     * another node runs it again, with `attempt` 2. If no node was running at several scheduled times, only the last run
-     * is made up for.
+     * Runs `job` at the times of a cron expression, once in the whole cluster. If the node that runs the job stops or
+     * crashes, another node runs it again, with `attempt` 2. If no node was running at several scheduled times, only the
+     * last run is made up for. A job that throws is logged, and recorded as `failed`.
      *
-     * Times are in the time zone of the process, which must be the same on all nodes. The schedule uses a lock and a
-     * key, both named `schedule/` plus its name. The schedule ends on this node when you call the returned function.
-     * Throws `invalid_argument`.
+     * The expression and zone of the node that started last count for all nodes, from that start on. The schedule uses a
+     * lock and a key, both named `schedule/` plus its name, and keys that begin with `__schedule/`. The returned function
+     * ends the schedule on this node, as a stop does. Throws `invalid_argument`.
      *
      * @example
-     * node.schedule("report", "30 2 * * *", ({ time, attempt }) => {
-     *   console.log("report of", time, "attempt", attempt);
-     * });
+     * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };
+     * node.schedule("report", "30 2 * * *", ({ time }) => console.log("report of", time), options);
      */
-    schedule(name: string, cron: string, job: ScheduledJob): () => void;
+    schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): () => void;
+    /**
+     * Lists the schedules of the whole cluster, sorted by name.
+     *
+     * @example
+     * for (const { name, next, runs } of await node.schedules()) console.log(name, next, runs[0]?.outcome);
+     */
+    schedules(options?: CallOptions): Promise<ScheduleInfo[]>;
+    /**
+     * Returns the last 100 entries of a schedule's history, newest first; none for an unknown schedule.
+     *
+     * @example
+     * for (const { time, attempt, outcome, error } of await node.runs("report")) console.log(time, attempt, outcome, error);
+     */
+    runs(name: string, options?: CallOptions): Promise<RunInfo[]>;
+    /**
+     * Runs a schedule's job once, now, in any process that declares the schedule. Resolves when the run has begun. The
+     * run is not repeated after a failure or a crash, and does not change the schedule's next time.
+     *
+     * Throws `taken` while the job runs, `not_found` for an unknown schedule, `no_handler` if no process begins the run
+     * within 5 s, and `not_supported` if the schedule has a `legacyHolder`.
+     *
+     * @example
+     * for (const { name, runs } of await node.schedules()) {
+     *   if (runs[0]?.outcome === "failed") await node.runSchedule(name);
+     * }
+     */
+    runSchedule(name: string, options?: CallOptions): Promise<RunInfo>;
 }
 
 /**
@@ -1437,7 +1521,10 @@ declare class Hedgerow implements HedgerowNode {
     observeOwned(observer: OwnedObserver): () => void;
     whileOwner(key: string, task: (owned: OwnedKey) => unknown): () => void;
     whileLeader(task: (term: LeaderTerm) => unknown): () => void;
-    schedule(name: string, cron: string, job: ScheduledJob): () => void;
+    schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): () => void;
+    schedules(options?: CallOptions): Promise<ScheduleInfo[]>;
+    runs(name: string, options?: CallOptions): Promise<RunInfo[]>;
+    runSchedule(name: string, options?: CallOptions): Promise<RunInfo>;
     handler(): NodeHandler;
     get sharder(): MemberSharder;
     join(addresses: readonly string[]): Promise<void>;
@@ -1472,4 +1559,4 @@ declare class ShardError extends Error {
 }
 
 export { Hedgerow, ShardError, Sharder, maglev, memoryNetwork, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger };
-export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClusterTasks, GetOptions, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeySet, KeysOptions, LeaderTerm, Lock, LockOptions, LogFields, Logger, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, NodeHandler, NodeStatus, ObserveOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PutOptions, PutResult, ReadLimit, RingHashOptions, ScheduledJob, ScheduledRun, Semaphore, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Tier, TierStats, VersionPage, WatchOptions };
+export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClusterTasks, GetOptions, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeySet, KeysOptions, LeaderTerm, Lock, LockOptions, LogFields, Logger, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, NodeHandler, NodeStatus, ObserveOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PutOptions, PutResult, ReadLimit, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Tier, TierStats, VersionPage, WatchOptions };

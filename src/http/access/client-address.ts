@@ -5,6 +5,7 @@ import {
   type HandlerContext,
 } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
+import type { ServedCall } from "../../rpc/port.ts";
 import type { CallContext } from "../connect/call-context.ts";
 import type { TrustedProxies } from "./trusted-proxies.ts";
 
@@ -34,14 +35,25 @@ export function clientAddressOf({ values }: HandlerContext): string {
   return values.get(ADDRESS);
 }
 
+/** IP address of the client that made a unary call, also behind trusted proxies; empty if it is unknown. */
+export function callerOf(
+  { remoteAddress = "", headers }: Pick<ServedCall, "remoteAddress" | "headers">,
+  { trustedProxies }: Pick<ClientLimits, "trustedProxies">,
+): string {
+  return (
+    trustedProxies?.clientOf(remoteAddress, headers?.get("x-forwarded-for") ?? null) ??
+    remoteAddress
+  );
+}
+
 /** Identifies the client of a call, for limits per client: by its token, or by its address if it has no token. */
 export function clientOf(
   context: HandlerContext,
   { trustedProxies, clientTokenFile }: Pick<ClientLimits, "trustedProxies" | "clientTokenFile">,
 ): string {
   const { requestHeader } = context;
-  const peer = clientAddressOf(context);
-  const address = trustedProxies?.clientOf(peer, requestHeader.get("x-forwarded-for")) ?? peer;
+  const call = { remoteAddress: clientAddressOf(context), headers: requestHeader };
+  const address = callerOf(call, { trustedProxies });
   return clientTokenFile ? `${address} ${requestHeader.get("authorization")}` : address;
 }
 

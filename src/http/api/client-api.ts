@@ -27,11 +27,18 @@ import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { replyReservationOf, UnsentReplies } from "../../rpc/unsent-replies.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { MAX_MESSAGE_BYTES } from "../../store/limits.ts";
-import { type ClientLimits, clientOf, StreamGate } from "../access/client-address.ts";
+import {
+  callerOf,
+  clientAddressOf,
+  type ClientLimits,
+  clientOf,
+  StreamGate,
+} from "../access/client-address.ts";
 import { claimRoutes, holdLock, holdSemaphore } from "./hold.ts";
 import { apiBytesFor } from "../limits.ts";
 import { getVersions, listKeys } from "./log-reads.ts";
 import { withReservation } from "../replies.ts";
+import { scheduleRoutes } from "./schedules.ts";
 import { spillRead, spillStats, spillWrite } from "./spill.ts";
 import { streamBroadcast, streamToLeader } from "./streams.ts";
 import { timestampOf } from "./timestamp.ts";
@@ -105,6 +112,7 @@ export function createClientApi(
     serve(methods.spillStats, async (request) => spillStats(node, request)),
     serve(methods.claims, (_, call) => parts.claims.list(call)),
     ...claimRoutes(node.address, parts),
+    ...scheduleRoutes(parts.schedules, (call) => callerOf(call, limits)),
   ].map((route) => {
     if (!GATED.has(route.method)) return route;
     const handle: PeerRoute["handle"] = (request, call) =>
@@ -136,6 +144,7 @@ export function createClientApi(
             timeoutMs: timeoutMs ?? defaultTimeoutMs,
             signal: context.signal,
             headers: context.requestHeader,
+            remoteAddress: clientAddressOf(context),
             reply: replyReservationOf(context),
             roomWithinMs: timeoutMs ?? Infinity, // no limit while the client reads
           });

@@ -68,6 +68,9 @@ export function fakeNode(replaced: Partial<api.HedgerowNode> = {}): api.Hedgerow
     whileOwner: () => () => {},
     whileLeader: () => () => {},
     schedule: () => () => {},
+    schedules: async () => [],
+    runs: async () => [],
+    runSchedule: () => Promise.reject(new Error("the fake node has no schedules")),
     async *streamToLeader(input) {
       for await (const data of input) yield reply("streamed", data);
     },

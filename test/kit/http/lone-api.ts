@@ -19,6 +19,7 @@ export function loneParts(clock: Clock): ClientParts {
     claims: missingPart("a list of locks"),
     locks: missingPart("a lock"),
     owners: missingPart("an owner of keys"),
+    schedules: missingPart("a schedule"),
     semaphores: missingPart("a semaphore"),
     reporter: { report: async () => ({}) },
   };

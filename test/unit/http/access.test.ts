@@ -19,6 +19,8 @@ const READING: ReadonlySet<Method> = new Set([
   "keys",
   "owner",
   "claims",
+  "schedules",
+  "scheduleRuns",
   "watchLog",
   "watchMembers",
   "spillRead",

@@ -6,6 +6,7 @@ import { Hedgerow } from "../../../src/node/hedgerow.ts";
 import { RealNode } from "../../fuzz/kit/real-node.ts";
 import { Collector } from "../../kit/observe/collector.ts";
 import { type Exposed, parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
+import { until } from "../../kit/wait.ts";
 
 const SECRET = "only-the-store-knows-this";
 
@@ -43,6 +44,8 @@ async function documented(): Promise<string[][]> {
 
 test("docs/METRICS.md lists exactly the exposed metrics; the library's text lacks those of the process", async () => {
   await using real = await RealNode.start();
+  real.node.schedule("report", "30 2 * * *", () => {});
+  await until("the schedule has metrics", async () => (await page(real)).includes("report"));
   const exposed = [...parseExposition(await page(real))];
   expect((await documented()).toSorted()).toEqual(exposed.map(rowOf).toSorted());
   for (const [name, { type }] of exposed) expect([name, type]).toEqual([name, typeOf(name)]);

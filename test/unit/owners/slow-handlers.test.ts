@@ -255,7 +255,7 @@ type Task = (claim: { readonly signal: AbortSignal }) => Promise<void>;
 const TASKS: Record<string, (node: SimulatedNode, task: Task) => unknown> = {
   whileLeader: ({ core }, task) => core.tasks.whileLeader(task),
   whileOwner: ({ core }, task) => core.tasks.whileOwner("k", task),
-  schedule: ({ core }, task) => core.tasks.schedule("job", "* * * * *", task),
+  schedule: ({ core }, task) => core.schedules.add("job", "* * * * *", task),
 };
 
 /** Starts a task on all nodes that needs `endMs` to end after its signal. Waits for its first run. */
@@ -287,12 +287,15 @@ test.each(Object.keys(TASKS))(
   },
 );
 
-test.each(Object.keys(TASKS))("a %s task that does not end delays a stop by a second", (kind) => {
-  const { story, events, runner } = slowlyEndingTask(kind, 60_000);
-  story.cluster.stop(runner);
-  const ms = story.until("the next node's task begins", 5_000, () => events.length === 2);
-  expect(ms).toBeWithin(1_000, 1_300);
-});
+test.each(["whileLeader", "whileOwner"])(
+  "a %s task that does not end delays a stop by a second",
+  (kind) => {
+    const { story, events, runner } = slowlyEndingTask(kind, 60_000);
+    story.cluster.stop(runner);
+    const ms = story.until("the next node's task begins", 5_000, () => events.length === 2);
+    expect(ms).toBeWithin(1_000, 1_300);
+  },
+);
 
 test.each(Object.keys(TASKS))("a %s task that ignores its signal is named in a warning", (kind) => {
   const { story, end } = slowlyEndingTask(kind, 60_000);

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/hedgerow.proto.
  */
 export const file_hedgerow_v1_hedgerow: GenFile = /*@__PURE__*/
-  fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEiJAoNU3RhdHVzUmVxdWVzdBITCgthc2tfbWVtYmVycxgBIAEoCCLWAQoOU3RhdHVzUmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSEQoJaXNfbGVhZGVyGAMgASgIEg0KBXRva2VuGAQgASgJEioKB21lbWJlcnMYBSADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMSKwoIc2V0dGluZ3MYBiABKAsyGS5oZWRnZXJvdy52MS5Ob2RlU2V0dGluZ3MSKwoHY2x1c3RlchgHIAEoCzIaLmhlZGdlcm93LnYxLkNsdXN0ZXJSZXBvcnQiNwoNQ2x1c3RlclJlcG9ydBImCgVub2RlcxgBIAMoCzIXLmhlZGdlcm93LnYxLk5vZGVSZXBvcnQihwEKCk5vZGVSZXBvcnQSDwoHYWRkcmVzcxgBIAEoCRItCgljb25kaXRpb24YAiABKAsyGi5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uEg0KBWVycm9yGAMgASgJEhIKCnJlYWNoZWRfYnkYBCADKAkSFgoOY2xvY2tfYWhlYWRfbXMYBSABKAEigAIKDU5vZGVDb25kaXRpb24SDwoHcmVsZWFzZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDwoHbWVtYmVycxgDIAMoCRIPCgdwcm9ibGVtGAQgASgJEjoKCHNldHRpbmdzGAUgAygLMiguaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbi5TZXR0aW5nc0VudHJ5EioKBmxpbWl0cxgGIAEoCzIaLmhlZGdlcm93LnYxLlByb2Nlc3NMaW1pdHMSEwoLd2FsbF9taWNyb3MYByABKAEaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJiCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkiRAoTV2F0Y2hNZW1iZXJzUmVxdWVzdBIZChFwYXJ0aWNpcGFudHNfb25seRgBIAEoCBISCgpoZWFydGJlYXRzGAIgASgIIkIKFFdhdGNoTWVtYmVyc1Jlc3BvbnNlEioKB21lbWJlcnMYASADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMiqAEKClB1dFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEhEKCW5vX2FwcGVuZBgDIAEoCBIUCgxkaXJlY3Rfd3JpdGUYBCABKAgSCgoCaWQYBSABKAkSFwoKaWZfdmVyc2lvbhgGIAEoCUgAiAEBEiEKBWZlbmNlGAcgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2VCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJICgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIlAKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBWxpbWl0GAIgASgDEhcKCnBhZ2VfdG9rZW4YAyABKAlIAIgBAUINCgtfcGFnZV90b2tlbiJkCgtHZXRSZXNwb25zZRIjCgdlbnRyaWVzGAEgAygLMhIuaGVkZ2Vyb3cudjEuRW50cnkSHAoPbmV4dF9wYWdlX3Rva2VuGAIgASgJSACIAQFCEgoQX25leHRfcGFnZV90b2tlbiJuCgVFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSLQoJdGltZXN0YW1wGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIKCgJpZBgEIAEoCRIOCgZsZWFkZXIYBSABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIi8KElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDCIjChNTZW5kVG9Pd25lclJlc3BvbnNlEgwKBGRhdGEYASABKAwiSQoQQnJvYWRjYXN0UmVxdWVzdBIMCgRkYXRhGAEgASgMEhEKCXNraXBfc2VsZhgCIAEoCBIUCgxvbmx5X3NlbmRfdG8YAyADKAkiTQoRQnJvYWRjYXN0UmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgRkYXRhGAIgASgMSAASDwoFZXJyb3IYAyABKAlIAEIJCgdvdXRjb21lImAKFVN0cmVhbVRvTGVhZGVyUmVxdWVzdBIOCgRkYXRhGAEgASgMSAASLwoEb3BlbhgCIAEoCzIfLmhlZGdlcm93LnYxLlN0cmVhbVRvTGVhZGVyT3BlbkgAQgYKBHBhcnQihgEKElN0cmVhbVRvTGVhZGVyT3BlbhI/CghtZXRhZGF0YRgBIAMoCzItLmhlZGdlcm93LnYxLlN0cmVhbVRvTGVhZGVyT3Blbi5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASImChZTdHJlYW1Ub0xlYWRlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiYgoWU3RyZWFtQnJvYWRjYXN0UmVxdWVzdBIOCgRkYXRhGAEgASgMSAASMAoEb3BlbhgCIAEoCzIgLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdE9wZW5IAEIGCgRwYXJ0IrEBChNTdHJlYW1Ccm9hZGNhc3RPcGVuEkAKCG1ldGFkYXRhGAEgAygLMi4uaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0T3Blbi5NZXRhZGF0YUVudHJ5EhEKCXNraXBfc2VsZhgCIAEoCBIUCgxvbmx5X3NlbmRfdG8YAyADKAkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBInEKF1N0cmVhbUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEi0KB2ZhaWx1cmUYAyABKAsyGi5oZWRnZXJvdy52MS5TdHJlYW1GYWlsdXJlSABCCQoHb3V0Y29tZSIuCg1TdHJlYW1GYWlsdXJlEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCSJUCg9XYXRjaExvZ1JlcXVlc3QSCwoDa2V5GAEgASgJEhQKB2Zyb21faWQYAiABKAlIAIgBARISCgpoZWFydGJlYXRzGAMgASgIQgoKCF9mcm9tX2lkIjUKEFdhdGNoTG9nUmVzcG9uc2USIQoFZW50cnkYASABKAsyEi5oZWRnZXJvdy52MS5FbnRyeSJoCg9Ib2xkTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghsZWFzZV9tcxgCIAEoDRInCgR3YWl0GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBCABKAkiSwoQSG9sZExvY2tSZXNwb25zZRINCgV0b2tlbhgBIAEoCRIoCgVsZWFzZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJ5ChRIb2xkU2VtYXBob3JlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBW93bmVyGAMgASgJEicKBHdhaXQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDAoEaG9sZBgFIAEoCSJQChVIb2xkU2VtYXBob3JlUmVzcG9uc2USDQoFb3duZXIYASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iHwoPS2VlcEhvbGRSZXF1ZXN0EgwKBGhvbGQYASABKAkiPAoQS2VlcEhvbGRSZXNwb25zZRIoCgVsZWFzZRgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiKXAQoSQWNxdWlyZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgV0b2tlbhgEIAEoCRIpCgZ3YWl0ZWQYBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iTgoTQWNxdWlyZUxvY2tSZXNwb25zZRINCgV0b2tlbhgBIAEoCRIoCgVsZWFzZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiIxChJSZWxlYXNlTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSInChNSZWxlYXNlTG9ja1Jlc3BvbnNlEhAKCHJlbGVhc2VkGAEgASgIIqcBChdBY3F1aXJlU2VtYXBob3JlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBW93bmVyGAMgASgJEicKBHdhaXQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDAoEaG9sZBgFIAEoCRIpCgZ3YWl0ZWQYBiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iUwoYQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjYKF1JlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb3duZXIYAiABKAkiLAoYUmVsZWFzZVNlbWFwaG9yZVJlc3BvbnNlEhAKCHJlbGVhc2VkGAEgASgIIg8KDUNsYWltc1JlcXVlc3QiqAEKDkNsYWltc1Jlc3BvbnNlEi0KCmxlYXNlX2xlZnQYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SJwoFbG9ja3MYAiADKAsyGC5oZWRnZXJvdy52MS5DbGFpbVN0YXR1cxIsCgpzZW1hcGhvcmVzGAMgAygLMhguaGVkZ2Vyb3cudjEuQ2xhaW1TdGF0dXMSEAoIbGVmdF9vdXQYBCABKA0i1wEKC0NsYWltU3RhdHVzEgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SJgoHaG9sZGVycxgDIAMoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50EgwKBGhlbGQYBCABKA0SJgoHd2FpdGVycxgFIAMoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50Eg8KB3dhaXRpbmcYBiABKA0SDQoFdG9rZW4YByABKAkSLQoKbGVhc2VfbGVmdBgIIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJSCghDbGFpbWFudBIMCgRub2RlGAEgASgJEg0KBW93bmVyGAIgASgJEikKBndhaXRlZBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJcChFTcGlsbFdyaXRlUmVxdWVzdBIMCgRuYW1lGAEgASgJEigKBmxpbWl0cxgCIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsTGltaXRzEg8KB3JlY29yZHMYAyADKAwijAEKC1NwaWxsTGltaXRzEhkKDG1lbW9yeV9ieXRlcxgBIAEoBEgAiAEBEhcKCmRpc2tfYnl0ZXMYAiABKARIAYgBARIpCgZleHBpcnkYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb25CDwoNX21lbW9yeV9ieXRlc0INCgtfZGlza19ieXRlcyJfChJTcGlsbFdyaXRlUmVzcG9uc2USDwoHcmVjb3JkcxgBIAEoBBInCgVzdG9yZRgCIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsU3RhdHVzEg8KB2NyZWF0ZWQYAyABKAgi0wIKC1NwaWxsU3RhdHVzEg8KB3JlY29yZHMYASABKAQSDQoFYnl0ZXMYAiABKAQSLAoMbG9jYWxfbWVtb3J5GAMgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEioKCmxvY2FsX2Rpc2sYBCABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISLQoNcmVtb3RlX21lbW9yeRgFIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIrCgtyZW1vdGVfZGlzaxgGIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIMCgRuYW1lGAcgASgJEigKBmxpbWl0cxgIIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsTGltaXRzEhIKCnJlZmVyZW5jZXMYCSABKA0SDAoEbG9zdBgKIAEoBBIUCgxvdXRfb2ZfcmVhY2gYCyABKAQiKwoJU3BpbGxUaWVyEg8KB3JlY29yZHMYASABKAQSDQoFYnl0ZXMYAiABKAQiLgoQU3BpbGxSZWFkUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGZyb20YAiABKAQiMwoRU3BpbGxSZWFkUmVzcG9uc2USDQoFZmlyc3QYASABKAQSDwoHcmVjb3JkcxgCIAMoDCIhChFTcGlsbENsb3NlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhQKElNwaWxsQ2xvc2VSZXNwb25zZSIhChFTcGlsbFN0YXRzUmVxdWVzdBIMCgRuYW1lGAEgASgJIj4KElNwaWxsU3RhdHNSZXNwb25zZRIoCgZzdG9yZXMYASADKAsyGC5oZWRnZXJvdy52MS5TcGlsbFN0YXR1cyKuAQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SEAoIcmVsZWFzZWQYBSABKAgSFAoHY3VycmVudBgGIAEoCUgAiAEBEiYKBGxvc3QYByABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCInCgtMb3N0UmVjb3JkcxIMCgRmcm9tGAEgASgEEgoKAnRvGAIgASgEMtkOCg9IZWRnZXJvd1NlcnZpY2USQQoGU3RhdHVzEhouaGVkZ2Vyb3cudjEuU3RhdHVzUmVxdWVzdBobLmhlZGdlcm93LnYxLlN0YXR1c1Jlc3BvbnNlEjgKA1B1dBIXLmhlZGdlcm93LnYxLlB1dFJlcXVlc3QaGC5oZWRnZXJvdy52MS5QdXRSZXNwb25zZRI4CgNHZXQSFy5oZWRnZXJvdy52MS5HZXRSZXF1ZXN0GhguaGVkZ2Vyb3cudjEuR2V0UmVzcG9uc2USOwoES2V5cxIYLmhlZGdlcm93LnYxLktleXNSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuS2V5c1Jlc3BvbnNlEjsKBFNlbmQSGC5oZWRnZXJvdy52MS5TZW5kUmVxdWVzdBoZLmhlZGdlcm93LnYxLlNlbmRSZXNwb25zZRI+CgVPd25lchIZLmhlZGdlcm93LnYxLk93bmVyUmVxdWVzdBoaLmhlZGdlcm93LnYxLk93bmVyUmVzcG9uc2USUAoLU2VuZFRvT3duZXISHy5oZWRnZXJvdy52MS5TZW5kVG9Pd25lclJlcXVlc3QaIC5oZWRnZXJvdy52MS5TZW5kVG9Pd25lclJlc3BvbnNlEkwKCUJyb2FkY2FzdBIdLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlcXVlc3QaHi5oZWRnZXJvdy52MS5Ccm9hZGNhc3RSZXNwb25zZTABEl0KDlN0cmVhbVRvTGVhZGVyEiIuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXNwb25zZSgBMAESYAoPU3RyZWFtQnJvYWRjYXN0EiMuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVxdWVzdBokLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdFJlc3BvbnNlKAEwARJVCgxXYXRjaE1lbWJlcnMSIC5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuV2F0Y2hNZW1iZXJzUmVzcG9uc2UwARJJCghXYXRjaExvZxIcLmhlZGdlcm93LnYxLldhdGNoTG9nUmVxdWVzdBodLmhlZGdlcm93LnYxLldhdGNoTG9nUmVzcG9uc2UwARJJCghIb2xkTG9jaxIcLmhlZGdlcm93LnYxLkhvbGRMb2NrUmVxdWVzdBodLmhlZGdlcm93LnYxLkhvbGRMb2NrUmVzcG9uc2UwARJYCg1Ib2xkU2VtYXBob3JlEiEuaGVkZ2Vyb3cudjEuSG9sZFNlbWFwaG9yZVJlcXVlc3QaIi5oZWRnZXJvdy52MS5Ib2xkU2VtYXBob3JlUmVzcG9uc2UwARJHCghLZWVwSG9sZBIcLmhlZGdlcm93LnYxLktlZXBIb2xkUmVxdWVzdBodLmhlZGdlcm93LnYxLktlZXBIb2xkUmVzcG9uc2USUAoLQWNxdWlyZUxvY2sSHy5oZWRnZXJvdy52MS5BY3F1aXJlTG9ja1JlcXVlc3QaIC5oZWRnZXJvdy52MS5BY3F1aXJlTG9ja1Jlc3BvbnNlElAKC1JlbGVhc2VMb2NrEh8uaGVkZ2Vyb3cudjEuUmVsZWFzZUxvY2tSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUmVsZWFzZUxvY2tSZXNwb25zZRJfChBBY3F1aXJlU2VtYXBob3JlEiQuaGVkZ2Vyb3cudjEuQWNxdWlyZVNlbWFwaG9yZVJlcXVlc3QaJS5oZWRnZXJvdy52MS5BY3F1aXJlU2VtYXBob3JlUmVzcG9uc2USXwoQUmVsZWFzZVNlbWFwaG9yZRIkLmhlZGdlcm93LnYxLlJlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuUmVsZWFzZVNlbWFwaG9yZVJlc3BvbnNlEkEKBkNsYWltcxIaLmhlZGdlcm93LnYxLkNsYWltc1JlcXVlc3QaGy5oZWRnZXJvdy52MS5DbGFpbXNSZXNwb25zZRJPCgpTcGlsbFdyaXRlEh4uaGVkZ2Vyb3cudjEuU3BpbGxXcml0ZVJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbFdyaXRlUmVzcG9uc2UoARJMCglTcGlsbFJlYWQSHS5oZWRnZXJvdy52MS5TcGlsbFJlYWRSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3BpbGxSZWFkUmVzcG9uc2UwARJNCgpTcGlsbENsb3NlEh4uaGVkZ2Vyb3cudjEuU3BpbGxDbG9zZVJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbENsb3NlUmVzcG9uc2USTQoKU3BpbGxTdGF0cxIeLmhlZGdlcm93LnYxLlNwaWxsU3RhdHNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxTdGF0c1Jlc3BvbnNlYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEiJAoNU3RhdHVzUmVxdWVzdBITCgthc2tfbWVtYmVycxgBIAEoCCLWAQoOU3RhdHVzUmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSEQoJaXNfbGVhZGVyGAMgASgIEg0KBXRva2VuGAQgASgJEioKB21lbWJlcnMYBSADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMSKwoIc2V0dGluZ3MYBiABKAsyGS5oZWRnZXJvdy52MS5Ob2RlU2V0dGluZ3MSKwoHY2x1c3RlchgHIAEoCzIaLmhlZGdlcm93LnYxLkNsdXN0ZXJSZXBvcnQiNwoNQ2x1c3RlclJlcG9ydBImCgVub2RlcxgBIAMoCzIXLmhlZGdlcm93LnYxLk5vZGVSZXBvcnQihwEKCk5vZGVSZXBvcnQSDwoHYWRkcmVzcxgBIAEoCRItCgljb25kaXRpb24YAiABKAsyGi5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uEg0KBWVycm9yGAMgASgJEhIKCnJlYWNoZWRfYnkYBCADKAkSFgoOY2xvY2tfYWhlYWRfbXMYBSABKAEigAIKDU5vZGVDb25kaXRpb24SDwoHcmVsZWFzZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDwoHbWVtYmVycxgDIAMoCRIPCgdwcm9ibGVtGAQgASgJEjoKCHNldHRpbmdzGAUgAygLMiguaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbi5TZXR0aW5nc0VudHJ5EioKBmxpbWl0cxgGIAEoCzIaLmhlZGdlcm93LnYxLlByb2Nlc3NMaW1pdHMSEwoLd2FsbF9taWNyb3MYByABKAEaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJiCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkiRAoTV2F0Y2hNZW1iZXJzUmVxdWVzdBIZChFwYXJ0aWNpcGFudHNfb25seRgBIAEoCBISCgpoZWFydGJlYXRzGAIgASgIIkIKFFdhdGNoTWVtYmVyc1Jlc3BvbnNlEioKB21lbWJlcnMYASADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMiqAEKClB1dFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEhEKCW5vX2FwcGVuZBgDIAEoCBIUCgxkaXJlY3Rfd3JpdGUYBCABKAgSCgoCaWQYBSABKAkSFwoKaWZfdmVyc2lvbhgGIAEoCUgAiAEBEiEKBWZlbmNlGAcgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2VCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJICgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIlAKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBWxpbWl0GAIgASgDEhcKCnBhZ2VfdG9rZW4YAyABKAlIAIgBAUINCgtfcGFnZV90b2tlbiJkCgtHZXRSZXNwb25zZRIjCgdlbnRyaWVzGAEgAygLMhIuaGVkZ2Vyb3cudjEuRW50cnkSHAoPbmV4dF9wYWdlX3Rva2VuGAIgASgJSACIAQFCEgoQX25leHRfcGFnZV90b2tlbiJuCgVFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSLQoJdGltZXN0YW1wGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIKCgJpZBgEIAEoCRIOCgZsZWFkZXIYBSABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIi8KElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDCIjChNTZW5kVG9Pd25lclJlc3BvbnNlEgwKBGRhdGEYASABKAwiSQoQQnJvYWRjYXN0UmVxdWVzdBIMCgRkYXRhGAEgASgMEhEKCXNraXBfc2VsZhgCIAEoCBIUCgxvbmx5X3NlbmRfdG8YAyADKAkiTQoRQnJvYWRjYXN0UmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgRkYXRhGAIgASgMSAASDwoFZXJyb3IYAyABKAlIAEIJCgdvdXRjb21lImAKFVN0cmVhbVRvTGVhZGVyUmVxdWVzdBIOCgRkYXRhGAEgASgMSAASLwoEb3BlbhgCIAEoCzIfLmhlZGdlcm93LnYxLlN0cmVhbVRvTGVhZGVyT3BlbkgAQgYKBHBhcnQihgEKElN0cmVhbVRvTGVhZGVyT3BlbhI/CghtZXRhZGF0YRgBIAMoCzItLmhlZGdlcm93LnYxLlN0cmVhbVRvTGVhZGVyT3Blbi5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASImChZTdHJlYW1Ub0xlYWRlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiYgoWU3RyZWFtQnJvYWRjYXN0UmVxdWVzdBIOCgRkYXRhGAEgASgMSAASMAoEb3BlbhgCIAEoCzIgLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdE9wZW5IAEIGCgRwYXJ0IrEBChNTdHJlYW1Ccm9hZGNhc3RPcGVuEkAKCG1ldGFkYXRhGAEgAygLMi4uaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0T3Blbi5NZXRhZGF0YUVudHJ5EhEKCXNraXBfc2VsZhgCIAEoCBIUCgxvbmx5X3NlbmRfdG8YAyADKAkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBInEKF1N0cmVhbUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEi0KB2ZhaWx1cmUYAyABKAsyGi5oZWRnZXJvdy52MS5TdHJlYW1GYWlsdXJlSABCCQoHb3V0Y29tZSIuCg1TdHJlYW1GYWlsdXJlEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCSJUCg9XYXRjaExvZ1JlcXVlc3QSCwoDa2V5GAEgASgJEhQKB2Zyb21faWQYAiABKAlIAIgBARISCgpoZWFydGJlYXRzGAMgASgIQgoKCF9mcm9tX2lkIjUKEFdhdGNoTG9nUmVzcG9uc2USIQoFZW50cnkYASABKAsyEi5oZWRnZXJvdy52MS5FbnRyeSJoCg9Ib2xkTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghsZWFzZV9tcxgCIAEoDRInCgR3YWl0GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBCABKAkiSwoQSG9sZExvY2tSZXNwb25zZRINCgV0b2tlbhgBIAEoCRIoCgVsZWFzZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJ5ChRIb2xkU2VtYXBob3JlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBW93bmVyGAMgASgJEicKBHdhaXQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDAoEaG9sZBgFIAEoCSJQChVIb2xkU2VtYXBob3JlUmVzcG9uc2USDQoFb3duZXIYASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iHwoPS2VlcEhvbGRSZXF1ZXN0EgwKBGhvbGQYASABKAkiPAoQS2VlcEhvbGRSZXNwb25zZRIoCgVsZWFzZRgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiKXAQoSQWNxdWlyZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgV0b2tlbhgEIAEoCRIpCgZ3YWl0ZWQYBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iTgoTQWNxdWlyZUxvY2tSZXNwb25zZRINCgV0b2tlbhgBIAEoCRIoCgVsZWFzZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiIxChJSZWxlYXNlTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSInChNSZWxlYXNlTG9ja1Jlc3BvbnNlEhAKCHJlbGVhc2VkGAEgASgIIqcBChdBY3F1aXJlU2VtYXBob3JlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBW93bmVyGAMgASgJEicKBHdhaXQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDAoEaG9sZBgFIAEoCRIpCgZ3YWl0ZWQYBiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iUwoYQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjYKF1JlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb3duZXIYAiABKAkiLAoYUmVsZWFzZVNlbWFwaG9yZVJlc3BvbnNlEhAKCHJlbGVhc2VkGAEgASgIIg8KDUNsYWltc1JlcXVlc3QiqAEKDkNsYWltc1Jlc3BvbnNlEi0KCmxlYXNlX2xlZnQYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SJwoFbG9ja3MYAiADKAsyGC5oZWRnZXJvdy52MS5DbGFpbVN0YXR1cxIsCgpzZW1hcGhvcmVzGAMgAygLMhguaGVkZ2Vyb3cudjEuQ2xhaW1TdGF0dXMSEAoIbGVmdF9vdXQYBCABKA0i1wEKC0NsYWltU3RhdHVzEgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SJgoHaG9sZGVycxgDIAMoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50EgwKBGhlbGQYBCABKA0SJgoHd2FpdGVycxgFIAMoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50Eg8KB3dhaXRpbmcYBiABKA0SDQoFdG9rZW4YByABKAkSLQoKbGVhc2VfbGVmdBgIIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJSCghDbGFpbWFudBIMCgRub2RlGAEgASgJEg0KBW93bmVyGAIgASgJEikKBndhaXRlZBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiISChBTY2hlZHVsZXNSZXF1ZXN0IkMKEVNjaGVkdWxlc1Jlc3BvbnNlEi4KCXNjaGVkdWxlcxgBIAMoCzIbLmhlZGdlcm93LnYxLlNjaGVkdWxlU3RhdHVzItgBCg5TY2hlZHVsZVN0YXR1cxIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJEigKBG5leHQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDGxhc3Rfc3VjY2VzcxgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASJAoEcnVucxgGIAMoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cxIVCg1sZWdhY3lfaG9sZGVyGAcgASgJItoBCglSdW5TdGF0dXMSKAoEdGltZRgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHYXR0ZW1wdBgCIAEoDRIMCgRub2RlGAMgASgJEikKBWJlZ2FuGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIpCgVlbmRlZBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHb3V0Y29tZRgGIAEoCRINCgVlcnJvchgHIAEoCRIOCgZtYW51YWwYCCABKAgiIwoTU2NoZWR1bGVSdW5zUmVxdWVzdBIMCgRuYW1lGAEgASgJIjwKFFNjaGVkdWxlUnVuc1Jlc3BvbnNlEiQKBHJ1bnMYASADKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMiIgoSUnVuU2NoZWR1bGVSZXF1ZXN0EgwKBG5hbWUYASABKAkiOgoTUnVuU2NoZWR1bGVSZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMigAIKEUFjcXVpcmVSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkSEAoIYXR0ZW1wdHMYBCABKA0SDwoHcmV0cmllcxgFIAEoDRIqCgd0aW1lb3V0GAYgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhUKCGNhdGNoX3VwGAcgASgISACIAQESDgoGd29ya2VyGAggASgJEicKBHdhaXQYCSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEAoIZGVjbGFyZWQYCiABKAhCCwoJX2NhdGNoX3VwIqgBChJBY3F1aXJlUnVuUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzEgwKBGxvY2sYAiABKAkSDQoFdG9rZW4YAyABKAkSKAoFbGVhc2UYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEAoIZGVjbGFyZWQYBSABKAgSFAoMb3ZlcnJ1bGVkX2J5GAYgASgJIi4KD1JlbmV3UnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIk8KEFJlbmV3UnVuUmVzcG9uc2USKAoFbGVhc2UYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEQoJdGltZWRfb3V0GAIgASgIIk8KEEZpbmlzaFJ1blJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCRIPCgdvdXRjb21lGAMgASgJEg0KBWVycm9yGAQgASgJIjgKEUZpbmlzaFJ1blJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyJcChFTcGlsbFdyaXRlUmVxdWVzdBIMCgRuYW1lGAEgASgJEigKBmxpbWl0cxgCIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsTGltaXRzEg8KB3JlY29yZHMYAyADKAwijAEKC1NwaWxsTGltaXRzEhkKDG1lbW9yeV9ieXRlcxgBIAEoBEgAiAEBEhcKCmRpc2tfYnl0ZXMYAiABKARIAYgBARIpCgZleHBpcnkYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb25CDwoNX21lbW9yeV9ieXRlc0INCgtfZGlza19ieXRlcyJfChJTcGlsbFdyaXRlUmVzcG9uc2USDwoHcmVjb3JkcxgBIAEoBBInCgVzdG9yZRgCIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsU3RhdHVzEg8KB2NyZWF0ZWQYAyABKAgi0wIKC1NwaWxsU3RhdHVzEg8KB3JlY29yZHMYASABKAQSDQoFYnl0ZXMYAiABKAQSLAoMbG9jYWxfbWVtb3J5GAMgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEioKCmxvY2FsX2Rpc2sYBCABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISLQoNcmVtb3RlX21lbW9yeRgFIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIrCgtyZW1vdGVfZGlzaxgGIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIMCgRuYW1lGAcgASgJEigKBmxpbWl0cxgIIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsTGltaXRzEhIKCnJlZmVyZW5jZXMYCSABKA0SDAoEbG9zdBgKIAEoBBIUCgxvdXRfb2ZfcmVhY2gYCyABKAQiKwoJU3BpbGxUaWVyEg8KB3JlY29yZHMYASABKAQSDQoFYnl0ZXMYAiABKAQiLgoQU3BpbGxSZWFkUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGZyb20YAiABKAQiMwoRU3BpbGxSZWFkUmVzcG9uc2USDQoFZmlyc3QYASABKAQSDwoHcmVjb3JkcxgCIAMoDCIhChFTcGlsbENsb3NlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhQKElNwaWxsQ2xvc2VSZXNwb25zZSIhChFTcGlsbFN0YXRzUmVxdWVzdBIMCgRuYW1lGAEgASgJIj4KElNwaWxsU3RhdHNSZXNwb25zZRIoCgZzdG9yZXMYASADKAsyGC5oZWRnZXJvdy52MS5TcGlsbFN0YXR1cyKuAQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SEAoIcmVsZWFzZWQYBSABKAgSFAoHY3VycmVudBgGIAEoCUgAiAEBEiYKBGxvc3QYByABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCInCgtMb3N0UmVjb3JkcxIMCgRmcm9tGAEgASgEEgoKAnRvGAIgASgEMrASCg9IZWRnZXJvd1NlcnZpY2USQQoGU3RhdHVzEhouaGVkZ2Vyb3cudjEuU3RhdHVzUmVxdWVzdBobLmhlZGdlcm93LnYxLlN0YXR1c1Jlc3BvbnNlEjgKA1B1dBIXLmhlZGdlcm93LnYxLlB1dFJlcXVlc3QaGC5oZWRnZXJvdy52MS5QdXRSZXNwb25zZRI4CgNHZXQSFy5oZWRnZXJvdy52MS5HZXRSZXF1ZXN0GhguaGVkZ2Vyb3cudjEuR2V0UmVzcG9uc2USOwoES2V5cxIYLmhlZGdlcm93LnYxLktleXNSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuS2V5c1Jlc3BvbnNlEjsKBFNlbmQSGC5oZWRnZXJvdy52MS5TZW5kUmVxdWVzdBoZLmhlZGdlcm93LnYxLlNlbmRSZXNwb25zZRI+CgVPd25lchIZLmhlZGdlcm93LnYxLk93bmVyUmVxdWVzdBoaLmhlZGdlcm93LnYxLk93bmVyUmVzcG9uc2USUAoLU2VuZFRvT3duZXISHy5oZWRnZXJvdy52MS5TZW5kVG9Pd25lclJlcXVlc3QaIC5oZWRnZXJvdy52MS5TZW5kVG9Pd25lclJlc3BvbnNlEkwKCUJyb2FkY2FzdBIdLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlcXVlc3QaHi5oZWRnZXJvdy52MS5Ccm9hZGNhc3RSZXNwb25zZTABEl0KDlN0cmVhbVRvTGVhZGVyEiIuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXNwb25zZSgBMAESYAoPU3RyZWFtQnJvYWRjYXN0EiMuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVxdWVzdBokLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdFJlc3BvbnNlKAEwARJVCgxXYXRjaE1lbWJlcnMSIC5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuV2F0Y2hNZW1iZXJzUmVzcG9uc2UwARJJCghXYXRjaExvZxIcLmhlZGdlcm93LnYxLldhdGNoTG9nUmVxdWVzdBodLmhlZGdlcm93LnYxLldhdGNoTG9nUmVzcG9uc2UwARJJCghIb2xkTG9jaxIcLmhlZGdlcm93LnYxLkhvbGRMb2NrUmVxdWVzdBodLmhlZGdlcm93LnYxLkhvbGRMb2NrUmVzcG9uc2UwARJYCg1Ib2xkU2VtYXBob3JlEiEuaGVkZ2Vyb3cudjEuSG9sZFNlbWFwaG9yZVJlcXVlc3QaIi5oZWRnZXJvdy52MS5Ib2xkU2VtYXBob3JlUmVzcG9uc2UwARJHCghLZWVwSG9sZBIcLmhlZGdlcm93LnYxLktlZXBIb2xkUmVxdWVzdBodLmhlZGdlcm93LnYxLktlZXBIb2xkUmVzcG9uc2USUAoLQWNxdWlyZUxvY2sSHy5oZWRnZXJvdy52MS5BY3F1aXJlTG9ja1JlcXVlc3QaIC5oZWRnZXJvdy52MS5BY3F1aXJlTG9ja1Jlc3BvbnNlElAKC1JlbGVhc2VMb2NrEh8uaGVkZ2Vyb3cudjEuUmVsZWFzZUxvY2tSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUmVsZWFzZUxvY2tSZXNwb25zZRJfChBBY3F1aXJlU2VtYXBob3JlEiQuaGVkZ2Vyb3cudjEuQWNxdWlyZVNlbWFwaG9yZVJlcXVlc3QaJS5oZWRnZXJvdy52MS5BY3F1aXJlU2VtYXBob3JlUmVzcG9uc2USXwoQUmVsZWFzZVNlbWFwaG9yZRIkLmhlZGdlcm93LnYxLlJlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuUmVsZWFzZVNlbWFwaG9yZVJlc3BvbnNlEkEKBkNsYWltcxIaLmhlZGdlcm93LnYxLkNsYWltc1JlcXVlc3QaGy5oZWRnZXJvdy52MS5DbGFpbXNSZXNwb25zZRJKCglTY2hlZHVsZXMSHS5oZWRnZXJvdy52MS5TY2hlZHVsZXNSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU2NoZWR1bGVzUmVzcG9uc2USUwoMU2NoZWR1bGVSdW5zEiAuaGVkZ2Vyb3cudjEuU2NoZWR1bGVSdW5zUmVxdWVzdBohLmhlZGdlcm93LnYxLlNjaGVkdWxlUnVuc1Jlc3BvbnNlElAKC1J1blNjaGVkdWxlEh8uaGVkZ2Vyb3cudjEuUnVuU2NoZWR1bGVSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUnVuU2NoZWR1bGVSZXNwb25zZRJNCgpBY3F1aXJlUnVuEh4uaGVkZ2Vyb3cudjEuQWNxdWlyZVJ1blJlcXVlc3QaHy5oZWRnZXJvdy52MS5BY3F1aXJlUnVuUmVzcG9uc2USRwoIUmVuZXdSdW4SHC5oZWRnZXJvdy52MS5SZW5ld1J1blJlcXVlc3QaHS5oZWRnZXJvdy52MS5SZW5ld1J1blJlc3BvbnNlEkoKCUZpbmlzaFJ1bhIdLmhlZGdlcm93LnYxLkZpbmlzaFJ1blJlcXVlc3QaHi5oZWRnZXJvdy52MS5GaW5pc2hSdW5SZXNwb25zZRJPCgpTcGlsbFdyaXRlEh4uaGVkZ2Vyb3cudjEuU3BpbGxXcml0ZVJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbFdyaXRlUmVzcG9uc2UoARJMCglTcGlsbFJlYWQSHS5oZWRnZXJvdy52MS5TcGlsbFJlYWRSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3BpbGxSZWFkUmVzcG9uc2UwARJNCgpTcGlsbENsb3NlEh4uaGVkZ2Vyb3cudjEuU3BpbGxDbG9zZVJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbENsb3NlUmVzcG9uc2USTQoKU3BpbGxTdGF0cxIeLmhlZGdlcm93LnYxLlNwaWxsU3RhdHNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxTdGF0c1Jlc3BvbnNlYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message hedgerow.v1.StatusRequest
@@ -1815,6 +1815,498 @@ export const ClaimantSchema: GenMessage<Claimant> = /*@__PURE__*/
   messageDesc(file_hedgerow_v1_hedgerow, 53);
 
 /**
+ * @generated from message hedgerow.v1.SchedulesRequest
+ */
+export type SchedulesRequest = Message<"hedgerow.v1.SchedulesRequest"> & {
+};
+
+/**
+ * Describes the message hedgerow.v1.SchedulesRequest.
+ * Use `create(SchedulesRequestSchema)` to create a new message.
+ */
+export const SchedulesRequestSchema: GenMessage<SchedulesRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 54);
+
+/**
+ * @generated from message hedgerow.v1.SchedulesResponse
+ */
+export type SchedulesResponse = Message<"hedgerow.v1.SchedulesResponse"> & {
+  /**
+   * Sorted by name.
+   *
+   * @generated from field: repeated hedgerow.v1.ScheduleStatus schedules = 1;
+   */
+  schedules: ScheduleStatus[];
+};
+
+/**
+ * Describes the message hedgerow.v1.SchedulesResponse.
+ * Use `create(SchedulesResponseSchema)` to create a new message.
+ */
+export const SchedulesResponseSchema: GenMessage<SchedulesResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 55);
+
+/**
+ * @generated from message hedgerow.v1.ScheduleStatus
+ */
+export type ScheduleStatus = Message<"hedgerow.v1.ScheduleStatus"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The cron expression that counts. Empty if only a `legacy_holder` has run the schedule.
+   *
+   * @generated from field: string cron = 2;
+   */
+  cron: string;
+
+  /**
+   * Time zone of the expression, such as `Europe/Berlin`.
+   *
+   * @generated from field: string time_zone = 3;
+   */
+  timeZone: string;
+
+  /**
+   * Time of the next attempt. In the past if no process runs the schedule. Absent with a `legacy_holder`.
+   *
+   * @generated from field: google.protobuf.Timestamp next = 4;
+   */
+  next?: Timestamp | undefined;
+
+  /**
+   * End of the last run with the outcome `ok`. Absent if there was none.
+   *
+   * @generated from field: google.protobuf.Timestamp last_success = 5;
+   */
+  lastSuccess?: Timestamp | undefined;
+
+  /**
+   * The last 10 entries of the history, newest first.
+   *
+   * @generated from field: repeated hedgerow.v1.RunStatus runs = 6;
+   */
+  runs: RunStatus[];
+
+  /**
+   * Address of a node of a release without histories that holds the schedule's lock. That node's expression and rules
+   * count, and its runs are not recorded. Empty if there is none.
+   *
+   * @generated from field: string legacy_holder = 7;
+   */
+  legacyHolder: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.ScheduleStatus.
+ * Use `create(ScheduleStatusSchema)` to create a new message.
+ */
+export const ScheduleStatusSchema: GenMessage<ScheduleStatus> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 56);
+
+/**
+ * An entry of a schedule's history: an attempt, or a time that was skipped or given up.
+ *
+ * @generated from message hedgerow.v1.RunStatus
+ */
+export type RunStatus = Message<"hedgerow.v1.RunStatus"> & {
+  /**
+   * Scheduled time. For a run by hand: the time of the request.
+   *
+   * @generated from field: google.protobuf.Timestamp time = 1;
+   */
+  time?: Timestamp | undefined;
+
+  /**
+   * Number of the attempt, from 1. For `given_up`: of the last attempt. 0 for `skipped`.
+   *
+   * @generated from field: uint32 attempt = 2;
+   */
+  attempt: number;
+
+  /**
+   * Name of the node or `worker` that ran the attempt or recorded the entry. Empty if unknown.
+   *
+   * @generated from field: string node = 3;
+   */
+  node: string;
+
+  /**
+   * Absent for `skipped` and `given_up`, and if the time is unknown.
+   *
+   * @generated from field: google.protobuf.Timestamp began = 4;
+   */
+  began?: Timestamp | undefined;
+
+  /**
+   * Absent while the attempt runs. After a crash: when another process noticed the crash.
+   *
+   * @generated from field: google.protobuf.Timestamp ended = 5;
+   */
+  ended?: Timestamp | undefined;
+
+  /**
+   * `ok`, `failed`, `timed_out`, `interrupted` (its process stopped, crashed or lost the lock), `given_up` (too many
+   * attempts have crashed) or `skipped` (the time was missed). Empty while the attempt runs.
+   *
+   * @generated from field: string outcome = 6;
+   */
+  outcome: string;
+
+  /**
+   * Reason for an outcome other than `ok`, maximum 500 characters.
+   *
+   * @generated from field: string error = 7;
+   */
+  error: string;
+
+  /**
+   * Whether the run was requested with RunSchedule.
+   *
+   * @generated from field: bool manual = 8;
+   */
+  manual: boolean;
+};
+
+/**
+ * Describes the message hedgerow.v1.RunStatus.
+ * Use `create(RunStatusSchema)` to create a new message.
+ */
+export const RunStatusSchema: GenMessage<RunStatus> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 57);
+
+/**
+ * @generated from message hedgerow.v1.ScheduleRunsRequest
+ */
+export type ScheduleRunsRequest = Message<"hedgerow.v1.ScheduleRunsRequest"> & {
+  /**
+   * Name of the schedule.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.ScheduleRunsRequest.
+ * Use `create(ScheduleRunsRequestSchema)` to create a new message.
+ */
+export const ScheduleRunsRequestSchema: GenMessage<ScheduleRunsRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 58);
+
+/**
+ * @generated from message hedgerow.v1.ScheduleRunsResponse
+ */
+export type ScheduleRunsResponse = Message<"hedgerow.v1.ScheduleRunsResponse"> & {
+  /**
+   * Newest first.
+   *
+   * @generated from field: repeated hedgerow.v1.RunStatus runs = 1;
+   */
+  runs: RunStatus[];
+};
+
+/**
+ * Describes the message hedgerow.v1.ScheduleRunsResponse.
+ * Use `create(ScheduleRunsResponseSchema)` to create a new message.
+ */
+export const ScheduleRunsResponseSchema: GenMessage<ScheduleRunsResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 59);
+
+/**
+ * @generated from message hedgerow.v1.RunScheduleRequest
+ */
+export type RunScheduleRequest = Message<"hedgerow.v1.RunScheduleRequest"> & {
+  /**
+   * Name of the schedule.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.RunScheduleRequest.
+ * Use `create(RunScheduleRequestSchema)` to create a new message.
+ */
+export const RunScheduleRequestSchema: GenMessage<RunScheduleRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 60);
+
+/**
+ * @generated from message hedgerow.v1.RunScheduleResponse
+ */
+export type RunScheduleResponse = Message<"hedgerow.v1.RunScheduleResponse"> & {
+  /**
+   * The run that has begun. A short job may have ended already.
+   *
+   * @generated from field: hedgerow.v1.RunStatus run = 1;
+   */
+  run?: RunStatus | undefined;
+};
+
+/**
+ * Describes the message hedgerow.v1.RunScheduleResponse.
+ * Use `create(RunScheduleResponseSchema)` to create a new message.
+ */
+export const RunScheduleResponseSchema: GenMessage<RunScheduleResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 61);
+
+/**
+ * @generated from message hedgerow.v1.AcquireRunRequest
+ */
+export type AcquireRunRequest = Message<"hedgerow.v1.AcquireRunRequest"> & {
+  /**
+   * Name of the schedule, 1 to 1,015 bytes.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Five fields, as in `30 2 * * *`, or a name such as `@hourly`.
+   *
+   * @generated from field: string cron = 2;
+   */
+  cron: string;
+
+  /**
+   * IANA name of the expression's time zone, such as `Europe/Berlin`. Empty: UTC.
+   *
+   * @generated from field: string time_zone = 3;
+   */
+  timeZone: string;
+
+  /**
+   * Number of crashed attempts after which a run is given up. 0: 3.
+   *
+   * @generated from field: uint32 attempts = 4;
+   */
+  attempts: number;
+
+  /**
+   * How often a job that fails or times out is repeated, after 1 s, 2 s, 4 s, up to a minute.
+   *
+   * @generated from field: uint32 retries = 5;
+   */
+  retries: number;
+
+  /**
+   * Maximum time of an attempt. Unset: no limit.
+   *
+   * @generated from field: google.protobuf.Duration timeout = 6;
+   */
+  timeout?: Duration | undefined;
+
+  /**
+   * Whether the last missed time is made up for. Unset: true.
+   *
+   * @generated from field: optional bool catch_up = 7;
+   */
+  catchUp?: boolean | undefined;
+
+  /**
+   * Your name in the history, such as a host name, maximum 1,024 bytes. Empty: your IP address.
+   *
+   * @generated from field: string worker = 8;
+   */
+  worker: string;
+
+  /**
+   * Maximum time to wait for an attempt. 0: look once. Unset, and at most: four fifths of the call's timeout.
+   *
+   * @generated from field: google.protobuf.Duration wait = 9;
+   */
+  wait?: Duration | undefined;
+
+  /**
+   * False in the first call of your process, then `declared` of the last response. With false, `cron` and `time_zone`
+   * replace the stored ones. With true, you follow those of a process that started later, and the node reads the
+   * database only when a run is due.
+   *
+   * @generated from field: bool declared = 10;
+   */
+  declared: boolean;
+};
+
+/**
+ * Describes the message hedgerow.v1.AcquireRunRequest.
+ * Use `create(AcquireRunRequestSchema)` to create a new message.
+ */
+export const AcquireRunRequestSchema: GenMessage<AcquireRunRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 62);
+
+/**
+ * @generated from message hedgerow.v1.AcquireRunResponse
+ */
+export type AcquireRunResponse = Message<"hedgerow.v1.AcquireRunResponse"> & {
+  /**
+   * The attempt that you must run. Absent if none was due within `wait`: call again.
+   *
+   * @generated from field: hedgerow.v1.RunStatus run = 1;
+   */
+  run?: RunStatus | undefined;
+
+  /**
+   * Name of the schedule's lock. Use it with `token` in PutRequest.fence.
+   *
+   * @generated from field: string lock = 2;
+   */
+  lock: string;
+
+  /**
+   * Fencing token of the attempt, for RenewRun and FinishRun: decimal microseconds since the epoch.
+   *
+   * @generated from field: string token = 3;
+   */
+  token: string;
+
+  /**
+   * You hold the attempt for this long from when you sent the request. If the call had to wait, renew the lease before
+   * you begin the job.
+   *
+   * @generated from field: google.protobuf.Duration lease = 4;
+   */
+  lease?: Duration | undefined;
+
+  /**
+   * Value for `declared` in your next request.
+   *
+   * @generated from field: bool declared = 5;
+   */
+  declared: boolean;
+
+  /**
+   * The expression and zone that count, if a process that started later has declared other ones than yours.
+   *
+   * @generated from field: string overruled_by = 6;
+   */
+  overruledBy: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.AcquireRunResponse.
+ * Use `create(AcquireRunResponseSchema)` to create a new message.
+ */
+export const AcquireRunResponseSchema: GenMessage<AcquireRunResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 63);
+
+/**
+ * @generated from message hedgerow.v1.RenewRunRequest
+ */
+export type RenewRunRequest = Message<"hedgerow.v1.RenewRunRequest"> & {
+  /**
+   * Name of the schedule.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The `token` of the response with which you got the attempt.
+   *
+   * @generated from field: string token = 2;
+   */
+  token: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.RenewRunRequest.
+ * Use `create(RenewRunRequestSchema)` to create a new message.
+ */
+export const RenewRunRequestSchema: GenMessage<RenewRunRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 64);
+
+/**
+ * @generated from message hedgerow.v1.RenewRunResponse
+ */
+export type RenewRunResponse = Message<"hedgerow.v1.RenewRunResponse"> & {
+  /**
+   * You hold the attempt for this long from when you sent the request. Measure with a monotonic clock.
+   *
+   * @generated from field: google.protobuf.Duration lease = 1;
+   */
+  lease?: Duration | undefined;
+
+  /**
+   * Whether the attempt's `timeout` is over. Stop the job, and call FinishRun. Renewals fail 5 seconds after the
+   * timeout.
+   *
+   * @generated from field: bool timed_out = 2;
+   */
+  timedOut: boolean;
+};
+
+/**
+ * Describes the message hedgerow.v1.RenewRunResponse.
+ * Use `create(RenewRunResponseSchema)` to create a new message.
+ */
+export const RenewRunResponseSchema: GenMessage<RenewRunResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 65);
+
+/**
+ * @generated from message hedgerow.v1.FinishRunRequest
+ */
+export type FinishRunRequest = Message<"hedgerow.v1.FinishRunRequest"> & {
+  /**
+   * Name of the schedule.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The `token` of the response with which you got the attempt.
+   *
+   * @generated from field: string token = 2;
+   */
+  token: string;
+
+  /**
+   * `ok`, `failed`, `timed_out`, or `interrupted` if your process stops before the job is done. An interrupted job runs
+   * again at once, and the attempt does not count towards `attempts`. After the `timeout`, each outcome is recorded as
+   * `timed_out`.
+   *
+   * @generated from field: string outcome = 3;
+   */
+  outcome: string;
+
+  /**
+   * Reason for an outcome other than `ok`. The history keeps the first 500 characters.
+   *
+   * @generated from field: string error = 4;
+   */
+  error: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.FinishRunRequest.
+ * Use `create(FinishRunRequestSchema)` to create a new message.
+ */
+export const FinishRunRequestSchema: GenMessage<FinishRunRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 66);
+
+/**
+ * @generated from message hedgerow.v1.FinishRunResponse
+ */
+export type FinishRunResponse = Message<"hedgerow.v1.FinishRunResponse"> & {
+  /**
+   * The attempt as recorded.
+   *
+   * @generated from field: hedgerow.v1.RunStatus run = 1;
+   */
+  run?: RunStatus | undefined;
+};
+
+/**
+ * Describes the message hedgerow.v1.FinishRunResponse.
+ * Use `create(FinishRunResponseSchema)` to create a new message.
+ */
+export const FinishRunResponseSchema: GenMessage<FinishRunResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_hedgerow, 67);
+
+/**
  * @generated from message hedgerow.v1.SpillWriteRequest
  */
 export type SpillWriteRequest = Message<"hedgerow.v1.SpillWriteRequest"> & {
@@ -1846,7 +2338,7 @@ export type SpillWriteRequest = Message<"hedgerow.v1.SpillWriteRequest"> & {
  * Use `create(SpillWriteRequestSchema)` to create a new message.
  */
 export const SpillWriteRequestSchema: GenMessage<SpillWriteRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 54);
+  messageDesc(file_hedgerow_v1_hedgerow, 68);
 
 /**
  * @generated from message hedgerow.v1.SpillLimits
@@ -1879,7 +2371,7 @@ export type SpillLimits = Message<"hedgerow.v1.SpillLimits"> & {
  * Use `create(SpillLimitsSchema)` to create a new message.
  */
 export const SpillLimitsSchema: GenMessage<SpillLimits> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 55);
+  messageDesc(file_hedgerow_v1_hedgerow, 69);
 
 /**
  * @generated from message hedgerow.v1.SpillWriteResponse
@@ -1913,7 +2405,7 @@ export type SpillWriteResponse = Message<"hedgerow.v1.SpillWriteResponse"> & {
  * Use `create(SpillWriteResponseSchema)` to create a new message.
  */
 export const SpillWriteResponseSchema: GenMessage<SpillWriteResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 56);
+  messageDesc(file_hedgerow_v1_hedgerow, 70);
 
 /**
  * @generated from message hedgerow.v1.SpillStatus
@@ -2000,7 +2492,7 @@ export type SpillStatus = Message<"hedgerow.v1.SpillStatus"> & {
  * Use `create(SpillStatusSchema)` to create a new message.
  */
 export const SpillStatusSchema: GenMessage<SpillStatus> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 57);
+  messageDesc(file_hedgerow_v1_hedgerow, 71);
 
 /**
  * @generated from message hedgerow.v1.SpillTier
@@ -2024,7 +2516,7 @@ export type SpillTier = Message<"hedgerow.v1.SpillTier"> & {
  * Use `create(SpillTierSchema)` to create a new message.
  */
 export const SpillTierSchema: GenMessage<SpillTier> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 58);
+  messageDesc(file_hedgerow_v1_hedgerow, 72);
 
 /**
  * @generated from message hedgerow.v1.SpillReadRequest
@@ -2048,7 +2540,7 @@ export type SpillReadRequest = Message<"hedgerow.v1.SpillReadRequest"> & {
  * Use `create(SpillReadRequestSchema)` to create a new message.
  */
 export const SpillReadRequestSchema: GenMessage<SpillReadRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 59);
+  messageDesc(file_hedgerow_v1_hedgerow, 73);
 
 /**
  * @generated from message hedgerow.v1.SpillReadResponse
@@ -2072,7 +2564,7 @@ export type SpillReadResponse = Message<"hedgerow.v1.SpillReadResponse"> & {
  * Use `create(SpillReadResponseSchema)` to create a new message.
  */
 export const SpillReadResponseSchema: GenMessage<SpillReadResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 60);
+  messageDesc(file_hedgerow_v1_hedgerow, 74);
 
 /**
  * @generated from message hedgerow.v1.SpillCloseRequest
@@ -2089,7 +2581,7 @@ export type SpillCloseRequest = Message<"hedgerow.v1.SpillCloseRequest"> & {
  * Use `create(SpillCloseRequestSchema)` to create a new message.
  */
 export const SpillCloseRequestSchema: GenMessage<SpillCloseRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 61);
+  messageDesc(file_hedgerow_v1_hedgerow, 75);
 
 /**
  * @generated from message hedgerow.v1.SpillCloseResponse
@@ -2102,7 +2594,7 @@ export type SpillCloseResponse = Message<"hedgerow.v1.SpillCloseResponse"> & {
  * Use `create(SpillCloseResponseSchema)` to create a new message.
  */
 export const SpillCloseResponseSchema: GenMessage<SpillCloseResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 62);
+  messageDesc(file_hedgerow_v1_hedgerow, 76);
 
 /**
  * @generated from message hedgerow.v1.SpillStatsRequest
@@ -2121,7 +2613,7 @@ export type SpillStatsRequest = Message<"hedgerow.v1.SpillStatsRequest"> & {
  * Use `create(SpillStatsRequestSchema)` to create a new message.
  */
 export const SpillStatsRequestSchema: GenMessage<SpillStatsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 63);
+  messageDesc(file_hedgerow_v1_hedgerow, 77);
 
 /**
  * @generated from message hedgerow.v1.SpillStatsResponse
@@ -2138,7 +2630,7 @@ export type SpillStatsResponse = Message<"hedgerow.v1.SpillStatsResponse"> & {
  * Use `create(SpillStatsResponseSchema)` to create a new message.
  */
 export const SpillStatsResponseSchema: GenMessage<SpillStatsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 64);
+  messageDesc(file_hedgerow_v1_hedgerow, 78);
 
 /**
  * Detail of every error. In gRPC, `grpc-status-details-bin` has this message.
@@ -2202,7 +2694,7 @@ export type ErrorDetail = Message<"hedgerow.v1.ErrorDetail"> & {
  * Use `create(ErrorDetailSchema)` to create a new message.
  */
 export const ErrorDetailSchema: GenMessage<ErrorDetail> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 65);
+  messageDesc(file_hedgerow_v1_hedgerow, 79);
 
 /**
  * A range of record indices.
@@ -2230,7 +2722,7 @@ export type LostRecords = Message<"hedgerow.v1.LostRecords"> & {
  * Use `create(LostRecordsSchema)` to create a new message.
  */
 export const LostRecordsSchema: GenMessage<LostRecords> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_hedgerow, 66);
+  messageDesc(file_hedgerow_v1_hedgerow, 80);
 
 /**
  * Any node takes any call, and forwards it to the leader or to other members where needed. Calls for a spill store are
@@ -2522,6 +3014,88 @@ export const HedgerowService: GenService<{
     methodKind: "unary";
     input: typeof ClaimsRequestSchema;
     output: typeof ClaimsResponseSchema;
+  },
+  /**
+   * Lists the schedules of the cluster, each with its next time and its last 10 runs.
+   *
+   * @generated from rpc hedgerow.v1.HedgerowService.Schedules
+   */
+  schedules: {
+    methodKind: "unary";
+    input: typeof SchedulesRequestSchema;
+    output: typeof SchedulesResponseSchema;
+  },
+  /**
+   * Returns the last 100 runs of a schedule, newest first. Returns no runs for an unknown schedule.
+   *
+   * @generated from rpc hedgerow.v1.HedgerowService.ScheduleRuns
+   */
+  scheduleRuns: {
+    methodKind: "unary";
+    input: typeof ScheduleRunsRequestSchema;
+    output: typeof ScheduleRunsResponseSchema;
+  },
+  /**
+   * Runs a schedule's job once, now, in one of the processes that declare the schedule. Responds when the run has
+   * begun. The run is not repeated after a failure or a crash, and does not change the schedule's next time.
+   *
+   * - `not_found`: there is no such schedule.
+   * - `taken`: the job is running. Try again when the run has ended.
+   * - `no_handler`: no process has begun the run within 5 seconds, and none will. Start one that declares the schedule.
+   * - `not_supported`: the schedule has a `legacy_holder`. Update that node.
+   * - `timeout`, `outcome_unknown`, `stopped`: the run may still begin. Check with ScheduleRuns.
+   *
+   * @generated from rpc hedgerow.v1.HedgerowService.RunSchedule
+   */
+  runSchedule: {
+    methodKind: "unary";
+    input: typeof RunScheduleRequestSchema;
+    output: typeof RunScheduleResponseSchema;
+  },
+  /**
+   * Declares a schedule, waits for its next attempt, and gives the attempt to you. Of all callers and library nodes
+   * with this schedule, one gets each attempt. Any node takes each of these calls:
+   *
+   * 1. Call AcquireRun until a response has a `run`. Pass on `declared` from each response to the next request.
+   * 2. Call RenewRun. Begin the job when it has responded, and call it again after every quarter of the `lease`.
+   * 3. Stop the job when the `lease` of the last response is over, or a response has `timed_out`.
+   * 4. Call FinishRun with the job's outcome, and go on with step 1.
+   *
+   * An attempt whose lease ends counts as crashed. So does one whose response to AcquireRun is lost.
+   *
+   * - `conflict`: the key `schedule/NAME` holds other data. Use another name.
+   *
+   * @generated from rpc hedgerow.v1.HedgerowService.AcquireRun
+   */
+  acquireRun: {
+    methodKind: "unary";
+    input: typeof AcquireRunRequestSchema;
+    output: typeof AcquireRunResponseSchema;
+  },
+  /**
+   * Renews the lease of an attempt from AcquireRun.
+   *
+   * - `claim_lost`: the attempt has ended, and another may have begun. Stop the job.
+   * - Any other error: call again until the `lease` is over.
+   *
+   * @generated from rpc hedgerow.v1.HedgerowService.RenewRun
+   */
+  renewRun: {
+    methodKind: "unary";
+    input: typeof RenewRunRequestSchema;
+    output: typeof RenewRunResponseSchema;
+  },
+  /**
+   * Records the outcome of an attempt from AcquireRun, and releases the schedule's lock. Safe to repeat.
+   *
+   * - `claim_lost`: the lease was over, and the attempt has been recorded as crashed.
+   *
+   * @generated from rpc hedgerow.v1.HedgerowService.FinishRun
+   */
+  finishRun: {
+    methodKind: "unary";
+    input: typeof FinishRunRequestSchema;
+    output: typeof FinishRunResponseSchema;
   },
   /**
    * Appends records to a spill store of this node. Creates the store if it does not exist. The response comes when all

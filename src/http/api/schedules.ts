@@ -1,0 +1,123 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { durationFromMs, durationMs, timestampFromDate } from "@bufbuild/protobuf/wkt";
+import { usageError } from "../../errors.ts";
+import {
+  type AcquireRunRequest,
+  type FinishRunRequest,
+  HedgerowService,
+  type RunStatusSchema,
+  type ScheduleStatusSchema,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
+import type { RunInfo, ScheduleInfo } from "../../tasks/api.ts";
+import type { RunEnd } from "../../tasks/run-end.ts";
+import {
+  checkScheduleName,
+  defineSchedule,
+  type ScheduleDefinition,
+} from "../../tasks/schedule-definition.ts";
+import { runInfo } from "../../tasks/schedule-state.ts";
+import type { Schedules } from "../../tasks/schedules.ts";
+
+const { method } = HedgerowService;
+
+/** Share of a call's timeout for which AcquireRun waits at most. The rest is left to begin the run. */
+const LONGEST_WAIT = 0.8;
+
+/** Handlers for the operator's calls about schedules, and for clients that run jobs. `callerOf` gives a client's address. */
+export function scheduleRoutes(
+  schedules: Schedules,
+  callerOf: (call: ServedCall) => string,
+): PeerRoute[] {
+  const log = (message: string, name: string, run: RunInfo, call: ServedCall) => {
+    const fields = { due: run.time.toISOString(), attempt: run.attempt, caller: callerOf(call) };
+    const outcome = run.outcome ?? undefined;
+    schedules.monitor.log(name, ["info", message, { ...fields, outcome }]);
+  };
+  return [
+    serve(method.schedules, async (_, call) => ({
+      schedules: (await schedules.admin.list(limitsOf(call))).map(scheduleToWire),
+    })),
+    serve(method.scheduleRuns, async ({ name }, call) => ({
+      runs: (await schedules.admin.runs(name, limitsOf(call))).map(runToWire),
+    })),
+    serve(method.runSchedule, async ({ name }, call) => {
+      checkScheduleName(name);
+      const fields = { caller: callerOf(call) };
+      schedules.monitor.log(name, ["info", "a client requests a run of a schedule", fields]);
+      return { run: runToWire(await schedules.admin.runNow(name, limitsOf(call))) };
+    }),
+    serve(method.acquireRun, async (request, call) => {
+      const { name, wait, declared } = request;
+      const { leased, isDeclared, overruledBy } = await schedules.clients.acquire(
+        {
+          definition: definitionOf(request),
+          worker: request.worker || callerOf(call) || "client",
+          isDeclared: declared,
+          waitMs: Math.min(wait ? durationMs(wait) : Infinity, LONGEST_WAIT * call.timeoutMs),
+        },
+        limitsOf(call),
+      );
+      const known = { declared: isDeclared, overruledBy: overruledBy ?? "" };
+      if (leased === null) return known;
+      const run = runInfo(leased.run);
+      log("a client has begun a run of a schedule", name, run, call);
+      const { lock, token, heldForMs } = leased;
+      return { ...known, run: runToWire(run), lock, token, lease: durationFromMs(heldForMs) };
+    }),
+    serve(method.renewRun, async ({ name, token }, call) => {
+      const { heldForMs, isTimedOut } = await schedules.clients.renew(name, token, limitsOf(call));
+      return { lease: durationFromMs(heldForMs), timedOut: isTimedOut };
+    }),
+    serve(method.finishRun, async (request, call) => {
+      const { name, token } = request;
+      const run = runInfo(
+        await schedules.clients.finish(name, token, endOf(request), limitsOf(call)),
+      );
+      log("a client has ended a run of a schedule", name, run, call);
+      return { run: runToWire(run) };
+    }),
+  ];
+}
+
+function limitsOf({ timeoutMs, signal }: ServedCall): CallOptions {
+  return { timeoutMs, signal };
+}
+
+function definitionOf(request: AcquireRunRequest): ScheduleDefinition {
+  const { name, cron, timeZone, attempts, retries, timeout, catchUp } = request;
+  if (name === "") throw usageError("schedule name is empty: give one");
+  return defineSchedule(name, cron, {
+    // The nodes' own zones may differ, and any node takes the call.
+    timeZone: timeZone || "UTC",
+    attempts: attempts || undefined,
+    retries,
+    timeoutMs: timeout && durationMs(timeout),
+    catchUp,
+  });
+}
+
+function endOf({ outcome, error }: FinishRunRequest): RunEnd {
+  if (outcome === "ok") return { outcome };
+  if (outcome === "failed" || outcome === "timed_out" || outcome === "interrupted")
+    return { outcome, error: error || "the client gave no reason" };
+  const given = JSON.stringify(outcome.slice(0, 40));
+  throw usageError(`outcome ${given}: give ok, failed, timed_out or interrupted`);
+}
+
+function scheduleToWire(schedule: ScheduleInfo): MessageInitShape<typeof ScheduleStatusSchema> {
+  const { next, lastSuccess, runs, legacyHolder, ...named } = schedule;
+  const times = { next: timeToWire(next), lastSuccess: timeToWire(lastSuccess) };
+  return { ...named, ...times, runs: runs.map(runToWire), legacyHolder: legacyHolder ?? "" };
+}
+
+function runToWire(run: RunInfo): MessageInitShape<typeof RunStatusSchema> {
+  const { time, began, ended, outcome, error, ...same } = run;
+  const times = { time: timeToWire(time), began: timeToWire(began), ended: timeToWire(ended) };
+  return { ...same, ...times, outcome: outcome ?? "", error: error ?? "" };
+}
+
+function timeToWire(date: Date | null) {
+  return date === null ? undefined : timestampFromDate(date);
+}

@@ -1,0 +1,87 @@
+/** One term of this node as leader. Pass it to `put` as `fence`. */
+export interface LeaderTerm {
+  /** Name of the leader lock. */
+  readonly name: string;
+  /** Fencing token: decimal microseconds since the epoch, greater for each new leader. */
+  readonly token: string;
+  /** Aborts when the node no longer leads, and when the task is ended. */
+  readonly signal: AbortSignal;
+}
+
+/** One run of a scheduled job. Pass it to `put` as `fence`. */
+export interface ScheduledRun {
+  /** Scheduled time of the run. For a run by hand: the time of the request. */
+  readonly time: Date;
+  /** Number of the attempt, from 1. From 2 on, an earlier attempt was interrupted or has failed. */
+  readonly attempt: number;
+  /** Aborts before another node may run the job, after `timeoutMs`, and `graceMs` after this node begins to stop. */
+  readonly signal: AbortSignal;
+  /** Name of the lock that the running node holds. */
+  readonly name: string;
+  readonly token: string;
+}
+
+export type ScheduledJob = (run: ScheduledRun) => unknown;
+
+export interface ScheduleOptions {
+  /** IANA name of the expression's time zone, such as `Europe/Berlin`. Default: the zone of the process. */
+  readonly timeZone?: string | undefined;
+  /** Number of crashed attempts after which a run is given up. Attempts that a stop ends do not count. Default 3. */
+  readonly attempts?: number | undefined;
+  /** How often a job that throws or times out is repeated, after 1 s, 2 s, 4 s, up to a minute. Default 0. */
+  readonly retries?: number | undefined;
+  /** Milliseconds after which an attempt's signal aborts, and its outcome is `timed_out`. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
+  /** Whether the last missed time is made up for. Other missed times are `skipped`. Default true. */
+  readonly catchUp?: boolean | undefined;
+  /** Milliseconds that a running job may continue after its node begins to stop, before its signal aborts. Default 0. */
+  readonly graceMs?: number | undefined;
+}
+
+/**
+ * - `ok`: the job returned before its signal aborted.
+ * - `failed`: the job threw.
+ * - `timed_out`: the job took longer than `timeoutMs`.
+ * - `interrupted`: its node stopped, crashed or lost the schedule's lock.
+ * - `given_up`: `attempts` attempts have crashed, and no further one begins.
+ * - `skipped`: the time was missed, and is not made up for.
+ */
+export type RunOutcome = "ok" | "failed" | "timed_out" | "interrupted" | "given_up" | "skipped";
+
+/** An entry of a schedule's history: an attempt, or a time that was skipped or given up. */
+export interface RunInfo {
+  /** Scheduled time. For a run by hand: the time of the request. */
+  readonly time: Date;
+  /** Number of the attempt, from 1. For `given_up`: of the last attempt. 0 for `skipped`. */
+  readonly attempt: number;
+  /** Name of the node or client that ran the attempt or recorded the entry. Empty if unknown. */
+  readonly node: string;
+  /** null for `skipped` and `given_up`, and if the time is unknown. */
+  readonly began: Date | null;
+  /** null while the attempt runs. After a crash: when another node noticed the crash. */
+  readonly ended: Date | null;
+  /** null while the attempt runs. */
+  readonly outcome: RunOutcome | null;
+  /** Reason for an outcome other than `ok`, maximum 500 characters; else null. */
+  readonly error: string | null;
+  /** Whether the run was requested by hand. */
+  readonly manual: boolean;
+}
+
+export interface ScheduleInfo {
+  readonly name: string;
+  /** Empty if only nodes of a release without histories have run the schedule. */
+  readonly cron: string;
+  readonly timeZone: string;
+  /** Time of the next attempt. In the past if no process runs the schedule. null with `legacyHolder`. */
+  readonly next: Date | null;
+  /** End of the last run with the outcome `ok`; null if there was none. */
+  readonly lastSuccess: Date | null;
+  /** The last 10 entries of the history, newest first. */
+  readonly runs: readonly RunInfo[];
+  /**
+   * Address of a node of a release without histories that holds the schedule's lock; else null. That node's expression
+   * and rules count, and its runs are not recorded.
+   */
+  readonly legacyHolder: string | null;
+}

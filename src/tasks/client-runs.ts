@@ -1,0 +1,167 @@
+import { HedgerowError } from "../errors.ts";
+import { parseToken } from "../lease/row-name.ts";
+import { reportedLeaseMs } from "../lease/timing.ts";
+import { anySignal } from "../runtime/abort.ts";
+import { RecentMap } from "../runtime/recent-map.ts";
+import type { CallOptions } from "../runtime/runtime.ts";
+import { checkName } from "../store/limits.ts";
+import { endRun, LINGER_MS, type RunEnd, timedOutEnd } from "./run-end.ts";
+import {
+  checkScheduleName,
+  SCHEDULE_PREFIX,
+  type ScheduleDefinition,
+} from "./schedule-definition.ts";
+import { openRun, type ScheduleState, type StoredRun } from "./schedule-state.ts";
+import {
+  SCHEDULE_LEASE_MS,
+  type ScheduleParts,
+  ScheduleWorker,
+  wallMs,
+} from "./schedule-worker.ts";
+
+/** Maximum definitions whose next times the node remembers between calls. */
+const MAX_WORKERS = 10_000;
+const MAX_WAITING = 10_000;
+
+export interface RunRequest {
+  readonly definition: ScheduleDefinition;
+  /** Name of the client in the history. */
+  readonly worker: string;
+  /** Whether the client's process has declared the schedule in an earlier call. */
+  readonly isDeclared: boolean;
+  readonly waitMs: number;
+}
+
+export interface RunResponse {
+  /** null: no attempt was due within the wait. */
+  readonly leased: LeasedRun | null;
+  /** Whether the stored expression and zone have been compared with the request's. */
+  readonly isDeclared: boolean;
+  /** The stored expression and zone while they differ from the request's; else null. */
+  readonly overruledBy: string | null;
+}
+
+export interface LeasedRun {
+  readonly run: StoredRun;
+  /** Name and token of the schedule's lock. */
+  readonly lock: string;
+  readonly token: string;
+  readonly heldForMs: number;
+}
+
+/**
+ * Attempts that clients run. A `ScheduleWorker` begins each one, and the client then renews the schedule's lock. Only
+ * the rows have the attempt's state, so any node takes the renewals and the end.
+ */
+export class ClientRuns {
+  /** By definition. A worker remembers the next time, so a client's calls cost the database nothing until then. */
+  readonly #workers = new RecentMap<string, ScheduleWorker>(MAX_WORKERS);
+  #waiting = 0;
+
+  constructor(
+    private readonly parts: ScheduleParts,
+    private readonly stopping: AbortSignal,
+  ) {}
+
+  get workers(): Iterable<ScheduleWorker> {
+    return this.#workers.values();
+  }
+
+  /** Waits for the next attempt, and begins it. Throws the error of the last look if that failed. */
+  async acquire(request: RunRequest, { signal }: CallOptions): Promise<RunResponse> {
+    checkName(request.worker, "worker");
+    if (this.#waiting >= MAX_WAITING) {
+      const message = `${MAX_WAITING} clients wait for runs at this node already: try again later`;
+      throw new HedgerowError("overloaded", message);
+    }
+    const worker = this.#workerFor(request.definition);
+    if (!request.isDeclared) worker.declare();
+    const ended = anySignal(signal ?? this.stopping, this.stopping);
+    this.#waiting++;
+    const begun = await worker.next(request.worker, ended.signal, request.waitMs).finally(() => {
+      this.#waiting--;
+      ended.leave();
+    });
+    const known = { isDeclared: worker.isDeclared, overruledBy: worker.overruledBy };
+    if (begun === null) {
+      this.stopping.throwIfAborted();
+      if (worker.failure !== null) throw worker.failure;
+      return { ...known, leased: null };
+    }
+    const { run, held } = begun;
+    const { name: lock, token, heldForMs } = held;
+    held.lease.invalidate(Number(token)); // the client renews the lock
+    return { ...known, leased: { run, lock, token, heldForMs: reportedLeaseMs(heldForMs) } };
+  }
+
+  /** Renews the schedule's lock. Throws `claim_lost` if the attempt has ended. */
+  async renew(name: string, token: string, call: CallOptions) {
+    const state = await this.#stateWith(name, token, call);
+    if (openRun(state)?.token !== token) throw runLostError(name);
+    const overdueMs = this.#overdueMs(state);
+    if (overdueMs >= LINGER_MS) {
+      // The lock is left to expire, since the client may not get this response.
+      await this.#record(name, state, timedOutEnd(state.timeoutMs ?? 0), token, call);
+      throw runLostError(name);
+    }
+    const lock = `${SCHEDULE_PREFIX}${name}`;
+    const { heldForMs } = await this.parts.locks.leases.renew(lock, SCHEDULE_LEASE_MS, token, call);
+    return { heldForMs, isTimedOut: overdueMs >= 0 };
+  }
+
+  /**
+   * Records the end of an attempt, and releases the schedule's lock. Idempotent. Throws `claim_lost` if another process
+   * has taken the lock first.
+   */
+  async finish(name: string, token: string, end: RunEnd, call: CallOptions): Promise<StoredRun> {
+    let state = await this.#stateWith(name, token, call);
+    if (openRun(state)?.token === token) {
+      const isLate = this.#overdueMs(state) >= 0;
+      const actual = isLate ? timedOutEnd(state.timeoutMs ?? 0) : end;
+      state = await this.#record(name, state, actual, token, call);
+    }
+    await this.parts.locks.leases.release(`${SCHEDULE_PREFIX}${name}`, token, call);
+    const run = state.runs.find((each) => each.token === token) as StoredRun;
+    if (run.outcome === "interrupted" && end.outcome !== "interrupted") throw runLostError(name);
+    return run;
+  }
+
+  #workerFor(definition: ScheduleDefinition): ScheduleWorker {
+    const key = JSON.stringify(definition);
+    const worker = this.#workers.get(key) ?? new ScheduleWorker(definition, "", this.parts);
+    this.#workers.set(key, worker);
+    return worker;
+  }
+
+  /** Reads the state, which must have an attempt with this token. */
+  async #stateWith(name: string, token: string, call: CallOptions): Promise<ScheduleState> {
+    checkScheduleName(name);
+    parseToken("token", token);
+    const state = await this.parts.rows.state(name, call);
+    if (state?.runs.some((run) => run.token === token)) return state;
+    throw runLostError(name);
+  }
+
+  /** Milliseconds since the timeout of the running attempt; negative before it. */
+  #overdueMs({ runs: [run], timeoutMs = Infinity }: ScheduleState): number {
+    return wallMs(this.parts.runtime.clock) - (run?.began ?? 0) - timeoutMs;
+  }
+
+  async #record(name: string, open: ScheduleState, end: RunEnd, token: string, call: CallOptions) {
+    const { runtime, rows, monitor } = this.parts;
+    const ended = endRun(open, end, wallMs(runtime.clock));
+    const write = { ...call, fence: { name: `${SCHEDULE_PREFIX}${name}`, token } };
+    try {
+      await rows.write(name, await rows.archive(name, ended, write), open.progress, write);
+    } catch (error) {
+      throw HedgerowError.is(error, "fenced") ? runLostError(name) : error;
+    }
+    monitor.onRunEnded(name, ended);
+    return ended;
+  }
+}
+
+function runLostError(name: string): HedgerowError {
+  const problem = `the run of schedule ${JSON.stringify(name)} with this token has ended`;
+  return new HedgerowError("claim_lost", `${problem}: stop the job, and ask for the next run`);
+}

@@ -1,0 +1,59 @@
+import { messageOf } from "../errors.ts";
+import type { Logger } from "../observe/logger.ts";
+import { anySignal } from "../runtime/abort.ts";
+import { sleep } from "../runtime/operation.ts";
+import { backoffMs, type Runtime } from "../runtime/runtime.ts";
+
+/** Pauses before a failed task runs again, in milliseconds. */
+const PAUSE_MS = { first: 1_000, longest: 60_000 };
+
+export interface HeldTaskOptions {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  /** Called each time the task throws before its signal has aborted. */
+  readonly onFailure?: () => void;
+}
+
+/**
+ * Runs a task while this node holds a claim. A failed task runs again. Runs never overlap, even if the task ignores its
+ * signal.
+ */
+export class HeldTask {
+  readonly #end = new AbortController();
+  #running: Promise<void> = Promise.resolve();
+
+  constructor(
+    /** Name of the task in the log. */
+    private readonly name: string,
+    private readonly options: HeldTaskOptions,
+    /** The task should end soon after its signal has aborted. */
+    private readonly task: (signal: AbortSignal) => unknown,
+  ) {}
+
+  /** Begins the task. The node holds its claim until the signal aborts. */
+  begin(held: AbortSignal): void {
+    this.#running = this.#running.then(() => this.#run(held));
+  }
+
+  end(): void {
+    this.#end.abort();
+  }
+
+  async #run(held: AbortSignal): Promise<void> {
+    const { runtime, logger, onFailure } = this.options;
+    const { signal, leave } = anySignal(held, this.#end.signal);
+    for (let failures = 0; !signal.aborted; failures++) {
+      try {
+        await this.task(signal);
+        break;
+      } catch (error) {
+        if (signal.aborted) break; // the task has ended as requested
+        onFailure?.();
+        logger.error("task failed", { task: this.name, error: messageOf(error) });
+      }
+      const pauseMs = backoffMs(runtime.random, failures, PAUSE_MS.first, PAUSE_MS.longest);
+      await sleep(runtime.clock, pauseMs, signal).catch(() => {}); // the claim has ended
+    }
+    leave();
+  }
+}

@@ -1,0 +1,45 @@
+import type { ScheduleState, StoredRun } from "./schedule-state.ts";
+
+/** Milliseconds that a job keeps the schedule's lock after its signal has aborted. */
+export const LINGER_MS = 5_000;
+
+/** Pauses before a failed job runs again, in milliseconds. */
+const RETRY_PAUSE_MS = { first: 1_000, longest: 60_000 };
+const MAX_ERROR_LENGTH = 500;
+
+/** How the process that ran an attempt ended it. `interrupted` is a planned stop. */
+export interface RunEnd {
+  readonly outcome: "ok" | "failed" | "timed_out" | "interrupted";
+  readonly error?: string | undefined;
+}
+
+export function timedOutEnd(timeoutMs: number): RunEnd {
+  return { outcome: "timed_out", error: `not done within ${timeoutMs} ms` };
+}
+
+/** The state after the end of its running attempt. */
+export function endRun(
+  state: ScheduleState,
+  { outcome, error }: RunEnd,
+  now: number,
+): ScheduleState {
+  const [run, ...older] = state.runs as [StoredRun, ...StoredRun[]];
+  const reason = error?.slice(0, MAX_ERROR_LENGTH).toWellFormed();
+  const runs = [{ ...run, ended: now, outcome, error: reason }, ...older];
+  const ended = { ...state, runs, retries: undefined, timeoutMs: undefined };
+  if (outcome === "interrupted") return ended;
+  const progress = run.manual ? state.progress : { ...state.progress, done: true };
+  if (outcome === "ok") return { ...ended, progress, lastSuccess: now };
+  if (run.manual || state.failures >= (state.retries ?? 0))
+    return { ...ended, progress, lastFailure: now };
+  const pauseMs = Math.min(RETRY_PAUSE_MS.first * 2 ** state.failures, RETRY_PAUSE_MS.longest);
+  return { ...ended, failures: state.failures + 1, retryAt: now + pauseMs };
+}
+
+/** The state without its running attempt, whose job was never called. */
+export function withdrawRun(state: ScheduleState): ScheduleState {
+  const [run, ...runs] = state.runs as [StoredRun, ...StoredRun[]];
+  const without = { ...state, runs, retries: undefined, timeoutMs: undefined };
+  if (run.manual) return { ...without, requestedAt: run.time };
+  return { ...without, progress: { ...state.progress, attempt: run.attempt - 1 } };
+}

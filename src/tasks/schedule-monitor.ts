@@ -1,0 +1,87 @@
+import { errorFields } from "../errors.ts";
+import type { LogFields, Logger } from "../observe/logger.ts";
+import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
+import { RecentMap } from "../runtime/recent-map.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import { isUnanswered } from "../store/outage-logger.ts";
+import type { RunOutcome } from "./api.ts";
+import { SCHEDULE_PREFIX } from "./schedule-definition.ts";
+import type { ScheduleNotice, SchedulePlan } from "./schedule-plan.ts";
+import type { ScheduleState, StoredRun } from "./schedule-state.ts";
+
+/** Maximum schedules with metrics. Clients may declare any number. */
+const MAX_SCHEDULES = 10_000;
+
+const MESSAGES: Partial<Record<RunOutcome, string>> = {
+  failed: "scheduled job failed",
+  timed_out: "scheduled job timed out",
+  given_up: "scheduled job was given up",
+};
+
+/** What this node knows of a schedule. Times are milliseconds since the epoch. */
+export interface ScheduleStats extends Pick<ScheduleState, "lastSuccess" | "lastFailure"> {
+  /** Entries of the history that this node has recorded. */
+  readonly outcomes: Partial<Record<RunOutcome, number>>;
+}
+
+/** Makes the events of schedules visible, in the log and as numbers for metrics. */
+export class ScheduleMonitor {
+  readonly stats: Map<string, ScheduleStats> = new RecentMap(MAX_SCHEDULES);
+  readonly #warner: RateLimitedWarner;
+
+  constructor(
+    clock: Clock,
+    private readonly logger: Logger,
+  ) {
+    this.#warner = new RateLimitedWarner(clock, logger);
+  }
+
+  /** Called with each state that was read or written. */
+  onState(name: string, { lastSuccess, lastFailure }: ScheduleState): void {
+    const outcomes = this.stats.get(name)?.outcomes ?? {};
+    this.stats.set(name, { outcomes, lastSuccess, lastFailure });
+  }
+
+  onPlanWritten(name: string, { state, recorded, notices }: SchedulePlan): void {
+    this.onState(name, state);
+    for (const run of recorded) {
+      this.#report(name, run);
+      if (run.outcome === "interrupted")
+        this.log(name, ["warn", "scheduled job was interrupted", runFields(run)]);
+    }
+    for (const notice of notices) this.log(name, notice);
+  }
+
+  /** Called with the state after the end of an attempt. */
+  onRunEnded(name: string, state: ScheduleState): void {
+    this.onState(name, state);
+    this.#report(name, state.runs[0] as StoredRun);
+  }
+
+  /** Called when a call to the store or the leader has failed, and will be repeated. */
+  onCallFailed(name: string, error: unknown): void {
+    const fields = { schedule: `${SCHEDULE_PREFIX}${name}`, ...errorFields(error) };
+    const message = "cannot read or write a schedule: retrying";
+    // The store logs its own outages.
+    if (isUnanswered(fields.code)) this.logger.debug(message, fields);
+    else this.#warner.warn(fields.code, message, fields);
+  }
+
+  log(name: string, [level, message, fields]: ScheduleNotice): void {
+    this.logger[level](message, { schedule: `${SCHEDULE_PREFIX}${name}`, ...fields });
+  }
+
+  #report(name: string, run: StoredRun): void {
+    const { outcome } = run;
+    const outcomes = this.stats.get(name)?.outcomes;
+    if (outcome === undefined || outcomes === undefined) return;
+    outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
+    const message = MESSAGES[outcome];
+    if (message === undefined) return;
+    this.logger.error(message, { schedule: `${SCHEDULE_PREFIX}${name}`, ...runFields(run) });
+  }
+}
+
+function runFields({ time, attempt, node, error }: StoredRun): LogFields {
+  return { due: new Date(time).toISOString(), attempt, worker: node, error };
+}

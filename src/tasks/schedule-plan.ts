@@ -1,0 +1,303 @@
+import { HedgerowError } from "../errors.ts";
+import type { LogFields } from "../observe/logger.ts";
+import { withdrawRun } from "./run-end.ts";
+import { SCHEDULE_PREFIX, type ScheduleDefinition } from "./schedule-definition.ts";
+import type { StoredSchedule } from "./schedule-rows.ts";
+import {
+  nextTime,
+  openRun,
+  type Progress,
+  type ScheduleState,
+  type StoredRun,
+} from "./schedule-state.ts";
+import { Timetable } from "./timetable.ts";
+
+const MINUTE_MS = 60_000;
+/** Maximum difference between the nodes' wall clocks. A stored time that is further ahead cannot be true. */
+const MAX_SKEW_MS = 24 * 60 * MINUTE_MS;
+/** Maximum time by which a progress of an earlier release may be ahead of this node's and the database's clock. */
+const MAX_EARLY_MS = 5 * MINUTE_MS;
+/** Delay from which on a time counts as missed. It covers a fail-over of the leader. */
+const MISSED_AFTER_MS = MINUTE_MS;
+/** Milliseconds that a starting process leaves to the others before it counts a time as missed. */
+const STARTING_MS = 2_000;
+/** Age at which a request for a run by hand is dropped. */
+const REQUEST_EXPIRY_MS = 5 * MINUTE_MS;
+/** Maximum skipped times in a row that each get an entry. One more entry stands for all earlier ones. */
+const MAX_SKIPPED = 20;
+
+/** The process that wants to run the schedule's job. */
+export interface Contender {
+  readonly definition: ScheduleDefinition;
+  /** Name in the history. */
+  readonly name: string;
+  /** Address of its node; empty for a client. */
+  readonly address: string;
+  /** When the process declared the schedule. */
+  readonly declaredAt: number;
+  /** Whether its expression and zone have yet to replace the stored ones. */
+  readonly isNew: boolean;
+  /** Tokens of attempts that the process may have recorded, but did not begin. */
+  readonly unbegun: Pick<ReadonlySet<string>, "has">;
+  readonly isMember: (address: string) => boolean;
+}
+
+/** A line for the log, once the plan is written. */
+export type ScheduleNotice = readonly [level: "info" | "warn", message: string, fields: LogFields];
+
+/**
+ * The rules of a schedule, without I/O: what the holder of its lock makes of the stored rows at one moment. Since the
+ * lock is held, a running attempt in the rows has crashed. A process also makes a plan before it takes the lock, to see
+ * whether there is anything to write. Times are milliseconds since the epoch.
+ */
+export class SchedulePlan {
+  state: ScheduleState;
+  /** The stored expression and zone, which all processes follow. */
+  timetable: Timetable;
+  /** The attempt to begin; null: none is due. */
+  run: StoredRun | null = null;
+  /** Whether the contender replaces the stored expression or zone. */
+  isRedeclared = false;
+  /** New entries of the history that have an outcome, oldest first. */
+  readonly recorded: StoredRun[] = [];
+  readonly notices: ScheduleNotice[] = [];
+
+  /** `token` is the lock's. Throws `conflict` if the schedule's key holds a user's data. */
+  constructor(
+    readonly stored: StoredSchedule,
+    private readonly contender: Contender,
+    private readonly now: number,
+    private readonly token = "",
+  ) {
+    this.state = this.#storedState() ?? this.#firstState();
+    this.timetable = Timetable.parse(this.state.cron, this.state.timeZone);
+    this.#repairTimes();
+    const isOvertaken = this.#adoptProgress();
+    this.#closeOpenRun(isOvertaken);
+    this.#giveUp();
+    this.#declare();
+    this.run = this.#beginRequested() ?? this.#beginAgain() ?? this.#beginDue();
+  }
+
+  /** Whether the rows must be written. */
+  get isChanged(): boolean {
+    const { state, progress } = this.stored;
+    return !Bun.deepEquals(this.state, state) || !Bun.deepEquals(this.state.progress, progress);
+  }
+
+  /** Whether the contender has declared another expression or zone than the one that counts. */
+  get isOverruled(): boolean {
+    return !this.timetable.equals(this.contender.definition.timetable);
+  }
+
+  /** Time at which the contender must read the rows again. */
+  get lookAt(): number {
+    const next = nextTime(this.state, this.timetable);
+    return this.isOverruled ? Math.min(next, this.now + MINUTE_MS) : next;
+  }
+
+  #storedState(): ScheduleState | null {
+    const { state, progress } = this.stored;
+    if (state === null && progress === "foreign") {
+      const key = `${SCHEDULE_PREFIX}${this.contender.definition.name}`;
+      const message = `the key ${key} holds something else than a schedule: use another name`;
+      throw new HedgerowError("conflict", message);
+    }
+    if (state !== "damaged") return state;
+    this.#repaired("its state is unreadable");
+    return null;
+  }
+
+  /** Continues after the progress of an earlier release. Without one, missed times are detected from now on. */
+  #firstState(): ScheduleState {
+    const { definition, address: declaredBy } = this.contender;
+    const { cron, timeZone } = definition.timetable;
+    const since = Math.min(this.#soundProgress()?.time ?? Infinity, this.#declaredAt);
+    const progress = { time: since, attempt: 0, done: true };
+    return { cron, timeZone, since, declaredBy, progress, crashes: 0, failures: 0, runs: [] };
+  }
+
+  get #declaredAt(): number {
+    const { declaredAt, isNew } = this.contender;
+    return isNew ? Math.min(declaredAt, this.now) : this.now;
+  }
+
+  /** The progress in the key of earlier releases; null if there is none that can be true. */
+  #soundProgress(): Progress | null {
+    const { progress, progressWrittenAt } = this.stored;
+    if (progress === null || typeof progress === "string") return null;
+    const written = Math.max(this.now, progressWrittenAt);
+    const latest = Math.min(written + MAX_EARLY_MS, this.now + MAX_SKEW_MS);
+    return progress.time <= latest ? progress : null;
+  }
+
+  /** A clock that was far ahead has left times that would stop the schedule until they come. */
+  #repairTimes(): void {
+    const { now } = this;
+    const { progress, since, retryAt = 0 } = this.state;
+    if (Math.max(progress.time, since, retryAt) <= now + MAX_SKEW_MS) return;
+    this.#repaired("its times are more than a day ahead of this node's clock");
+    const reset = { time: now, attempt: 0, done: true };
+    this.#set({ since: now, retryAt: undefined, progress: progress.time > now ? reset : progress });
+  }
+
+  /** Follows the runs of nodes of an earlier release. Returns whether there were any. */
+  #adoptProgress(): boolean {
+    const own = this.state.progress;
+    const theirs = this.#soundProgress();
+    if (theirs === null) {
+      const { progress } = this.stored;
+      const isOwn = progress === null || Bun.deepEquals(progress, own);
+      if (!isOwn) this.#repaired("its key is unreadable, or has a time in the future");
+      return false;
+    }
+    if (!isAhead(theirs, own)) return false;
+    const isSameTime = theirs.time === own.time;
+    const before = isSameTime ? this.state : { crashes: 0, failures: 0 };
+    // Those nodes do not tell a stop from a crash.
+    const crashes = before.crashes + theirs.attempt - (isSameTime ? own.attempt : 0);
+    this.#set({ progress: theirs, crashes, failures: before.failures, retryAt: undefined });
+    // They had another expression, so this one counts from now on.
+    if (this.timetable.isForeign(theirs.time)) this.#set({ since: this.now });
+    return true;
+  }
+
+  #closeOpenRun(isOvertaken: boolean): void {
+    const open = openRun(this.state);
+    if (open?.token !== undefined && this.contender.unbegun.has(open.token) && !isOvertaken) {
+      this.state = withdrawRun(this.state);
+      return;
+    }
+    const crashed = {
+      outcome: "interrupted",
+      error: "its process ended or lost the lock",
+    } as const;
+    if (open !== undefined) {
+      const crashes = this.state.crashes + Number(!open.manual && !isOvertaken);
+      const runs = this.state.runs.slice(1);
+      this.#set({ runs, crashes, retries: undefined, timeoutMs: undefined });
+      this.#record({ ...open, ...crashed });
+    }
+    const { time, attempt, done } = this.state.progress;
+    if (isOvertaken && !done && attempt > 0) this.#record({ time, attempt, node: "", ...crashed });
+  }
+
+  #giveUp(): void {
+    const { progress, crashes } = this.state;
+    const { name: node, definition } = this.contender;
+    if (progress.done || crashes < definition.attempts) return;
+    const { time, attempt } = progress;
+    const error = `${crashes} attempts ended with their process, the limit is ${definition.attempts}`;
+    this.#record({ time, attempt, node, outcome: "given_up", error });
+    this.#set({ progress: { ...progress, done: true }, retryAt: undefined, lastFailure: this.now });
+  }
+
+  /** The process that started last decides expression and zone, while its node is a member. */
+  #declare(): void {
+    if (!this.isOverruled) return;
+    const { definition, address, isNew, isMember } = this.contender;
+    const { declaredBy, progress } = this.state;
+    if (!isNew && (declaredBy === "" || isMember(declaredBy))) return;
+    const { timetable } = definition;
+    // A process that slept until its own time has not missed that time.
+    const changedAt = isNew ? this.#declaredAt : this.now - MISSED_AFTER_MS;
+    const since = Math.max(changedAt, this.state.since);
+    if (progress.done) this.#skipUntil(since, "the expression or the time zone has changed");
+    const fields = { from: String(this.timetable), to: String(timetable) };
+    const zoneChanged = "the time zone of a schedule has changed: give all processes one timeZone";
+    if (timetable.hasZoneOf(this.timetable))
+      this.notices.push(["info", "the expression of a schedule has changed", fields]);
+    else this.notices.push(["warn", zoneChanged, fields]);
+    this.timetable = timetable;
+    this.isRedeclared = true;
+    this.#set({ cron: timetable.cron, timeZone: timetable.timeZone, since, declaredBy: address });
+  }
+
+  #beginRequested(): StoredRun | null {
+    const { requestedAt } = this.state;
+    if (requestedAt === undefined) return null;
+    this.#set({ requestedAt: undefined });
+    if (Math.abs(this.now - requestedAt) > REQUEST_EXPIRY_MS) return null;
+    return this.#begin({ time: requestedAt, attempt: 1, manual: true });
+  }
+
+  #beginAgain(): StoredRun | null {
+    const { progress, retryAt = 0 } = this.state;
+    if (progress.done || this.now < retryAt) return null;
+    return this.#beginAttempt(progress.time, progress.attempt + 1);
+  }
+
+  #beginDue(): StoredRun | null {
+    const [time] = this.state.progress.done ? this.timetable.last(1, this.#after, this.now) : [];
+    if (time === undefined) return null;
+    const isSkipped = !this.contender.definition.catchUp && this.#isMissed(time);
+    this.#skipUntil(isSkipped ? time : time - 1, "no process was free to run it in time");
+    if (isSkipped) return null;
+    this.#set({ crashes: 0, failures: 0 });
+    return this.#beginAttempt(time, 1);
+  }
+
+  #isMissed(time: number): boolean {
+    const lastAttempt = this.state.runs.find(({ began }) => began !== undefined);
+    const startedAt = this.contender.isNew ? this.#declaredAt - STARTING_MS : 0;
+    return time < Math.max(this.now - MISSED_AFTER_MS, startedAt, lastAttempt?.ended ?? 0);
+  }
+
+  /** Times up to this one are not due any more. */
+  get #after(): number {
+    return Math.max(this.state.progress.time, this.state.since);
+  }
+
+  #skipUntil(until: number, error: string): void {
+    const times = this.timetable.last(MAX_SKIPPED + 1, this.#after, until);
+    const last = times.at(-1);
+    if (last === undefined) return;
+    const first = this.timetable.next(this.#after);
+    const skipped = { attempt: 0, node: this.contender.name, outcome: "skipped" } as const;
+    for (const time of times) {
+      const isRange = time === times[0] && time !== first;
+      const range = `${error}, as for all times up to ${new Date(time).toISOString()}`;
+      this.#record(
+        isRange ? { ...skipped, time: first, error: range } : { ...skipped, time, error },
+      );
+    }
+    this.#set({ progress: { time: last, attempt: 0, done: true } });
+    // Times before the process started are no fault of it.
+    const level = last > this.contender.declaredAt && !this.contender.isNew ? "warn" : "info";
+    const fields = { from: new Date(first).toISOString(), to: new Date(last).toISOString(), error };
+    this.notices.push([level, "scheduled times were skipped", fields]);
+  }
+
+  #beginAttempt(time: number, attempt: number): StoredRun {
+    this.#set({ progress: { time, attempt, done: false }, retryAt: undefined });
+    return this.#begin({ time, attempt });
+  }
+
+  #begin(which: Pick<StoredRun, "time" | "attempt" | "manual">): StoredRun {
+    const { name: node, address, definition } = this.contender;
+    const { retries, timeoutMs } = definition;
+    const run = { ...which, node, began: this.now, token: this.token };
+    this.#set({ runs: [run, ...this.state.runs], retries, timeoutMs: timeoutMs ?? undefined });
+    if (!this.isOverruled) this.#set({ declaredBy: address });
+    return run;
+  }
+
+  #record(entry: StoredRun): void {
+    const run = { ...entry, ended: this.now };
+    this.recorded.push(run);
+    this.#set({ runs: [run, ...this.state.runs] });
+  }
+
+  #repaired(problem: string): void {
+    this.notices.push(["warn", "repaired the stored state of a schedule", { problem }]);
+  }
+
+  #set(fields: Partial<ScheduleState>): void {
+    this.state = { ...this.state, ...fields };
+  }
+}
+
+function isAhead(a: Progress, b: Progress): boolean {
+  if (a.time !== b.time) return a.time > b.time;
+  return a.attempt === b.attempt ? a.done && !b.done : a.attempt > b.attempt;
+}

@@ -1,0 +1,121 @@
+import type { PutOptions } from "../log/api.ts";
+import type { KeyPage } from "../log/key-page.ts";
+import type { Log } from "../log/log.ts";
+import type { CallOptions } from "../runtime/runtime.ts";
+import { SCHEDULE_PREFIX } from "./schedule-definition.ts";
+import {
+  parseProgress,
+  parseRuns,
+  parseState,
+  type Progress,
+  type ScheduleState,
+  type StoredRun,
+} from "./schedule-state.ts";
+
+// Not under `__hedgerow/`, since leaders of earlier releases refuse to write such keys.
+const STATE_PREFIX = "__schedule/state/";
+const ARCHIVE_PREFIX = "__schedule/runs/";
+
+/** Entries of the history that stay in the state. At twice as many, the older ones move to the archive. */
+export const RECENT_RUNS = 10;
+const KEPT_RUNS = 100;
+
+/** The rows of a schedule as read. null: the row does not exist. */
+export interface StoredSchedule {
+  readonly state: ScheduleState | "damaged" | null;
+  readonly progress: Progress | "damaged" | "foreign" | null;
+  /** When the progress was written, in milliseconds since the epoch by the database's clock. */
+  readonly progressWrittenAt: number;
+}
+
+/** Options of a write: the schedule's lock, which the writer holds. */
+export type FencedWrite = CallOptions & { readonly fence: NonNullable<PutOptions["fence"]> };
+
+/**
+ * The three rows of each schedule in the log: its state with the newest runs, the archive of older runs, and the copy
+ * of its progress that nodes of earlier releases use. Each put replaces its row.
+ */
+export class ScheduleRows {
+  constructor(private readonly log: Pick<Log, "put" | "reader">) {}
+
+  /** Names of all schedules that have a state. */
+  async names(call: CallOptions): Promise<string[]> {
+    const names: string[] = [];
+    for (let pageToken: string | null = ""; pageToken !== null;) {
+      const page: KeyPage = await this.log.reader.keys({
+        ...call,
+        prefix: STATE_PREFIX,
+        pageToken,
+      });
+      names.push(...page.keys.map(({ key }) => key.slice(STATE_PREFIX.length)));
+      pageToken = page.nextPageToken;
+    }
+    return names;
+  }
+
+  async read(name: string, call: CallOptions): Promise<StoredSchedule> {
+    const [state, [entry]] = await Promise.all([
+      this.#readState(name, call),
+      this.log.reader.get(`${SCHEDULE_PREFIX}${name}`, call),
+    ]);
+    const progress = entry === undefined ? null : parseProgress(entry.value);
+    return { state, progress, progressWrittenAt: (entry?.timestamp ?? 0) / 1e3 };
+  }
+
+  /** Returns null if the state is missing or damaged. */
+  async state(name: string, call: CallOptions): Promise<ScheduleState | null> {
+    const state = await this.#readState(name, call);
+    return state === "damaged" ? null : state;
+  }
+
+  /** The kept history, newest first. `recent` are the runs of a state that was read before this call. */
+  async history(
+    name: string,
+    recent: readonly StoredRun[],
+    call: CallOptions,
+  ): Promise<StoredRun[]> {
+    const [entry] = await this.log.reader.get(`${ARCHIVE_PREFIX}${name}`, call);
+    const archived = entry === undefined ? [] : parseRuns(entry.value);
+    // The archive is written before the state, so both may have a run.
+    const known = new Set(recent.map(identityOf));
+    const older = archived.filter((run) => !known.has(identityOf(run)));
+    return [...recent, ...older].slice(0, KEPT_RUNS);
+  }
+
+  async writeState(name: string, state: ScheduleState, write: FencedWrite): Promise<void> {
+    await this.#put(`${STATE_PREFIX}${name}`, state, write);
+  }
+
+  /** Writes the state, then its progress unless `stored` is the same. A crash between the two leaves the state ahead. */
+  async write(
+    name: string,
+    state: ScheduleState,
+    stored: StoredSchedule["progress"],
+    write: FencedWrite,
+  ): Promise<void> {
+    await this.writeState(name, state, write);
+    if (Bun.deepEquals(state.progress, stored)) return;
+    await this.#put(`${SCHEDULE_PREFIX}${name}`, state.progress, write);
+  }
+
+  /** Moves older runs to the archive if the state has too many. Returns the state to write. */
+  async archive(name: string, state: ScheduleState, write: FencedWrite): Promise<ScheduleState> {
+    if (state.runs.length < 2 * RECENT_RUNS) return state;
+    const older = await this.history(name, state.runs.slice(RECENT_RUNS), write);
+    await this.#put(`${ARCHIVE_PREFIX}${name}`, older, write);
+    return { ...state, runs: state.runs.slice(0, RECENT_RUNS) };
+  }
+
+  async #readState(name: string, call: CallOptions): Promise<StoredSchedule["state"]> {
+    const [entry] = await this.log.reader.get(`${STATE_PREFIX}${name}`, call);
+    return entry === undefined ? null : (parseState(entry.value) ?? "damaged");
+  }
+
+  #put(key: string, value: unknown, write: FencedWrite): Promise<unknown> {
+    return this.log.put(key, JSON.stringify(value), { ...write, noAppend: true });
+  }
+}
+
+function identityOf({ time, attempt, outcome, ended }: StoredRun): string {
+  return `${time} ${attempt} ${outcome} ${ended}`;
+}

@@ -1,0 +1,179 @@
+import type { RunInfo, RunOutcome } from "./api.ts";
+import { Timetable } from "./timetable.ts";
+
+// The stored form of a schedule, and its checks. All times are milliseconds since the epoch.
+
+export const OUTCOMES: readonly RunOutcome[] = [
+  "ok",
+  "failed",
+  "timed_out",
+  "interrupted",
+  "given_up",
+  "skipped",
+];
+
+/** The last scheduled time that was taken up. Nodes of earlier releases read and write exactly these fields. */
+export interface Progress {
+  readonly time: number;
+  /** Attempts that have begun. */
+  readonly attempt: number;
+  /** Whether no further attempt follows. */
+  readonly done: boolean;
+}
+
+/** See RunInfo. */
+export interface StoredRun {
+  readonly time: number;
+  readonly attempt: number;
+  readonly node: string;
+  readonly began?: number | undefined;
+  readonly ended?: number | undefined;
+  readonly outcome?: RunOutcome | undefined;
+  readonly error?: string | undefined;
+  readonly manual?: true | undefined;
+  /** Fencing token of the schedule's lock during the attempt. */
+  readonly token?: string | undefined;
+}
+
+export interface ScheduleState {
+  readonly cron: string;
+  readonly timeZone: string;
+  /** The expression's times count from here on. */
+  readonly since: number;
+  /** Address of a node that has declared this expression and zone; empty: a client has. */
+  readonly declaredBy: string;
+  readonly progress: Progress;
+  /** Attempts of the last scheduled time that crashed, and those that failed or timed out. */
+  readonly crashes: number;
+  readonly failures: number;
+  /** Earliest time of the next attempt after a failure. */
+  readonly retryAt?: number | undefined;
+  /** Options of the running attempt, for the node that records its end. */
+  readonly retries?: number | undefined;
+  readonly timeoutMs?: number | undefined;
+  /** Time of a request for a run by hand that has not begun. */
+  readonly requestedAt?: number | undefined;
+  readonly lastSuccess?: number | undefined;
+  /** End of the last run that failed, timed out or was given up, with no retry left. */
+  readonly lastFailure?: number | undefined;
+  /** The newest entries of the history, newest first. Only the first may be running. */
+  readonly runs: readonly StoredRun[];
+}
+
+/** The attempt that has begun and not ended. Its process may have crashed. */
+export function openRun({ runs: [newest] }: ScheduleState): StoredRun | undefined {
+  return newest?.outcome === undefined ? newest : undefined;
+}
+
+/** Time of the next attempt, not counting a run by hand. */
+export function nextTime(state: ScheduleState, timetable: Timetable): number {
+  const { progress, retryAt, since } = state;
+  const isRunning = openRun(state) !== undefined && openRun(state)?.manual === undefined;
+  if (!progress.done && !isRunning) return retryAt ?? progress.time;
+  return timetable.next(Math.max(progress.time, since));
+}
+
+export function runInfo(run: StoredRun): RunInfo {
+  const { time, attempt, node, began, ended, outcome = null, error = null } = run;
+  const times = { time: new Date(time), began: dateOf(began), ended: dateOf(ended) };
+  return { ...times, attempt, node, outcome, error, manual: run.manual === true };
+}
+
+export function dateOf(time: number | undefined): Date | null {
+  return time === undefined ? null : new Date(time);
+}
+
+type Check = (value: unknown) => boolean;
+type Checks<T> = Readonly<Record<keyof T, Check>>;
+
+/** The end of the year 9999, the last time that the client API can express. */
+const LAST_TIME = 253_402_300_799_000;
+
+const isText: Check = (value) => typeof value === "string" && value.isWellFormed();
+const isTime: Check = (value) => typeof value === "number" && value >= 0 && value <= LAST_TIME;
+const isCount: Check = (value) =>
+  Number.isInteger(value) && isTime(value) && Number(value) < 2 ** 31;
+const optional =
+  (check: Check): Check =>
+  (value) =>
+    value === undefined || check(value);
+
+const PROGRESS: Checks<Progress> = {
+  time: isTime,
+  attempt: isCount,
+  done: (value) => typeof value === "boolean",
+};
+const RUN: Checks<StoredRun> = {
+  time: isTime,
+  attempt: isCount,
+  node: isText,
+  began: optional(isTime),
+  ended: optional(isTime),
+  outcome: optional((value) => OUTCOMES.includes(value as RunOutcome)),
+  error: optional(isText),
+  manual: optional((value) => value === true),
+  token: optional(isText),
+};
+const STATE: Checks<ScheduleState> = {
+  cron: isText,
+  timeZone: isText,
+  since: isTime,
+  declaredBy: isText,
+  progress: (value) => matches(value, PROGRESS),
+  crashes: isCount,
+  failures: isCount,
+  retryAt: optional(isTime),
+  retries: optional(isCount),
+  timeoutMs: optional(isTime),
+  requestedAt: optional(isTime),
+  lastSuccess: optional(isTime),
+  lastFailure: optional(isTime),
+  runs: isRuns,
+};
+
+/** "damaged": the text has fields of a progress, but is none. "foreign": the text is something else. */
+export function parseProgress(text: string): Progress | "damaged" | "foreign" {
+  const value = parseJson(text);
+  if (matches(value, PROGRESS))
+    return { time: value.time, attempt: value.attempt, done: value.done };
+  return isObject(value) && ("attempt" in value || "done" in value) ? "damaged" : "foreign";
+}
+
+/** Returns null for a damaged state. */
+export function parseState(text: string): ScheduleState | null {
+  const state = parseJson(text);
+  if (!matches(state, STATE)) return null;
+  try {
+    Timetable.parse(state.cron, state.timeZone);
+    return state;
+  } catch {
+    return null; // the caller reports the damage
+  }
+}
+
+/** Returns no runs for a damaged list. */
+export function parseRuns(text: string): readonly StoredRun[] {
+  const runs = parseJson(text);
+  return isRuns(runs) ? runs : [];
+}
+
+function isRuns(value: unknown): value is StoredRun[] {
+  return Array.isArray(value) && value.every((run) => matches(run, RUN));
+}
+
+function matches<T>(value: unknown, checks: Checks<T>): value is T {
+  const fields = Object.entries<Check>(checks);
+  return isObject(value) && fields.every(([name, check]) => check(Reflect.get(value, name)));
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === "object" && value !== null;
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined; // the caller's check fails
+  }
+}

@@ -1,0 +1,265 @@
+import { HedgerowError } from "../errors.ts";
+import type { CallLimiter } from "../flow/call-limiter.ts";
+import type { HeldLock } from "../lock/held-lock.ts";
+import type { Locks } from "../lock/locks.ts";
+import type { NamedLock } from "../lock/lock-leases.ts";
+import { onAbort } from "../runtime/abort.ts";
+import { Operation } from "../runtime/operation.ts";
+import { RecentMap } from "../runtime/recent-map.ts";
+import { backoffMs, type Clock, type Runtime } from "../runtime/runtime.ts";
+import { withdrawRun } from "./run-end.ts";
+import { SCHEDULE_PREFIX, type ScheduleDefinition } from "./schedule-definition.ts";
+import type { ScheduleMonitor } from "./schedule-monitor.ts";
+import { type Contender, SchedulePlan } from "./schedule-plan.ts";
+import type { ScheduleRows } from "./schedule-rows.ts";
+import type { ScheduleState, StoredRun } from "./schedule-state.ts";
+
+/** Lease of a schedule's lock in milliseconds. Earlier releases use 10 s, so the lock's row tells their nodes apart. */
+export const SCHEDULE_LEASE_MS = 9_000;
+
+/** Maximum milliseconds between reads of the wall clock, which may be changed. A greater jump ends a sleep. */
+const CHECK_EVERY_MS = 60_000;
+/** Pauses while another process holds the lock or a call fails, in milliseconds: with a run at stake, and without. */
+const PAUSE_MS = { first: 250, longest: 2_000, longestIdle: 30_000 };
+/** Maximum random delay after a due time in milliseconds. Nodes then take up many due schedules in different orders. */
+const SPREAD_MS = 20;
+/** Maximum tokens of failed beginnings to remember. */
+const MAX_UNBEGUN = 100;
+
+/** The parts of a node that all its schedules share. */
+export interface ScheduleParts {
+  readonly runtime: Runtime;
+  readonly locks: Pick<Locks, "lock" | "leases">;
+  readonly rows: ScheduleRows;
+  readonly monitor: ScheduleMonitor;
+  /** Limits the schedules that are read and begun at once. */
+  readonly looks: CallLimiter;
+  readonly isMember: (address: string) => boolean;
+  /** Tells the workers of all nodes to read a schedule again. */
+  readonly wakeAll: (name: string) => void;
+}
+
+/** An attempt that is recorded as running, with the schedule's lock. */
+export interface BegunRun {
+  readonly run: StoredRun;
+  readonly state: ScheduleState;
+  readonly held: HeldLock;
+}
+
+export function scheduleLock({ locks }: Pick<ScheduleParts, "locks">, name: string): NamedLock {
+  return locks.lock(`${SCHEDULE_PREFIX}${name}`, { leaseMs: SCHEDULE_LEASE_MS });
+}
+
+/** Whole milliseconds since the epoch. */
+export function wallMs(clock: Clock): number {
+  return Math.floor(clock.wallMicros() / 1e3);
+}
+
+/**
+ * Waits for the attempts of one schedule on behalf of one process: this node's program, or a client.
+ *
+ * The worker sleeps until the next time without any call. Then it reads the rows, and takes the schedule's lock only if
+ * the `SchedulePlan` has something to write. While another process runs the job it keeps trying, since that process may
+ * crash.
+ */
+export class ScheduleWorker {
+  readonly #sleepers = new Set<() => void>();
+  #declaredAt: number;
+  #isNew = false;
+  readonly #unbegun = new RecentMap<string, true>(MAX_UNBEGUN);
+  /** Time of the next read of the rows by the wall clock. */
+  #lookAt = 0;
+  /** Difference between the wall clock and the monotonic one at the last read. */
+  #clockOffset = 0;
+  #wakes = 0;
+  /** Looks in a row that failed or found the lock held. */
+  #misses = 0;
+  /** The stored expression and zone while they differ from this worker's; else null. */
+  overruledBy: string | null = null;
+  /** Error of the last look; null if it succeeded. */
+  failure: HedgerowError | null = null;
+
+  /** `address` is that of this node, or empty for a client. */
+  constructor(
+    readonly definition: ScheduleDefinition,
+    private readonly address: string,
+    private readonly parts: ScheduleParts,
+  ) {
+    this.#declaredAt = this.#now();
+  }
+
+  /** Whether the rows have been compared with this worker's expression and zone since `declare`. */
+  get isDeclared(): boolean {
+    return !this.#isNew;
+  }
+
+  /** Makes this worker's expression and zone replace the stored ones, as at the start of a process. */
+  declare(): void {
+    if (!this.#isNew) this.#declaredAt = this.#now();
+    this.#isNew = true;
+    this.wake();
+  }
+
+  /** Reads the rows again at once. */
+  wake(): void {
+    this.#wakes++;
+    this.#lookAt = 0;
+    for (const wake of this.#sleepers) wake();
+  }
+
+  /**
+   * Waits for the next attempt and begins it, under the `name` of the process. Returns null when `signal` aborts, or
+   * when `waitMs` has passed. A look in progress is completed first.
+   */
+  async next(name: string, signal: AbortSignal, waitMs = Infinity): Promise<BegunRun | null> {
+    const { clock } = this.parts.runtime;
+    const until = clock.now() + waitMs;
+    while (!signal.aborted) {
+      const hasJumped = Math.abs(this.#now() - clock.now() - this.#clockOffset) > CHECK_EVERY_MS;
+      if (hasJumped || this.#now() >= this.#lookAt) {
+        const begun = await this.#lookOrPause(name, signal);
+        if (begun !== null) return begun;
+      }
+      const leftMs = until - clock.now();
+      if (leftMs <= 0) break;
+      await this.#sleep(Math.min(this.#lookAt - this.#now(), CHECK_EVERY_MS, leftMs), signal);
+    }
+    return null;
+  }
+
+  async #lookOrPause(name: string, signal: AbortSignal): Promise<BegunRun | null> {
+    const { runtime, looks, monitor } = this.parts;
+    const wakes = this.#wakes;
+    this.#clockOffset = this.#now() - runtime.clock.now();
+    using operation = new Operation(runtime.clock, "schedule", { signal }, Infinity);
+    try {
+      this.failure = null;
+      return await looks.run(operation, 0, () => this.#look(name, signal));
+    } catch (error) {
+      if (signal.aborted) return null;
+      this.failure = HedgerowError.from(error);
+      monitor.onCallFailed(this.definition.name, error);
+      this.#lookAt = this.#afterPause(PAUSE_MS.longest);
+      return null;
+    } finally {
+      // The look may have read the rows before the change that woke the worker.
+      if (wakes !== this.#wakes) this.#lookAt = 0;
+    }
+  }
+
+  async #look(name: string, signal: AbortSignal): Promise<BegunRun | null> {
+    const plan = await this.#plan(name, signal);
+    if (!plan.isChanged) return this.#rest(plan);
+    const held = await this.#tryLock(signal);
+    if (held === null) {
+      const isIdle = plan.run === null && plan.recorded.length === 0;
+      const afterPause = this.#afterPause(isIdle ? PAUSE_MS.longestIdle : PAUSE_MS.longest);
+      this.#lookAt = isIdle ? Math.min(afterPause, plan.lookAt) : afterPause;
+      return null;
+    }
+    let begun: BegunRun | null = null;
+    try {
+      begun = await this.#carryOut(await this.#plan(name, signal, held.token), held, signal);
+      return begun;
+    } finally {
+      if (begun === null) await held.release();
+    }
+  }
+
+  async #plan(name: string, signal: AbortSignal, token?: string): Promise<SchedulePlan> {
+    const { definition, address } = this;
+    const { rows, isMember } = this.parts;
+    const stored = await rows.read(definition.name, { signal });
+    const own = { declaredAt: this.#declaredAt, isNew: this.#isNew, unbegun: this.#unbegun };
+    const contender: Contender = { ...own, definition, name, address, isMember };
+    return new SchedulePlan(stored, contender, this.#now(), token);
+  }
+
+  /** Returns null if another process holds the lock. */
+  async #tryLock(signal: AbortSignal): Promise<HeldLock | null> {
+    try {
+      return await scheduleLock(this.parts, this.definition.name).tryAcquire({ signal });
+    } catch (error) {
+      if (HedgerowError.is(error, "taken")) return null;
+      throw error;
+    }
+  }
+
+  /**
+   * Writes the plan. A failed put is not repeated: it may still arrive, and would then replace a later one. The next
+   * look has a new token, which refuses the late put.
+   */
+  async #carryOut(plan: SchedulePlan, held: HeldLock, signal: AbortSignal) {
+    if (!plan.isChanged) return this.#rest(plan);
+    const { rows, monitor, wakeAll } = this.parts;
+    const { name } = this.definition;
+    const { run, stored } = plan;
+    const fence = { name: held.name, token: held.token };
+    if (run === null) {
+      const state = await rows.archive(name, plan.state, { fence, signal });
+      await rows.write(name, state, stored.progress, { fence, signal });
+    } else {
+      // Not ended by the signal: a stop would leave an attempt that looks like a crash.
+      await rows.write(name, plan.state, stored.progress, { fence }).catch((error: unknown) => {
+        this.#unbegun.set(held.token, true);
+        throw error;
+      });
+    }
+    monitor.onPlanWritten(name, plan);
+    if (plan.isRedeclared) wakeAll(name);
+    this.#rest(plan);
+    if (run === null) return null;
+    // The next look follows the attempt at once.
+    this.#lookAt = 0;
+    if (!signal.aborted && held.held) return { run, state: plan.state, held };
+    this.#unbegun.set(held.token, true);
+    await rows.write(name, withdrawRun(plan.state), plan.state.progress, { fence });
+    return null;
+  }
+
+  /** Sleeps until the plan's next time. The rows agree with the plan. */
+  #rest(plan: SchedulePlan): null {
+    const { runtime, monitor } = this.parts;
+    const { name, timetable } = this.definition;
+    this.#isNew = false;
+    this.#unbegun.clear();
+    this.#misses = 0;
+    this.#lookAt = plan.lookAt + runtime.random.next() * SPREAD_MS;
+    monitor.onState(name, plan.state);
+    const overruledBy = plan.isOverruled ? String(plan.timetable) : null;
+    if (overruledBy !== null && overruledBy !== this.overruledBy) {
+      // Expressions differ during each deployment that changes one. Zones differ by mistake.
+      const level = timetable.hasZoneOf(plan.timetable) ? "info" : "warn";
+      const message =
+        "a process that started later has another expression or time zone: following it";
+      monitor.log(name, [level, message, { own: String(timetable), stored: overruledBy }]);
+    }
+    this.overruledBy = overruledBy;
+    return null;
+  }
+
+  #afterPause(longestMs: number): number {
+    const { random } = this.parts.runtime;
+    return this.#now() + backoffMs(random, this.#misses++, PAUSE_MS.first, longestMs);
+  }
+
+  /** Ends early at `wake`, and when the signal aborts. */
+  #sleep(ms: number, signal: AbortSignal): Promise<void> {
+    if (signal.aborted) return Promise.resolve();
+    return new Promise((resolve) => {
+      const wake = () => {
+        timer.cancel();
+        unfollow();
+        this.#sleepers.delete(wake);
+        resolve();
+      };
+      const timer = this.parts.runtime.clock.schedule(Math.max(0, ms), wake);
+      const unfollow = onAbort(signal, wake);
+      this.#sleepers.add(wake);
+    });
+  }
+
+  #now(): number {
+    return wallMs(this.parts.runtime.clock);
+  }
+}

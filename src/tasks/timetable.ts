@@ -1,0 +1,90 @@
+import { HedgerowError, messageOf, usageError } from "../errors.ts";
+
+const MINUTE_MS = 60_000;
+/** Stands for a zone of the process that has no IANA name, such as a bare offset. */
+const UNNAMED_ZONE = "local";
+
+/** The times of a cron expression in a time zone. All times are milliseconds since the epoch. */
+export class Timetable {
+  private constructor(
+    readonly cron: string,
+    readonly timeZone: string,
+  ) {}
+
+  /** Throws `invalid_argument` for an unknown zone, an invalid expression, and one that never occurs. */
+  static parse(cron: string, timeZone = processZone()): Timetable {
+    if (!isZone(timeZone)) {
+      const problem = `schedule: ${JSON.stringify(timeZone)} is not a time zone`;
+      throw usageError(`${problem}: give an IANA name, such as "Europe/Berlin"`);
+    }
+    const timetable = new Timetable(cron.trim().split(/\s+/).join(" "), timeZone);
+    timetable.next(0);
+    return timetable;
+  }
+
+  /** The first time after `after`. */
+  next(after: number): number {
+    const { cron } = this;
+    let next: Date | null;
+    try {
+      next = Bun.cron.parse(cron, after, zoneOption(this.timeZone));
+    } catch (cause) {
+      const problem = `schedule: ${JSON.stringify(cron)} is not a cron expression`;
+      const fix = `give five fields, as in "30 2 * * *" (${messageOf(cause)})`;
+      throw new HedgerowError("invalid_argument", `${problem}: ${fix}`, { cause });
+    }
+    if (next !== null) return next.getTime();
+    throw usageError(`schedule: ${JSON.stringify(cron)} never occurs: give a date that exists`);
+  }
+
+  /** The last `count` times after `after` and up to `until`, oldest first. */
+  last(count: number, after: number, until: number): number[] {
+    if (this.next(after) > until) return [];
+    // Searches back in growing steps, so a schedule of every minute costs little after a month of downtime.
+    for (let backMs = count * MINUTE_MS; ; backMs *= 2) {
+      const from = Math.max(after, until - backMs);
+      const times: number[] = [];
+      for (let next = this.next(from); next <= until; next = this.next(next)) times.push(next);
+      if (times.length >= count || from === after) return times.slice(-count);
+    }
+  }
+
+  /** Whether `time` is a whole minute that only another expression or zone can have. */
+  isForeign(time: number): boolean {
+    return time % MINUTE_MS === 0 && this.next(time - 1) !== time;
+  }
+
+  equals(other: Timetable): boolean {
+    return this.cron === other.cron && this.hasZoneOf(other);
+  }
+
+  /** Aliases such as `UTC` and `Etc/UTC` are one zone. */
+  hasZoneOf(other: Timetable): boolean {
+    const [own, theirs] = [this.timeZone, other.timeZone];
+    if (own === theirs || own === UNNAMED_ZONE || theirs === UNNAMED_ZONE) return own === theirs;
+    return new Temporal.ZonedDateTime(0n, own).equals(new Temporal.ZonedDateTime(0n, theirs));
+  }
+
+  toString(): string {
+    return `${this.cron} (${this.timeZone})`;
+  }
+}
+
+/** Asks Temporal, since Intl takes 2 MB more. */
+export function processZone(): string {
+  const zone = Temporal.Now.timeZoneId();
+  return isZone(zone) ? zone : UNNAMED_ZONE;
+}
+
+function isZone(timeZone: string): boolean {
+  try {
+    Bun.cron.parse("* * * * *", 0, zoneOption(timeZone));
+    return true;
+  } catch {
+    return false; // the expression is valid, so the zone is not
+  }
+}
+
+function zoneOption(timeZone: string): Bun.CronOptions {
+  return timeZone === UNNAMED_ZONE ? {} : { tz: timeZone };
+}

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { atEnd } from "../kit/at-end.ts";
 import { isAlive } from "../kit/cli/process-kit.ts";
 import { realTimeTests, within } from "../kit/real-time.ts";
-import { Relay } from "./faults/relay.ts";
+import { TcpProxy } from "../kit/tcp-proxy.ts";
 import { HOLD, HoldCommand, inLine } from "./hold-command.ts";
 import { Cluster, type Node, UNPROTECTED_BINARY } from "./processes.ts";
 import { until } from "../kit/wait.ts";
@@ -122,7 +122,7 @@ describeOnStores("hedgerow lock", (kind) => {
 
   test("a grant that arrives after its node was suspended past the lease does not start the command", async () => {
     const [, second, third] = nodes;
-    await using relay = await Relay.listen("127.0.0.1", new URL(second.url).host);
+    await using relay = await TcpProxy.before(new URL(second.url).host);
     const flags = ["--lease", "1s", "--wait", "5s"];
     await untilConclusive(kind.pauseAttempts, async () => {
       const release = relay.holdBack();

@@ -6,7 +6,7 @@ import { systemRuntime } from "../../../src/runtime/system.ts";
 import type { Store } from "../../../src/store/ports.ts";
 import { openSpanner } from "../../../src/store/spanner/open.ts";
 import { microsOf } from "../../../src/store/spanner/values.ts";
-import { TcpProxy } from "./proxy.ts";
+import { TcpProxy } from "../tcp-proxy.ts";
 import type { Sql } from "./sql.ts";
 
 /** Row of the lock with the default name. */

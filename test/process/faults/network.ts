@@ -2,7 +2,7 @@
 import { Cluster, type Place } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import type { ClusterStore } from "../stores.ts";
-import { Relay } from "./relay.ts";
+import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { missingTools } from "../../kit/root.ts";
 
 /** Each node has one connection to its peers, one to the store, and one to its clients. */
@@ -48,7 +48,7 @@ export interface PacketLoss {
 export class Network implements AsyncDisposable {
   /** Arguments of `ip` that remove what was made, the last first. */
   readonly #undo: string[][] = [];
-  #relay: Relay | null = null;
+  #relay: TcpProxy | null = null;
 
   private constructor(
     /** Part of the names and addresses. */
@@ -85,7 +85,7 @@ export class Network implements AsyncDisposable {
   async startCluster(store: ClusterStore): Promise<Cluster> {
     const { places } = this;
     if (store.served === null) return Cluster.start({ store, places });
-    this.#relay = await Relay.listen(this.storeAddress, store.served.host);
+    this.#relay = await TcpProxy.before(store.served.host, this.storeAddress);
     const settings = store.served.settingsAt(this.#relay.host);
     return Cluster.start({ store: { ...store, ...settings }, places });
   }

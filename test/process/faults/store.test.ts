@@ -10,7 +10,7 @@ import { until } from "../../kit/wait.ts";
 import { onPostgres, onSpanner, POSTGRES, type ServedStore, SPANNER } from "../stores.ts";
 import { Figures } from "./figures.ts";
 import { LeaderWatch } from "./leader-watch.ts";
-import { PERFECT, type Quality, Relay } from "./relay.ts";
+import { PERFECT, type Quality, TcpProxy } from "../../kit/tcp-proxy.ts";
 import { MAX_RUNS, withTimeBounds } from "./time-bounds.ts";
 import { Trial } from "./trial.ts";
 
@@ -52,7 +52,7 @@ async function start<Server extends OwnServer>(
   try {
     const { server, served } = await startServer();
     stack.use(server);
-    const relay = stack.use(await Relay.listen("127.0.0.1", served.host));
+    const relay = stack.use(await TcpProxy.before(served.host));
     const store = served.settingsAt(relay.host);
     const cluster = stack.use(await Cluster.start({ store, binary }));
     await cluster.settled();

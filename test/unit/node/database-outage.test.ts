@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { Hedgerow } from "../../../src/node/hedgerow.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
-import { Relay } from "../../process/faults/relay.ts";
+import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { appFor } from "../../kit/http/serve-node.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../kit/postgres/server.ts";
@@ -10,7 +10,7 @@ import { until } from "../../kit/wait.ts";
 describeWithPostgres("a node whose PostgreSQL server is gone", () => {
   test("warns once, however many of its leases end", async () => {
     const { port } = await sharedPostgres();
-    const relay = await Relay.listen("127.0.0.1", `127.0.0.1:${port}`);
+    const relay = await TcpProxy.before(`127.0.0.1:${port}`);
     const warnings: string[] = [];
     await using node = await Hedgerow.start({
       store: `postgres://postgres@${relay.host}/postgres`,
@@ -36,7 +36,7 @@ describeWithPostgres("a node whose PostgreSQL server is gone", () => {
 
   test("/readyz names the database if it is silent", async () => {
     const { port } = await sharedPostgres();
-    await using relay = await Relay.listen("127.0.0.1", `127.0.0.1:${port}`);
+    await using relay = await TcpProxy.before(`127.0.0.1:${port}`);
     await using node = await Hedgerow.start({
       store: `postgres://postgres@${relay.host}/postgres`,
       lockTable: "silent_locks",

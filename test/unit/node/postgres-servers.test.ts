@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { atEnd } from "../../kit/at-end.ts";
 import { Process, testFolder } from "../../kit/cli/process-kit.ts";
-import { Relay } from "../../process/faults/relay.ts";
+import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { hasPgBouncer, PgBouncer } from "../../kit/postgres/pooler.ts";
 import { PostgresProxy } from "../../kit/postgres/proxy.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
@@ -82,7 +82,7 @@ describeWithPostgres("nodes whose PostgreSQL servers have the same identity", ()
   test("all nodes follow the first that leaves the former primary for the promoted replica", async () => {
     await using primary = await PostgresServer.start();
     await using replica = await PostgresServer.replica(primary);
-    const relay = await Relay.listen("127.0.0.1", primary.host);
+    const relay = await TcpProxy.before(primary.host);
     const { node: leader } = await startLeader(urlOf([primary, replica]), { tls: "none" });
     const { node: other } = await startNode(urlOf([relay, replica]), { tls: "none" });
     await untilOneCluster(leader, other);

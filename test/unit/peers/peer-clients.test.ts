@@ -11,7 +11,7 @@ import {
   peers,
   RecordingLogger,
 } from "../../kit/rpc/nodes.ts";
-import { silenceableProxy } from "../rpc/kit/proxy.ts";
+import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { httpServer, rawServer } from "../../kit/rpc/sockets.ts";
 import { failureOf, until } from "../../kit/wait.ts";
 
@@ -259,7 +259,7 @@ test("after close every call fails with stopped", async () => {
 
 test("C3: consecutive calls share a connection", async () => {
   const { listener, clients } = pair({ secure: true, routes: [echo] });
-  const proxy = await silenceableProxy(listener.port);
-  for (let i = 0; i < 50; i++) await clients.unary(proxy.address, deliver, {});
-  expect(proxy.opened()).toBe(1);
+  await using proxy = await TcpProxy.before(`127.0.0.1:${listener.port}`);
+  for (let i = 0; i < 50; i++) await clients.unary(proxy.host, deliver, {});
+  expect(proxy.connections).toBe(1);
 });

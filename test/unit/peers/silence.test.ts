@@ -1,20 +1,20 @@
 import { expect, test } from "bun:test";
 import { bytes, deliver, deliverRoute, echo, pair } from "../../kit/rpc/nodes.ts";
-import { silenceableProxy } from "../rpc/kit/proxy.ts";
+import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { failureOf } from "../../kit/wait.ts";
 
 test.each([false, true])(
   "a silent connection is replaced after one timeout (TLS %p)",
   async (secure) => {
     const { listener, clients } = pair({ secure, routes: [echo] });
-    const proxy = await silenceableProxy(listener.port);
-    const call = (timeoutMs: number) => clients.unary(proxy.address, deliver, {}, { timeoutMs });
+    await using proxy = await TcpProxy.before(`127.0.0.1:${listener.port}`);
+    const call = (timeoutMs: number) => clients.unary(proxy.host, deliver, {}, { timeoutMs });
     await call(2_000);
-    const before = proxy.opened();
+    const before = proxy.connections;
     proxy.silence();
     expect(await failureOf(call(200))).toMatchObject({ code: "timeout" });
     await call(2_000);
-    expect(proxy.opened()).toBe(before + 1);
+    expect(proxy.connections).toBe(before + 1);
   },
 );
 
@@ -24,14 +24,14 @@ test("a slow handler ends no connection while the peer responds to other calls",
     return {};
   });
   const { listener, clients } = pair({ routes: [route] });
-  const proxy = await silenceableProxy(listener.port);
+  await using proxy = await TcpProxy.before(`127.0.0.1:${listener.port}`);
   const call = (data: string, timeoutMs: number) =>
-    clients.unary(proxy.address, deliver, { data: bytes(data) }, { timeoutMs });
+    clients.unary(proxy.host, deliver, { data: bytes(data) }, { timeoutMs });
   await Promise.all([call("", 2_000), call("", 2_000)]);
   const hanging = failureOf(call("hang", 300));
   await call("", 2_000);
   expect(await hanging).toMatchObject({ code: "timeout" });
-  const before = proxy.opened();
+  const before = proxy.connections;
   await call("", 2_000);
-  expect(proxy.opened()).toBe(before);
+  expect(proxy.connections).toBe(before);
 });

@@ -18,7 +18,7 @@ import { openLoopback } from "../../../../src/peers/link/loopback.ts";
 import { STREAM_TYPE } from "../../../../src/peers/link/server.ts";
 import { ManualClock } from "../../../kit/manual-clock.ts";
 import { atEnd, listen, pair, peers, runtime } from "../../../kit/rpc/nodes.ts";
-import { silenceableProxy } from "../../rpc/kit/proxy.ts";
+import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { rawServer } from "../../../kit/rpc/sockets.ts";
 import { KIND, streamRoute } from "../../../kit/rpc/streams.ts";
 import { until } from "../../../kit/wait.ts";
@@ -105,8 +105,8 @@ test.each(Object.entries(WAYS))("both sides can reuse their buffers, over %s", a
 test("input and replies are closed when their connection is silent during a message", async () => {
   const [asked, answered] = [reusing(), reusing()];
   const listener = listen({ streamRoutes: [streamRoute(() => answered.source())] });
-  const proxy = await silenceableProxy(listener.port);
-  const replies = await peers().stream(proxy.address, KIND, {}, asked.source());
+  await using proxy = await TcpProxy.before(`127.0.0.1:${listener.port}`);
+  const replies = await peers().stream(proxy.host, KIND, {}, asked.source());
   await replies.next();
   proxy.silence();
   await until("input and replies are closed", () => asked.state.left && answered.state.left);

@@ -5,7 +5,7 @@ import { serveStream, type PeerStreamInput, type StreamRoute } from "../../../..
 import { DEFAULT_STREAM_LIMITS, type StreamLimits } from "../../../../src/peers/link/limits.ts";
 import { sleep } from "../../../../src/runtime/operation.ts";
 import { cluster, pair, runtime } from "../../../kit/rpc/nodes.ts";
-import { silenceableProxy } from "../../rpc/kit/proxy.ts";
+import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { freePort } from "../../../kit/ports.ts";
 import { echoStream, KIND, streamRoute, texts, textsOf } from "../../../kit/rpc/streams.ts";
 import { failureOf, until, untilStill } from "../../../kit/wait.ts";
@@ -201,9 +201,9 @@ test("leaving the replies, aborting, and a failing input end the handler", async
 test("C8: a silent connection ends its streams on both sides within 2 s", async () => {
   const { ends, route } = recording();
   const { listener, clients } = wayTo(route);
-  const proxy = await silenceableProxy(listener.port);
+  await using proxy = await TcpProxy.before(`127.0.0.1:${listener.port}`);
   const streams = await Promise.all(
-    Array.from({ length: 100 }, () => clients.stream(proxy.address, KIND, {}, ticking())),
+    Array.from({ length: 100 }, () => clients.stream(proxy.host, KIND, {}, ticking())),
   );
   for (const replies of streams) await replies.next();
   proxy.silence();

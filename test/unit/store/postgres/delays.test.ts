@@ -1,9 +1,8 @@
 import { expect, test } from "bun:test";
 import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
-import { Relay } from "../../../process/faults/relay.ts";
+import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { entry } from "../../../contract/world.ts";
 import { start } from "../../../kit/started.ts";
-import { NarrowRelay } from "../../../kit/postgres/narrow-relay.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { sharedPostgres } from "../../../kit/postgres/server.ts";
 import { openTables } from "./kit.ts";
@@ -14,7 +13,7 @@ const LARGE = "v".repeat(2_000_000);
 
 describeWithPostgres("PostgreSQL on a slow network", () => {
   test("each of many concurrent calls gets its own response", async () => {
-    await using relay = await Relay.listen("127.0.0.1", (await sharedPostgres()).host);
+    await using relay = await TcpProxy.before((await sharedPostgres()).host);
     const { log } = await openTables("slow", relay);
     const entries = Array.from({ length: KEYS }, (_, i) => entry(`key ${i}`, `id ${i}`, "v"));
     await log.append(entries, null);
@@ -30,7 +29,7 @@ describeWithPostgres("PostgreSQL on a slow network", () => {
   }, 30_000);
 
   test("a large response that is still on the network is not read again", async () => {
-    await using relay = await NarrowRelay.listen((await sharedPostgres()).host);
+    await using relay = await TcpProxy.before((await sharedPostgres()).host);
     const { log } = await openTables("narrow", relay);
     await log.append([entry("large", "1", LARGE)], null);
     relay.bytesPerMs = 1_000;
@@ -40,7 +39,7 @@ describeWithPostgres("PostgreSQL on a slow network", () => {
   }, 30_000);
 
   test("a put that takes seconds to send is written, and so is the next one", async () => {
-    await using relay = await NarrowRelay.listen((await sharedPostgres()).host);
+    await using relay = await TcpProxy.before((await sharedPostgres()).host);
     await using node = await start({
       store: `postgres://postgres@${relay.host}/postgres`,
       lockTable: "upload_locks",

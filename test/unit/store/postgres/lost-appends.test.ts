@@ -7,7 +7,7 @@ import { connectorOf } from "../../../../src/store/postgres/open.ts";
 import { ConnectionPool } from "../../../../src/store/postgres/pool.ts";
 import { qualifyTables } from "../../../../src/store/postgres/tables.ts";
 import { atEnd } from "../../../kit/at-end.ts";
-import { Relay } from "../../../process/faults/relay.ts";
+import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { entry } from "../../../contract/world.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
@@ -18,7 +18,7 @@ import { openTables } from "./kit.ts";
 /** Opens the table `NAME_log` of the shared server through a relay, and writes the first version of a key. */
 async function openLog(name: string) {
   const server = await sharedPostgres();
-  const relay = await Relay.listen("127.0.0.1", server.host);
+  const relay = await TcpProxy.before(server.host);
   atEnd(() => relay[Symbol.asyncDispose]());
   const { log } = await openTables(name, relay);
   await log.append([entry("k", "1", "v")], null);

@@ -3,7 +3,7 @@ import { systemRuntime } from "../../../../src/runtime/system.ts";
 import type { ServerHistory, Store } from "../../../../src/store/ports.ts";
 import { openPostgres } from "../../../../src/store/postgres/open.ts";
 import { atEnd } from "../../../kit/at-end.ts";
-import { Relay } from "../../../process/faults/relay.ts";
+import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { entry } from "../../../contract/world.ts";
 import { PostgresProxy } from "../../../kit/postgres/proxy.ts";
@@ -46,7 +46,7 @@ describeWithPostgres("which PostgreSQL server nodes use", () => {
   test("once a peer has left a primary for its promoted replica, the node leaves it, too", async () => {
     await using primary = await PostgresServer.start();
     await using replica = await PostgresServer.replica(primary);
-    const relay = await Relay.listen("127.0.0.1", primary.host);
+    const relay = await TcpProxy.before(primary.host);
     const peer = await connect(relay, replica);
     const node = await connect(primary, replica);
     const lone = await connect(primary);

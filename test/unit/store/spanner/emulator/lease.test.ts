@@ -51,7 +51,7 @@ describeWithEmulator("a lease on Spanner", () => {
       const { path, proxy } = world;
       const { host } = proxy;
       await using leader = await startContender({ path, host, writer: WRITER, leaseMs: 5_000 });
-      proxy.delayMs = 520;
+      proxy.responseDelayMs = 520;
       const stopwatch = new Stopwatch();
       await until("it leads", () => leader.lease.heldLease());
       await until("it has renewed five times", () => leader.lease.stats.renewals >= 5);

@@ -3,7 +3,7 @@ import { AUTHORITY_KEY } from "../../../../../src/tls/authority.ts";
 import { inFolder, Process } from "../../../../kit/cli/process-kit.ts";
 import { freePortRange } from "../../../../kit/ports.ts";
 import { freshDatabase, GO_SYSTEM_TABLES } from "../../../../kit/spanner/database.ts";
-import { TcpProxy } from "../../../../kit/spanner/proxy.ts";
+import { TcpProxy } from "../../../../kit/tcp-proxy.ts";
 import { describeWithEmulator } from "../../../../kit/spanner/rule.ts";
 
 const AT_ONCE_MS = 500;

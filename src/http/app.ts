@@ -20,7 +20,7 @@ import { expose, guard, type GuardRules, isPreflight, preflight } from "./access
 import { healthRoutes } from "./health.ts";
 import { apiBytesFor, textBytesFor } from "./limits.ts";
 import { isMethodPath, loggedError, noSuchMethod, refuse, wrongMediaType } from "./refuse.ts";
-import { maxReplyBytesFor, roomsByAddress } from "./replies.ts";
+import { maxReplyBytesFor, roomsByAddress } from "./reply-reservations.ts";
 import { StreamTerminator } from "./stream-terminator.ts";
 import { answerInText, isWebText } from "./connect/web-text.ts";
 import { CLIENT_WIRES } from "./connect/wires.ts";

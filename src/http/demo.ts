@@ -6,7 +6,7 @@ import { oneLine } from "../observe/format.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { loggedError, statusOf } from "./refuse.ts";
-import { line, plain } from "./respond.ts";
+import { line, plain } from "./text-response.ts";
 import { goTime, rfc3339 } from "./api/timestamp.ts";
 
 const NO_VALUE = `invalid msg format: give "KEY VALUE" as the body, as in curl -d 'k v'`;

@@ -3,7 +3,7 @@ import { messageOf } from "../errors.ts";
 import type { HedgerowNode } from "../node/api.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { line } from "./respond.ts";
+import { line } from "./text-response.ts";
 
 /** Timeout in milliseconds. Kubernetes' probes give up after one second by default. */
 const READY_TIMEOUT_MS = 900;

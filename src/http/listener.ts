@@ -5,7 +5,7 @@ import { pathOfUrl } from "../rpc/base-route.ts";
 import { RenewableServer } from "../rpc/renewable.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { line } from "./respond.ts";
+import { line } from "./text-response.ts";
 
 /** A certificate, optionally followed by its chain, and its key, both PEM. */
 export interface ListenerTls {

@@ -7,7 +7,7 @@ import { pathOfUrl } from "../rpc/base-route.ts";
 import { END_OF_STREAM_FLAG, envelope } from "../rpc/envelopes.ts";
 import { errorResponse, publicError, toConnectError } from "../rpc/errors.ts";
 import { pathOf } from "../rpc/server.ts";
-import { line } from "./respond.ts";
+import { line } from "./text-response.ts";
 
 const METHOD_PATH = /^\/[\w.]+\.\w+\//;
 const JSON_TYPE = /\bapplication\/(json|proto)\b/i;

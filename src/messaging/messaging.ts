@@ -8,7 +8,7 @@ import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { MAX_MESSAGE_BYTES } from "../store/limits.ts";
 import type * as api from "./api.ts";
-import { HandlerRunner, type Message, messageBytes, newMessage } from "./run-handler.ts";
+import { HandlerRunner, type Message, messageBytes, newMessage } from "./handler-runner.ts";
 
 /** Default timeout of a broadcast, and minimum default timeout of `sendToLeader`, in milliseconds. */
 const BROADCAST_TIMEOUT_MS = 10_000;

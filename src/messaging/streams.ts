@@ -20,7 +20,7 @@ import { Operation } from "../runtime/operation.ts";
 import type { BroadcastReply, StreamBroadcastOptions, StreamInput, StreamOptions } from "./api.ts";
 import { broadcastStream } from "./broadcast-stream.ts";
 import { type MessagingOptions, targetsOf } from "./messaging.ts";
-import { handlerFailed, StreamHandlerRunner } from "./run-handler.ts";
+import { handlerFailed, StreamHandlerRunner } from "./handler-runner.ts";
 
 type Opening = MessageInitShape<typeof StreamOpeningSchema>;
 type Kind = StreamKind<typeof StreamOpeningSchema>;

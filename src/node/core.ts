@@ -27,7 +27,7 @@ import { NodeTasks } from "../tasks/node-tasks.ts";
 import { Schedules } from "../tasks/schedules.ts";
 import type * as api from "./api.ts";
 import type { NodeConfig } from "./config.ts";
-import { ClusterReporter } from "./cluster-report.ts";
+import { ClusterReporter } from "./cluster-reporter.ts";
 import { ClaimList } from "./claims/claim-list.ts";
 import { HoldDirectory } from "./claims/hold-directory.ts";
 import { SeedJoiner, type ResolveAddress } from "../members/seed-joiner.ts";

@@ -11,7 +11,7 @@ import type * as api from "./api.ts";
 import * as given from "./arguments.ts";
 import type { Core } from "./core.ts";
 import type { NodeCall } from "./counts.ts";
-import { OptionPasswords } from "./option-passwords.ts";
+import { OptionPasswords } from "./options/option-passwords.ts";
 import { checkOptions, type HedgerowOptions } from "./options/options.ts";
 import { type NodeParts, startNode } from "./start.ts";
 import { startLog } from "./start-log.ts";

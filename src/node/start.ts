@@ -14,7 +14,7 @@ import { fetchLimit, systemRuntime } from "../runtime/system.ts";
 import { systemScratch } from "../runtime/system-scratch.ts";
 import { resolveAll } from "./address.ts";
 import * as given from "./arguments.ts";
-import { findCluster } from "./cluster.ts";
+import { findCluster } from "./find-cluster.ts";
 import type { NodeConfig } from "./config.ts";
 import { Core } from "./core.ts";
 import { NodeCounts } from "./counts.ts";

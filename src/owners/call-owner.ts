@@ -1,7 +1,7 @@
 import { HedgerowError } from "../errors.ts";
 import type { Operation } from "../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../runtime/runtime.ts";
-import type { ShardKeeper } from "./keeper.ts";
+import type { ShardKeeper } from "./shard-keeper.ts";
 import type { Participant } from "./participants.ts";
 
 interface OwnerCall {

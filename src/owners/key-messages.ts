@@ -8,7 +8,7 @@ import {
   type Message,
   messageBytes,
   newMessage,
-} from "../messaging/run-handler.ts";
+} from "../messaging/handler-runner.ts";
 import { CallLimiter } from "../flow/call-limiter.ts";
 import type { ServedCall } from "../rpc/port.ts";
 import { anySignal } from "../runtime/abort.ts";
@@ -19,7 +19,7 @@ import type { ShardRowNames } from "../store/shard-rows.ts";
 import { callOwner } from "./call-owner.ts";
 import { type Caller, checkCallers, currentCallers, hasCallers, runAsCaller } from "./callers.ts";
 import { KeyQueues, type KeyTurn } from "./key-queues.ts";
-import type { ShardKeeper } from "./keeper.ts";
+import type { ShardKeeper } from "./shard-keeper.ts";
 import type { KeyShards } from "./placement.ts";
 import type { ShardClaim } from "./shard-claim.ts";
 

@@ -1,5 +1,5 @@
 import { HedgerowError } from "../errors.ts";
-import type { HandlerGuard } from "../messaging/run-handler.ts";
+import type { HandlerGuard } from "../messaging/handler-runner.ts";
 import { Deadlines, type Expiring } from "../flow/deadlines.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Operation } from "../runtime/operation.ts";

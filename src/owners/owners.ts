@@ -7,7 +7,7 @@ import type { Store } from "../store/ports.ts";
 import { ShardRowNames } from "../store/shard-rows.ts";
 import { agreeOnSharding } from "./cluster-sharding.ts";
 import { type KeyHandler, KeyMessages } from "./key-messages.ts";
-import { ShardKeeper } from "./keeper.ts";
+import { ShardKeeper } from "./shard-keeper.ts";
 import type { Participant } from "./participants.ts";
 import { KeyShards, ShardPlacement } from "./placement.ts";
 import type { Sharding } from "./sharding.ts";

@@ -50,7 +50,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "peers/batch-wire.ts": "peer-wire.test.ts",
   "rpc/body-reader.ts": "http1.test.ts",
   "tls/certificates.ts": "decodes a CA that authority.ts has checked",
-  "http/connect/client-call.ts": "alone/grpc.ts",
+  "http/connect/open-call.ts": "alone/grpc.ts",
   "rpc/codec.ts": "messages.test.ts",
   "rpc/envelopes.ts": "peer-wire.test.ts",
   "rpc/errors.ts": "peer-wire.test.ts",

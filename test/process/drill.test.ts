@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import type { DrillResult } from "../../src/cli/drill/run.ts";
+import type { DrillResult } from "../../src/cli/drill/run-drill.ts";
 import { BINARY, LONG } from "./processes.ts";
 
 async function drill(...flags: string[]): Promise<DrillResult> {

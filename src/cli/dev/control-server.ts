@@ -1,8 +1,8 @@
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { ReportedEvent } from "./events.ts";
-import { isAction, type LocalNode } from "./node.ts";
+import { isAction, type LocalNode } from "./local-node.ts";
 import { DEV_HOST } from "./plan.ts";
-import type { NodeRow } from "./rows.ts";
+import type { NodeRow } from "./node-row.ts";
 
 /** Milliseconds between a response and its action, which may kill the node that relays the response. */
 const RESPONSE_MS = 50;

@@ -1,8 +1,8 @@
 import { createClient } from "../../client/client.ts";
 import { messageOf } from "../../errors.ts";
 import type { EventReporter } from "./events.ts";
-import type { Action, LocalNode } from "./node.ts";
-import { httpUrl } from "./rows.ts";
+import type { Action, LocalNode } from "./local-node.ts";
+import { httpUrl } from "./node-row.ts";
 import type { DevView } from "./view.ts";
 
 /** The keys, as the last line of the terminal shows them. */

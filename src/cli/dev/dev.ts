@@ -6,7 +6,7 @@ import { DEFAULT_DISK_BYTES, defaultMemoryBytes } from "../../node/spill-room.ts
 import { findAdapter, NO_STORE } from "../../store/open.ts";
 import { command } from "../command.ts";
 import { ControlServer } from "./control-server.ts";
-import { LocalNode, spawnNode } from "./node.ts";
+import { LocalNode, spawnNode } from "./local-node.ts";
 import { CONTROL_VARIABLE } from "./orders.ts";
 import { checkPortsFree, nodeEnvironment, planNodes, serveArguments } from "./plan.ts";
 import { DevSession } from "./session.ts";

@@ -1,9 +1,9 @@
 import { messageOf } from "../../errors.ts";
 import { oneLine } from "../../observe/format.ts";
 import type { Clock } from "../../runtime/runtime.ts";
-import type { LocalNode } from "./node.ts";
+import type { LocalNode } from "./local-node.ts";
 import type { PutCheck } from "./put-check.ts";
-import type { NodeRow, NodeState } from "./rows.ts";
+import type { NodeRow, NodeState } from "./node-row.ts";
 import type { DevView } from "./view.ts";
 
 /** Events of nodes that do not serve. */

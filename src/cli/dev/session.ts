@@ -5,9 +5,9 @@ import type { CliContext } from "../context.ts";
 import type { ControlServer } from "./control-server.ts";
 import { Controls, KEYS_LINE } from "./controls.ts";
 import { EventReporter, type ReportedEvent } from "./events.ts";
-import type { LocalNode } from "./node.ts";
+import type { LocalNode } from "./local-node.ts";
 import { PutCheck } from "./put-check.ts";
-import { httpUrl, type NodeRow, nodeRow } from "./rows.ts";
+import { httpUrl, type NodeRow, nodeRow } from "./node-row.ts";
 import { type DevView, introduction } from "./view.ts";
 
 const POLL_INTERVAL_MS = 250;

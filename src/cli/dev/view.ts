@@ -3,7 +3,7 @@ import type { Output } from "../context.ts";
 import type { Environment } from "../flag.ts";
 import { columnWidths, table } from "../output.ts";
 import { DEV_HOST, type PlannedNode } from "./plan.ts";
-import { httpUrl, type NodeRow, type NodeState } from "./rows.ts";
+import { httpUrl, type NodeRow, type NodeState } from "./node-row.ts";
 
 /** Shows the nodes. Each call passes all rows, and only changes are shown. */
 export interface DevView {

@@ -5,7 +5,7 @@ import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { nodeEnvironment } from "../dev/plan.ts";
 import type { PodSettings } from "./pod.ts";
-import type { DrillResult } from "./run.ts";
+import type { DrillResult } from "./run-drill.ts";
 import { JSON_FLAG, typedFlags, values } from "../flags.ts";
 import { printJson, table } from "../output.ts";
 
@@ -39,7 +39,7 @@ export default command({
     if (config.pod !== "") return bePod(context, JSON.parse(config.pod) as PodSettings);
     const folder = await mkdtemp(join(tmpdir(), "hedgerow-drill-"));
     const { Pods } = await import("./pods.ts");
-    const { runDrill } = await import("./run.ts");
+    const { runDrill } = await import("./run-drill.ts");
     const { runtime, program } = context;
     const settings = {
       store: `sqlite:${join(folder, "hedgerow.db")}`,

@@ -22,7 +22,7 @@ import { CONTROL_VARIABLE, followOrders } from "../dev/orders.ts";
 import { stoppable } from "../exit.ts";
 import { flagName } from "../flag.ts";
 import { CLIENT_FLAGS, SERVE_FLAGS, type ServeConfig, typedFlags, values } from "../flags.ts";
-import { collectUnderStreams, giveBackAfterBursts } from "./garbage.ts";
+import { collectUnderStreams, giveBackAfterBursts } from "./garbage-collection.ts";
 import { checkListeners, clientAddresses, clientTls, clientTokens } from "./listeners.ts";
 import { openSidecar } from "./sidecar.ts";
 import { keepSpareDescriptors } from "./spare-descriptors.ts";

@@ -39,7 +39,7 @@ export async function openSidecar(
     throw usageError(message);
   }
   const { openCallbacks } = await import("../../sidecar/callbacks.ts");
-  const { labelOf } = await import("../../node/cluster.ts");
+  const { labelOf } = await import("../../node/find-cluster.ts");
   const label = labelOf({ ...config, lockName: config.lockName.trim() });
   const about = async () => {
     const { address, token } = await node;

@@ -37,7 +37,7 @@ import {
 import { claimRoutes, holdLock, holdSemaphore } from "./hold.ts";
 import { apiBytesFor } from "../limits.ts";
 import { getVersions, listKeys } from "./log-reads.ts";
-import { withReservation } from "../replies.ts";
+import { withReservation } from "../reply-reservations.ts";
 import { scheduleRoutes } from "./schedules.ts";
 import { spillRead, spillStats, spillWrite } from "./spill.ts";
 import { streamBroadcast, streamToLeader } from "./streams.ts";

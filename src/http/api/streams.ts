@@ -10,7 +10,7 @@ import type {
   StreamToLeaderResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { BroadcastReply, HedgerowNode } from "../../node/api.ts";
-import { thenNow } from "../../runtime/ready.ts";
+import { thenNow } from "../../runtime/ready-value.ts";
 
 export function streamToLeader(
   node: HedgerowNode,

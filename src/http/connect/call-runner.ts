@@ -1,7 +1,7 @@
 import type { DescMessage, DescMethod, MessageInitShape } from "@bufbuild/protobuf";
 import type { HandlerContext, MethodImplSpec } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
-import { readyValue } from "../../runtime/ready.ts";
+import { readyValue } from "../../runtime/ready-value.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { abortCause, toConnectError } from "../../rpc/errors.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../rpc/limits.ts";

@@ -13,7 +13,7 @@ import { trailerFlag, trailerSerialize } from "@connectrpc/connect/protocol-grpc
 import type { HedgerowError } from "../../errors.ts";
 import { pathOfUrl } from "../../rpc/base-route.ts";
 import { chunksOf } from "./chunks.ts";
-import { type ClientCallOptions, type MediaType, mediaTypeOf, openCall } from "./client-call.ts";
+import { type ClientCallOptions, type MediaType, mediaTypeOf, openCall } from "./open-call.ts";
 import { DirectResponse } from "./direct-response.ts";
 import { END_OF_STREAM_FLAG, envelope } from "../../rpc/envelopes.ts";
 import { toConnectError } from "../../rpc/errors.ts";

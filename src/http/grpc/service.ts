@@ -3,7 +3,7 @@ import type { MethodImplSpec } from "@connectrpc/connect";
 import { HedgerowError, messageOf } from "../../errors.ts";
 import { continueTrace } from "../../observe/trace-context.ts";
 import { Chunks } from "../connect/chunks.ts";
-import { type ClientCallOptions, mediaTypeOf, openCall } from "../connect/client-call.ts";
+import { type ClientCallOptions, mediaTypeOf, openCall } from "../connect/open-call.ts";
 import { registeredMethods } from "../connect/handlers.ts";
 import { ReplyReservation } from "../../rpc/unsent-replies.ts";
 import { MAX_MESSAGE_BYTES } from "../../store/limits.ts";

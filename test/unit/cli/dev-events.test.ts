@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { LeaderTracker, NodeEvents } from "../../../src/cli/dev/events.ts";
-import type { NodeRow, NodeState } from "../../../src/cli/dev/rows.ts";
+import type { NodeRow, NodeState } from "../../../src/cli/dev/node-row.ts";
 
 function row(node: number, state: NodeState, given: Partial<NodeRow> = {}): NodeRow {
   const unknown = { http: "", peer: "", role: "", token: "", members: null, note: "" } as const;

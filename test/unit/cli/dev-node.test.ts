@@ -1,7 +1,7 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { LocalNode, type NodeProcess } from "../../../src/cli/dev/node.ts";
+import { LocalNode, type NodeProcess } from "../../../src/cli/dev/local-node.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { findAdapter } from "../../../src/store/open.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";

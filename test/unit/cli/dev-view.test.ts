@@ -3,7 +3,7 @@ import { create } from "@bufbuild/protobuf";
 import type { Output } from "../../../src/cli/context.ts";
 import type { Environment } from "../../../src/cli/flag.ts";
 import type { PlannedNode } from "../../../src/cli/dev/plan.ts";
-import { nodeRow, type NodeRow, type ProcessState } from "../../../src/cli/dev/rows.ts";
+import { nodeRow, type NodeRow, type ProcessState } from "../../../src/cli/dev/node-row.ts";
 import { devView } from "../../../src/cli/dev/view.ts";
 import {
   type StatusResponse,

@@ -1,5 +1,8 @@
 import { describe, expect, test } from "bun:test";
-import { collectUnderStreams, giveBackAfterBursts } from "../../../src/cli/serve/garbage.ts";
+import {
+  collectUnderStreams,
+  giveBackAfterBursts,
+} from "../../../src/cli/serve/garbage-collection.ts";
 import { EventLoopBudget } from "../../../src/flow/event-loop-budget.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 

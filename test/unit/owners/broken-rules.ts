@@ -1,5 +1,5 @@
 import { spyOn } from "bun:test";
-import { HandlerRunner } from "../../../src/messaging/run-handler.ts";
+import { HandlerRunner } from "../../../src/messaging/handler-runner.ts";
 import type { Owners } from "../../../src/owners/owners.ts";
 import { Ownership } from "../../../src/owners/node-session.ts";
 import type { Store } from "../../../src/store/ports.ts";

@@ -1,6 +1,6 @@
 import type { StatusResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { type MemberRole, roleOf } from "../commands/members.ts";
-import type { LocalNode } from "./node.ts";
+import type { LocalNode } from "./local-node.ts";
 import { DEV_HOST, type PlannedNode } from "./plan.ts";
 
 export type NodeState =

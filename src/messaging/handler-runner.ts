@@ -5,7 +5,7 @@ import type { Replies, ServedCall, ServedStream, PeerStreamInput } from "../rpc/
 import { iteratorOf, type InputIterator } from "../peers/link/input.ts";
 import { copyBytes } from "../runtime/copy-bytes.ts";
 import { Operation } from "../runtime/operation.ts";
-import { thenNow } from "../runtime/ready.ts";
+import { thenNow } from "../runtime/ready-value.ts";
 import { checkBytes, MAX_MESSAGE_BYTES } from "../store/limits.ts";
 import { AbandonedHandlers, type AbandonedHandlersOptions } from "./abandoned-handlers.ts";
 import type { Bytes, MessageHandler, StreamHandler } from "./api.ts";

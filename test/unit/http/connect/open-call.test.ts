@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { createContextValues, createMethodImplSpec } from "@connectrpc/connect";
 import { silentLogger } from "../../../../src/observe/logger.ts";
 import { chunksOf } from "../../../../src/http/connect/chunks.ts";
-import { mediaTypeOf, openCall } from "../../../../src/http/connect/client-call.ts";
+import { mediaTypeOf, openCall } from "../../../../src/http/connect/open-call.ts";
 import { envelope } from "../../../../src/rpc/envelopes.ts";
 import { ManualClock } from "../../../kit/manual-clock.ts";
 import { Echo } from "../../../kit/rpc/echo.ts";

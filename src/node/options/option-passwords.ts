@@ -1,7 +1,7 @@
-import { HedgerowError, messageOf } from "../errors.ts";
-import type { LogFields, Logger } from "../observe/logger.ts";
-import { mayContainPassword, PasswordMask } from "../runtime/passwords.ts";
-import { mayHavePassword } from "../store/open.ts";
+import { HedgerowError, messageOf } from "../../errors.ts";
+import type { LogFields, Logger } from "../../observe/logger.ts";
+import { mayContainPassword, PasswordMask } from "../../runtime/passwords.ts";
+import { mayHavePassword } from "../../store/open.ts";
 
 /** Keeps a password that was given in the wrong option out of the errors of the start, and out of the log. */
 export class OptionPasswords {

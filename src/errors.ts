@@ -98,6 +98,8 @@ export interface ErrorExtras {
   readonly retryDelayMs?: number | undefined;
   /** For `conflict` of a conditional put: id of the key's newest version; empty if the key has none. */
   readonly current?: string | undefined;
+  /** For `conflict`, and if the store cannot write one key: that key. */
+  readonly key?: string | undefined;
   /** For `data_lost` and `out_of_reach`: indices of the affected records. */
   readonly lost?: LostRecords | undefined;
 }
@@ -115,6 +117,7 @@ export class HedgerowError extends Error {
   declare readonly leader: LeaderHint | undefined;
   declare readonly retryDelayMs: number | undefined;
   declare readonly current: string | undefined;
+  declare readonly key: string | undefined;
   declare readonly lost: LostRecords | undefined;
 
   constructor(
@@ -123,10 +126,11 @@ export class HedgerowError extends Error {
     extras: ErrorExtras = {},
   ) {
     super(message, extras.cause === undefined ? undefined : { cause: extras.cause });
-    const { leader, retryDelayMs, current, lost } = extras;
+    const { leader, retryDelayMs, current, key, lost } = extras;
     if (leader !== undefined) this.leader = leader;
     if (retryDelayMs !== undefined) this.retryDelayMs = retryDelayMs;
     if (current !== undefined) this.current = current;
+    if (key !== undefined) this.key = key;
     if (lost !== undefined) this.lost = lost;
   }
 

@@ -1,9 +1,28 @@
 import { HedgerowError } from "../errors.ts";
 import type { Clock } from "../runtime/runtime.ts";
 
-/** Counts the calls in progress. Rejects calls beyond `maxCalls` with `overloaded` before they start. */
+/** Maximum bytes of the calls in progress, as far as their callers count bytes. */
+const MAX_BYTES = 256 * 1024 * 1024;
+
+/** Option of a call that has passed a gate. No later limit of this node rejects the call. */
+export const IS_ADMITTED = Symbol("isAdmitted");
+
+export interface Admission {
+  readonly [IS_ADMITTED]?: boolean;
+}
+
+/** The size of a request that has several calls, or much data. */
+export interface Load {
+  readonly calls: number;
+  readonly bytes: number;
+}
+
+const ONE_CALL: Load = { calls: 1, bytes: 0 };
+
+/** Counts the calls in progress. Rejects calls beyond `maxCalls` or 256 MiB with `overloaded` before they start. */
 export class CallGate {
   #count = 0;
+  #bytes = 0;
   #idle: (() => void) | null = null;
 
   constructor(private readonly maxCalls = Infinity) {}
@@ -12,18 +31,20 @@ export class CallGate {
     return this.#count;
   }
 
-  /** Counts a call until the caller calls the returned function. */
-  enter(): () => void {
-    if (this.#count >= this.maxCalls) {
-      const message = `${this.maxCalls} calls are in progress here already: try again later`;
+  /** Counts a call until the caller calls the returned function. A request without calls always passes. */
+  enter(load: Load = ONE_CALL): () => void {
+    const isFull = this.#count >= this.maxCalls || (load.bytes > 0 && this.#bytes >= MAX_BYTES);
+    if (isFull && load.calls > 0) {
+      const message = `${this.#count} calls are in progress here already: try again later`;
       throw new HedgerowError("overloaded", message);
     }
-    this.#count++;
-    return this.#leave;
+    this.#count += load.calls;
+    this.#bytes += load.bytes;
+    return load === ONE_CALL ? this.#leaveOne : () => this.#leave(load);
   }
 
-  async run<T>(work: () => Promise<T>): Promise<T> {
-    const leave = this.enter();
+  async run<T>(work: () => Promise<T>, load?: Load): Promise<T> {
+    const leave = this.enter(load);
     try {
       return await work();
     } finally {
@@ -53,8 +74,11 @@ export class CallGate {
     });
   }
 
-  readonly #leave = (): void => {
-    this.#count--;
+  readonly #leaveOne = (): void => this.#leave(ONE_CALL);
+
+  #leave({ calls, bytes }: Load): void {
+    this.#count -= calls;
+    this.#bytes -= bytes;
     if (this.#count === 0) this.#idle?.();
-  };
+  }
 }

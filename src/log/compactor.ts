@@ -2,7 +2,7 @@ import { errorFields } from "../errors.ts";
 import type { HeldLease } from "../lease/lease.ts";
 import { sleep } from "../runtime/operation.ts";
 import { isReservedKey } from "../store/limits.ts";
-import type { AppendOutcome, NewEntry, Trim } from "../store/ports.ts";
+import type { Entry, Trim } from "../store/ports.ts";
 import type { Retention, StoredLogOptions } from "./options.ts";
 
 /**
@@ -63,14 +63,11 @@ export class Compactor {
   }
 
   /** Called when entries were written while this node leads. */
-  written(entries: readonly NewEntry[], outcomes: readonly AppendOutcome[]): void {
+  written(entries: readonly Entry[], timestamps: readonly number[]): void {
     // With an age limit, the entries expire much later. The sweep finds them.
     if (this.retention.keepAgeMs !== null) return;
     const now = this.options.runtime.clock.now();
-    entries.forEach(({ key }, i) => {
-      const outcome = outcomes[i];
-      if (outcome?.kind === "written") this.#note(key, outcome.timestamp, now);
-    });
+    for (const [i, { key }] of entries.entries()) this.#note(key, timestamps[i] as number, now);
   }
 
   async #run(token: number): Promise<void> {

@@ -7,7 +7,7 @@ import type { CallOptions } from "../runtime/runtime.ts";
 import { checkUserKey } from "../store/limits.ts";
 import type { StoredEntry } from "../store/ports.ts";
 import type { GetOptions, WatchOptions } from "./api.ts";
-import { notLeader } from "./committer.ts";
+import { notLeaderError } from "./commit/committer.ts";
 import { type KeyPage, type KeysOptions, readKeyPage } from "./key-page.ts";
 import type { StoredLogOptions } from "./options.ts";
 import { type PageOptions, readPage, type VersionPage } from "./page.ts";
@@ -32,7 +32,7 @@ export class LogReader {
     this.#commits = new RecentCommits(runtime.clock);
     this.#watchers = new KeyWatchers(options);
     directory.onChange(() => {
-      if (leadership.heldLease() === null) this.#commits.end(notLeader("watch"));
+      if (leadership.heldLease() === null) this.#commits.end(notLeaderError("watch"));
     });
   }
 
@@ -92,7 +92,7 @@ export class LogReader {
       throw usageError(`watch: more than ${MAX_KEYS} keys in one request`);
     }
     const claim = this.options.leadership.heldLease();
-    if (claim === null) throw notLeader("watch");
+    if (claim === null) throw notLeaderError("watch");
     const seen = { token: Number(token), since: Number(since) };
     const ms = Math.min(waitMs, MAX_WAIT_MS, timeoutMs);
     const answer = await this.#commits.next(claim.token, keys, seen, ms, signal);

@@ -46,3 +46,8 @@ export function ttlOf(mark: Mark): number | null {
 export function versionOf({ id, timestamp }: Pick<VersionHead, "id" | "timestamp">): string {
   return id === NO_APPEND_ID ? `-@${timestamp}` : id;
 }
+
+/** The timestamp in the version of a `-` row; null for other versions. */
+export function replacedAt(version: string): number | null {
+  return /^-@[1-9]\d{0,15}$/.test(version) ? Number(version.slice("-@".length)) : null;
+}

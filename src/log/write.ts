@@ -1,5 +1,18 @@
-import type { Fence } from "../store/ports.ts";
-import type { Mark } from "./marks.ts";
+import { HedgerowError, usageError } from "../errors.ts";
+import {
+  checkFence,
+  checkUserKey,
+  checkValue,
+  checkVersionId,
+  MAX_MESSAGE_BYTES,
+} from "../store/limits.ts";
+import { type Fence, NO_APPEND_ID } from "../store/ports.ts";
+import { isTombstone, type Mark } from "./marks.ts";
+
+/** Maximum different keys of a write, including those that it only checks. */
+export const MAX_WRITE_KEYS = 100;
+/** Maximum bytes of a write's keys, values and versions together. */
+export const MAX_WRITE_BYTES = MAX_MESSAGE_BYTES;
 
 /** A new version of a key. */
 export interface Change {
@@ -20,7 +33,89 @@ export interface Write {
   readonly id: string;
   /** Minimum one, and at most one for each key. */
   readonly changes: readonly Change[];
+  /** At most one for each key. */
   readonly conditions: readonly Condition[];
   /** A lock that must have this token. The write's ephemeral versions belong to it. */
   readonly fence: Fence | null;
+}
+
+/** Whether the write is a put that the first format of the log allows: one key, and no mark. */
+export function isPlainPut({ changes, conditions }: Write): boolean {
+  const [change] = changes;
+  return (
+    changes.length === 1 && change?.mark === "" && conditions.every(({ key }) => key === change.key)
+  );
+}
+
+/** Whether a second attempt is safe. The database recognizes the first by its id, but a `-` row has none. */
+export function isRepeatable({ id }: Write): boolean {
+  return id !== NO_APPEND_ID;
+}
+
+/** The call that made the write, for messages. */
+export function callOf({ changes, conditions }: Write): string {
+  const [change] = changes;
+  if (changes.length !== 1 || conditions.some(({ key }) => key !== change?.key))
+    return "transaction";
+  return change?.mark === "deleted" ? "delete" : change?.mark === "purged" ? "purge" : "put";
+}
+
+export function writeBytes({ changes, conditions }: Write): number {
+  let bytes = 0;
+  for (const { key, value } of changes) bytes += Buffer.byteLength(key) + Buffer.byteLength(value);
+  for (const { key, version } of conditions) bytes += Buffer.byteLength(key + version);
+  return bytes;
+}
+
+/** Checks a user's write. Throws `invalid_argument` or `too_large`. */
+export function checkWrite(write: Write): void {
+  const { id, changes, conditions, fence } = write;
+  checkVersionId(id);
+  if (fence !== null) checkFence(fence);
+  for (const { key, value, mark } of changes) {
+    checkUserKey(key);
+    checkValue(value);
+    if (mark === "ephemeral" && fence === null) throw usageError("an ephemeral key needs a fence");
+    if (isTombstone(mark) && value !== "") throw usageError("a deleted key has no value");
+  }
+  for (const { key, version } of conditions) {
+    checkUserKey(key);
+    if (version !== "") checkVersionId(version);
+  }
+  if (changes.length !== 1 || conditions.length > 1) checkTransaction(write);
+}
+
+function checkTransaction(write: Write): void {
+  const { id, changes, conditions } = write;
+  if (changes.length === 0) {
+    throw usageError("transaction: nothing to write: give at least one put or delete");
+  }
+  if (id === NO_APPEND_ID) throw usageError("transaction: id - is not valid: give another id");
+  checkDistinct(changes, "put or delete");
+  checkDistinct(conditions, "condition");
+  const keys = new Set([...changes, ...conditions].map(({ key }) => key)).size;
+  if (keys > MAX_WRITE_KEYS) throw tooLargeError(`${keys} keys`, MAX_WRITE_KEYS);
+  const bytes = writeBytes(write);
+  if (bytes > MAX_WRITE_BYTES) throw tooLargeError(`${bytes} bytes`, MAX_WRITE_BYTES);
+}
+
+function checkDistinct(items: readonly { readonly key: string }[], what: string): void {
+  const seen = new Set<string>();
+  for (const { key } of items) {
+    if (seen.has(key)) {
+      throw usageError(`transaction: key ${JSON.stringify(key)} is named twice: give one ${what}`);
+    }
+    seen.add(key);
+  }
+}
+
+function tooLargeError(size: string, limit: number): HedgerowError {
+  return new HedgerowError("too_large", `transaction: ${size}, the limit is ${limit}: split it`);
+}
+
+/** The error of a write that may have been committed. */
+export function unconfirmedError(write: Write, cause?: HedgerowError): HedgerowError {
+  const why = cause === undefined ? "" : ` (${cause.message})`;
+  const message = `${callOf(write)}: the commit was not confirmed${why}: check with get`;
+  return new HedgerowError("outcome_unknown", message, { cause });
 }

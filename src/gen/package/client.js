@@ -42,13 +42,15 @@ class HedgerowError extends Error {
   constructor(code, message, extras = {}) {
     super(message, extras.cause === undefined ? undefined : { cause: extras.cause });
     this.code = code;
-    const { leader, retryDelayMs, current, lost } = extras;
+    const { leader, retryDelayMs, current, key, lost } = extras;
     if (leader !== undefined)
       this.leader = leader;
     if (retryDelayMs !== undefined)
       this.retryDelayMs = retryDelayMs;
     if (current !== undefined)
       this.current = current;
+    if (key !== undefined)
+      this.key = key;
     if (lost !== undefined)
       this.lost = lost;
   }

@@ -162,6 +162,8 @@ interface ErrorExtras {
     readonly retryDelayMs?: number | undefined;
     /** For `conflict` of a conditional put: id of the key's newest version; empty if the key has none. */
     readonly current?: string | undefined;
+    /** For `conflict`, and if the store cannot write one key: that key. */
+    readonly key?: string | undefined;
     /** For `data_lost` and `out_of_reach`: indices of the affected records. */
     readonly lost?: LostRecords | undefined;
 }
@@ -177,6 +179,7 @@ declare class HedgerowError extends Error {
     readonly leader: LeaderHint | undefined;
     readonly retryDelayMs: number | undefined;
     readonly current: string | undefined;
+    readonly key: string | undefined;
     readonly lost: LostRecords | undefined;
     constructor(code: ErrorCode, message: string, extras?: ErrorExtras);
     /**

@@ -609,24 +609,13 @@ interface MaglevOptions {
  */
 declare function maglev<T extends ShardNode = ShardNode>(options?: MaglevOptions): Sharder<T>;
 
-interface PutOptions extends CallOptions {
-    /** Replaces the key's single `-` row. Appended versions stay. */
-    readonly noAppend?: boolean | undefined;
+interface TransactionOptions extends CallOptions {
     /** Writes from this node, without the leader's fencing token. Conditions are still checked. */
     readonly directWrite?: boolean | undefined;
-    /** Id of the entry. A retry with the same id and value writes nothing twice. Default: a new ULID. */
+    /** Id of the new versions. A retry with the same id and values writes nothing twice. Default: a new ULID. */
     readonly id?: string | undefined;
     /**
-     * Id that the key's newest version must have; empty: the key must have no version; `-`: the newest version must be
-     * the `-` row, whatever its value. Otherwise the put throws `conflict`, whose `current` is the id of the newest
-     * version.
-     *
-     * If an entry with this id and value exists already, the put succeeds without this check: it is a retry after a
-     * lost reply.
-     */
-    readonly ifVersion?: string | undefined;
-    /**
-     * Name and token of a HeldLock. The put throws `fenced` unless the lock still has this token. The database checks
+     * Name and token of a HeldLock. The write throws `fenced` unless the lock still has this token. The database checks
      * it in the transaction of the write. For the leader lock, use the name `hedge/spindle/lockname/` plus its lock
      * name, and `node.token`.
      */
@@ -635,6 +624,27 @@ interface PutOptions extends CallOptions {
         readonly token: string;
     } | undefined;
 }
+interface DeleteOptions extends TransactionOptions {
+    /**
+     * The `version` that the key's newest entry must have; empty: the key must be absent or deleted. Otherwise the write
+     * throws `conflict`, whose `current` names the newest version. `-` matches each version that `noAppend` wrote.
+     *
+     * If an entry with this id and value exists already, the write succeeds without this check: it is a retry after a
+     * lost reply.
+     */
+    readonly ifVersion?: string | undefined;
+}
+/** When the leader deletes a key. A later put replaces the lifetime; without one the key stays. */
+interface Lifetime {
+    /** Time to live, 1 s to 3,650 days: a text such as `30s` or `24h`, or milliseconds. */
+    readonly ttl?: string | number | undefined;
+    /** Whether the key lives only as long as the lock in `fence`, or without a fence as long as this node. */
+    readonly ephemeral?: boolean | undefined;
+}
+interface PutOptions extends DeleteOptions, Lifetime {
+    /** Replaces the key's single `-` row. Appended versions stay. */
+    readonly noAppend?: boolean | undefined;
+}
 interface WatchOptions {
     /** Starts after the version with this id; empty: starts with the oldest version. Default: only new versions. */
     readonly fromId?: string | undefined;
@@ -642,6 +652,8 @@ interface WatchOptions {
 }
 interface PutResult {
     readonly id: string;
+    /** The new version, for a later condition. It equals `id`, except after `noAppend`. */
+    readonly version: string;
     /** Microseconds since the epoch. */
     readonly timestamp: number;
 }

@@ -2,6 +2,7 @@ import * as z from "zod/mini";
 import { messageOf } from "../../errors.ts";
 import { isShardCount, SHARDS_FIX } from "../../owners/sharding.ts";
 import { MESSAGE_LIMIT_RANGE } from "../../rpc/limits.ts";
+import { parseDuration } from "../../runtime/duration.ts";
 import { isListenAddress } from "../../runtime/hosts.ts";
 import { settingText, shownUrl } from "../../runtime/text.ts";
 import { isName, MAX_NAME_BYTES } from "../../store/limits.ts";
@@ -38,26 +39,6 @@ const optional =
   <T>(read: Read<T>): Read<T | null> =>
   (text) =>
     text === "" ? null : read(text);
-
-const UNIT_MS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1_000,
-  m: MINUTE_MS,
-  h: HOUR_MS,
-  d: 24 * HOUR_MS,
-};
-const DURATION_PART = /(\d+(?:\.\d+)?)\s*(ms|[smhd])\s*/g;
-
-/** Milliseconds of `30s`, `500ms`, `1m30s`, `2 h`, `7d` or `0`, ignoring case; null for other text. */
-export function parseDuration(text: string): number | null {
-  const typed = settingText(text).toLowerCase();
-  if (typed === "0") return 0;
-  if (typed === "" || typed.replaceAll(DURATION_PART, "") !== "") return null;
-  let ms = 0;
-  for (const [, number, unit = ""] of typed.matchAll(DURATION_PART))
-    ms += Number(number) * (UNIT_MS[unit] ?? 0);
-  return Number.isFinite(ms) ? ms : null;
-}
 
 /**
  * Bytes of `150000`, `64KB`, `256MB`, `1GB` (powers of ten) and `64KiB`, `256MiB`, `1Gi` (powers of two), ignoring

@@ -29,7 +29,7 @@ export function fakeNode(replaced: Partial<api.HedgerowNode> = {}): api.Hedgerow
       const id = options.noAppend ? "-" : (options.id ?? `id-${entries.length}`);
       const timestamp = 1_735_787_045_123_456 + entries.length;
       entries.unshift({ key, value, id, timestamp, leader: self });
-      return { id, timestamp };
+      return { id, version: id, timestamp };
     },
     async get(key, { limit = 0 } = {}) {
       const found = entries.filter((entry) => entry.key === key);

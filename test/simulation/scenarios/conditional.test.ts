@@ -118,7 +118,7 @@ test("C4: the store's response is lost: the leader commits again, and finds its 
 test("W2: the repetition of a noAppend put does not replace a direct put that followed its first attempt", () => {
   story = new Story();
   const [leader, follower] = story.leaderFirst();
-  story.cluster.storeFaults.lateMs = (_, what) => (what === "append answer" ? Infinity : 0);
+  story.cluster.storeFaults.lateMs = (_, what) => (what === "commit answer" ? Infinity : 0);
   const older = leader.core.log.put("key", "older", { noAppend: true });
   story.pass(100);
   story.cluster.storeFaults.lateMs = () => 0;
@@ -197,7 +197,8 @@ test("invalid conditions are rejected", () => {
 
 test.each([
   ["-", "outcome_unknown"],
-  ["", "conflict"],
+  ["", "outcome_unknown"],
+  ["an older id", "conflict"],
 ] as const)(
   "W2: if an attempt is lost, a put with ifVersion %p that is refused ends with %s",
   (ifVersion, code) => {

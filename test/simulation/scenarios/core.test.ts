@@ -14,7 +14,7 @@ test("C1: without a leader every call to the leader ends with `no_leader` by its
   const { log, messaging } = story.follower().core;
   const options = { timeoutMs: 1_500 };
   for (const call of [
-    log.put("key", "value", options),
+    log.put("key", "value", { ...options, noAppend: true }),
     messaging.send("hello", options),
     messaging.sendToLeader("hello", options),
   ]) {
@@ -24,10 +24,10 @@ test("C1: without a leader every call to the leader ends with `no_leader` by its
   }
 });
 
-test("C1: a put that waits for a leader is written as soon as a node leads", () => {
+test("C1: a noAppend put that waits for a leader is written as soon as a node leads", () => {
   story = new Story();
   story.cluster.crash(story.settledLeader());
-  const put = story.outcome(story.follower().core.log.put("key", "value"));
+  const put = story.outcome(story.follower().core.log.put("key", "value", { noAppend: true }));
   expect(put.error).toBeNull();
   expect(put.tookMs).toBeLessThan(1.5 * LEASE_MS);
 });
@@ -70,7 +70,7 @@ test("C3: a put costs one store call, and a message none", () => {
     story.value(core.log.put(`key-${i}`, "value"));
     story.value(core.messaging.send("hello"));
   }
-  expect([story.count(/store append answer$/), story.count(/store read/)]).toEqual([20, 0]);
+  expect([story.count(/store commit answer$/), story.count(/store read/)]).toEqual([20, 0]);
 });
 
 test("C4: a put is repeated with its id after a lost response: it is written once", () => {
@@ -94,7 +94,7 @@ test("C4: a node does not repeat a noAppend put whose outcome is unknown", () =>
   story.recordTrace();
   const put = caller.core.log.put("key", "value", { noAppend: true, timeoutMs: 5_000 });
   expect(story.outcome(put).error?.code).toBe("timeout");
-  expect(story.count(/PeerService\/Append$/)).toBe(1);
+  expect(story.count(/store commit answer$/)).toBe(1);
 });
 
 test("C4: if a later attempt certainly fails, the outcome of an unknown first attempt stays unknown", () => {

@@ -1,4 +1,4 @@
-// A leader that reaches the store, but not the nodes that write through the leader.
+// A leader that reaches the store, but not the nodes that call it.
 import { afterEach, expect, test } from "bun:test";
 import { changedStore } from "../world/changed-store.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
@@ -14,13 +14,14 @@ function cutOff(followers = 0): [SimulatedNode, SimulatedNode] {
   return [leader, others[followers] as SimulatedNode];
 }
 
-const put = ({ core }: SimulatedNode) =>
-  story.outcome(core.log.put("key", "value", { timeoutMs: 3 * LEASE_MS }));
+/** A call that needs the leader. */
+const send = ({ core }: SimulatedNode) =>
+  story.outcome(core.messaging.sendToLeader("hello", { timeoutMs: 3 * LEASE_MS, retries: 10 }));
 
-test("a leader that no other node reaches yields: puts of the others succeed within three leases", () => {
+test("a leader that no other node reaches yields: messages of the others arrive within three leases", () => {
   story = new Story();
   const [former, other] = cutOff();
-  const { error, tookMs } = put(other);
+  const { error, tookMs } = send(other);
   expect(error).toBeNull();
   expect(tookMs).toBeLessThan(3 * LEASE_MS);
   // The former leader does not take over again, and follows once it is reachable.
@@ -67,9 +68,9 @@ test("no node asks a leader to yield after a crash or a short partition", () => 
   expect([...names]).toEqual(["hedge/spindle/lockname/simulated"]);
 });
 
-test("control: without requests to yield, no other node writes while the leader is cut off", () => {
+test("control: without requests to yield, no message reaches a leader that is cut off", () => {
   story = new Story({ store: changedStore({ lock: () => ({ list: async () => [] }) }) });
   const [leader, other] = cutOff();
-  expect(put(other).error?.code).toBe("timeout");
+  expect(send(other).error?.code).toBe("timeout");
   expect(leader.core.isLeader).toBe(true);
 });

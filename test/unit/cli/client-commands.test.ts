@@ -41,7 +41,7 @@ describe("put and get", () => {
     const seen: api.PutOptions[] = [];
     const put = async (_: string, __: string, options: api.PutOptions = {}) => {
       seen.push(options);
-      if (options.ifVersion !== "old") return { id: "1", timestamp: 1 };
+      if (options.ifVersion !== "old") return { id: "1", version: "1", timestamp: 1 };
       throw new HedgerowError("conflict", 'put: "new" is the newest version', { current: "new" });
     };
     const call = (...flags: string[]) => run({ put }, "put", "k", "v", ...flags);

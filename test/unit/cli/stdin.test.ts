@@ -12,7 +12,7 @@ async function run(stdin: Uint8Array<ArrayBuffer>, ...argv: string[]) {
   const node = {
     async put(key: string, value: string) {
       got.push(key, value);
-      return { id: "x", timestamp: 1 };
+      return { id: "x", version: "1", timestamp: 1 };
     },
     async send(data: api.Bytes) {
       got.push(Buffer.from(data as Uint8Array));

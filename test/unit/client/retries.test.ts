@@ -72,7 +72,7 @@ describe("retries", () => {
     const put = async (_key: string, _value: string, { id }: PutOptions = {}) => {
       ids.push(id);
       if (ids.length === 1) throw error("outcome_unknown");
-      return { id: id ?? "", timestamp: 1 };
+      return { id: id ?? "", version: "1", timestamp: 1 };
     };
     const client = createClient({ addresses: serving({ put }) });
     const { id } = await client.put({ key: "k", value: "v" });

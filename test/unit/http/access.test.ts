@@ -98,7 +98,7 @@ describe("the client listeners", () => {
   let listeners: ClientListeners;
   beforeAll(async () => {
     const node = fakeNode({
-      put: async () => ({ id: String(++done), timestamp: 1 }),
+      put: async () => ({ id: String(++done), version: "1", timestamp: 1 }),
       send: async () => new Uint8Array([++done]),
     });
     listeners = await ClientListeners.open(node, { tokens });
@@ -140,7 +140,7 @@ async function outcome(
 
 test("plain endpoints reject a call with 401 or 403 and one line, and do nothing", async () => {
   let puts = 0;
-  const put = async () => ({ id: String(++puts), timestamp: 1 });
+  const put = async () => ({ id: String(++puts), version: "1", timestamp: 1 });
   const { ask } = appKit({ put }, { tokens });
   const askWith = (headers: Record<string, string>) =>
     ask("/put", { method: "POST", body: "k v", headers });

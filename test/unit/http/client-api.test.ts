@@ -115,7 +115,7 @@ describe("requests as curl sends them", () => {
     let bytes = 0;
     const put = async (_: string, value: string) => {
       bytes = value.length;
-      return { id: "x", timestamp: 1 };
+      return { id: "x", version: "1", timestamp: 1 };
     };
     const value = "\u0001".repeat(MAX_VALUE_BYTES);
     const key = "k".repeat(MAX_KEY_BYTES);
@@ -172,7 +172,7 @@ describe.each([
       const { ifVersion, fence } = options;
       seen.push({ ifVersion, ...(fence && { fence: { name: fence.name, token: fence.token } }) });
       if (ifVersion === "old") throw new HedgerowError("conflict", "newer", { current: "new" });
-      return { id: "1", timestamp: 1 };
+      return { id: "1", version: "1", timestamp: 1 };
     };
     const client = clientOver(appKit({ put }), protocol, binary);
     const fence = { name: "l", token: "1735787045123456" };
@@ -236,7 +236,7 @@ describe.each([
     let timeoutMs = 0;
     const put = async (_key: string, _value: string, options?: api.PutOptions) => {
       timeoutMs = options?.timeoutMs ?? 0;
-      return { id: "x", timestamp: 1 };
+      return { id: "x", version: "1", timestamp: 1 };
     };
     await clientOver(appKit({ put }), protocol, binary).put({ key: "k" }, { timeoutMs: 4321 });
     expect(timeoutMs).toBeGreaterThan(4000);

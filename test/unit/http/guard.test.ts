@@ -135,7 +135,9 @@ describe("the app", () => {
 
   test("rejects a foreign Host on every route, and does nothing", async () => {
     let puts = 0;
-    const { ask } = appKit({ put: async () => ({ id: String(++puts), timestamp: 1 }) });
+    const { ask } = appKit({
+      put: async () => ({ id: String(++puts), version: "1", timestamp: 1 }),
+    });
     for (const path of ["/put", "/livez", "/hedgerow.v1.HedgerowService/Status", "/none"]) {
       const headers = { host: "evil.example.com" };
       const response = await ask(path, { method: "POST", body: "k v", headers });
@@ -154,7 +156,10 @@ describe("the app", () => {
 
   test("rejects a foreign Origin and its preflight, and does nothing", async () => {
     let puts = 0;
-    const { ask } = appKit({ put: async () => ({ id: String(++puts), timestamp: 1 }) }, listed);
+    const { ask } = appKit(
+      { put: async () => ({ id: String(++puts), version: "1", timestamp: 1 }) },
+      listed,
+    );
     const headers = { origin: "https://evil.example.com" };
     const response = await ask("/put", { method: "POST", body: "k v", headers });
     expect(response.status).toBe(403);

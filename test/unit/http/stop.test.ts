@@ -14,7 +14,7 @@ import { appFor, serveApp } from "../../kit/http/serve-node.ts";
 const clock = withoutLong(systemClock());
 const SERVICE = "/hedgerow.v1.HedgerowService";
 
-function serving(put: () => Promise<{ id: string; timestamp: number }>) {
+function serving(put: () => Promise<{ id: string; version: string; timestamp: number }>) {
   const app = appFor(fakeNode({ put }), { clock });
   let asked = 0;
   const counted: Served = {
@@ -107,7 +107,7 @@ test.each(["Put", "WatchLog", "StreamToLeader", "SpillWrite"])(
 );
 
 test("running handlers finish, despite an incomplete request", async () => {
-  const written = Promise.withResolvers<{ id: string; timestamp: number }>();
+  const written = Promise.withResolvers<{ id: string; version: string; timestamp: number }>();
   let running = false;
   const { listener, asked } = serving(() => {
     running = true;
@@ -123,7 +123,7 @@ test("running handlers finish, despite an incomplete request", async () => {
   await until("the handler runs", () => running);
   const stopped = listener.stop();
   await incomplete; // ends while the handler runs
-  written.resolve({ id: "one", timestamp: 1 });
+  written.resolve({ id: "one", version: "1", timestamp: 1 });
   expect(await (await complete).json()).toMatchObject({ id: "one" });
   await stopped;
 });

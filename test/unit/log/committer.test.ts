@@ -1,33 +1,50 @@
 import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
-import { Committer } from "../../../src/log/committer.ts";
-import { type AppendOutcome, type NewEntry, NO_APPEND_ID } from "../../../src/store/ports.ts";
+import { Committer } from "../../../src/log/commit/committer.ts";
+import { LogClock } from "../../../src/log/commit/log-clock.ts";
+import {
+  type Commit,
+  type CommitOutcome,
+  type LogAbilities,
+  NO_APPEND_ID,
+} from "../../../src/store/ports.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 
 const TIMEOUT_MS = 1_000;
 
 /** The committer of a leader. Its store responds when the test calls `answer`. */
-function start() {
+function start(versionsPerKey: LogAbilities["versionsPerKey"] = "any") {
   const clock = new ManualClock();
   const shutdown = new AbortController();
   const batches: string[][] = [];
-  let respond: (outcomes: AppendOutcome[]) => void = () => {};
+  let respond: (outcome: CommitOutcome) => void = () => {};
   const store = {
-    append(entries: readonly NewEntry[]): Promise<AppendOutcome[]> {
-      batches.push(entries.map(({ key }) => key));
+    commit({ rows }: Commit): Promise<CommitOutcome> {
+      batches.push(rows.map(({ value }) => value));
       return new Promise((resolve) => (respond = resolve));
     },
+    lookUp: () => Promise.reject(new Error("no commit was refused")),
   };
-  const leadership = { heldLease: () => ({ token: 1, fence: null }), invalidate() {} };
-  const committer = new Committer(store, leadership, clock, () => {}, shutdown.signal);
-  /** The put's timestamp, or the code of its error; null while the put has no outcome. */
+  const committer = new Committer({
+    store,
+    format: { versionsPerKey },
+    leadership: { heldLease: () => ({ token: 1, fence: null }), invalidate() {} },
+    clock,
+    logClock: new LogClock(clock, () => 1),
+    self: "a:1",
+    onCommit() {},
+    onKeyFailure() {},
+    shutdown: shutdown.signal,
+  });
+  /** By value: the put's timestamp, or the code of its error; null while the put has no outcome. */
   const outcomes: Record<string, number | string | null> = {};
-  const put = (key: string, id = key) => {
-    outcomes[key] = null;
-    const entry = { key, id, value: "", leader: "a:1" };
-    committer.append(entry, clock.now() + TIMEOUT_MS).then(
-      (timestamp) => (outcomes[key] = timestamp),
-      (error: unknown) => (outcomes[key] = HedgerowError.from(error).code),
+  const put = (value: string, { id = value, key = value } = {}) => {
+    outcomes[value] = null;
+    const changes = [{ key, value, mark: "" as const }];
+    const limits = { deadline: clock.now() + TIMEOUT_MS, validUntil: 1e15 };
+    committer.write({ id, changes, conditions: [], fence: null }, limits).then(
+      (timestamp) => (outcomes[value] = timestamp),
+      (error: unknown) => (outcomes[value] = HedgerowError.from(error).code),
     );
   };
   const pass = async (ms: number) => {
@@ -35,7 +52,7 @@ function start() {
     await Bun.sleep(0);
   };
   const answer = async () => {
-    respond(batches.at(-1)?.map(() => ({ kind: "written", timestamp: 7 })) ?? []);
+    respond({ kind: "committed", timestamps: batches.at(-1)?.map(() => 7) ?? [], time: 7 });
     await Bun.sleep(0);
   };
   return { clock, committer, shutdown, batches, outcomes, put, pass, answer };
@@ -60,10 +77,10 @@ test("puts end at their own deadlines while the store is silent, and a queued on
 test("another node leads: callers can repeat their puts at once, except a `-` row in flight", async () => {
   const { clock, committer, batches, outcomes, put, pass, answer } = start();
   put("in flight");
-  put("row in flight", NO_APPEND_ID);
+  put("row in flight", { id: NO_APPEND_ID });
   await pass(0);
   put("queued");
-  put("queued row", NO_APPEND_ID);
+  put("queued row", { id: NO_APPEND_ID });
   committer.leaderChanged();
   await Bun.sleep(0);
   const handedBack = {
@@ -88,4 +105,30 @@ test("the node stops: only puts in flight may be written", async () => {
   expect(outcomes).toEqual({ "in flight": "outcome_unknown", queued: "stopped" });
   expect(batches).toEqual([["in flight"]]);
   expect(clock.timers.size).toBe(0);
+});
+
+test("many versions of a key share a commit, in their order of arrival", async () => {
+  const { batches, put, pass } = start();
+  const values = Array.from({ length: 600 }, (_, i) => `${i}`);
+  for (const value of values) put(value, { key: "hot" });
+  await pass(0);
+  expect(batches).toEqual([values.slice(0, 512)]);
+});
+
+test("a store takes one version of a key per commit: a hot key delays no other, and keeps its order", async () => {
+  const { batches, put, pass, answer } = start("one");
+  for (let i = 0; i < 1_000; i++) put(`${i}`, { key: "hot" });
+  put("cold");
+  await pass(0);
+  for (let i = 0; i < 19; i++) await answer();
+  expect(batches[0]).toEqual(["0", "cold"]);
+  expect(batches.slice(1)).toEqual(Array.from({ length: 19 }, (_, i) => [`${i + 1}`]));
+});
+
+test("a commit has at most 4 MiB", async () => {
+  const { batches, put, pass, answer } = start();
+  for (const id of ["a", "b", "c"]) put(id.repeat(1_500_000), { id, key: id });
+  await pass(0);
+  await answer();
+  expect(batches.map(({ length }) => length)).toEqual([2, 1]);
 });

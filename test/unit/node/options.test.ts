@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { resolveFlags } from "../../../src/cli/flag.ts";
 import { SERVE_FLAGS } from "../../../src/cli/flags.ts";
 import { Hedgerow } from "../../../src/node/hedgerow.ts";
-import { parseDuration } from "../../../src/node/options/setting-kinds.ts";
+import { parseDuration } from "../../../src/runtime/duration.ts";
 import { checkOptions, type HedgerowOptions } from "../../../src/node/options/options.ts";
 import { optionsOf } from "../../../src/node/options/settings.ts";
 import { memoryNetwork } from "../../../src/peers/memory-network.ts";

@@ -1,0 +1,242 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { HedgerowError, type LeaderHint, usageError } from "../../errors.ts";
+import {
+  type CommitRequest,
+  type CommitResponseSchema,
+  LogService,
+  type LogWrite,
+  type LogWriteSchema,
+} from "../../gen/hedgerow/v1/log_pb.ts";
+import { type AppendRequest, PeerService } from "../../gen/hedgerow/v1/peer_pb.ts";
+import { type LeaderAccess, notLeaderError } from "../../leader/call-leader.ts";
+import { fromBatchError, toBatchError } from "../../rpc/errors.ts";
+import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
+import { isMark, replacedAt } from "../marks.ts";
+import {
+  type Change,
+  callOf,
+  checkWrite,
+  isPlainPut,
+  unconfirmedError,
+  type Write,
+} from "../write.ts";
+import type { LogFormat } from "../log-format.ts";
+import type { Committer, WriteLimits } from "./committer.ts";
+import type { LogClock } from "./log-clock.ts";
+
+// Both ends of the calls that carry writes to the leader: `Commit`, and `Append` for nodes of former releases.
+
+/** Limits of one request. A larger write goes alone. */
+export const REQUEST_LIMITS = { writes: 256, bytes: 1024 * 1024 } as const;
+
+/** A write with its time limits. */
+export interface TimedWrite extends WriteLimits {
+  readonly write: Write;
+}
+
+/** A write's timestamp, or its error. */
+export type Outcome = number | HedgerowError;
+
+/** The follower's end. */
+export class CommitClient {
+  /** Token of a leader that knows only `Append`; 0: none. */
+  #appendOnly = 0;
+
+  constructor(
+    private readonly access: Pick<LeaderAccess, "peers" | "runtime">,
+    private readonly logClock: LogClock,
+  ) {}
+
+  /** Whether the leader understands the write, as far as this node knows. */
+  understands({ token }: LeaderHint, write: Write): boolean {
+    return token !== this.#appendOnly || isAppendable(write);
+  }
+
+  /** Sends writes in one request, and returns their outcomes. Never rejects. */
+  async commit(
+    leader: LeaderHint,
+    writes: readonly TimedWrite[],
+    timeoutMs: number,
+  ): Promise<Outcome[]> {
+    try {
+      if (leader.token !== this.#appendOnly) return await this.#commit(leader, writes, timeoutMs);
+    } catch (thrown) {
+      const error = HedgerowError.from(thrown);
+      if (error.code !== "not_found") return writes.map(() => error);
+      this.#appendOnly = leader.token;
+    }
+    return Promise.all(writes.map(({ write }) => this.#append(leader, write, timeoutMs)));
+  }
+
+  async #commit(
+    { address }: LeaderHint,
+    writes: readonly TimedWrite[],
+    timeoutMs: number,
+  ): Promise<Outcome[]> {
+    const { peers, runtime } = this.access;
+    const now = runtime.clock.now();
+    const request = {
+      writes: writes.map((timed) => toWire(timed, Math.min(timeoutMs, timed.deadline - now))),
+    };
+    const response = await peers.unary(address, LogService.method.commit, request, { timeoutMs });
+    if (Number.isSafeInteger(response.time) && response.time > 0)
+      this.logClock.update(response.time);
+    const outcomes = writes.map(({ write }, i): Outcome => {
+      const timestamp = response.timestamps[i] ?? 0;
+      return timestamp > 0 ? timestamp : unconfirmedError(write);
+    });
+    for (const { index, error, key } of response.failures) {
+      if (error === undefined || index >= outcomes.length) continue;
+      const { code, message, leader, retryDelayMs, current } = fromBatchError(error);
+      outcomes[index] = new HedgerowError(code, message, { leader, retryDelayMs, current, key });
+    }
+    return outcomes;
+  }
+
+  async #append({ address }: LeaderHint, write: Write, timeoutMs: number): Promise<Outcome> {
+    if (!isAppendable(write)) {
+      return new HedgerowError("unavailable", "the leader is of a former release: update it");
+    }
+    const { id, changes, conditions, fence } = write;
+    const { key, value } = changes[0] as Change; // a plain put has one
+    const request = { key, value, id, ifVersion: conditions[0]?.version, ...fenceToWire(fence) };
+    try {
+      const response = await this.access.peers.unary(address, PeerService.method.append, request, {
+        timeoutMs,
+      });
+      return response.timestamp;
+    } catch (thrown) {
+      const error = HedgerowError.from(thrown);
+      if (error.code !== "conflict") return error;
+      return new HedgerowError("conflict", error.message, { current: error.current, key });
+    }
+  }
+}
+
+function isAppendable(write: Write): boolean {
+  return isPlainPut(write) && write.conditions.every(({ version }) => replacedAt(version) === null);
+}
+
+export interface CommitServerOptions extends LeaderAccess {
+  readonly logClock: LogClock;
+  readonly format: LogFormat;
+  /** Commits with the leader's fence. */
+  readonly committer: Committer;
+}
+
+/** `server` throws if this node has no log table. */
+export function commitRoutes(server: () => CommitServer): PeerRoute[] {
+  return [
+    serve(LogService.method.commit, async (request) => server().serveCommit(request)),
+    serve(PeerService.method.append, async (request, call) => server().serveAppend(request, call)),
+  ];
+}
+
+/** The leader's end. */
+export class CommitServer {
+  constructor(private readonly options: CommitServerOptions) {}
+
+  async serveCommit({
+    writes,
+  }: CommitRequest): Promise<MessageInitShape<typeof CommitResponseSchema>> {
+    const { runtime, leadership, logClock } = this.options;
+    if (leadership.heldLease() === null) {
+      throw notLeaderError("put: this node does not lead", this.options);
+    }
+    if (writes.length === 0) return {};
+    if (writes.length > REQUEST_LIMITS.writes) {
+      throw usageError(`more than ${REQUEST_LIMITS.writes} writes in one request: split it`);
+    }
+    const now = runtime.clock.now();
+    const checked = writes.map((wire): TimedWrite => {
+      const { timeoutMs, validUntil } = wire;
+      if (!Number.isSafeInteger(validUntil) || validUntil < 0)
+        throw usageError("invalid valid_until");
+      return { write: fromWire(wire), deadline: now + timeoutMs, validUntil };
+    });
+    const results = await Promise.allSettled(checked.map((timed) => this.#commit(timed)));
+    const timestamps = results.map((result) => (result.status === "fulfilled" ? result.value : 0));
+    const failures = results.flatMap((result, index) => {
+      if (result.status === "fulfilled") return [];
+      const error = this.#withLeaderHint(result.reason);
+      return { index, error: toBatchError(error), key: error.key };
+    });
+    return { timestamps, failures, time: logClock.reading };
+  }
+
+  /** The sender of an `Append` knows no last valid time. So the leader sets one, and renews it if it was too early. */
+  async serveAppend(request: AppendRequest, call: ServedCall): Promise<{ timestamp: number }> {
+    const { runtime, logClock, committer } = this.options;
+    const { key, value, id, ifVersion } = request;
+    const conditions = ifVersion === undefined ? [] : [{ key, version: ifVersion }];
+    const write: Write = {
+      id,
+      changes: [{ key, value, mark: "" }],
+      conditions,
+      fence: fenceFromWire(request),
+    };
+    checkWrite(write);
+    const deadline = runtime.clock.now() + call.timeoutMs;
+    for (;;) {
+      try {
+        return {
+          timestamp: await committer.write(write, { deadline, validUntil: logClock.validUntil() }),
+        };
+      } catch (thrown) {
+        if (!HedgerowError.is(thrown, "expired")) throw this.#withLeaderHint(thrown);
+      }
+    }
+  }
+
+  /** The sender may have noticed a new format of the log before this node. */
+  #commit(timed: TimedWrite): Promise<number> {
+    const { committer, format, runtime } = this.options;
+    const { write, deadline } = timed;
+    if (isPlainPut(write)) return committer.write(write, timed);
+    const required = format.requireMarks(callOf(write), {
+      timeoutMs: deadline - runtime.clock.now(),
+    });
+    return required.then(() => committer.write(write, timed));
+  }
+
+  #withLeaderHint(thrown: unknown): HedgerowError {
+    const error = HedgerowError.from(thrown);
+    return error.code === "not_leader" ? notLeaderError(error.message, this.options) : error;
+  }
+}
+
+function toWire(
+  { write, validUntil }: TimedWrite,
+  timeoutMs: number,
+): MessageInitShape<typeof LogWriteSchema> {
+  const { id, changes, conditions, fence } = write;
+  return {
+    id,
+    changes: [...changes],
+    conditions: [...conditions],
+    timeoutMs: Math.max(0, Math.ceil(timeoutMs)),
+    validUntil,
+    ...fenceToWire(fence),
+  };
+}
+
+/** Throws `invalid_argument` or `too_large` for a write that no node sends. */
+function fromWire(wire: LogWrite): Write {
+  const changes = wire.changes.map(({ key, value, mark }): Change => {
+    if (!isMark(mark)) throw usageError("a change has an unknown mark: update this node");
+    return { key, value, mark };
+  });
+  const write = { id: wire.id, changes, conditions: wire.conditions, fence: fenceFromWire(wire) };
+  checkWrite(write);
+  return write;
+}
+
+type WireFence = Pick<LogWrite, "fenceName" | "fenceToken">;
+
+function fenceToWire(fence: Write["fence"]): WireFence | null {
+  return fence && { fenceName: fence.name, fenceToken: BigInt(fence.token) };
+}
+
+function fenceFromWire({ fenceName, fenceToken }: WireFence): Write["fence"] {
+  return fenceName === "" ? null : { name: fenceName, token: Number(fenceToken) };
+}

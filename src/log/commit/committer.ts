@@ -1,0 +1,405 @@
+import { HedgerowError, mayHaveTakenEffect } from "../../errors.ts";
+import { Deadlines, type Expiring } from "../../flow/deadlines.ts";
+import type { HeldLease, Leadership } from "../../lease/lease.ts";
+import { currentParents, type Parents, withParents } from "../../observe/trace-context.ts";
+import { sleep } from "../../runtime/operation.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import {
+  type Commit,
+  type Entry,
+  type LogAbilities,
+  type LogStore,
+  NO_APPEND_ID,
+} from "../../store/ports.ts";
+import { dueRows } from "../expiry/due-rows.ts";
+import { withMark } from "../marks.ts";
+import {
+  type Change,
+  callOf,
+  isRepeatable,
+  unconfirmedError,
+  type Write,
+  writeBytes,
+} from "../write.ts";
+import { type Candidate, judge, type Plan, Snapshot } from "./judge.ts";
+import type { LogClock } from "./log-clock.ts";
+
+/** Limits of one batch. Rows and conditions count as items. A larger write goes alone. */
+const BATCH = { items: 512, bytes: 4 * 1024 * 1024 } as const;
+/** Maximum writes of one key in a batch if the store commits them one by one. Other keys then take turns with it. */
+const WRITES_PER_KEY = 16;
+
+/** Pause after a commit with an unknown outcome, and between many refused commits, in milliseconds. */
+const PAUSE_MS = 50;
+/** Refused commits of a batch that are repeated without a pause. */
+const QUICK_REPEATS = 8;
+
+/** Timeout of a small commit in milliseconds. Its outcome is then unknown. */
+const COMMIT_TIMEOUT_MS = 2_000;
+/** Bandwidth of a slow network. A batch that cannot be sent within its timeout would be repeated for ever. */
+const SLOW_BYTES_PER_MS = 250;
+
+const EMPTY_COMMIT: Commit = { rows: [], expected: [], fences: [], validUntil: Infinity };
+
+/** Stands for the leadership in a committer whose commits have no fence. */
+const NO_LEASE = { token: null, fence: null } as const;
+type Authority = HeldLease | typeof NO_LEASE;
+
+/** Time limits of a write. */
+export interface WriteLimits {
+  /** Time by this node's clock after which no caller waits, and no commit starts. */
+  readonly deadline: number;
+  /** Last time at which the write may take effect, by the database's clock. */
+  readonly validUntil: number;
+}
+
+/**
+ * Called after each commit, before its callers. `token` is that of the leader's fence, or null. `timestamps` has one for
+ * each row; null if the outcome is unknown.
+ */
+export type CommitListener = (
+  token: number | null,
+  rows: readonly Entry[],
+  timestamps: readonly number[] | null,
+) => void;
+
+export interface CommitterOptions {
+  readonly store: Pick<LogStore, "commit" | "lookUp">;
+  readonly format: Pick<LogAbilities, "versionsPerKey">;
+  /** null: the committer writes without the leader's fence. */
+  readonly leadership: Leadership | null;
+  readonly clock: Clock;
+  readonly logClock: LogClock;
+  /** This node's address. */
+  readonly self: string;
+  readonly onCommit: CommitListener;
+  /** Called when the store cannot write a key. */
+  readonly onKeyFailure: (error: HedgerowError) => void;
+  /** Aborts when the node stops. Queued writes then fail, and are never written. */
+  readonly shutdown: AbortSignal;
+}
+
+/**
+ * Writes to the store in batches. One commit is in flight at a time, and the next one takes the writes that arrived
+ * meanwhile. `judge` turns a batch into a commit, and is asked again with a snapshot if the store refuses that commit.
+ * Versions of a key are committed in their order of arrival.
+ */
+export class Committer {
+  #queue: QueuedWrite[] = [];
+  #inFlight: readonly QueuedWrite[] = [];
+  #isFlushing = false;
+  readonly #deadlines: Deadlines<QueuedWrite>;
+
+  constructor(private readonly options: CommitterOptions) {
+    this.#deadlines = new Deadlines(options.clock);
+    options.shutdown.addEventListener("abort", () => this.#stop(), { once: true });
+  }
+
+  /** Number of writes that wait for their commit. */
+  get waiting(): number {
+    return this.#queue.length;
+  }
+
+  /**
+   * Commits a write. Resolves to the timestamp of its last version, in microseconds. Throws `not_leader`, `stopped` and
+   * `expired` (by `validUntil`) if nothing was written; `timeout` and `outcome_unknown` if something may be; `conflict`,
+   * `fenced` (by the write's own fence), and the store's errors.
+   */
+  write(write: Write, limits: WriteLimits = this.#defaultLimits()): Promise<number> {
+    if (this.#authority() === null) return Promise.reject(this.#inactiveError(write));
+    const { self, clock } = this.options;
+    return new Promise((resolve, reject) => {
+      const queued = new QueuedWrite(write, rowsOf(write, self), limits, resolve, reject);
+      this.#deadlines.add(queued);
+      this.#queue.push(queued);
+      if (this.#isFlushing) return;
+      this.#isFlushing = true;
+      // The first batch includes all calls that the event loop has ready.
+      clock.schedule(0, () => void this.#flush());
+    });
+  }
+
+  /**
+   * Called when another node leads. The callers repeat their writes there. A `-` row in flight waits for its outcome,
+   * since its write cannot be repeated.
+   */
+  leaderChanged(): void {
+    this.#rejectInactive(this.#queue.splice(0));
+    this.#rejectUnconfirmed(this.#inFlight.filter(({ write }) => isRepeatable(write)));
+  }
+
+  #stop(): void {
+    this.#rejectInactive(this.#queue.splice(0));
+    this.#rejectUnconfirmed(this.#inFlight);
+  }
+
+  async #flush(): Promise<void> {
+    while (this.#queue.length > 0) {
+      const batch = this.#takeBatch();
+      // The commit is part of the trace of each write. The first write's own context would still be there.
+      const parents = batch.flatMap((queued) => queued.parents ?? []);
+      await withParents(parents, () => this.#settle(batch));
+    }
+    this.#isFlushing = false;
+  }
+
+  #takeBatch(): QueuedWrite[] {
+    const takenOfKey =
+      this.options.format.versionsPerKey === "any" ? null : new Map<string, number>();
+    const batch: QueuedWrite[] = [];
+    const skipped: QueuedWrite[] = [];
+    let items = 0;
+    let bytes = 0;
+    for (const queued of this.#queue) {
+      const key = queued.rows[0]?.key ?? "";
+      const taken = takenOfKey?.get(key) ?? 0;
+      if (taken === WRITES_PER_KEY) {
+        skipped.push(queued);
+        continue;
+      }
+      items += queued.rows.length + queued.write.conditions.length;
+      bytes += queued.bytes;
+      if (batch.length > 0 && (items > BATCH.items || bytes > BATCH.bytes)) break;
+      takenOfKey?.set(key, taken + 1);
+      batch.push(queued);
+    }
+    this.#queue = skipped.concat(this.#queue.slice(batch.length + skipped.length));
+    return batch;
+  }
+
+  /** Ends each write of the batch, or returns it to the queue. */
+  async #settle(batch: readonly QueuedWrite[]): Promise<void> {
+    const { format, clock } = this.options;
+    let needsSnapshot = batch.some((queued) => queued.needsSnapshot);
+    let open = this.#openOf(batch);
+    try {
+      for (let round = 0; open.length > 0; round++) {
+        if (round > QUICK_REPEATS) await sleep(clock, PAUSE_MS);
+        const snapshot = needsSnapshot ? await this.#lookUp(open) : null;
+        const plan = judge(this.#openOf(open), snapshot, format.versionsPerKey);
+        for (const [queued, error] of plan.refused) this.#reject(queued, error);
+        if (await this.#commit(plan)) return this.#requeue(plan.deferred);
+        needsSnapshot = true;
+        open = this.#openOf(open);
+      }
+    } catch (thrown) {
+      const error = HedgerowError.from(thrown);
+      for (const queued of open) this.#fail(queued, error);
+    }
+  }
+
+  /** The writes whose callers still wait. */
+  #openOf(writes: readonly QueuedWrite[]): QueuedWrite[] {
+    const now = this.options.clock.now();
+    for (const queued of writes) {
+      if (queued.deadline <= now && !queued.isOver) this.#reject(queued, queued.timeoutError());
+    }
+    return writes.filter((queued) => !queued.isOver);
+  }
+
+  async #lookUp(batch: readonly QueuedWrite[]): Promise<Snapshot> {
+    const { store, logClock } = this.options;
+    const lookup = Snapshot.lookupFor(batch);
+    const found = await store.lookUp(lookup, { timeoutMs: timeoutFor(batch) });
+    logClock.update(found.time);
+    return new Snapshot(lookup, found);
+  }
+
+  /** Carries out a plan. Returns false if the batch must be judged again. */
+  async #commit({ commit, accepted, repeated, deferred }: Plan<QueuedWrite>): Promise<boolean> {
+    const { store, logClock, onCommit } = this.options;
+    const writes = [...accepted, ...repeated.keys()];
+    const authority = this.#authority();
+    if (authority === null) this.#rejectInactive([...writes, ...deferred]);
+    if (authority === null || writes.length === 0) return true;
+    const readingBefore = Math.max(logClock.reading, authority.token ?? 0);
+    this.#inFlight = writes;
+    try {
+      const timeoutMs = this.#commitTimeoutMs(accepted);
+      const outcome = await store.commit(commit, authority.fence, { timeoutMs });
+      if (outcome.kind === "failed") this.#rejectKeys(accepted, outcome.errors);
+      if (outcome.kind !== "committed") return false;
+      logClock.update(outcome.time);
+      onCommit(authority.token, commit.rows, outcome.timestamps);
+      this.#resolveAll(accepted, outcome.timestamps);
+      for (const [queued, timestamp] of repeated) this.#resolve(queued, timestamp);
+      return true;
+    } catch (thrown) {
+      if (!mayHaveTakenEffect(thrown)) throw this.#refusalOf(thrown, authority);
+      for (const queued of accepted) queued.markAttempted(readingBefore);
+      const isOver = await this.#endAttempt(authority);
+      onCommit(authority.token, commit.rows, null);
+      if (!isOver) this.#rejectUnconfirmed(writes);
+      return false;
+    } finally {
+      this.#inFlight = [];
+    }
+  }
+
+  /**
+   * Ends an attempt with an unknown outcome, and returns whether it did. The store lets no fenced commit take effect
+   * after a later one. So after an empty commit a snapshot shows what the attempt has written.
+   */
+  async #endAttempt(authority: Authority): Promise<boolean> {
+    const { store, clock } = this.options;
+    if (authority.token === null) return false;
+    for (;;) {
+      await sleep(clock, PAUSE_MS);
+      if (this.#authority()?.token !== authority.token) return false;
+      try {
+        await store.commit(EMPTY_COMMIT, authority.fence, { timeoutMs: COMMIT_TIMEOUT_MS });
+        return true;
+      } catch (thrown) {
+        if (mayHaveTakenEffect(thrown)) continue;
+        if (this.#refusalOf(thrown, authority).code !== "unavailable") return false;
+      }
+    }
+  }
+
+  /** The error for the callers of a commit that did nothing. If the store rejected the leader's token, the term ends. */
+  #refusalOf(thrown: unknown, { token }: Authority): HedgerowError {
+    if (!HedgerowError.is(thrown, "fenced") || token === null) return HedgerowError.from(thrown);
+    this.options.leadership?.invalidate(token);
+    return notLeaderError("put");
+  }
+
+  /** A `-` row without a fence has one attempt, which may take as long as its caller waits. */
+  #commitTimeoutMs(writes: readonly QueuedWrite[]): number {
+    const { leadership, clock } = this.options;
+    const single = leadership === null ? writes.filter(({ write }) => !isRepeatable(write)) : [];
+    return Math.max(timeoutFor(writes), ...single.map(({ deadline }) => deadline - clock.now()));
+  }
+
+  #requeue(deferred: readonly QueuedWrite[]): void {
+    const open = deferred.filter((queued) => !queued.isOver);
+    for (const queued of open) queued.needsSnapshot ||= queued.write.conditions.length > 0;
+    if (open.length > 0) this.#queue = open.concat(this.#queue);
+  }
+
+  /** null while this committer must not write. */
+  #authority(): Authority | null {
+    const { leadership, shutdown } = this.options;
+    if (shutdown.aborted) return null;
+    return leadership === null ? NO_LEASE : leadership.heldLease();
+  }
+
+  #defaultLimits(): WriteLimits {
+    const { clock, logClock } = this.options;
+    return { deadline: clock.now() + 5 * COMMIT_TIMEOUT_MS, validUntil: logClock.validUntil() };
+  }
+
+  #resolveAll(writes: readonly QueuedWrite[], timestamps: readonly number[]): void {
+    let first = 0;
+    for (const queued of writes) {
+      this.#resolve(queued, timestamps[first + queued.write.changes.length - 1] as number); // one per row
+      first += queued.rows.length;
+    }
+  }
+
+  #rejectKeys(writes: readonly QueuedWrite[], errors: ReadonlyMap<string, HedgerowError>): void {
+    for (const error of errors.values()) this.options.onKeyFailure(error);
+    for (const queued of writes) {
+      const failed = [...queued.rows, ...queued.write.conditions].find(({ key }) =>
+        errors.has(key),
+      );
+      if (failed === undefined) continue;
+      const { code, message } = errors.get(failed.key) as HedgerowError;
+      this.#reject(queued, new HedgerowError(code, message, { key: failed.key }));
+    }
+  }
+
+  #rejectInactive(writes: readonly QueuedWrite[]): void {
+    for (const queued of writes) this.#fail(queued, this.#inactiveError(queued.write));
+  }
+
+  #inactiveError(write: Write): HedgerowError {
+    if (!this.options.shutdown.aborted) return notLeaderError(callOf(write));
+    return new HedgerowError("stopped", `${callOf(write)}: the node is stopping`);
+  }
+
+  #rejectUnconfirmed(writes: readonly QueuedWrite[]): void {
+    for (const queued of writes) this.#reject(queued, unconfirmedError(queued.write));
+  }
+
+  /** Ends a write without a verdict. An earlier attempt may have stored it. */
+  #fail(queued: QueuedWrite, error: HedgerowError): void {
+    this.#reject(queued, queued.wasAttempted ? unconfirmedError(queued.write, error) : error);
+  }
+
+  #resolve(queued: QueuedWrite, timestamp: number): void {
+    this.#deadlines.delete(queued);
+    queued.isOver = true;
+    queued.resolve(timestamp);
+  }
+
+  #reject(queued: QueuedWrite, error: HedgerowError): void {
+    this.#deadlines.delete(queued);
+    queued.isOver = true;
+    queued.reject(error);
+  }
+}
+
+export function notLeaderError(what: string): HedgerowError {
+  return new HedgerowError("not_leader", `${what}: this node does not lead`);
+}
+
+function rowsOf(write: Write, address: string): Entry[] {
+  const rowOf = ({ key, value, mark }: Change, id: string): Entry => ({
+    key,
+    id,
+    value,
+    leader: withMark(address, mark),
+  });
+  const rows = write.changes.map((change) => rowOf(change, write.id));
+  for (const change of dueRows(write)) rows.push(rowOf(change, NO_APPEND_ID));
+  return rows;
+}
+
+function timeoutFor(writes: readonly QueuedWrite[]): number {
+  const bytes = writes.reduce((sum, queued) => sum + queued.bytes, 0);
+  return COMMIT_TIMEOUT_MS + Math.floor(bytes / SLOW_BYTES_PER_MS);
+}
+
+/** A write that waits for its commit, or whose commit is in flight. */
+class QueuedWrite implements Candidate, Expiring {
+  readonly bytes: number;
+  readonly deadline: number;
+  readonly validUntil: number;
+  /** The trace that the write is part of. */
+  readonly parents: Parents | undefined = currentParents();
+  attemptedAfter: number | null = null;
+  /** Whether a commit with this write had an unknown outcome. */
+  wasAttempted = false;
+  /** Whether the judge must not assume anything about this write. */
+  needsSnapshot = false;
+  isOver = false;
+
+  constructor(
+    readonly write: Write,
+    readonly rows: readonly Entry[],
+    { deadline, validUntil }: WriteLimits,
+    readonly resolve: (timestamp: number) => void,
+    readonly reject: (error: HedgerowError) => void,
+  ) {
+    this.bytes = writeBytes(write);
+    this.deadline = deadline;
+    this.validUntil = validUntil;
+  }
+
+  /** Notes a commit with an unknown outcome, which started after the database's clock showed `reading`. */
+  markAttempted(reading: number): void {
+    this.wasAttempted = true;
+    this.needsSnapshot = true;
+    if (!isRepeatable(this.write)) this.attemptedAfter = reading;
+  }
+
+  expire(): void {
+    this.isOver = true;
+    this.reject(this.timeoutError());
+  }
+
+  timeoutError(): HedgerowError {
+    const message = `${callOf(this.write)}: the store did not confirm the commit in time: check with get`;
+    return new HedgerowError("timeout", message);
+  }
+}

@@ -1,0 +1,40 @@
+import type { Clock } from "../../runtime/runtime.ts";
+
+// The leader may erase an id a minute after the version that hides it. No copy of the id's write may be valid then. So
+// these times add up to 55 s, if the estimate is from a clock that is 5 % fast.
+
+/** Milliseconds for which an attempt may take effect. */
+const VALID_MS = 30_000;
+/** Milliseconds after an attempt with an unknown outcome within which repetitions get a later time than that attempt. */
+export const RENEWABLE_MS = 10_000;
+/** Maximum milliseconds that an estimate adds to the last reading. */
+const MAX_ESTIMATE_MS = 300_000;
+
+/**
+ * Estimates the database's clock from the results of commits, without a read of its own. An estimate that is too
+ * early only costs an attempt: the judge refuses the write as late, and that refusal brings a new reading.
+ */
+export class LogClock {
+  /** The last reading, in microseconds since the epoch; 0: none. */
+  reading = 0;
+  #readAt = 0;
+
+  /** `leaderToken` returns the database's time at the start of the last known term; 0: none. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly leaderToken: () => number,
+  ) {}
+
+  update(reading: number): void {
+    if (reading === 0 || reading === this.reading) return;
+    this.reading = reading;
+    this.#readAt = this.clock.now();
+  }
+
+  /** The last time at which an attempt that starts now may take effect, by the database's clock. */
+  validUntil(): number {
+    const passedMs = Math.min(this.clock.now() - this.#readAt, MAX_ESTIMATE_MS);
+    const now = this.reading === 0 ? this.leaderToken() : this.reading + Math.floor(passedMs * 1e3);
+    return now + VALID_MS * 1e3;
+  }
+}

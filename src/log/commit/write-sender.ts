@@ -1,0 +1,338 @@
+import { HedgerowError, type LeaderHint, mayHaveTakenEffect } from "../../errors.ts";
+import { Deadlines, type Expiring } from "../../flow/deadlines.ts";
+import type { LeaderAccess } from "../../leader/call-leader.ts";
+import { currentParents, type Parents, withParents } from "../../observe/trace-context.ts";
+import { MAX_TIMEOUT_MS } from "../../rpc/limits.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import type { Operation } from "../../runtime/operation.ts";
+import { backoffMs, type Timer } from "../../runtime/runtime.ts";
+import { NO_APPEND_ID } from "../../store/ports.ts";
+import { isRepeatable, unconfirmedError, type Write } from "../write.ts";
+import { CommitClient, type Outcome, REQUEST_LIMITS, type TimedWrite } from "./commit-calls.ts";
+import type { Committer } from "./committer.ts";
+import { LeaderProbe } from "./leader-probe.ts";
+import { type LogClock, RENEWABLE_MS } from "./log-clock.ts";
+
+/** Milliseconds after which a request with repeatable writes is replaced by the next one. */
+const ATTEMPT_TIMEOUT_MS = 3_000;
+/** Pauses between a write's attempts, in milliseconds. The second attempt has none. */
+const PAUSE_MS = { first: 20, longest: 500 } as const;
+
+export interface WriteSenderOptions extends LeaderAccess {
+  readonly logClock: LogClock;
+  /** Commits with the leader's fence while this node leads. */
+  readonly fenced: Committer;
+  /** Commits without a fence. */
+  readonly direct: Committer;
+}
+
+/** A request to the leader without a response. */
+interface Request {
+  readonly leader: LeaderHint;
+  readonly writes: readonly OpenWrite[];
+}
+
+/**
+ * Brings this node's writes to a `Committer`, and repeats them until they have an outcome.
+ *
+ * The writes of one turn of the event loop travel to the leader in one request. The leader only batches writes: the
+ * database judges and orders each commit. So while `LeaderProbe` finds no leader that responds, this node commits its
+ * writes by itself. Their ids make that safe, since the later of two copies finds the rows of the earlier. A `-` row
+ * has no id, and waits for a leader.
+ */
+export class WriteSender {
+  /** Writes for the next turn, and writes that wait for the end of a pause. */
+  #ready: OpenWrite[] = [];
+  #paused: OpenWrite[] = [];
+  #pause: Timer | null = null;
+  readonly #requests = new Set<Request>();
+  readonly #deadlines: Deadlines<OpenWrite>;
+  readonly #client: CommitClient;
+  readonly #probe: LeaderProbe;
+
+  constructor(private readonly options: WriteSenderOptions) {
+    const { runtime, directory, logClock, shutdown } = options;
+    this.#deadlines = new Deadlines(runtime.clock);
+    this.#client = new CommitClient(options, logClock);
+    this.#probe = new LeaderProbe({
+      ...options,
+      isWaiting: () => this.#requests.size > 0,
+      onSilence: () => this.#abandonRequests(null),
+    });
+    directory.onChange(() => {
+      if (directory.leader !== null) this.#abandonRequests(directory.leader.token);
+      this.#endPause();
+    });
+    onAbort(shutdown, () => this.#endPause());
+  }
+
+  /** Resolves to the write's timestamp. `isDirect`: the write never goes to the leader. */
+  send(write: Write, bytes: number, operation: Operation, isDirect: boolean): Promise<number> {
+    return new Promise((resolve, reject) => {
+      operation.check();
+      const open = new OpenWrite(
+        write,
+        bytes,
+        operation,
+        isDirect,
+        this.#deadlines,
+        resolve,
+        reject,
+      );
+      // The committers batch by themselves.
+      if (isDirect || this.options.leadership.heldLease() !== null) this.#dispatch([open]);
+      else this.#enqueue(open);
+    });
+  }
+
+  #enqueue(open: OpenWrite): void {
+    if (this.#ready.push(open) > 1) return;
+    this.options.runtime.clock.schedule(0, () => this.#dispatch(this.#ready.splice(0)));
+  }
+
+  /** Starts the next attempt of each write. */
+  #dispatch(writes: readonly OpenWrite[]): void {
+    const { runtime, directory, leadership, logClock, self, fenced, direct } = this.options;
+    const leads = leadership.heldLease() !== null;
+    const leader = leads || directory.leader?.address === self ? null : directory.leader;
+    const validUntil = logClock.validUntil();
+    const now = runtime.clock.now();
+    const forLeader: OpenWrite[] = [];
+    for (const open of writes) {
+      if (!open.begin(validUntil, now)) continue;
+      const { write } = open;
+      if (open.isDirect) this.#commitHere(direct, open);
+      else if (leads) this.#commitHere(fenced, open);
+      else if (leader === null && !isRepeatable(write)) this.#awaitLeader(open);
+      else if (leader !== null && this.#takes(leader, write)) forLeader.push(open);
+      else this.#commitHere(direct, open);
+    }
+    if (leader === null) return;
+    this.#probe.onWrite();
+    for (const group of groupsOf(forLeader)) void this.#commitAt(leader, group);
+  }
+
+  #takes(leader: LeaderHint, write: Write): boolean {
+    if (!this.#client.understands(leader, write)) return false;
+    return this.#probe.isReachable(leader) || !isRepeatable(write);
+  }
+
+  #awaitLeader(open: OpenWrite): void {
+    this.options.onLeaderUnreachable();
+    const message = `${open.operation.what}: no leader is known: see \`hedgerow doctor\``;
+    this.#retry(open, new HedgerowError("no_leader", message));
+  }
+
+  #commitHere(committer: Committer, open: OpenWrite): void {
+    withParents(open.parents, () => committer.write(open.write, open)).then(
+      (timestamp) => open.resolve(timestamp),
+      (error: unknown) => this.#retry(open, HedgerowError.from(error)),
+    );
+  }
+
+  async #commitAt(leader: LeaderHint, writes: readonly OpenWrite[]): Promise<void> {
+    const { runtime, directory } = this.options;
+    const first = writes[0] as OpenWrite; // no group is empty
+    const remainingMs = Math.max(...writes.map(({ deadline }) => deadline)) - runtime.clock.now();
+    const timeoutMs = Math.min(
+      remainingMs,
+      isRepeatable(first.write) ? ATTEMPT_TIMEOUT_MS : MAX_TIMEOUT_MS,
+    );
+    const request = { leader, writes };
+    this.#requests.add(request);
+    const outcomes = await withParents(first.isTraced ? first.parents : undefined, () =>
+      this.#client.commit(leader, writes, timeoutMs),
+    );
+    const isAbandoned = !this.#requests.delete(request);
+    for (const [i, open] of writes.entries()) {
+      const outcome = outcomes[i] as Outcome; // one per write
+      if (typeof outcome === "number") open.resolve(outcome);
+      else if (!isAbandoned) {
+        if (isLeaderFailure(outcome)) this.#probe.onFailure(leader);
+        this.#retry(open, outcome);
+        directory.learn(outcome.leader);
+      }
+    }
+    if (!outcomes.some((outcome) => HedgerowError.is(outcome, "timeout"))) this.#probe.onResponse();
+  }
+
+  /** Repeats the writes of all requests, except those to the leader with the token `kept`. */
+  #abandonRequests(kept: number | null): void {
+    for (const request of this.#requests) {
+      const { leader, writes } = request;
+      if (leader.token === kept || !writes.every(({ write }) => isRepeatable(write))) continue;
+      this.#requests.delete(request);
+      const error = new HedgerowError("outcome_unknown", "the leader did not respond");
+      for (const open of writes) this.#retry(open, error);
+    }
+  }
+
+  #retry(open: OpenWrite, error: HedgerowError): void {
+    const { runtime, shutdown } = this.options;
+    if (!open.fail(error, runtime.clock.now())) return;
+    if (open.failures === 1 || shutdown.aborted) {
+      this.#enqueue(open);
+      return;
+    }
+    this.#paused.push(open);
+    const pauseMs = () =>
+      backoffMs(runtime.random, open.failures - 2, PAUSE_MS.first, PAUSE_MS.longest);
+    this.#pause ??= runtime.clock.schedule(pauseMs(), () => this.#endPause());
+  }
+
+  #endPause(): void {
+    this.#pause?.cancel();
+    this.#pause = null;
+    for (const open of this.#paused.splice(0)) this.#enqueue(open);
+  }
+}
+
+/** Whether the error shows that the leader takes no writes now. After a timeout its responses to pings decide that. */
+function isLeaderFailure(error: HedgerowError): boolean {
+  if (error.key !== undefined) return false;
+  return HedgerowError.is(
+    error,
+    "unavailable",
+    "outcome_unknown",
+    "not_leader",
+    "stopped",
+    "other_cluster",
+  );
+}
+
+/**
+ * Splits writes into requests. A request has either only repeatable writes or none, since the others need a longer
+ * timeout. A traced write goes alone, since a request has one trace context.
+ */
+function groupsOf(writes: readonly OpenWrite[]): OpenWrite[][] {
+  const groups: OpenWrite[][] = [];
+  const last = new Map<boolean, { readonly writes: OpenWrite[]; bytes: number }>();
+  for (const open of writes) {
+    if (open.isTraced) {
+      groups.push([open]);
+      continue;
+    }
+    const kind = isRepeatable(open.write);
+    let group = last.get(kind);
+    const isFull = group?.writes.length === REQUEST_LIMITS.writes;
+    if (group === undefined || isFull || group.bytes + open.bytes > REQUEST_LIMITS.bytes) {
+      group = { writes: [], bytes: 0 };
+      last.set(kind, group);
+      groups.push(group.writes);
+    }
+    group.writes.push(open);
+    group.bytes += open.bytes;
+  }
+  return groups;
+}
+
+/** A write without an outcome. It knows what its attempts may have done, and so which error is true. */
+class OpenWrite implements TimedWrite, Expiring {
+  readonly deadline: number;
+  validUntil = 0;
+  /** The trace that the write is part of. */
+  readonly parents: Parents | undefined = currentParents();
+  /** Number of failed attempts. */
+  failures = 0;
+  #lastError: HedgerowError | null = null;
+  #isInFlight = false;
+  /** Whether a failed attempt may have taken effect, or still may. */
+  #mayBeStored = false;
+  #renewableUntil = 0;
+  #isOver = false;
+  readonly #unfollow: (() => void) | undefined;
+
+  constructor(
+    readonly write: Write,
+    readonly bytes: number,
+    readonly operation: Operation,
+    readonly isDirect: boolean,
+    private readonly deadlines: Deadlines<OpenWrite>,
+    private readonly onWritten: (timestamp: number) => void,
+    private readonly onError: (error: HedgerowError) => void,
+  ) {
+    const { deadline, callerSignal } = operation;
+    this.deadline = deadline;
+    this.#unfollow = callerSignal && onAbort(callerSignal, () => this.expire());
+    deadlines.add(this);
+  }
+
+  get isTraced(): boolean {
+    return this.parents?.some(({ sampledTraceId }) => sampledTraceId !== undefined) === true;
+  }
+
+  /** Starts an attempt. Returns false if the write is over. */
+  begin(validUntil: number, now: number): boolean {
+    if (!this.#isOver && this.operation.ended !== null) this.expire();
+    if (!this.#mayBeStored) this.#renewableUntil = now + RENEWABLE_MS;
+    if (this.#mayRenew(now)) this.validUntil = validUntil;
+    this.#isInFlight = true;
+    return !this.#isOver;
+  }
+
+  /** Ends an attempt. Returns whether the write needs another. */
+  fail(error: HedgerowError, now: number): boolean {
+    if (this.#isOver) return false;
+    this.#isInFlight = false;
+    this.failures++;
+    const isUnknown = mayHaveTakenEffect(error);
+    if (isUnknown ? isRepeatable(this.write) : this.#isWorthRepeating(error, now)) {
+      this.#mayBeStored ||= isUnknown;
+      if (error.code !== "expired") this.#lastError = error;
+      return true;
+    }
+    const isTrue = isUnknown || !this.#mayBeStored || this.#excludesAllAttempts(error);
+    this.#reject(isTrue ? error : unconfirmedError(this.write, error));
+    return false;
+  }
+
+  resolve(timestamp: number): void {
+    this.#end();
+    this.onWritten(timestamp);
+  }
+
+  /** Ends the write because its operation has ended. */
+  expire(): void {
+    const { what, ended } = this.operation;
+    const reason = ended ?? new HedgerowError("timeout", `${what}: not done in time`);
+    const cause = this.#lastError ?? undefined;
+    const isOpen = this.#isInFlight || this.#mayBeStored;
+    if (reason.code === "stopped" && isOpen) this.#reject(unconfirmedError(this.write, cause));
+    else if (reason.code !== "timeout" || cause === undefined) this.#reject(reason);
+    else if (!isOpen) this.#reject(cause);
+    else
+      this.#reject(new HedgerowError("timeout", `${reason.message} (${cause.message})`, { cause }));
+  }
+
+  /** Whether the next attempt may have a later `validUntil`. */
+  #mayRenew(now: number): boolean {
+    return !this.#mayBeStored || now < this.#renewableUntil;
+  }
+
+  /** For the error of an attempt that did nothing. */
+  #isWorthRepeating(error: HedgerowError, now: number): boolean {
+    if (error.code === "expired") return this.#mayRenew(now);
+    // Another transaction locks the key.
+    if (error.code === "unavailable" && error.key !== undefined) return true;
+    if (this.isDirect) return false;
+    return error.code === "no_leader" || error.code === "overloaded" || isLeaderFailure(error);
+  }
+
+  /** Whether the refusal lasts, so that no other attempt has taken effect or will. A key may be absent again. */
+  #excludesAllAttempts({ code, key, current }: HedgerowError): boolean {
+    if (code !== "conflict") return code === "fenced";
+    const failed = this.write.conditions.find((condition) => condition.key === key);
+    return current === undefined || (failed?.version !== "" && failed?.version !== NO_APPEND_ID);
+  }
+
+  #reject(error: HedgerowError): void {
+    this.#end();
+    this.onError(error);
+  }
+
+  #end(): void {
+    this.#isOver = true;
+    this.deadlines.delete(this);
+    this.#unfollow?.();
+  }
+}

@@ -1,0 +1,174 @@
+import { HedgerowError, usageError } from "../errors.ts";
+import { type Admission, IS_ADMITTED } from "../flow/call-gate.ts";
+import { CallLimiter } from "../flow/call-limiter.ts";
+import { fenceRowName, parseToken } from "../lease/row-name.ts";
+import { parseDuration } from "../runtime/duration.ts";
+import { Operation } from "../runtime/operation.ts";
+import { checkEntryId, checkUserKey } from "../store/limits.ts";
+import { type Fence, NO_APPEND_ID } from "../store/ports.ts";
+import type {
+  DeleteOptions,
+  Lifetime,
+  PrefixDeleteOptions,
+  PutOptions,
+  PutResult,
+  Transaction,
+  TransactionOptions,
+} from "./api.ts";
+import type { WriteSender } from "./commit/write-sender.ts";
+import type { LogFormat } from "./log-format.ts";
+import { type Mark, markOf, versionOf } from "./marks.ts";
+import type { StoredLogOptions } from "./options.ts";
+import {
+  type Change,
+  type Condition,
+  checkWrite,
+  isPlainPut,
+  MAX_WRITE_KEYS,
+  type Write,
+  writeBytes,
+} from "./write.ts";
+
+/** Limits of a time to live, in milliseconds: one second and ten years. */
+const TTL_MS = { min: 1_000, max: 3_650 * 86_400_000 } as const;
+
+/** Size of the pages in which keys with a prefix are deleted. */
+const PREFIX_PAGE = { count: MAX_WRITE_KEYS, bytes: 4 * 1024 * 1024 } as const;
+
+const TOMBSTONES = { delete: "deleted", purge: "purged" } as const;
+type Removal = keyof typeof TOMBSTONES;
+
+export interface LogWriterOptions extends StoredLogOptions {
+  readonly format: LogFormat;
+  readonly sender: WriteSender;
+}
+
+/** Turns users' calls into checked writes, limits how many are in progress, and hands them to the `WriteSender`. */
+export class LogWriter {
+  readonly #limiter: CallLimiter;
+  /** Direct writes need no leader, so they do not wait behind other writes. */
+  readonly #directLimiter: CallLimiter;
+  #hasWarnedOfAnyVersion = false;
+
+  constructor(private readonly options: LogWriterOptions) {
+    const { runtime, shutdown } = options;
+    this.#limiter = new CallLimiter(runtime.clock, shutdown);
+    this.#directLimiter = new CallLimiter(runtime.clock, shutdown);
+  }
+
+  put(key: string, value: string, options: PutOptions): Promise<PutResult> {
+    const changes = [{ key, value, mark: markFor("put", options) }];
+    return this.#write("put", changes, conditionsOn(key, options), options);
+  }
+
+  /** Deletes or purges a key. */
+  remove(what: Removal, key: string, options: DeleteOptions): Promise<PutResult> {
+    const changes = [{ key, value: "", mark: TOMBSTONES[what] }];
+    return this.#write(what, changes, conditionsOn(key, options), options);
+  }
+
+  /** Deletes or purges the keys that have a prefix now, page by page. Returns their number. */
+  async removePrefix(what: Removal, prefix: string, options: PrefixDeleteOptions): Promise<number> {
+    if (prefix === "")
+      throw usageError(`${what}: the prefix is empty: name the keys, as in "orders/"`);
+    checkUserKey(prefix);
+    const { store, format } = this.options;
+    const { timeoutMs, signal } = options;
+    const call = { timeoutMs, signal };
+    const mark = TOMBSTONES[what];
+    await format.requireMarks(what, call);
+    const end = await store.end(call);
+    let count = 0;
+    let start: string | null = null;
+    do {
+      const page = await store.newest(prefix, end, start, PREFIX_PAGE, call);
+      // A purge also hides the history of a key that is only deleted.
+      const changes = page.entries
+        .filter(({ leader }) => markOf(leader) !== mark && markOf(leader) !== "purged")
+        .map(({ key }) => ({ key, value: "", mark }));
+      if (changes.length > 0) await this.#write(what, changes, [], options);
+      count += changes.length;
+      start = page.next;
+    } while (start !== null);
+    return count;
+  }
+
+  transact(transaction: Transaction, options: TransactionOptions): Promise<PutResult> {
+    const changes: Change[] = [
+      ...(transaction.put ?? []).map((put) => ({
+        key: put.key,
+        value: put.value,
+        mark: markFor("transaction", put),
+      })),
+      ...(transaction.delete ?? []).map((key) => ({ key, value: "", mark: TOMBSTONES.delete })),
+    ];
+    const conditions = (transaction.if ?? []).map(({ key, version }) => ({ key, version }));
+    return this.#write("transaction", changes, conditions, options);
+  }
+
+  async #write(
+    what: string,
+    changes: readonly Change[],
+    conditions: readonly Condition[],
+    options: PutOptions & Admission,
+  ): Promise<PutResult> {
+    const { runtime, shutdown, putTimeoutMs, sender, format, onFenced } = this.options;
+    const write: Write = { id: this.#idFor(options), changes, conditions, fence: fenceOf(options) };
+    checkWrite(write);
+    if (conditions.some(({ version }) => version === NO_APPEND_ID)) this.#warnOfAnyVersion();
+    const operation = new Operation(runtime.clock, what, options, putTimeoutMs, shutdown);
+    if (!isPlainPut(write)) {
+      await format.requireMarks(what, {
+        timeoutMs: operation.remainingMs(),
+        signal: options.signal,
+      });
+    }
+    const isDirect = options.directWrite === true;
+    const bytes = writeBytes(write);
+    const send = () => sender.send(write, bytes, operation, isDirect);
+    const limiter = isDirect ? this.#directLimiter : this.#limiter;
+    try {
+      const timestamp = await (options[IS_ADMITTED] ? send() : limiter.run(operation, bytes, send));
+      return { id: write.id, version: versionOf({ id: write.id, timestamp }), timestamp };
+    } catch (error) {
+      if (write.fence !== null && HedgerowError.is(error, "fenced")) onFenced(write.fence);
+      throw error;
+    }
+  }
+
+  #idFor({ id, noAppend }: PutOptions): string {
+    if (noAppend === true) {
+      if (id === undefined || id === NO_APPEND_ID) return NO_APPEND_ID;
+      throw usageError("put: noAppend and id exclude each other: drop one");
+    }
+    if (id !== undefined) checkEntryId(id);
+    return id ?? this.options.runtime.random.id();
+  }
+
+  #warnOfAnyVersion(): void {
+    if (this.#hasWarnedOfAnyVersion) return;
+    this.#hasWarnedOfAnyVersion = true;
+    this.options.logger.warn(
+      'the condition "-" holds after every noAppend put: pass the `version` of an entry, not its `id`',
+    );
+  }
+}
+
+function conditionsOn(key: string, { ifVersion }: DeleteOptions): Condition[] {
+  return ifVersion === undefined ? [] : [{ key, version: ifVersion }];
+}
+
+function fenceOf({ fence }: TransactionOptions): Fence | null {
+  if (fence === undefined) return null;
+  return { name: fenceRowName(fence.name), token: parseToken("fence token", fence.token) };
+}
+
+function markFor(what: string, { ttl, ephemeral }: Lifetime): Mark {
+  if (ttl === undefined) return ephemeral === true ? "ephemeral" : "";
+  if (ephemeral === true)
+    throw usageError(`${what}: ttl and ephemeral exclude each other: drop one`);
+  const ms = typeof ttl === "string" ? parseDuration(ttl) : ttl;
+  if (ms !== null && ms >= TTL_MS.min && ms <= TTL_MS.max) return `ttl=${Math.ceil(ms)}`;
+  const fix = 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds';
+  throw usageError(`${what}: ttl ${JSON.stringify(`${ttl}`.slice(0, 40))} is not valid: ${fix}`);
+}

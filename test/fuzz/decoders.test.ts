@@ -23,6 +23,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "cli/drill": "decodes data of other processes of the same drill",
   "cli/exit.ts": "parses the end of an error's message",
   "cli/output.ts": "cli-replies.test.ts",
+  "client/connection.ts": "client-answers.test.ts",
   "cli/spill/explain.ts": "parses the limit in an error of a node",
   "cli/values.ts": "flags.test.ts",
   "http/access/access.ts": "client-access.test.ts",

@@ -1,7 +1,9 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { HedgerowError } from "../errors.ts";
+import { sleep } from "../runtime/operation.ts";
 import type { CallOptions, Clock } from "../runtime/runtime.ts";
-import type { LogStore, StoredEntry } from "../store/ports.ts";
+import { timeLeft } from "../store/calls.ts";
+import type { CommitOutcome, LogStore, StoredEntry } from "../store/ports.ts";
 import { authorityName, createAuthority, type KeyAndCertificate } from "./certificates.ts";
 
 /** Key in the log table for the cluster's authorities. Their ids are 1, 2, 3 and so on. */
@@ -16,10 +18,12 @@ export const SETTLING_MS = 2 * RELOAD_INTERVAL_MS;
 /** Minimum age of the newest authority before a rotation. By then every node has a certificate of it. */
 const ROTATED_MS = SETTLING_MS + 2 * RELOAD_INTERVAL_MS;
 const ATTEMPTS = 3;
+/** Pause while another node inserts the first authority, in milliseconds. */
+const LOCKED_PAUSE_MS = 50;
 const TWENTY_YEARS_MS = 20 * 365 * 86_400_000;
 
 /** The part of the log that has the authorities. */
-export type AuthorityLog = Pick<LogStore, "append" | "read" | "time">;
+export type AuthorityLog = Pick<LogStore, "commit" | "read" | "time">;
 
 export interface Authorities {
   /** Signs new certificates: the newest authority that all nodes trust. */
@@ -53,7 +57,7 @@ export async function loadAuthorities(
       const signer = older === undefined || ageMs > SETTLING_MS ? newest : older;
       return { signer, trusted: authorities.map(({ cert }) => cert), clockAheadMs };
     }
-    await insertFirst(log, known?.signer ?? newAuthority(nowMicros), self, options);
+    await insertFirst(log, clock, known?.signer ?? newAuthority(nowMicros), self, options);
   }
   throw new HedgerowError(
     "store_failed",
@@ -83,10 +87,8 @@ export async function rotateAuthority(
   const ageMs = (nowMicros - newest.timestamp) / 1e3;
   if (older !== undefined && ageMs < ROTATED_MS) throw underWay(newest.id, ROTATED_MS - ageMs);
   const id = Number(newest.id) + 1;
-  const value = JSON.stringify(newAuthority(nowMicros));
-  const entry = { key: AUTHORITY_KEY, id: String(id), value, leader: self };
-  const [outcome] = await log.append([entry], null, options);
-  if (outcome?.kind !== "written") throw underWay(entry.id, ROTATED_MS);
+  const { kind } = await insertAuthority(log, id, newAuthority(nowMicros), self, options);
+  if (kind !== "committed") throw underWay(String(id), ROTATED_MS);
   return id;
 }
 
@@ -102,16 +104,31 @@ function newAuthority(nowMicros: number): KeyAndCertificate {
   return createAuthority({ notBeforeMs: 0, notAfterMs: nowMicros / 1e3 + TWENTY_YEARS_MS });
 }
 
-async function insertFirst(
+function insertAuthority(
   log: AuthorityLog,
+  id: number,
   { key, cert }: KeyAndCertificate,
   self: string,
   options: CallOptions,
-): Promise<void> {
+): Promise<CommitOutcome> {
   const value = JSON.stringify({ key, cert });
+  const rows = [{ key: AUTHORITY_KEY, id: String(id), value, leader: self }];
+  return log.commit({ rows, expected: [], fences: [], validUntil: Infinity }, null, options);
+}
+
+/** The next read shows whether this insert or another node's was first. */
+async function insertFirst(
+  log: AuthorityLog,
+  clock: Clock,
+  authority: KeyAndCertificate,
+  self: string,
+  options: CallOptions,
+): Promise<void> {
+  const rest = timeLeft(clock, options);
   try {
-    // The next read shows whether this insert or another node's was first.
-    await log.append([{ key: AUTHORITY_KEY, id: "1", value, leader: self }], null, options);
+    while ((await insertAuthority(log, 1, authority, self, rest())).kind === "failed") {
+      await sleep(clock, LOCKED_PAUSE_MS, options.signal);
+    }
   } catch (error) {
     if (!HedgerowError.is(error, "outcome_unknown")) throw error;
   }

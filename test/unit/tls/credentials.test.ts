@@ -6,6 +6,7 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { createAuthority } from "../../../src/tls/certificates.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
+import { commitOf } from "../../kit/append.ts";
 import { MemoryDatabase } from "../../kit/memory-store/database.ts";
 import type { TlsMaterial } from "../../../src/tls/tls.ts";
 import { validity } from "../../kit/rpc/cluster.ts";
@@ -36,7 +37,7 @@ class ReplaceableLog implements AuthorityLog {
   constructor(public database: AuthorityLog) {}
 
   time: AuthorityLog["time"] = (...call) => this.database.time(...call);
-  append: AuthorityLog["append"] = (...call) => this.database.append(...call);
+  commit: AuthorityLog["commit"] = (...call) => this.database.commit(...call);
   read: AuthorityLog["read"] = (...call) => this.database.read(...call);
 }
 
@@ -76,7 +77,7 @@ test("nodes that start at once share one authority, and each is signed by it", a
 async function rotate(log: AuthorityLog, id: string): Promise<string> {
   const { key, cert } = createAuthority(validity(-HOUR_MS, DAY_MS));
   const value = JSON.stringify({ key, cert });
-  await log.append([{ key: AUTHORITY_KEY, id, value, leader: "10.0.0.9:1" }], null);
+  await log.commit(commitOf([{ key: AUTHORITY_KEY, id, value, leader: "10.0.0.9:1" }]), null);
   return cert;
 }
 
@@ -84,7 +85,10 @@ test("a damaged authority is reported with its fix", async () => {
   const [one, other] = [createAuthority(validity()), createAuthority(validity())];
   for (const value of ["{}", JSON.stringify({ key: one.key, cert: other.cert })]) {
     const log = database()();
-    await log.append([{ key: AUTHORITY_KEY, id: "1", value, leader: "10.0.0.9:1" }], null);
+    await log.commit(
+      commitOf([{ key: AUTHORITY_KEY, id: "1", value, leader: "10.0.0.9:1" }]),
+      null,
+    );
     await expect(open(log)).rejects.toThrow(/is no authority.*delete the rows/);
   }
 });
@@ -228,10 +232,18 @@ test("a certificate that a listener could not use is passed to it again", async 
   expect(logger.lines).toHaveLength(2);
 });
 
+test("while another transaction locks the first authority's key, the insert is repeated", async () => {
+  const log = new ReplaceableLog(database()());
+  let failures = 5;
+  log.commit = async (...call) =>
+    failures-- > 0 ? { kind: "failed", errors: new Map() } : log.database.commit(...call);
+  expect((await open(log)).ca).toEqual(await authoritiesIn(log));
+});
+
 test("C4: an insert of the first authority whose reply was lost is not repeated", async () => {
   const log = new ReplaceableLog(database()());
-  log.append = async (...call) => {
-    await log.database.append(...call);
+  log.commit = async (...call) => {
+    await log.database.commit(...call);
     throw new HedgerowError("outcome_unknown", "the reply was lost");
   };
   const { ca } = await open(log);

@@ -20,6 +20,7 @@ import { appendEntries, checkFence, commitRows, insertions } from "./log-writes.
 import { ENTRY_COLUMNS, entryOf, NEWEST_ID, ENTRY_BYTES } from "./log-row.ts";
 import { lookUp } from "./look-up.ts";
 import { readChanges, readNewest } from "./prefix-reads.ts";
+import type { Snapshot } from "./transaction.ts";
 import { deleteVersions, type OldVersion, oldVersions } from "./trim.ts";
 import { microsOf, type Statement, statement } from "./values.ts";
 
@@ -58,16 +59,14 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
   }
 
   async function readVersions(
-    what: string,
-    options: CallOptions,
+    snapshot: Snapshot,
     key: string,
     range: ReadRange,
     from: LogCursor | null,
   ): Promise<StoredEntry[]> {
     const query = versions(ENTRY_COLUMNS.join(", "), key, range, from);
     // Values of other programs may be so large that two exceed a plain response.
-    const size = range.count === 1 ? "small" : "large";
-    const rows = await connection.query(what, options, query, size);
+    const rows = await snapshot.query(query, range.count === 1 ? "small" : "large");
     return rows.map(entryOf);
   }
 
@@ -132,31 +131,32 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
 
     async read(key, limit, options = {}) {
       checkKey(key);
-      return readVersions("read", options, key, readRange(limit), null);
+      return connection.readOnly("read", options, (snapshot) =>
+        readVersions(snapshot, key, readRange(limit), null),
+      );
     },
 
     /** Reads the sizes first, since values are large and a statement cannot limit their sum. */
     async readPage(key, before, size, options = {}) {
       checkKey(key);
       checkCount(size.count);
-      const rest = timeLeft(clock, options);
-      const range = { oldestFirst: false, count: size.count + 1 };
-      const query = versions(`${ENTRY_BYTES}, id`, key, range, before);
-      const sizes = await connection.query("read a page", options, query);
-      const { taken, more } = fillPage(sizes, ([bytes]) => Number(bytes), size);
-      const last = taken.at(-1);
-      if (last === undefined) return { entries: [], more };
-      const found = { oldestFirst: false, count: taken.length };
-      const entries = await readVersions("read a page", rest(), key, found, before);
-      // A version written between the queries pushes the last one to the next page.
-      const isWhole = entries.at(-1)?.id === last[1];
-      return { entries, more: more || !isWhole };
+      const newest = (count: number) => ({ oldestFirst: false, count });
+      return connection.readOnly("read a page", options, async (snapshot) => {
+        const sizes = await snapshot.query(
+          versions(ENTRY_BYTES, key, newest(size.count + 1), before),
+        );
+        const { taken, more } = fillPage(sizes, ([bytes]) => Number(bytes), size);
+        if (taken.length === 0) return { entries: [], more };
+        return { entries: await readVersions(snapshot, key, newest(taken.length), before), more };
+      });
     },
 
     async readAfter(key, after, limit, options = {}) {
       checkKey(key);
       checkCount(limit);
-      return readVersions("read on", options, key, { oldestFirst: true, count: limit }, after);
+      return connection.readOnly("read on", options, (snapshot) =>
+        readVersions(snapshot, key, { oldestFirst: true, count: limit }, after),
+      );
     },
 
     async locate(key, id, options = {}) {

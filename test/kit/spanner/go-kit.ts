@@ -3,6 +3,7 @@ import { entry, type FullStore, useWorld, WRITER } from "../../contract/world.ts
 import { HedgerowError } from "../../../src/errors.ts";
 import type { Fence } from "../../../src/store/ports.ts";
 import { GoContender } from "./go-contender.ts";
+import { append } from "../append.ts";
 import type { Sql } from "./sql.ts";
 
 /** The lock that both systems contend for. */
@@ -55,7 +56,7 @@ let appended = 0;
 export async function tryAppend(store: FullStore, fence: Fence): Promise<"written" | "fenced"> {
   const key = `probe-${appended++}`;
   try {
-    await store.log.append([entry(key, "1", "v")], fence);
+    await append(store.log, [entry(key, "1", "v")], fence);
   } catch (error) {
     if (!HedgerowError.is(error, "fenced")) throw error;
     if ((await store.log.read(key, -1)).length > 0) throw new Error("fenced, and written");

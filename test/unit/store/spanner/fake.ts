@@ -131,6 +131,15 @@ export class FakeSpanner {
   }
 }
 
+/** The response to the query of a commit's conditions: the time 1 s, and these tokens by lock. */
+export function lookUpAnswer(tokens: Readonly<Record<string, string>>): Script {
+  const rows = [
+    ["time", "", "", "", "", "1970-01-01T00:00:01Z"],
+    ...Object.entries(tokens).map(([name, token]) => ["lock", name, "", "", "", token]),
+  ].map((texts) => ({ values: texts.map((stringValue) => ({ stringValue })) }));
+  return { answer: { metadata: { transaction: { id: new Uint8Array([7]) } }, rows } };
+}
+
 export const MUTATIONS: Mutation[] = [deleteRows("t", ["k"])];
 
 /** A connection to a fake Spanner. Its pauses have their maximum length. */

@@ -1,10 +1,11 @@
 import { expect, test } from "bun:test";
 import { tablesOf } from "../../../../src/store/spanner/ddl.ts";
 import { openSpanner } from "../../../../src/store/spanner/open.ts";
+import { commitOf } from "../../../kit/append.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { entry, type FullStore } from "../../../contract/world.ts";
 import { ManualClock } from "../../../kit/manual-clock.ts";
-import { COMMIT_MICROS, FakeSpanner, outcome, settled } from "./fake.ts";
+import { COMMIT_MICROS, FakeSpanner, lookUpAnswer, outcome, settled, TOKEN } from "./fake.ts";
 
 const TABLES = { lockTable: "locktable", logTable: "logtable" };
 const FENCE = { name: "l", token: 1_767_323_045_678_901 };
@@ -74,19 +75,22 @@ test("after a write with an unknown outcome the next write waits, and a renewal 
   const { lock, log, made, clock } = await open();
   for (const spanner of made) {
     spanner.next("commit", "silence");
-    spanner.onCall = ({ method }) => (method === "rollback" ? "silence" : undefined);
+    spanner.onCall = ({ method }) => {
+      if (method === "executeSql") return lookUpAnswer({ [FENCE.name]: TOKEN.stringValue });
+      return method === "rollback" ? "silence" : undefined;
+    };
   }
   const options = { timeoutMs: 50 };
   const unknown = [
-    expectCode(log.append([entry("k", "1", "v")], FENCE, options), "outcome_unknown"),
+    expectCode(log.commit(commitOf([entry("k", "1", "v")]), FENCE, options), "outcome_unknown"),
     expectCode(lock.renew(FENCE.name, FENCE.token, options), "outcome_unknown"),
   ];
   await settled();
   clock.pass(50);
   await Promise.all(unknown);
   expect(await outcome(lock.renew(FENCE.name, FENCE.token))).toBe("renewed");
-  const append = log.append([entry("k", "2", "v")], FENCE);
-  expect(await outcome(append)).toBe("pending");
+  const write = log.commit(commitOf([entry("k", "2", "v")]), FENCE);
+  expect(await outcome(write)).toBe("pending");
   made[1]?.last("rollback").answer();
-  expect(await append).toEqual([{ kind: "written", timestamp: COMMIT_MICROS }]);
+  expect(await write).toMatchObject({ kind: "committed", time: COMMIT_MICROS });
 });

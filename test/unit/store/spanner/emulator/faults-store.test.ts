@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { type ErrorCode, HedgerowError } from "../../../../../src/errors.ts";
 import type { CallOptions } from "../../../../../src/runtime/runtime.ts";
 import type { Fence } from "../../../../../src/store/ports.ts";
+import { commitOf } from "../../../../kit/append.ts";
 import { atEnd } from "../../../../kit/at-end.ts";
 import { expectCode } from "../../../../kit/errors.ts";
 import { connectFull, entry, type FullStore, takeFence } from "../../../../contract/world.ts";
@@ -52,14 +53,14 @@ describeWithEmulator("faults between the store and Spanner", () => {
 
   /** The first call finds a free session, and so sends its commit. */
   const everyCall = (options: CallOptions): [string, Promise<unknown>][] => [
-    ["append directly", store.log.append([entry("l", "1", VALUE)], null, options)],
+    ["commit directly", store.log.commit(commitOf([entry("l", "1", VALUE)]), null, options)],
     ["ping", store.ping(options)],
     ["read the lock", store.lock.read(ROW, options)],
     ["renew", store.lock.renew(ROW, fence.token, options)],
     ["release", store.lock.release(ROW, fence.token, options)],
     ["read", store.log.read("k", 0, options)],
     ["read all", store.log.read("k", -1, options)],
-    ["append", store.log.append([entry("k", "1", VALUE)], fence, options)],
+    ["commit", store.log.commit(commitOf([entry("k", "1", VALUE)]), fence, options)],
   ];
 
   async function timed(call: Promise<unknown>): Promise<Duration & { code: ErrorCode | null }> {
@@ -95,7 +96,7 @@ describeWithEmulator("faults between the store and Spanner", () => {
         for (const { name, ms, code: found } of await Promise.all(calls)) {
           expect([name, found]).toEqual([
             name,
-            name === "append directly" ? "outcome_unknown" : code,
+            name === "commit directly" ? "outcome_unknown" : code,
           ]);
           expect(ms).toBeLessThan(400 + SLACK_MS);
         }
@@ -107,25 +108,27 @@ describeWithEmulator("faults between the store and Spanner", () => {
       "is replaced within seconds, and a write in progress does not delay others",
       async () => {
         const commit = world.proxy.loseReplyTo(VALUE);
-        const lost = timed(store.log.append([entry("k", "1", VALUE)], fence, { timeoutMs: 1_500 }));
+        const lost = timed(
+          store.log.commit(commitOf([entry("k", "1", VALUE)]), fence, { timeoutMs: 1_500 }),
+        );
         await commit.passed;
         await committed();
         world.proxy.silence();
         const { connections } = world.proxy;
-        const [read, renewal, append] = await Promise.all([
+        const [read, renewal, write] = await Promise.all([
           untilSuccess(() => store.log.read("k", 0, { timeoutMs: 500 })),
           untilSuccess(() => store.lock.renew(ROW, fence.token, { timeoutMs: 400 })),
           untilSuccess(() =>
-            store.log.append([entry("k", "2", "other")], fence, { timeoutMs: 1_500 }),
+            store.log.commit(commitOf([entry("k", "2", "other")]), fence, { timeoutMs: 1_500 }),
           ),
         ]);
         expect((await lost).code).toBe("outcome_unknown");
         expect(await countRows()).toBe(2);
         expectWithin("a read", read, 3_000);
         expectWithin("a renewal", renewal, 3_000);
-        expectWithin("an append", append, 4_000);
+        expectWithin("a commit", write, 4_000);
         // The lock and the log have a connection each.
-        unlessStalled(append, 400, () => expect(world.proxy.connections - connections).toBe(2));
+        unlessStalled(write, 400, () => expect(world.proxy.connections - connections).toBe(2));
       },
     );
   });
@@ -166,51 +169,49 @@ describeWithEmulator("faults between the store and Spanner", () => {
 
   describe("the response to a commit is lost", () => {
     test.each(["with a fence", "directly"])(
-      "C4: the outcome of an append %s is unknown, a repetition is acknowledged, and there is one row",
+      "C4: the outcome of a commit %s is unknown, a repetition is refused, and its rows exist once",
       async (how) => {
         const batch = [entry("k", "1", VALUE), entry("l", "1", "beside")];
         const claim = how === "directly" ? null : fence;
         const reply = world.proxy.loseReplyTo(VALUE);
-        const append = store.log.append(batch, claim, { timeoutMs: 800 });
-        const first = expectCode(append, "outcome_unknown");
+        const write = store.log.commit(commitOf(batch), claim, { timeoutMs: 800 });
+        const first = expectCode(write, "outcome_unknown");
         await reply.passed;
         await committed();
         await first;
-        const [stored] = await other.log.read("k", -1);
         reply.release();
-        const written = { kind: "written", timestamp: stored?.timestamp ?? 0 } as const;
-        expect(await store.log.append(batch, claim)).toEqual([written, written]);
+        expect(await store.log.commit(commitOf(batch), claim)).toEqual({ kind: "refused" });
         expect(await countRows()).toBe(2);
       },
     );
 
     test("C4: after the connection broke the same commit is sent again, and acknowledged like the first", async () => {
       const reply = world.proxy.loseReplyTo(VALUE);
-      const append = store.log.append([entry("k", "1", VALUE)], fence);
+      const write = store.log.commit(commitOf([entry("k", "1", VALUE)]), fence);
       await reply.passed;
       await committed();
       reply.cut();
       const [stored] = await other.log.read("k", -1);
-      expect(await append).toEqual([{ kind: "written", timestamp: stored?.timestamp ?? 0 }]);
+      expect(await write).toMatchObject({ kind: "committed", timestamps: [stored?.timestamp] });
       expect(await countRows()).toBe(1);
     });
 
     test("C4: a commit that did not arrive is sent again, and executed once", async () => {
       const broken = world.proxy.loseRequest(VALUE);
-      const append = store.log.append([entry("k", "1", VALUE)], fence);
+      const write = store.log.commit(commitOf([entry("k", "1", VALUE)]), fence);
       await broken;
-      expect(await append).toEqual([{ kind: "written", timestamp: expect.any(Number) }]);
+      expect(await write).toMatchObject({ kind: "committed" });
       expect(await countRows()).toBe(1);
     });
   });
 
   test("C5: nothing is written if the lock is taken over between a write's check of the token and its commit", async () => {
     const checked = world.proxy.loseReplyTo(ROW);
-    const append = expectCode(store.log.append([entry("k", "1", VALUE)], fence), "fenced");
+    const write = expectCode(store.log.commit(commitOf([entry("k", "1", VALUE)]), fence), "fenced");
     await checked.passed;
     await takeFence(other, ROW, { expectedToken: fence.token });
     checked.release();
-    await append;
+    await write;
     expect(await countRows()).toBe(0);
   });
 });

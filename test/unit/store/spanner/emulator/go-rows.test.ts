@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { microsOf } from "../../../../../src/store/spanner/values.ts";
 import { entry, takeFence } from "../../../../contract/world.ts";
+import { append } from "../../../../kit/append.ts";
 import { GO_ID, GO_LEASE_MS, NAME, OUR_ID, useBoth } from "../../../../kit/spanner/go-kit.ts";
 import { GoLog } from "../../../../kit/spanner/go-log.ts";
 import { describeWithEmulator } from "../../../../kit/spanner/rule.ts";
@@ -18,8 +19,8 @@ describeWithEmulator("rows that both systems write", () => {
     const history: [string, number][] = [];
     for (const value of ["a", "c"]) {
       history.unshift([value, micros(await go().put("k", value))]);
-      const [outcome] = await store().log.append([entry("k", value, `our ${value}`)], claim);
-      if (outcome?.kind === "written") history.unshift([`our ${value}`, outcome.timestamp]);
+      const [timestamp = 0] = await append(store().log, [entry("k", value, `our ${value}`)], claim);
+      history.unshift([`our ${value}`, timestamp]);
     }
     expect(history.length).toBe(4);
     await sql().execute("insert logtable (key, id, value) values ('k', 'no-time', 'lost')");
@@ -47,7 +48,7 @@ describeWithEmulator("rows that both systems write", () => {
     ]);
     await go().put("k", "after");
     expect((await read()).map(([, value]) => value)).toEqual(["after", "newest", "appended"]);
-    await store().log.append([entry("k", "-", "ours")], null);
+    await append(store().log, [entry("k", "-", "ours")]);
     const seen = (await go().get("k", -1)).map(({ value }) => value);
     expect(seen).toEqual(["ours", "after", "appended"]);
   });

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { spannerWorld } from "../../../../contract/spanner-world.ts";
 import { entry, useWorld } from "../../../../contract/world.ts";
+import { commitOf } from "../../../../kit/append.ts";
 import { conclusively, Stopwatch, unlessStalled } from "../../../../kit/real-time.ts";
 import { dataClient } from "../../../../kit/spanner/database.ts";
 import { describeWithEmulator } from "../../../../kit/spanner/rule.ts";
@@ -39,14 +40,14 @@ describeWithEmulator("sessions", () => {
       // Several concurrent calls find that their sessions are gone.
       const calls = await Promise.all([
         lock.renew(claim.name, claim.token),
-        log.append([entry("fenced", id, "v")], claim),
-        log.append([entry("direct", id, "v")], null),
-        log.append([entry("replaced", "-", "v")], null),
+        log.commit(commitOf([entry("fenced", id, "v")]), claim),
+        log.commit(commitOf([entry("direct", id, "v")]), null),
+        log.commit(commitOf([entry("replaced", "-", "v")]), null),
         log.read("k", -1),
         store().ping(),
       ]);
       expect(calls[0]).toBe("renewed");
-      for (const outcome of calls.slice(1, 4)) expect(outcome).toMatchObject([{ kind: "written" }]);
+      for (const outcome of calls.slice(1, 4)) expect(outcome).toMatchObject({ kind: "committed" });
     }
     for (const key of ["fenced", "direct"]) {
       expect((await log.read(key, -1)).map(({ id }) => id)).toEqual(["2", "1", "0"]);

@@ -25,6 +25,11 @@ export interface DeleteOptions extends TransactionOptions {
   readonly ifVersion?: string | undefined;
 }
 
+/** All keys that begin with a text, which must not be empty. */
+export interface KeyPrefix {
+  readonly prefix: string;
+}
+
 /** `timeoutMs` applies to each page of 100 keys. */
 export type PrefixDeleteOptions = Omit<TransactionOptions, "id">;
 

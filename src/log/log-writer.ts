@@ -62,13 +62,17 @@ export class LogWriter {
   }
 
   /** Deletes or purges a key. */
-  remove(what: Removal, key: string, options: DeleteOptions): Promise<PutResult> {
+  remove(what: Removal, key: string, options: DeleteOptions = {}): Promise<PutResult> {
     const changes = [{ key, value: "", mark: TOMBSTONES[what] }];
     return this.#write(what, changes, conditionsOn(key, options), options);
   }
 
   /** Deletes or purges the keys that have a prefix now, page by page. Returns their number. */
-  async removePrefix(what: Removal, prefix: string, options: PrefixDeleteOptions): Promise<number> {
+  async removePrefix(
+    what: Removal,
+    prefix: string,
+    options: PrefixDeleteOptions = {},
+  ): Promise<number> {
     if (prefix === "")
       throw usageError(`${what}: the prefix is empty: name the keys, as in "orders/"`);
     checkUserKey(prefix);
@@ -93,7 +97,7 @@ export class LogWriter {
     return count;
   }
 
-  transact(transaction: Transaction, options: TransactionOptions): Promise<PutResult> {
+  transact(transaction: Transaction, options: TransactionOptions = {}): Promise<PutResult> {
     const changes: Change[] = [
       ...(transaction.put ?? []).map((put) => ({
         key: put.key,

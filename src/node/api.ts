@@ -34,16 +34,63 @@ export interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
   readonly running: boolean;
 
   /**
-   * Appends a version to `key`, or replaces the key's `-` row with `noAppend`. The leader writes the version. Default
-   * timeout: twice the lease, minimum 10 s, which is longer than the fail-over after a leader crash. Throws
-   * `invalid_argument`, `too_large`, `conflict`, `fenced`, `no_leader`, `timeout`, `outcome_unknown`,
-   * `not_supported`.
+   * Appends a version to `key`, or replaces the key's `-` row with `noAppend`. The leader writes the version; while no
+   * leader responds, this node does. A `noAppend` put waits for a leader. Default timeout: twice the lease, minimum
+   * 10 s. Throws `invalid_argument`, `too_large`, `conflict`, `fenced`, `unavailable`, `no_leader`, `timeout`,
+   * `outcome_unknown`, `not_supported`.
    *
    * @example
-   * const { id } = await node.put("greeting", "hello");
-   * await node.put("greeting", "hello again", { ifVersion: id }); // `conflict` if another put came between
+   * const { version } = await node.put("greeting", "hello");
+   * await node.put("greeting", "hello again", { ifVersion: version }); // `conflict` if another put came between
+   * await node.put("session/7", "active", { ttl: "30s" }); // put it again to keep it
    */
   put(key: string, value: string, options?: types.PutOptions): Promise<types.PutResult>;
+  /**
+   * Deletes a key, even one that does not exist: writes a version with `deleted: true`. The history stays. Waits and
+   * throws like `put`.
+   *
+   * @example
+   * const [entry] = await node.get("greeting");
+   * if (entry !== undefined) await node.delete("greeting", { ifVersion: entry.id });
+   */
+  delete(key: string, options?: types.DeleteOptions): Promise<types.PutResult>;
+  /**
+   * Deletes the keys that have a prefix, 100 at a time, and returns their number. After an error some may be deleted:
+   * call it again.
+   *
+   * @example
+   * const count = await node.delete({ prefix: "sessions/" });
+   */
+  delete(keys: types.KeyPrefix, options?: types.PrefixDeleteOptions): Promise<number>;
+  /**
+   * Deletes a key with its history. Reads stop showing the versions at once, and the leader erases them after a minute.
+   *
+   * @example
+   * await node.purge("customers/7");
+   */
+  purge(key: string, options?: types.DeleteOptions): Promise<types.PutResult>;
+  /**
+   * Purges the keys that have a prefix, including deleted ones, like `delete`.
+   *
+   * @example
+   * const count = await node.purge({ prefix: "customers/7/" });
+   */
+  purge(keys: types.KeyPrefix, options?: types.PrefixDeleteOptions): Promise<number>;
+  /**
+   * Puts and deletes several keys at once, if all conditions hold. The new versions share one id, which is the `version`
+   * of each. Throws `conflict` with the `key` whose condition failed, and otherwise like `put`.
+   *
+   * @example
+   * await node.transaction({
+   *   if: [{ key: "users/ada", version: "" }],
+   *   put: [{ key: "users/ada", value: "active" }],
+   *   delete: ["invitations/ada"],
+   * });
+   */
+  transaction(
+    transaction: types.Transaction,
+    options?: types.TransactionOptions,
+  ): Promise<types.PutResult>;
   /**
    * Reads versions of `key` from the store, newest first. Default: only the newest.
    *

@@ -1,4 +1,5 @@
 import { usageError } from "../errors.ts";
+import type { Transaction } from "../log/api.ts";
 
 // Checks the arguments of library calls, since callers may not use types. These checks cover only the kind of each
 // value. Ranges and limits are checked where they are known.
@@ -27,9 +28,11 @@ const KINDS = {
     "a string or a Uint8Array",
     (given) => typeof given === "string" || given instanceof Uint8Array,
   ],
+  delete: TEXTS,
   detached: YES_NO,
   directWrite: YES_NO,
   diskBytes: NUMBER,
+  ephemeral: YES_NO,
   expiryMs: MILLISECONDS,
   fence: [
     "{ name, token } of a held lock, two strings",
@@ -39,6 +42,7 @@ const KINDS = {
   fromId: TEXT,
   graceMs: MILLISECONDS,
   id: TEXT,
+  if: ["an array of { key, version }", isObjectArray],
   ifVersion: TEXT,
   // A lone string or Uint8Array is rejected: it would be sent character by character, or byte by byte.
   input: [
@@ -67,6 +71,7 @@ const KINDS = {
   pageToken: TEXT,
   participantsOnly: YES_NO,
   prefix: TEXT,
+  put: ["an array of { key, value }", isObjectArray],
   retries: NUMBER,
   signal: ["an AbortSignal", (given) => given instanceof AbortSignal],
   skipSelf: YES_NO,
@@ -77,7 +82,13 @@ const KINDS = {
   task: CALLBACK,
   timeoutMs: MILLISECONDS,
   timeZone: TEXT,
+  transaction: ["an object with if, put, delete", isObject],
+  ttl: [
+    'a text such as "30s", or a number of milliseconds',
+    (given) => isText(given) || isNumber(given),
+  ],
   value: TEXT,
+  version: TEXT,
 } as const satisfies Record<string, Kind>;
 
 type Name = keyof typeof KINDS;
@@ -85,14 +96,10 @@ type Names = readonly Name[];
 
 /** Options of all calls that wait. */
 export const CALL_OPTIONS: Names = ["timeoutMs", "signal"];
-export const PUT_OPTIONS: Names = [
-  ...CALL_OPTIONS,
-  "noAppend",
-  "directWrite",
-  "id",
-  "ifVersion",
-  "fence",
-];
+export const PREFIX_DELETE_OPTIONS: Names = [...CALL_OPTIONS, "directWrite", "fence"];
+export const TRANSACTION_OPTIONS: Names = [...PREFIX_DELETE_OPTIONS, "id"];
+export const DELETE_OPTIONS: Names = [...TRANSACTION_OPTIONS, "ifVersion"];
+export const PUT_OPTIONS: Names = [...DELETE_OPTIONS, "noAppend", "ttl", "ephemeral"];
 export const GET_OPTIONS: Names = [...CALL_OPTIONS, "limit"];
 export const PAGE_OPTIONS: Names = [...GET_OPTIONS, "pageToken"];
 export const KEYS_OPTIONS: Names = [...PAGE_OPTIONS, "prefix"];
@@ -140,9 +147,26 @@ export function check(
   }
 }
 
+/** Checks a transaction with all its parts. */
+export function checkTransaction(transaction: Transaction, options?: unknown): void {
+  const method = "transaction";
+  check(method, { transaction }, options, TRANSACTION_OPTIONS);
+  check(method, {}, transaction, ["if", "put", "delete"]);
+  for (const each of transaction.if ?? []) {
+    check(method, { key: each.key, version: each.version }, each, ["key", "version"]);
+  }
+  for (const each of transaction.put ?? []) {
+    check(method, { key: each.key, value: each.value }, each, ["key", "value", "ttl", "ephemeral"]);
+  }
+}
+
 function checkKind(method: string, name: Name, given: unknown): void {
   const [fix, is] = KINDS[name];
   if (!is(given)) throw usageError(`${method}: ${name} is ${kindOf(given)}: give ${fix}`);
+}
+
+function isObjectArray(given: unknown): boolean {
+  return Array.isArray(given) && given.every(isObject);
 }
 
 function isObject(given: unknown): given is object {

@@ -7,6 +7,9 @@ import { STORE_CALLS, type StoreCounts } from "../store/counted.ts";
 
 const NODE_CALLS = [
   "put",
+  "delete",
+  "purge",
+  "transaction",
   "get",
   "send",
   "send_to_owner",

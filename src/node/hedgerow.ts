@@ -109,6 +109,72 @@ export class Hedgerow implements api.HedgerowNode {
     });
   }
 
+  /**
+   * Deletes a key, and keeps its history. See HedgerowNode.delete.
+   *
+   * @example
+   * await node.delete("greeting");
+   */
+  delete(key: string, options?: api.DeleteOptions): Promise<api.PutResult>;
+  /**
+   * Deletes the keys that have a prefix, and returns their number.
+   *
+   * @example
+   * await node.delete({ prefix: "sessions/" });
+   */
+  delete(keys: api.KeyPrefix, options?: api.PrefixDeleteOptions): Promise<number>;
+  delete(
+    target: string | api.KeyPrefix,
+    options?: api.DeleteOptions,
+  ): Promise<api.PutResult | number> {
+    return this.#call("delete", () => this.#remove("delete", target, options));
+  }
+
+  /**
+   * Deletes a key with its history. See HedgerowNode.purge.
+   *
+   * @example
+   * await node.purge("customers/7");
+   */
+  purge(key: string, options?: api.DeleteOptions): Promise<api.PutResult>;
+  /**
+   * Purges the keys that have a prefix, and returns their number.
+   *
+   * @example
+   * await node.purge({ prefix: "customers/7/" });
+   */
+  purge(keys: api.KeyPrefix, options?: api.PrefixDeleteOptions): Promise<number>;
+  purge(
+    target: string | api.KeyPrefix,
+    options?: api.DeleteOptions,
+  ): Promise<api.PutResult | number> {
+    return this.#call("purge", () => this.#remove("purge", target, options));
+  }
+
+  #remove(
+    method: "delete" | "purge",
+    target: string | api.KeyPrefix,
+    options?: api.DeleteOptions,
+  ): Promise<api.PutResult | number> {
+    if (typeof target !== "object" || target === null) {
+      given.check(method, { key: target }, options, given.DELETE_OPTIONS);
+      return this.core.log.writer.remove(method, target, options);
+    }
+    given.check(method, { prefix: target.prefix }, target, ["prefix"]);
+    given.check(method, {}, options, given.PREFIX_DELETE_OPTIONS);
+    return this.core.log.writer.removePrefix(method, target.prefix, options);
+  }
+
+  transaction(
+    transaction: api.Transaction,
+    options?: api.TransactionOptions,
+  ): Promise<api.PutResult> {
+    return this.#call("transaction", () => {
+      given.checkTransaction(transaction, options);
+      return this.core.log.writer.transact(transaction, options);
+    });
+  }
+
   get(key: string, options?: api.GetOptions): Promise<StoredEntry[]> {
     return this.#call("get", () => {
       given.check("get", { key }, options, given.GET_OPTIONS);

@@ -634,6 +634,12 @@ interface DeleteOptions extends TransactionOptions {
      */
     readonly ifVersion?: string | undefined;
 }
+/** All keys that begin with a text, which must not be empty. */
+interface KeyPrefix {
+    readonly prefix: string;
+}
+/** `timeoutMs` applies to each page of 100 keys. */
+type PrefixDeleteOptions = Omit<TransactionOptions, "id">;
 /** When the leader deletes a key. A later put replaces the lifetime; without one the key stays. */
 interface Lifetime {
     /** Time to live, 1 s to 3,650 days: a text such as `30s` or `24h`, or milliseconds. */
@@ -644,6 +650,20 @@ interface Lifetime {
 interface PutOptions extends DeleteOptions, Lifetime {
     /** Replaces the key's single `-` row. Appended versions stay. */
     readonly noAppend?: boolean | undefined;
+}
+/** Changes that take effect together or not at all. Maximum 100 different keys and 4 MiB. */
+interface Transaction {
+    /** The `version` that each key's newest entry must have; empty: the key must be absent or deleted. */
+    readonly if?: readonly {
+        readonly key: string;
+        readonly version: string;
+    }[] | undefined;
+    readonly put?: readonly ({
+        readonly key: string;
+        readonly value: string;
+    } & Lifetime)[] | undefined;
+    /** Keys to delete. */
+    readonly delete?: readonly string[] | undefined;
 }
 interface WatchOptions {
     /** Starts after the version with this id; empty: starts with the oldest version. Default: only new versions. */
@@ -870,16 +890,60 @@ interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
     /** True from the end of `start` until `stop`. */
     readonly running: boolean;
     /**
-     * Appends a version to `key`, or replaces the key's `-` row with `noAppend`. The leader writes the version. Default
-     * timeout: twice the lease, minimum 10 s, which is longer than the fail-over after a leader crash. Throws
-     * `invalid_argument`, `too_large`, `conflict`, `fenced`, `no_leader`, `timeout`, `outcome_unknown`,
-     * `not_supported`.
+     * Appends a version to `key`, or replaces the key's `-` row with `noAppend`. The leader writes the version; while no
+     * leader responds, this node does. A `noAppend` put waits for a leader. Default timeout: twice the lease, minimum
+     * 10 s. Throws `invalid_argument`, `too_large`, `conflict`, `fenced`, `unavailable`, `no_leader`, `timeout`,
+     * `outcome_unknown`, `not_supported`.
      *
      * @example
-     * const { id } = await node.put("greeting", "hello");
-     * await node.put("greeting", "hello again", { ifVersion: id }); // `conflict` if another put came between
+     * const { version } = await node.put("greeting", "hello");
+     * await node.put("greeting", "hello again", { ifVersion: version }); // `conflict` if another put came between
+     * await node.put("session/7", "active", { ttl: "30s" }); // put it again to keep it
      */
     put(key: string, value: string, options?: PutOptions): Promise<PutResult>;
+    /**
+     * Deletes a key, even one that does not exist: writes a version with `deleted: true`. The history stays. Waits and
+     * throws like `put`.
+     *
+     * @example
+     * const [entry] = await node.get("greeting");
+     * if (entry !== undefined) await node.delete("greeting", { ifVersion: entry.id });
+     */
+    delete(key: string, options?: DeleteOptions): Promise<PutResult>;
+    /**
+     * Deletes the keys that have a prefix, 100 at a time, and returns their number. After an error some may be deleted:
+     * call it again.
+     *
+     * @example
+     * const count = await node.delete({ prefix: "sessions/" });
+     */
+    delete(keys: KeyPrefix, options?: PrefixDeleteOptions): Promise<number>;
+    /**
+     * Deletes a key with its history. Reads stop showing the versions at once, and the leader erases them after a minute.
+     *
+     * @example
+     * await node.purge("customers/7");
+     */
+    purge(key: string, options?: DeleteOptions): Promise<PutResult>;
+    /**
+     * Purges the keys that have a prefix, including deleted ones, like `delete`.
+     *
+     * @example
+     * const count = await node.purge({ prefix: "customers/7/" });
+     */
+    purge(keys: KeyPrefix, options?: PrefixDeleteOptions): Promise<number>;
+    /**
+     * Puts and deletes several keys at once, if all conditions hold. The new versions share one id, which is the `version`
+     * of each. Throws `conflict` with the `key` whose condition failed, and otherwise like `put`.
+     *
+     * @example
+     * await node.transaction({
+     *   if: [{ key: "users/ada", version: "" }],
+     *   put: [{ key: "users/ada", value: "active" }],
+     *   delete: ["invitations/ada"],
+     * });
+     */
+    transaction(transaction: Transaction, options?: TransactionOptions): Promise<PutResult>;
     /**
      * Reads versions of `key` from the store, newest first. Default: only the newest.
      *
@@ -1507,6 +1571,35 @@ declare class Hedgerow implements HedgerowNode {
     get state(): PeerStateName;
     get running(): boolean;
     put(key: string, value: string, options?: PutOptions): Promise<PutResult>;
+    /**
+     * Deletes a key, and keeps its history. See HedgerowNode.delete.
+     *
+     * @example
+     * await node.delete("greeting");
+     */
+    delete(key: string, options?: DeleteOptions): Promise<PutResult>;
+    /**
+     * Deletes the keys that have a prefix, and returns their number.
+     *
+     * @example
+     * await node.delete({ prefix: "sessions/" });
+     */
+    delete(keys: KeyPrefix, options?: PrefixDeleteOptions): Promise<number>;
+    /**
+     * Deletes a key with its history. See HedgerowNode.purge.
+     *
+     * @example
+     * await node.purge("customers/7");
+     */
+    purge(key: string, options?: DeleteOptions): Promise<PutResult>;
+    /**
+     * Purges the keys that have a prefix, and returns their number.
+     *
+     * @example
+     * await node.purge({ prefix: "customers/7/" });
+     */
+    purge(keys: KeyPrefix, options?: PrefixDeleteOptions): Promise<number>;
+    transaction(transaction: Transaction, options?: TransactionOptions): Promise<PutResult>;
     get(key: string, options?: GetOptions): Promise<StoredEntry[]>;
     getPage(key: string, options?: PageOptions): Promise<VersionPage>;
     keys(options?: KeysOptions): Promise<KeyPage>;
@@ -1571,4 +1664,4 @@ declare class ShardError extends Error {
 }
 
 export { Hedgerow, ShardError, Sharder, maglev, memoryNetwork, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger };
-export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClusterTasks, GetOptions, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeySet, KeysOptions, LeaderTerm, Lock, LockOptions, LogFields, Logger, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, NodeHandler, NodeStatus, ObserveOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PutOptions, PutResult, ReadLimit, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Tier, TierStats, VersionPage, WatchOptions };
+export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClusterTasks, DeleteOptions, GetOptions, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeysOptions, LeaderTerm, Lifetime, Lock, LockOptions, LogFields, Logger, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, NodeHandler, NodeStatus, ObserveOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PutOptions, PutResult, ReadLimit, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Tier, TierStats, Transaction, TransactionOptions, VersionPage, WatchOptions };

@@ -8,6 +8,7 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { ConnectRouter, HandlerContext, MethodImpl, ServiceImpl } from "@connectrpc/connect";
 import { messageOf } from "../../errors.ts";
 import {
+  type PutRequest,
   type BroadcastRequest,
   type BroadcastResponseSchema,
   type ClusterReportSchema,
@@ -22,7 +23,7 @@ import type { ClientParts } from "../../node/core.ts";
 import { DEFAULT_LIMITS } from "../../node/config.ts";
 import { withCallersHeader } from "../../owners/callers.ts";
 import type { KeyOwner } from "../../owners/owners.ts";
-import { CallGate } from "../../flow/call-gate.ts";
+import { type Admission, CallGate, IS_ADMITTED, type Load } from "../../flow/call-gate.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { replyReservationOf, UnsentReplies } from "../../rpc/unsent-replies.ts";
 import type { Clock } from "../../runtime/runtime.ts";
@@ -68,6 +69,13 @@ export type ToldSettings = Pick<NodeSettings, "store" | "lockTable" | "lockName"
 /** Methods with a limit on concurrent calls. Renewals, releases and status calls have no limit. */
 const GATED: ReadonlySet<DescMethod> = new Set([put, get, keys, send, sendToOwner]);
 
+/** The gate alone limits the writes of clients. */
+const ADMITTED: Admission = { [IS_ADMITTED]: true };
+
+function loadOf(method: DescMethod, request: unknown): Load | undefined {
+  return method === put ? { calls: 1, bytes: (request as PutRequest).value.length } : undefined;
+}
+
 export function createClientApi(
   node: HedgerowNode,
   clock: Clock,
@@ -87,7 +95,7 @@ export function createClientApi(
     serve(put, async ({ key, value, noAppend, directWrite, id, ifVersion, fence }, call) => {
       const options = { noAppend, directWrite, ifVersion, fence, ...(id !== "" && { id }) };
       const { timeoutMs, signal } = call;
-      const written = await node.put(key, value, { ...options, timeoutMs, signal });
+      const written = await node.put(key, value, { ...options, timeoutMs, signal, ...ADMITTED });
       return { id: written.id, timestamp: timestampOf(written.timestamp) };
     }),
     serve(get, (request, call) => getVersions(node, clock, maxBytes, request, call)),
@@ -116,7 +124,7 @@ export function createClientApi(
   ].map((route) => {
     if (!GATED.has(route.method)) return route;
     const handle: PeerRoute["handle"] = (request, call) =>
-      calls.run(() => route.handle(request, call));
+      calls.run(() => route.handle(request, call), loadOf(route.method, request));
     return withReservation({ ...route, handle });
   });
   const streams = {

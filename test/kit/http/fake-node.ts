@@ -24,6 +24,9 @@ export function fakeNode(replaced: Partial<api.HedgerowNode> = {}): api.Hedgerow
     token: "1735787045123456",
     state: "participant",
     running: true,
+    delete: notFaked,
+    purge: notFaked,
+    transaction: notFaked,
     async put(key, value, options = {}) {
       if (options.id === "taken") throw new HedgerowError("conflict", "id taken has another value");
       const id = options.noAppend ? "-" : (options.id ?? `id-${entries.length}`);

@@ -26,8 +26,8 @@ const CALLS: [(node: Untyped) => unknown, string][] = [
   [(n) => n.put("k", "v", 7), "put: options are a number: give an object with timeoutMs, signal,"],
   [(n) => n.put("k", "v", []), "put: options are an array: give an object with"],
   [
-    (n) => n.put("k", "v", { ttl: 5 }),
-    'put: no option "ttl": there are timeoutMs, signal, noAppend',
+    (n) => n.put("k", "v", { expiry: 5 }),
+    'put: no option "expiry": there are timeoutMs, signal, directWrite',
   ],
   [(n) => n.put("k", "v", { timeoutMs: Number.NaN }), "put: timeoutMs is NaN: give a number of"],
   [(n) => n.put("k", "v", { timeoutMs: "1s" }), "put: timeoutMs is a string: give a number of"],

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect } from "bun:test";
 import { semaphoreKey } from "../../src/store/semaphore-rows.ts";
+import { commitOf } from "../kit/append.ts";
 import { connectFull, entry, type FullStore } from "../contract/world.ts";
 import { type SqliteWorld, sqliteWorld } from "../contract/worlds.ts";
 import { type ForeignWriter, isEntry, useBesideForeignRows } from "./kit/foreign-rows.ts";
@@ -85,8 +86,8 @@ test("impossible timestamps do not stop the log", async () => {
         VALUES (${timestamp}, 'far', 'id-${timestamp}', 'v', 'l')`,
     );
     for (const key of ["far", "near"]) {
-      const [written] = await store.log.append([entry(key, `after ${timestamp}`, "v")], null);
-      expect(written?.kind).toBe("written");
+      const commit = commitOf([entry(key, `after ${timestamp}`, "v")]);
+      expect((await store.log.commit(commit, null)).kind).toBe("committed");
     }
   }
   const ids = (await store.log.read("far", -1)).map(({ id }) => id);

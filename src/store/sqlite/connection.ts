@@ -12,8 +12,10 @@ import { WalBase } from "./wal-base.ts";
 const PAUSE_MS = 2;
 
 /**
- * One connection to the file. A transaction is synchronous, and never spans an await. If another process blocks it,
+ * A store's access to the file. A transaction is synchronous, and never spans an await. If another process blocks it,
  * the call waits in the event loop, not in SQLite.
+ *
+ * It has two of SQLite's connections: commits are cheaper with a small cache, and reads of the log with a large one.
  */
 export class Connection {
   readonly #begin: Statement;
@@ -29,22 +31,28 @@ export class Connection {
   #closed: Promise<void> | null = null;
 
   constructor(
-    private readonly database: Database,
+    private readonly writer: Database,
+    private readonly reader: Database,
     readonly path: string,
     readonly runtime: Runtime,
     logger: Logger = silentLogger,
   ) {
-    this.#begin = database.prepare("BEGIN IMMEDIATE");
-    this.#commit = database.prepare("COMMIT");
-    this.#rollback = database.prepare("ROLLBACK");
-    this.#snapshot = database.transaction((work: () => unknown) => work());
-    this.#walBase = new WalBase(database, path);
+    this.#begin = writer.prepare("BEGIN IMMEDIATE");
+    this.#commit = writer.prepare("COMMIT");
+    this.#rollback = writer.prepare("ROLLBACK");
+    this.#snapshot = reader.transaction((work: () => unknown) => work());
+    this.#walBase = new WalBase(writer, path);
     this.#blocked = new BlockedWrites(path, runtime.clock, logger);
-    this.#checkpointer = new Checkpointer(path, this.#walBase, logger);
+    this.#checkpointer = new Checkpointer(path, this.#walBase, runtime.clock, logger);
   }
 
   prepare<Row, Params extends SQLQueryBindings[]>(sql: string): Statement<Row, Params> {
-    return this.database.prepare<Row, Params>(sql) as Statement<Row, Params>;
+    return this.writer.prepare<Row, Params>(sql) as Statement<Row, Params>;
+  }
+
+  /** Prepares a statement that reads outside of write transactions. */
+  prepareRead<Row, Params extends SQLQueryBindings[]>(sql: string): Statement<Row, Params> {
+    return this.reader.prepare<Row, Params>(sql) as Statement<Row, Params>;
   }
 
   /** Runs `work`, which must read with a single statement. */
@@ -52,7 +60,7 @@ export class Connection {
     return this.#attempt("read", what, options, work);
   }
 
-  /** Runs `work`, whose statements all read the same state. */
+  /** Runs `work`, whose statements of `prepareRead` all read the same state. */
   readSnapshot<T>(what: string, options: CallOptions, work: () => T): Promise<T> {
     return this.#attempt("read", what, options, () => this.#snapshot(work) as T);
   }
@@ -74,20 +82,26 @@ export class Connection {
     return result;
   }
 
+  /** Removes the earlier states of pages, and so the bytes of deleted rows, from the file and its WAL. */
+  emptyWalSoon(): void {
+    if (this.#closed === null) this.#checkpointer.truncateSoon();
+  }
+
   close(): Promise<void> {
     this.#closed ??= this.#checkpointer.close().then(() => {
       this.#walBase.close();
-      this.database.close(true);
+      this.reader.close(true);
+      this.writer.close(true); // last, since only a writer removes the WAL
     });
     return this.#closed;
   }
 
   #inMemory<T>(work: () => T): T {
-    this.database.run("PRAGMA synchronous = NORMAL");
+    this.writer.run("PRAGMA synchronous = NORMAL");
     try {
       return this.#transaction(work);
     } finally {
-      this.database.run("PRAGMA synchronous = FULL");
+      this.writer.run("PRAGMA synchronous = FULL");
     }
   }
 
@@ -99,14 +113,14 @@ export class Connection {
       this.#checkpointer.transactionBegan();
       if (isUnrecorded) this.#walBase.record();
       const result = work();
-      if (!this.database.inTransaction) return result; // rolled back
+      if (!this.writer.inTransaction) return result; // rolled back
       phase = "commit";
       this.#commit.run();
       this.#checkpointer.transactionCommitted();
       return result;
     } catch (error) {
       // After some errors, such as a full disk, SQLite itself has rolled back.
-      if (this.database.inTransaction) this.#rollback.run();
+      if (this.writer.inTransaction) this.#rollback.run();
       throw storeError(this.path, error, phase);
     }
   }
@@ -148,7 +162,7 @@ export class Connection {
    * the path again.
    */
   #checkPlace(): void {
-    this.database.fileControl(constants.SQLITE_FCNTL_HAS_MOVED, this.#moved);
+    this.writer.fileControl(constants.SQLITE_FCNTL_HAS_MOVED, this.#moved);
     if (this.#moved[0] === 0) return;
     throw fileError(`${this.path} was moved or deleted: restart the node; nothing was written`);
   }

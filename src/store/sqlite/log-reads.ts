@@ -34,25 +34,25 @@ export function keyReads(
   connection: Connection,
   { lockTable, logTable }: TableNames,
 ): Pick<LogStore, "time" | "lookUp" | "read" | "readPage" | "readAfter"> {
-  const findEnd = connection.prepare<{ timestamp: number }, []>(endQuery(logTable));
-  const findToken = connection.prepare<{ token: number | null }, [string]>(
+  const findEnd = connection.prepareRead<{ timestamp: number }, []>(endQuery(logTable));
+  const findToken = connection.prepareRead<{ token: number | null }, [string]>(
     `SELECT token FROM "${lockTable}" WHERE name = ?`,
   );
-  const findVersion = connection.prepare<StoredEntry, [string, string]>(
+  const findVersion = connection.prepareRead<StoredEntry, [string, string]>(
     `SELECT key, id, value, leader, iif(${HAS_VALID_TIME}, timestamp, 0) AS timestamp
      FROM "${logTable}" WHERE id = ? AND key = ?`,
   );
   // The index on the key has the timestamps (the row ids) in order, so each query reads only its results.
-  const findNewest = connection.prepare<VersionHead, [string]>(
+  const findNewest = connection.prepareRead<VersionHead, [string]>(
     `SELECT key, id, leader, timestamp FROM "${logTable}" WHERE key = ? AND ${HAS_VALID_TIME}
      ORDER BY timestamp DESC LIMIT 1`,
   );
   const columns = `SELECT key, id, value, leader, timestamp FROM "${logTable}"`;
-  const versionsBefore = connection.prepare<StoredEntry, [string, number, number]>(
+  const versionsBefore = connection.prepareRead<StoredEntry, [string, number, number]>(
     `${columns} WHERE key = ? AND timestamp >= 1 AND timestamp < ? ORDER BY timestamp DESC LIMIT ?`,
   );
   // Only one lower bound: with two, SQLite would seek by either, and then scan the key's history.
-  const versionsAfter = connection.prepare<StoredEntry, [string, number, number]>(
+  const versionsAfter = connection.prepareRead<StoredEntry, [string, number, number]>(
     `${columns} WHERE key = ? AND timestamp > ? AND timestamp <= ${LAST_MICROS}
      ORDER BY timestamp LIMIT ?`,
   );
@@ -107,12 +107,12 @@ export function changeReads(
   connection: Connection,
   logTable: string,
 ): Pick<LogStore, "end" | "changes"> {
-  const findEnd = connection.prepare<{ timestamp: number }, []>(endQuery(logTable));
-  const findScanEnd = connection.prepare<{ timestamp: number }, [number]>(
+  const findEnd = connection.prepareRead<{ timestamp: number }, []>(endQuery(logTable));
+  const findScanEnd = connection.prepareRead<{ timestamp: number }, [number]>(
     `SELECT timestamp FROM "${logTable}" NOT INDEXED WHERE timestamp > ?
      ORDER BY timestamp LIMIT 1 OFFSET ${MAX_SCANNED_ROWS - 1}`,
   );
-  const scan = connection.prepare<StoredEntry, [string, number, number]>(
+  const scan = connection.prepareRead<StoredEntry, [string, number, number]>(
     `SELECT key, id, value, leader, timestamp FROM "${logTable}" NOT INDEXED
      WHERE key >= ?1 AND ${BEFORE_PREFIX_END} AND timestamp > ?2 AND timestamp <= ?3
      ORDER BY timestamp`,
@@ -159,13 +159,13 @@ export function keyListReads(
     SELECT ${first("> name")} FROM listed WHERE name IS NOT NULL LIMIT ?3)`;
   const edge = (of: "min" | "max", condition = "TRUE") =>
     `(SELECT ${of}(timestamp) FROM "${logTable}" WHERE key = name AND ${condition})`;
-  const listKeys = connection.prepare<Required<ListedKey>, [string, string, number]>(
+  const listKeys = connection.prepareRead<Required<ListedKey>, [string, string, number]>(
     `${listed} SELECT key, ${edge("min")} AS oldest, timestamp AS newest, leader
      FROM listed CROSS JOIN "${logTable}" ON timestamp = ${edge("max")}`,
   );
   const laterNoAppendRow = `(SELECT timestamp FROM "${logTable}" WHERE id = '${NO_APPEND_ID}'
     AND key = name AND +timestamp > ?4 AND +timestamp <= ${LAST_MICROS})`;
-  const listVersions = connection.prepare<SnapshotRow, [string, string, number, number]>(
+  const listVersions = connection.prepareRead<SnapshotRow, [string, string, number, number]>(
     `${listed} SELECT name AS key, id, value, leader, timestamp FROM listed LEFT JOIN "${logTable}"
      ON timestamp = coalesce(${laterNoAppendRow}, ${edge("max", "timestamp BETWEEN 1 AND ?4")})
      WHERE name IS NOT NULL`,

@@ -39,16 +39,12 @@ export function logRows(connection: Connection, { lockTable, logTable }: TableNa
   );
 
   const end = () => findEnd.get()?.timestamp ?? 0;
-  const time = () => Math.max(clock.wallMicros(), end());
   /** The lock's token; null if the lock has no row, or the row has no token. */
   const token = (lockRow: string) => findToken.get(lockRow)?.token ?? null;
 
-  /**
-   * Runs `deletion`, which returns the number of rows that it deleted. The log's time then never falls below the
-   * present, so a commit that has expired stays expired when the clock is set back.
-   */
-  function deleteKeepingTime(deletion: () => number): number {
-    const before = time();
+  /** Runs `deletion`, which returns the number of rows that it deleted. The table's end stays. */
+  function deleteKeepingEnd(deletion: () => number): number {
+    const before = end();
     const deleted = deletion();
     if (deleted > 0) raiseEnd.run(before);
     return deleted;
@@ -56,8 +52,8 @@ export function logRows(connection: Connection, { lockTable, logTable }: TableNa
 
   return {
     token,
-    time,
-    deleteKeepingTime,
+    end,
+    deleteKeepingEnd,
 
     /** Throws `fenced` unless the lock has the fence's token. */
     checkFence(fence: Fence | null): void {
@@ -73,7 +69,7 @@ export function logRows(connection: Connection, { lockTable, logTable }: TableNa
     },
 
     delete(key: string, id: string): void {
-      deleteKeepingTime(() => remove.run(id, key).changes);
+      deleteKeepingEnd(() => remove.run(id, key).changes);
     },
   };
 }

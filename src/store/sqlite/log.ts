@@ -12,7 +12,7 @@ import {
   type NewEntry,
   type Trim,
 } from "../ports.ts";
-import { isAlreadyStored, isConditional, refusal, repeated } from "../store-rules.ts";
+import { isAlreadyStored, isConditional, refusal, repeated, rising } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
 import { changeReads, keyListReads, keyReads } from "./log-reads.ts";
 import { HAS_VALID_TIME, type LogRows } from "./log-rows.ts";
@@ -38,13 +38,14 @@ export function sqliteLog(connection: Connection, rows: LogRows, tables: TableNa
   }
 
   function applyCommit(commit: Commit): CommitOutcome {
-    const time = rows.time();
+    const end = rows.end();
+    const time = Math.max(connection.runtime.clock.wallMicros(), end);
     const holds =
       time <= commit.validUntil &&
       commit.fences.every(({ name, token }) => rows.token(name) === token) &&
       commit.expected.every(isNewest);
     if (!holds) return REFUSED;
-    const first = rows.nextTimestamp();
+    const first = rising(time, end);
     if (!commit.rows.every((row, n) => rows.put(first + n, row))) {
       connection.rollBack();
       return REFUSED;
@@ -124,10 +125,12 @@ export function sqliteLog(connection: Connection, rows: LogRows, tables: TableNa
         for (const key of keys) if (deleted < limit) deleted += trimKey(key, keep, limit - deleted);
         return deleted;
       };
-      return connection.write("trim", options, () => {
+      const deleted = await connection.write("trim", options, () => {
         rows.checkFence(fence);
-        return rows.deleteKeepingTime(trimKeys);
+        return rows.deleteKeepingEnd(trimKeys);
       });
+      if (keep === 0 && deleted > 0) connection.emptyWalSoon();
+      return deleted;
     },
   };
 }

@@ -32,7 +32,8 @@ export interface SqliteOptions extends OpenOptions {
  * left.
  */
 const CHECKPOINT_PAGES = 16_384;
-const CACHE_KIB = 32_768;
+const WRITE_CACHE_KIB = 1_024;
+const READ_CACHE_KIB = 32_768;
 
 /**
  * Opens the file and creates its tables. Any number of processes on one machine can share the file. Throws
@@ -53,16 +54,22 @@ export async function openSqlite(options: SqliteOptions): Promise<Store> {
   }
   createFile(path);
   checkWal(path);
-  let database: Database | null = null;
-  try {
-    database = new Database(path, { readwrite: true, create: false });
+  const opened: Database[] = [];
+  const open = (mode: { readwrite: true } | { readonly: true }) => {
+    const database = new Database(path, { ...mode, create: false });
+    opened.unshift(database);
     // Calls wait in the event loop, not in SQLite.
     database.run("PRAGMA busy_timeout = 0");
-    await prepareFile(database, path, options);
+    return database;
+  };
+  try {
+    const writer = open({ readwrite: true });
+    const reader = open({ readonly: true });
+    await prepareFile(writer, reader, path, options);
     warnOfMount(path, logger);
-    return sqliteStore(new Connection(database, path, runtime, logger), options);
+    return sqliteStore(new Connection(writer, reader, path, runtime, logger), options);
   } catch (error) {
-    database?.close(true);
+    for (const database of opened) database.close(true);
     throw storeError(path, error, "statement");
   }
 }
@@ -73,6 +80,7 @@ export async function openSqlite(options: SqliteOptions): Promise<Store> {
  */
 async function prepareFile(
   database: Database,
+  reader: Database,
   path: string,
   { runtime, signal, lockedMs = DEFAULT_TIMEOUT_MS, ...tables }: SqliteOptions,
 ): Promise<void> {
@@ -90,6 +98,7 @@ async function prepareFile(
           createTables(database, tables);
         })
         .immediate();
+      reader.run(`PRAGMA cache_size = -${READ_CACHE_KIB}`); // also reads the schema
       return;
     } catch (error) {
       if (!isBusy(error)) throw error;
@@ -119,7 +128,9 @@ function configure(database: Database, path: string): void {
   // Apple's SQLite would keep the -wal after the last node has stopped, and apply it to a restored backup.
   database.fileControl(constants.SQLITE_FCNTL_PERSIST_WAL, 0);
   database.run(`PRAGMA wal_autocheckpoint = ${CHECKPOINT_PAGES}`);
-  database.run(`PRAGMA cache_size = -${CACHE_KIB}`);
+  database.run(`PRAGMA cache_size = -${WRITE_CACHE_KIB}`);
+  // Overwrites deleted rows with zeros.
+  database.run("PRAGMA secure_delete = ON");
 }
 
 function sqliteStore(connection: Connection, tables: TableNames): Store {

@@ -1,5 +1,6 @@
 import { expect } from "bun:test";
 import type { Fence, StoredEntry } from "../../../src/store/ports.ts";
+import { append } from "../../kit/append.ts";
 import { entry, type FullStore } from "../../contract/world.ts";
 import type { Prng } from "../../simulation/world/prng.ts";
 import { type LogRow, logRow, semaphoreRow } from "./rows.ts";
@@ -34,12 +35,12 @@ export async function useBesideForeignRows(foreign: ForeignWriter, prng: Prng): 
   const fence = await takeOver(foreign, name);
   const key = `key-${prng.seed}`;
   const semaphore = `semaphore-${prng.seed}`;
-  await store.log.append([entry(key, "good", "value")], fence);
+  await append(store.log, [entry(key, "good", "value")], fence);
   for (let left = 4; left > 0; left--) {
     await foreign.logRow(logRow(prng, key));
     await foreign.logRow(semaphoreRow(prng, semaphore));
   }
-  await store.log.append([entry(key, "also good", "value")], fence);
+  await append(store.log, [entry(key, "also good", "value")], fence);
   const read = await store.log.read(key, -1);
   expect(read.every(isEntry)).toBe(true);
   expect(read.map(({ id }) => id)).toContain("good");

@@ -219,7 +219,7 @@ test("a permit of the Go system is revoked after ten minutes, or when a Hedgerow
   const owners = ["10.9.9.9:8080", node.address];
   for (const owner of owners) {
     const row = { key: `__caller=${owner}`, id: "__hedge/semaphore/jobs", value: owner };
-    void story.cluster.database.connect().log?.append([{ ...row, leader: owner }], null);
+    story.cluster.database.insertLogRow(row.key, row.id, row.value, owner);
   }
   story.pass(1);
   expect(story.owners()).toEqual(owners);

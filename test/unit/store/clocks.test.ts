@@ -1,4 +1,5 @@
 import { describe, expect, test } from "bun:test";
+import { append } from "../../kit/append.ts";
 import { entry, takeFence, useWorld } from "../../contract/world.ts";
 import { memoryWorld, sqliteWorld } from "../../contract/worlds.ts";
 
@@ -42,9 +43,7 @@ describe.each([
       world().clock.jumpWallMs(jumpMs);
       for (const key of ["k", "l"]) {
         const batch = [entry(key, `id-${times.length}`, "v"), entry("-", "-", "v")];
-        for (const outcome of await store().log.append(batch, null)) {
-          if (outcome.kind === "written") times.push(outcome.timestamp);
-        }
+        times.push(...(await append(store().log, batch)));
       }
     }
     expect(times.length).toBe(20);

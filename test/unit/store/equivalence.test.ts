@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { HedgerowError } from "../../../src/errors.ts";
+import { commitOf } from "../../kit/append.ts";
 import { connectFull, entry, type FullStore } from "../../contract/world.ts";
 import { type HandWorld, memoryWorld, sqliteWorld } from "../../contract/worlds.ts";
 
@@ -10,7 +11,13 @@ const kind = <K extends string>(...kinds: K[]) => fc.constantFrom(...kinds);
 const off = fc.constantFrom(0, 0, 0, 0, 0, 0, 0, -1, 1);
 const key = fc.constantFrom("k", "l", "__hedge/semaphore/s", "__caller=x:1");
 const row = fc.tuple(key, fc.constantFrom("-", "1", "2"), fc.constantFrom("", "v", "w"));
-const rows = fc.uniqueArray(row, { maxLength: 4, selector: ([of]) => of });
+const rows = fc.uniqueArray(row, { maxLength: 4, selector: ([of, id]) => `${of} ${id}` });
+const expected = fc.array(fc.record({ key, id: fc.constantFrom("", "-", "1") }), { maxLength: 1 });
+const userKey = fc.constantFrom("k", "l");
+const prefix = fc.constantFrom("", "k", "__");
+/** Microseconds before the table's end. */
+const back = fc.constantFrom(0, 1, 3, 1e6, Infinity);
+const count = fc.constantFrom(1, 2, 9);
 const name = fc.constantFrom("s", "s", "t");
 const limit = fc.constantFrom(1, 2, 2);
 const claims = fc.array(
@@ -24,7 +31,10 @@ const step = fc.oneof(
   fc.record({ do: kind("delete row", "read row", "read row") }),
   fc.record({ do: kind("take"), off, none: fc.boolean(), minAgeMs: fc.constantFrom(0, 500) }),
   fc.record({ do: kind("renew", "release"), off }),
-  fc.record({ do: kind("append"), off: fc.option(off), rows }),
+  fc.record({ do: kind("commit"), off: fc.option(off), rows, expected }),
+  fc.record({ do: kind("look up"), key }),
+  fc.record({ do: kind("changes", "newest"), prefix, back, count }),
+  fc.record({ do: kind("trim"), key: userKey, keep: fc.nat(2), back, count }),
   fc.record({ do: kind("read"), key, limit: fc.integer({ min: -4, max: 5 }) }),
   fc.record({ do: kind("change"), off, name, limit, release: claims, acquire: claims }),
   fc.record({ do: kind("permits"), name }),
@@ -36,6 +46,8 @@ async function run(step: Step, world: HandWorld, store: FullStore): Promise<unkn
   const { lock, log, semaphores } = store;
   const current = (await lock.read(LOCK))?.token ?? 0;
   const claim = (off: number) => ({ name: LOCK, token: Math.max(0, current + off) });
+  const end = await log.end();
+  const position = (back: number) => Math.max(0, end - back);
   switch (step.do) {
     case "pass":
       return world.passMs(step.ms);
@@ -54,10 +66,25 @@ async function run(step: Step, world: HandWorld, store: FullStore): Promise<unkn
       return lock.renew(LOCK, claim(step.off).token);
     case "release":
       return lock.release(LOCK, claim(step.off).token);
-    case "append":
-      return log.append(
+    case "commit": {
+      const commit = commitOf(
         step.rows.map((row) => entry(...row)),
-        step.off === null ? null : claim(step.off),
+        { expected: step.expected },
+      );
+      return log.commit(commit, step.off === null ? null : claim(step.off));
+    }
+    case "look up":
+      return log.lookUp({ keys: [step.key], ids: [{ key: step.key, id: "1" }], locks: [LOCK] });
+    case "changes":
+      return log.changes(step.prefix, position(step.back), { count: step.count, bytes: 1e6 });
+    case "newest":
+      return log.newest(step.prefix, position(step.back), null, { count: step.count, bytes: 1e6 });
+    case "trim":
+      return log.trim(
+        [{ key: step.key, before: position(step.back) + 1 }],
+        step.keep,
+        step.count,
+        null,
       );
     case "read":
       return log.read(step.key, step.limit);

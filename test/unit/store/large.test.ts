@@ -1,9 +1,12 @@
 import { expect, test } from "bun:test";
 import type { StoredEntry } from "../../../src/store/ports.ts";
+import { commitOf } from "../../kit/append.ts";
 import { connectFull, entry, takeFence } from "../../contract/world.ts";
 import { sqliteWorld } from "../../contract/worlds.ts";
 
 const VERSIONS = 100_000;
+const KEYS = 100_000;
+const PAGE = { count: 50, bytes: 1e6 };
 
 /** The duration of the fastest of several runs, which other work delays least. */
 async function fastestMs(run: () => Promise<unknown>): Promise<number> {
@@ -35,13 +38,19 @@ test("a key with 100,000 versions is read and written as fast as a small one", a
 
   const last = newest[0] as StoredEntry;
   // None of the calls writes, since the time of the disk would hide the rest.
-  const refused = { ...entry("large", "new", "v"), ifVersion: "another" };
+  const refused = commitOf([entry("large", "new", "v")], {
+    expected: [{ key: "large", id: "another" }],
+  });
+  const duplicate = (key: string, id: string) =>
+    store.log.commit(commitOf([entry(key, id, "v")]), claim);
   const calls: Record<string, () => Promise<unknown>> = {
     "versions after the last, as a watcher reads them": () => store.log.readAfter("large", last, 9),
-    "page of versions before the last": () =>
-      store.log.readPage("large", last, { count: 50, bytes: 1e6 }),
-    "a version by its id": () => store.log.locate("large", "id-7919"),
-    "put that is refused by its condition": () => store.log.append([refused], claim),
+    "page of versions before the last": () => store.log.readPage("large", last, PAGE),
+    "the newest version, and one by its id": () =>
+      store.log.lookUp({ keys: ["large"], ids: [{ key: "large", id: "id-7919" }], locks: [] }),
+    "the last changes": () => store.log.changes("large", VERSIONS - 9, PAGE),
+    "snapshot in the middle of the history": () => store.log.newest("", VERSIONS / 2, null, PAGE),
+    "put that is refused by its condition": () => store.log.commit(refused, claim),
     "removal of versions that are older than all": () =>
       store.log.trim([{ key: "large", before: 1 }], 9, 1, claim),
     "list of the keys": () => store.log.keys(null, 9),
@@ -50,8 +59,8 @@ test("a key with 100,000 versions is read and written as fast as a small one", a
     "newest of the small key": () => store.log.read("small", 0),
     "all of the small key": () => store.log.read("small", -1),
     "none of a missing key": () => store.log.read("missing", -1),
-    "duplicate in the large key": () => store.log.append([entry("large", "id-7919", "v1")], claim),
-    "duplicate in the small key": () => store.log.append([entry("small", "id-1", "v")], claim),
+    "duplicate in the large key": () => duplicate("large", "id-7919"),
+    "duplicate in the small key": () => duplicate("small", "id-1"),
     "S6: permits of a semaphore": () => store.semaphores.read("s"),
     "S6: permits counted in a transaction": () => store.semaphores.change([change], claim),
   };
@@ -62,5 +71,31 @@ test("a key with 100,000 versions is read and written as fast as a small one", a
   for (const [what, call] of Object.entries(calls)) {
     expect(await fastestMs(call), what).toBeLessThan(scanMs / 5);
   }
+  await store.close();
+}, 90_000);
+
+test("among 100,000 keys, each read by prefix does bounded work", async () => {
+  await using world = await sqliteWorld();
+  const store = await connectFull(world);
+  const { log } = store;
+  // Half of the keys are Hedgerow's own, and half of those have a `-` row.
+  world.sql(
+    `WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?)
+     INSERT INTO logtable (timestamp, key, id, value, leader)
+     SELECT i, printf('%s/%06d', iif(i % 2, '__hedgerow/due', 'key'), i), iif(i % 4 = 1, '-', 'id'), 'v', 'l:1' FROM n`,
+    KEYS,
+  );
+  const all = { count: KEYS, bytes: 1e9 };
+  const calls = {
+    "keys of a short range": () => log.newest("key/0500", KEYS, null, all),
+    "first users' keys": () => log.newest("", KEYS, null, PAGE),
+  };
+  const scanMs = await fastestMs(async () => world.sql("SELECT max(value) FROM logtable"));
+  for (const [what, call] of Object.entries(calls)) {
+    expect((await call()).entries.length, what).toBe(50);
+    expect(await fastestMs(call), what).toBeLessThan(scanMs / 5);
+  }
+  expect(await log.changes("none", 0, all)).toEqual({ entries: [], position: 10_000, more: true });
+  expect(await log.newest("", 0, null, all)).toEqual({ entries: [], next: "key/004000" });
   await store.close();
 }, 90_000);

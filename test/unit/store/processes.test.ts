@@ -1,6 +1,7 @@
 import { Database } from "bun:sqlite";
 import { beforeEach, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
+import { append, commitOf } from "../../kit/append.ts";
 import { expectCode } from "../../kit/errors.ts";
 import { entry as entryOf } from "../../contract/world.ts";
 import { RecordingLogger } from "../../kit/rpc/nodes.ts";
@@ -59,7 +60,7 @@ describe("one SQLite file and several processes", () => {
       await child.kill();
       const ids = new Set((await log.read(`key-${round}`, -1)).map((version) => version.id));
       for (let n = 0; n <= last; n++) expect(ids.has(`id-${n}`)).toBe(true);
-      await log.append([entry(`after-${round}`)], null);
+      await append(log, [entry(`after-${round}`)]);
     }
     using database = new Database(path);
     expect(database.query("PRAGMA integrity_check").all()).toEqual([{ integrity_check: "ok" }]);
@@ -81,7 +82,7 @@ describe("one SQLite file and several processes", () => {
         previous = performance.now();
       }, 5);
       let done = false;
-      const writing = log.append([entry("1")], null).then(() => {
+      const writing = append(log, [entry("1")]).then(() => {
         done = true;
       });
       expect(await log.read("k", -1)).toEqual([]);
@@ -100,8 +101,8 @@ describe("one SQLite file and several processes", () => {
       await using holder = startChild("hold", path, "60000");
       await holder.line();
       const start = performance.now();
-      const append = log.append([entry("1")], null, { timeoutMs: 50 });
-      const late = await expectCode(append, "unavailable");
+      const commit = log.commit(commitOf([entry("1")]), null, { timeoutMs: 50 });
+      const late = await expectCode(commit, "unavailable");
       if (process.platform === "linux") {
         expect(late.message).toContain(`locked for 50 ms by ${name(holder)}: let`);
       }
@@ -112,7 +113,7 @@ describe("one SQLite file and several processes", () => {
       expect(performance.now() - start).toBeLessThan(5_000);
       await holder.kill();
       expect(await log.read("k", -1)).toEqual([]);
-      await log.append([entry("2")], null);
+      await append(log, [entry("2")]);
     });
 
     test.skipIf(process.platform !== "linux")(
@@ -123,7 +124,9 @@ describe("one SQLite file and several processes", () => {
         await using holder = startChild("hold", path, "60000");
         await holder.line();
         process.kill(holder.pid, "SIGSTOP");
-        const writes = ["1", "2"].map((id) => log.append([entry(id)], null, { timeoutMs: 1_200 }));
+        const writes = ["1", "2"].map((id) =>
+          log.commit(commitOf([entry(id)]), null, { timeoutMs: 1_200 }),
+        );
         for (const write of writes) await expectCode(write, "unavailable");
         const stopped = `"holder":"${name(holder)}, which is stopped"`;
         expect(logger.lines).toEqual([expect.stringContaining(stopped)]);
@@ -134,7 +137,7 @@ describe("one SQLite file and several processes", () => {
       const store = await openFile(path);
       await using holder = startChild("hold", path, "60000");
       await holder.line();
-      const waiting = store.log.append([entry("1")], null);
+      const waiting = append(store.log, [entry("1")]);
       await store.close();
       await expectCode(waiting, "stopped");
     });

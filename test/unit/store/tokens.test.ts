@@ -3,6 +3,7 @@ import { expect, spyOn, test } from "bun:test";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { Connection } from "../../../src/store/sqlite/connection.ts";
 import { createTables } from "../../../src/store/sqlite/schema.ts";
+import { append } from "../../kit/append.ts";
 import { takeFence, useWorld } from "../../contract/world.ts";
 import { sqliteWorld } from "../../contract/worlds.ts";
 import { newPath, openFile } from "./sqlite/kit.ts";
@@ -73,7 +74,7 @@ test("the store waits for the disk before it acknowledges a put", async () => {
     return write.call(this, what, options, observed, durable) as Promise<T>;
   });
   const { log } = await openFile(newPath());
-  await log.append([{ key: "k", id: "1", value: "v", leader: "l:1" }], null);
+  await append(log, [{ key: "k", id: "1", value: "v", leader: "l:1" }]);
   expect(levels).toEqual([{ synchronous: 2 }]); // FULL
 });
 
@@ -83,7 +84,7 @@ test("a write waits for the disk unless it need not be durable", async () => {
   database.run("PRAGMA journal_mode = WAL");
   database.run("PRAGMA synchronous = FULL");
   createTables(database, { lockTable: "locktable", logTable: "" });
-  const connection = new Connection(database, path, systemRuntime());
+  const connection = new Connection(database, new Database(path), path, systemRuntime());
   const synchronous = () =>
     (database.query("PRAGMA synchronous").get() as { synchronous: number }).synchronous;
   const [normal, full] = [1, 2];

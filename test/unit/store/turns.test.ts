@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { append } from "../../kit/append.ts";
 import { connectFull, entry, takeFence } from "../../contract/world.ts";
 import { memoryWorld } from "../../contract/worlds.ts";
 import { newPath, openFile } from "./sqlite/kit.ts";
@@ -12,7 +13,7 @@ test("calls of the memory store resolve only in microtasks", async () => {
   const claim = await takeFence(store, "leader");
   for (let n = 0; n < 100; n++) {
     await store.lock.renew("leader", claim.token);
-    await store.log.append([entry("k", `${n}`, "v")], claim);
+    await append(store.log, [entry("k", `${n}`, "v")], claim);
     await store.log.read("k", -1);
   }
   expect(taskRan).toBe(false);
@@ -25,7 +26,7 @@ test("repeated writes to SQLite yield to the event loop", async () => {
   const ticks = setInterval(() => turns++, 1);
   for (let n = 0; turns < 5; n++) {
     expect(n).toBeLessThan(5_000);
-    await log.append([entry("k", `${n}`, "v")], null);
+    await append(log, [entry("k", `${n}`, "v")]);
   }
   clearInterval(ticks);
 });

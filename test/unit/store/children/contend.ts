@@ -3,6 +3,7 @@
  * and the milliseconds of each call as JSON. Arguments: PATH NAME ROUNDS.
  */
 import { HedgerowError } from "../../../../src/errors.ts";
+import { append } from "../../../kit/append.ts";
 import { openFile } from "../sqlite/kit.ts";
 
 const [, , path = "", name = "", rounds = ""] = process.argv;
@@ -31,7 +32,7 @@ for (let round = 0; round < Number(rounds); round++) {
     ...Array.from({ length: 20 }, (_, n) => ({ key: `${name}/${n}`, id, value: id, leader: name })),
   ];
   try {
-    await timed(() => store.log.append(entries, fence));
+    await timed(() => append(store.log, entries, fence));
     acknowledged.push(id);
   } catch (error) {
     if (!HedgerowError.is(error, "fenced")) throw error;

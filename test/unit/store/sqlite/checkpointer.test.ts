@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { append } from "../../../kit/append.ts";
 import { RecordingLogger } from "../../../kit/rpc/nodes.ts";
 import { scriptPath, startCommand } from "../children.ts";
 import { newPath, openFile } from "./kit.ts";
@@ -50,7 +51,7 @@ test("without its thread the WAL is written back on the event loop, and the log 
     const { log } = await openFile(path, { logger });
     const value = "v".repeat(2_000_000);
     for (let n = 0; n < 60; n++) {
-      await log.append([{ key: "k", id: `${n}`, value, leader: "l:1" }], null);
+      await append(log, [{ key: "k", id: `${n}`, value, leader: "l:1" }]);
     }
     expect(statSync(`${path}-wal`).size).toBeLessThan(MAX_WAL_MB * 1e6);
     expect(await log.read("k", 1)).toHaveLength(1);

@@ -2,6 +2,7 @@ import { Database } from "bun:sqlite";
 import { beforeEach, describe, expect, test } from "bun:test";
 import { copyFileSync, existsSync, readdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { append } from "../../../kit/append.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { entry, type FullStore } from "../../../contract/world.ts";
 import { startChild } from "../children.ts";
@@ -27,7 +28,7 @@ describe("a copy of a SQLite file", () => {
 
   test("without the -wal of a running node is rejected, and the node's own file is not", async () => {
     const running = await openFile(path);
-    await running.log.append([entry("k", "1", "v")], null);
+    await append(running.log, [entry("k", "1", "v")]);
     copyTo("copy.db");
     const refused = await expectCode(openFile(join(folder, "copy.db")), "store_failed");
     expect(refused.message).toContain("hedgerow backup");
@@ -39,7 +40,7 @@ describe("a copy of a SQLite file", () => {
     await (await openFile(path)).close();
     copyTo("old.db");
     const later = await openFile(path);
-    for (const id of ["1", "2", "3", "4"]) await later.log.append([entry("k", id, "v")], null);
+    for (const id of ["1", "2", "3", "4"]) await append(later.log, [entry("k", id, "v")]);
     await later.close();
     await writeAndDie(20);
     expect(statSync(`${path}-wal`).size).toBeGreaterThan(0);

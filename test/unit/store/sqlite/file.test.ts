@@ -4,6 +4,7 @@ import { chmodSync, existsSync, mkdirSync, renameSync, statSync, writeFileSync }
 import { dirname, join, resolve } from "node:path";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { openStore } from "../../../../src/store/open.ts";
+import { append } from "../../../kit/append.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { entry } from "../../../contract/world.ts";
 import { scriptPath, startCommand } from "../children.ts";
@@ -17,7 +18,7 @@ describe("the SQLite file", () => {
 
   test("is readable only for its owner, like all files beside it", async () => {
     const store = await openFile(path);
-    await store.log.append([entry("k", "1", "v")], null);
+    await append(store.log, [entry("k", "1", "v")]);
     for (const suffix of ["", "-wal", "-shm"]) {
       expect(statSync(path + suffix).mode & 0o777).toBe(0o600);
     }
@@ -54,7 +55,7 @@ describe("the SQLite file", () => {
   test("may have several pairs of tables, with any valid names", async () => {
     const one = await openFile(path, { lockTable: "order", logTable: `_${"x".repeat(127)}` });
     const two = await openFile(path);
-    await one.log.append([entry("k", "1", "v")], null);
+    await append(one.log, [entry("k", "1", "v")]);
     expect(await two.log.read("k", -1)).toEqual([]);
   });
 
@@ -106,7 +107,7 @@ describe("the SQLite file", () => {
   test("that is damaged is named, and the call fails", async () => {
     const store = await openFile(path);
     const value = "v".repeat(3000);
-    for (let n = 0; n < 200; n++) await store.log.append([entry("k", `${n}`, value)], null);
+    for (let n = 0; n < 200; n++) await append(store.log, [entry("k", `${n}`, value)]);
     await store.close();
     const bytes = Buffer.from(await Bun.file(path).arrayBuffer());
     // The first page has the header and the schema.
@@ -119,10 +120,9 @@ describe("the SQLite file", () => {
 
   test("that was moved away from a running node is detected", async () => {
     const store = await openFile(path);
-    await store.log.append([entry("k", "1", "v")], null);
+    await append(store.log, [entry("k", "1", "v")]);
     renameSync(path, `${path}.away`);
-    const append = store.log.append([entry("k", "2", "v")], null);
-    const error = await expectCode(append, "store_failed");
+    const error = await expectCode(append(store.log, [entry("k", "2", "v")]), "store_failed");
     expect(error.message).toContain("moved or deleted");
     await expectCode(store.ping(), "store_failed");
     renameSync(`${path}.away`, path);

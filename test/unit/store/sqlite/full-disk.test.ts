@@ -3,6 +3,7 @@ import { mkdtempSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { HedgerowError } from "../../../../src/errors.ts";
+import { append } from "../../../kit/append.ts";
 import { entry } from "../../../contract/world.ts";
 import { openFile } from "./kit.ts";
 
@@ -23,7 +24,7 @@ test.skipIf(canMount === null)(
     let acknowledged = 0;
     let failure: unknown = null;
     while (failure === null && acknowledged < 1000) {
-      await store.log.append(batch(acknowledged), null).then(
+      await append(store.log, batch(acknowledged)).then(
         () => acknowledged++,
         (error: unknown) => {
           failure = error;
@@ -39,7 +40,7 @@ test.skipIf(canMount === null)(
     for (const { key } of batch(acknowledged)) expect(await store.log.read(key, -1)).toEqual([]);
 
     rmSync(ballast);
-    await store.log.append(batch(acknowledged), null);
+    await append(store.log, batch(acknowledged));
     expect((await store.log.read(`k${acknowledged * 10}`, -1)).length).toBe(1);
     await store.close();
   },

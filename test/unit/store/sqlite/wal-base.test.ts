@@ -2,6 +2,7 @@ import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { checkWal } from "../../../../src/store/sqlite/wal-base.ts";
+import { append } from "../../../kit/append.ts";
 import { entry } from "../../../contract/world.ts";
 import { newPath, openFile } from "./kit.ts";
 
@@ -39,7 +40,8 @@ test.each([1, 2])(
       const action = random(8);
       if (action < 4) {
         const version = entry(`${random(5)}`, `${step}`, "v".repeat(2000));
-        await stores[which]?.log.append([version], null);
+        const log = stores[which]?.log;
+        if (log) await append(log, [version]);
       } else if (action === 4) {
         other.run("INSERT INTO theirs VALUES (1)");
       } else if (action === 5) {

@@ -18,6 +18,7 @@ const BENCHMARKS: Benchmarks = {
   failover: () => import("./failover.ts"),
   owners: () => import("./owners.ts"),
   "write-lock": () => import("./write-lock.ts"),
+  "sqlite-log": () => import("./sqlite-log.ts"),
   semaphore: () => import("./semaphore.ts"),
   gossip: () => import("./gossip.ts"),
   many: () => import("./many.ts"),

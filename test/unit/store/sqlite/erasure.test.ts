@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import type { LogStore } from "../../../../src/store/ports.ts";
+import { copyDatabase } from "../../../../src/store/sqlite/backup.ts";
 import { entry, LATER } from "../../../contract/world.ts";
 import { append } from "../../../kit/append.ts";
 import { until } from "../../../kit/wait.ts";
@@ -79,4 +80,21 @@ test("a node that stops soon after an erasure empties the WAL, although other no
   }
   await store.close();
   expect(hasSecret(path)).toBe(false);
+});
+
+test("after most keys are erased, a backup has no bytes of them", async () => {
+  const path = newPath();
+  const { log } = await openFile(path);
+  const keys = Array.from({ length: 200 }, (_, n) => `${n}/${n % 4 === 0 ? "public" : SECRET}`);
+  for (let version = 0; version < 50; version++) {
+    await append(
+      log,
+      keys.map((key, n) => entry(key, `${version}`, key.repeat(1 + ((n * version) % 29)))),
+    );
+  }
+  await log.trim(everyVersion(keys.filter((key) => key.endsWith(SECRET))), 0, 10_000, null);
+  const copy = newPath();
+  copyDatabase(path, copy);
+  expect(hasSecret(copy)).toBe(false);
+  expect((await (await openFile(copy)).log.keys(null, 100)).length).toBe(50);
 });

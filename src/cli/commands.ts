@@ -6,7 +6,7 @@ export interface Listed {
   readonly load: () => Promise<{ readonly default: AnyCommandSpec }>;
 }
 
-/** A group of two-word commands. */
+/** A group of two-word commands. An entry that is also `Listed` runs its own command without a second word. */
 export interface Group {
   readonly summary: string;
   readonly commands: Readonly<Record<string, Listed>>;
@@ -80,6 +80,24 @@ export const COMMANDS: Readonly<Record<string, Listed | Group>> = {
       },
     },
   },
+  schedule: {
+    summary: "run a command at the times of a cron expression, once in the cluster",
+    load: () => import("./schedules/schedule.ts"),
+  },
+  schedules: {
+    summary: "list the schedules with their next times and last outcomes",
+    load: () => import("./schedules/list.ts"),
+    commands: {
+      runs: {
+        summary: "print the last 100 runs of a schedule, newest first",
+        load: () => import("./schedules/runs.ts"),
+      },
+      run: {
+        summary: "run a schedule's job once, now",
+        load: () => import("./schedules/run-now.ts"),
+      },
+    },
+  },
   spill: {
     summary: "records in the memory and on the disks of the cluster",
     commands: {
@@ -133,13 +151,17 @@ export const COMMANDS: Readonly<Record<string, Listed | Group>> = {
 export function commandWords([first = "", second = ""]: readonly string[]): string[] {
   const entry = own(COMMANDS, first);
   if (entry === undefined) return [];
-  return "load" in entry || own(entry.commands, second) === undefined ? [first] : [first, second];
+  return "commands" in entry && own(entry.commands, second) !== undefined
+    ? [first, second]
+    : [first];
 }
 
 /** The command with these words; undefined if there is none, or for a group. */
 export function listedAt([first = "", second = ""]: readonly string[]): Listed | undefined {
   const entry = own(COMMANDS, first);
-  return entry === undefined || "load" in entry ? entry : own(entry.commands, second);
+  if (entry === undefined) return undefined;
+  if ("commands" in entry && second !== "") return own(entry.commands, second);
+  return "load" in entry ? entry : undefined;
 }
 
 function own<T>(record: Readonly<Record<string, T>>, name: string): T | undefined {

@@ -87,9 +87,8 @@ function addCommands(
     if ("commands" in entry) {
       target.helpCommand(false).enablePositionalOptions();
       addCommands(context, target, entry.commands, rest, onNamed);
-    } else if (word === name) {
-      onNamed(target);
     }
+    if ("load" in entry && word === name && rest.length === 0) onNamed(target);
   }
 }
 

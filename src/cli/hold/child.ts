@@ -1,10 +1,14 @@
+import { existsSync } from "node:fs";
+import { sleep } from "../../runtime/operation.ts";
 import { isRunning, sendSignal } from "../../runtime/processes.ts";
+import type { Clock } from "../../runtime/runtime.ts";
 import type { Environment } from "../flag.ts";
 import { signalExit } from "../exit.ts";
 
 /** Shell exit codes for a command that does not exist, and for one that cannot be run. */
 const NOT_FOUND = 127;
 const NOT_RUNNABLE = 126;
+const LOOK_EVERY_MS = 20;
 
 const FIXES: Readonly<Record<string, string>> = {
   ENOENT: "no such command",
@@ -13,7 +17,7 @@ const FIXES: Readonly<Record<string, string>> = {
 };
 
 /** The command that runs while a claim is held. */
-export type HeldCommand = Exclude<ReturnType<typeof startCommand>, { problem: string }>;
+type HeldCommand = Exclude<ReturnType<typeof startCommand>, { problem: string }>;
 
 /**
  * Starts the command with this process's stdin, stdout and stderr. If that fails, returns the reason and the exit code.
@@ -31,6 +35,7 @@ export function startCommand(command: readonly string[], env: Environment, ownGr
     });
     const target = ownGroup ? -child.pid : child.pid;
     return {
+      problem: undefined,
       pid: child.pid,
       /** Target for kill(2): the process, or its whole process group if negative. */
       target,
@@ -43,10 +48,32 @@ export function startCommand(command: readonly string[], env: Environment, ownGr
     };
   } catch (cause) {
     const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
-    const problem = `${command[0] || '""'}: ${FIXES[code] ?? `cannot be run (${code})`}`;
-    const exitCode = code === "ENOENT" ? NOT_FOUND : NOT_RUNNABLE;
-    return { problem, exitCode };
+    return startFailure(command[0] ?? "", code);
   }
+}
+
+/** The reason and the exit code if no executable file has the command's name; else null. */
+export function missingCommand([program = ""]: readonly string[], { PATH }: Environment) {
+  if (program !== "" && Bun.which(program, PATH === undefined ? {} : { PATH }) !== null)
+    return null;
+  return startFailure(program, program.includes("/") && existsSync(program) ? "EACCES" : "ENOENT");
+}
+
+function startFailure(program: string, code: string): { problem: string; exitCode: number } {
+  const problem = `${program || '""'}: ${FIXES[code] ?? `cannot be run (${code})`}`;
+  return { problem, exitCode: code === "ENOENT" ? NOT_FOUND : NOT_RUNNABLE };
+}
+
+/** Waits until no process of the command's group is running. Kills the group after `killAfterMs`. */
+export async function awaitGroupEnd(
+  clock: Clock,
+  child: HeldCommand,
+  killAfterMs: number,
+): Promise<void> {
+  const killAt = clock.now() + killAfterMs;
+  while (child.isRunning() && clock.now() < killAt) await sleep(clock, LOOK_EVERY_MS);
+  child.signal("SIGKILL");
+  await child.exited;
 }
 
 /**

@@ -13,13 +13,12 @@ import {
 import type { CliContext } from "../context.ts";
 import { errorLine, HOLD_EXIT, signalExit } from "../exit.ts";
 import { durationText } from "../values.ts";
-import { type HeldCommand, killCommandOnExit, startCommand } from "./child.ts";
+import { awaitGroupEnd, killCommandOnExit, startCommand } from "./child.ts";
 import { type ClaimCalls, type RemoteClaim, takeClaim } from "./claim.ts";
 import { RemoteHold } from "./remote-hold.ts";
 
 /** Milliseconds after SIGTERM until a command that has lost its claim is killed. */
 const KILL_AFTER_MS = 10_000;
-const LOOK_EVERY_MS = 20;
 /** Milliseconds until the next claim after one that no node has confirmed. */
 const AGAIN_MS = 100;
 /** Timeouts of a release in milliseconds. The second is for a claim that has ended or was never certain. */
@@ -172,13 +171,13 @@ async function runCommand(
     const ended = await Promise.race([child.exited, lost]);
     if (typeof ended === "number") {
       // A shell ends at the signal, while its child processes may still finish their work.
-      if (isTerminated) await awaitGroupEnd(context, child);
+      if (isTerminated) await awaitGroupEnd(context.runtime.clock, child, KILL_AFTER_MS);
       return ended;
     }
     const message = `${ended.message}: lost, SIGTERM to the command`;
     context.stderr.write(errorLine(called, new HedgerowError(ended.code, message)));
     child.signal("SIGTERM");
-    await awaitGroupEnd(context, child);
+    await awaitGroupEnd(context.runtime.clock, child, KILL_AFTER_MS);
     return HOLD_EXIT.lost;
   } finally {
     endSignals();
@@ -193,15 +192,4 @@ function serverWords({ server, tokenFile, ca }: ServerChoice): string[] {
     ...(tokenFile ? ["--token-file", tokenFile] : []),
     ...(ca ? ["--ca", ca] : []),
   ];
-}
-
-/** Waits until no process of the command's group is running. Kills the group after KILL_AFTER_MS. */
-async function awaitGroupEnd(
-  { runtime: { clock } }: CliContext,
-  child: HeldCommand,
-): Promise<void> {
-  const killAt = clock.now() + KILL_AFTER_MS;
-  while (child.isRunning() && clock.now() < killAt) await sleep(clock, LOOK_EVERY_MS);
-  child.signal("SIGKILL");
-  await child.exited;
 }

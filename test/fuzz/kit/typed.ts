@@ -36,7 +36,7 @@ export async function specs(): Promise<Map<string, AnyCommandSpec>> {
   const add = async (entries: Readonly<Record<string, Listed | Group>>, before: string) => {
     for (const [word, entry] of Object.entries(entries)) {
       if ("commands" in entry) await add(entry.commands, `${before}${word} `);
-      else found.set(before + word, (await entry.load()).default);
+      if ("load" in entry) found.set(before + word, (await entry.load()).default);
     }
   };
   await add(COMMANDS, "");

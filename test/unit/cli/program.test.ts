@@ -8,9 +8,9 @@ import { cli, cliKit } from "../../kit/cli/cli-kit.ts";
 import { PROGRAM } from "../../kit/cli/process-kit.ts";
 
 const NAMES = Object.entries(COMMANDS).flatMap(([name, entry]) =>
-  "load" in entry
-    ? [name]
-    : [name, ...Object.keys(entry.commands).map((word) => `${name} ${word}`)],
+  "commands" in entry
+    ? [name, ...Object.keys(entry.commands).map((word) => `${name} ${word}`)]
+    : [name],
 );
 
 test("--version and --help end with 0 and use stdout", async () => {

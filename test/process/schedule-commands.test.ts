@@ -1,0 +1,104 @@
+// The commands for schedules, against a real node. Runs by hand stand in for the cron times, which count minutes.
+import { expect, test } from "bun:test";
+import { join } from "node:path";
+import { cli } from "../kit/cli/cli-kit.ts";
+import { isAlive, testFolder } from "../kit/cli/process-kit.ts";
+import { serve, startProcess } from "../kit/cli/serve-kit.ts";
+import { until } from "../kit/wait.ts";
+
+const YEARLY = "0 0 29 2 *";
+
+async function withNode() {
+  const folder = await testFolder();
+  const node = await serve(folder);
+  const server = ["--server", node.url];
+  const call = (...words: string[]) => cli([...words, ...server]);
+  const runs = async () => JSON.parse((await call("schedules", "runs", "job", "--json")).stdout);
+  /** Starts `hedgerow schedule job` for a shell script, and waits until the schedule is listed. */
+  const declare = async (script: string, ...flags: string[]) => {
+    const words = ["schedule", "job", YEARLY, ...flags, ...server, "--", "sh", "-c", script];
+    const worker = startProcess(words, folder);
+    await until("the schedule is listed", async () =>
+      (await call("schedules")).stdout.includes("job"),
+    );
+    return worker;
+  };
+  return { folder, node, call, runs, declare };
+}
+
+test("a command's exit code is the outcome, which the list, the history, the log and the metrics show", async () => {
+  const { node, call, runs, declare } = await withNode();
+  expect(await call("schedules")).toEqual({
+    code: 0,
+    stdout: "",
+    stderr: "there are no schedules\n",
+  });
+  for (const word of ["runs", "run"]) {
+    const unknown = await call("schedules", word, "job");
+    expect([unknown.code, unknown.stderr]).toEqual([1, expect.stringContaining("(not_found)")]);
+  }
+  const script =
+    'echo "$HEDGEROW_RUN_TIME #$HEDGEROW_RUN_ATTEMPT"; test -e ran || { touch ran; exit 3; }';
+  const worker = await declare(script, "--time-zone", "Europe/Berlin");
+
+  const failed = await call("schedules", "run", "job", "--wait");
+  expect([failed.code, failed.stdout]).toEqual([
+    1,
+    expect.stringMatching(/by hand .* failed +exit code 3/),
+  ]);
+  expect((await call("schedules")).stdout).toMatch(
+    /\njob +0 0 29 2 \* +Europe\/Berlin +20\d\d-02-28T23:00:00Z +\S+ +failed +exit code 3\n$/,
+  );
+  expect((await call("schedules", "run", "job", "--wait")).code).toBe(0);
+
+  const history = await runs();
+  expect(history).toMatchObject([
+    { outcome: "ok", error: null, manual: true },
+    { outcome: "failed", node: expect.stringContaining(`/${worker.child.pid}`) },
+  ]);
+  worker.child.kill("SIGTERM");
+  expect(await worker.ended()).toBe(0);
+  expect(worker.stdout).toBe(`${history[1].time} #1\n${history[0].time} #1\n`);
+  expect(worker.stderr).toMatch(
+    /^hedgerow schedule: run of \S+, attempt 1: failed: exit code 3\n$/,
+  );
+  expect(node.process.stderr).toMatch(
+    /requests a run of a schedule +schedule=schedule\/job caller=127.0.0.1/,
+  );
+  const metrics = await (await fetch(`${node.url}/metrics`)).text();
+  expect(metrics).toContain('hedgerow_schedule_runs_total{schedule="job",outcome="failed"} 1');
+});
+
+test("after --timeout the command is ended, and the run is timed_out", async () => {
+  const { call, declare } = await withNode();
+  await declare("sleep 60", "--timeout", "300ms");
+  const { stdout } = await call("schedules", "run", "job", "--wait", "--json");
+  expect(JSON.parse(stdout)).toMatchObject({
+    outcome: "timed_out",
+    error: "not done within 300 ms",
+  });
+});
+
+test.each([
+  ["0s", "interrupted"],
+  ["1m", "ok"],
+])("after SIGTERM with --grace %s a running command is %s", async (grace, outcome) => {
+  const { folder, call, runs, declare } = await withNode();
+  const worker = await declare("echo $$; until test -e end; do sleep 0.05; done", "--grace", grace);
+  await call("schedules", "run", "job");
+  const pid = Number(await until("the command runs", () => worker.stdout));
+  expect((await call("schedules", "run", "job")).stderr).toContain("is running: try again");
+  worker.child.kill("SIGTERM");
+  if (outcome === "ok") await Bun.write(join(folder, "end"), "");
+  expect(await worker.ended()).toBe(0);
+  expect([isAlive(pid), await runs()]).toMatchObject([false, [{ outcome }]]);
+});
+
+test.each([
+  [["job", "nightly", "--", "true"], 2, '"nightly" is not a cron expression'],
+  [["job", YEARLY, "--time-zone", "Berlin", "--", "true"], 2, '"Berlin" is not a time zone'],
+  [["job", YEARLY, "--", "no-such-program"], 127, "no-such-program: no such command"],
+])("schedule %j ends at once with %i", async (words, code, problem) => {
+  const ran = await cli(["schedule", ...words]);
+  expect([ran.code, ran.stderr]).toEqual([code, expect.stringContaining(problem)]);
+});

@@ -12,8 +12,7 @@ interface Setting {
 }
 
 const RAW = "raw TCP frames";
-const COALESCED = "ours, coalesced, mTLS";
-const PLAIN_ROUTE = "ours, not coalesced, mTLS";
+const OURS = "ours, mTLS";
 
 function rpcCase(title: string, setting: Setting, targets: readonly Target[]): Case {
   const between = (name: string, role: Contender["role"], file: string, options: Info = {}) => {
@@ -27,10 +26,8 @@ function rpcCase(title: string, setting: Setting, targets: readonly Target[]): C
     contenders: [
       between(RAW, "limit", "raw-tcp.ts"),
       between("raw TCP frames, each written apart", "peer", "raw-tcp.ts", { apart: true }),
-      between(COALESCED, "ours", "peers.ts", { tls: true, coalesced: true }),
-      between("ours, coalesced, plain text", "ours", "peers.ts", { coalesced: true }),
-      between(PLAIN_ROUTE, "ours", "peers.ts", { tls: true }),
-      between("ours, not coalesced, plain text", "ours", "peers.ts"),
+      between(OURS, "ours", "peers.ts", { tls: true }),
+      between("ours, plain text", "ours", "peers.ts"),
       between("connect-node", "peer", "connect-node.ts"),
       between("grpc-js", "peer", "grpc-js.ts"),
     ],
@@ -41,12 +38,9 @@ function rpcCase(title: string, setting: Setting, targets: readonly Target[]): C
 export const benchmark: Benchmark = {
   summary: "unary echo of 64 B between two processes",
   cases: [
-    rpcCase("64 callers", { callers: 64 }, [
-      atLeastOf(COALESCED, 0.4, RAW),
-      atLeastOf(PLAIN_ROUTE, 0.09, RAW),
-    ]),
+    rpcCase("64 callers", { callers: 64 }, [atLeastOf(OURS, 0.3, RAW)]),
     rpcCase("1 caller, both processes on one core", { callers: 1, core: sharedCore }, [
-      atLeastOf(COALESCED, 0.2, RAW),
+      atLeastOf(OURS, 0.5, RAW),
     ]),
   ],
 };

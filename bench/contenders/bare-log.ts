@@ -58,10 +58,10 @@ if (import.meta.main) {
         await log.append(`${key} ${id} ${value}\n`);
         return { timestamp: Date.now() * 1000 };
       };
-      return servePeers([serve(append, put)], true, [append]);
+      return servePeers([serve(append, put)], true);
     },
     client: async (server) => {
-      const peers = peersFrom(server, [append]);
+      const peers = peersFrom(server);
       const key = keysFor(server);
       return (n) =>
         peers.unary(`127.0.0.1:${server.port}`, append, { key: key(n), value: VALUE, id: `${n}` });

@@ -177,7 +177,7 @@ if (import.meta.main) {
         await log.put(key);
         return { timestamp: Date.now() * 1000 };
       };
-      return servePeers([serve(append, put)], true, [append]);
+      return servePeers([serve(append, put)], true);
     },
     client: callOf,
   });

@@ -1,4 +1,4 @@
-// Hedgerow's own RPC between nodes: the Connect protocol, with and without TLS, with and without batches.
+// Hedgerow's own RPC between nodes: calls on a link, with and without TLS.
 import { PeerService } from "../../src/gen/hedgerow/v1/peer_pb.ts";
 import { silentLogger } from "../../src/observe/logger.ts";
 import { ClusterId } from "../../src/peers/cluster-id.ts";
@@ -28,7 +28,6 @@ export function makeTls(): { server: TlsMaterial; client: TlsMaterial } {
 export function servePeers(
   routes: readonly PeerRoute[],
   tls: boolean,
-  batched: readonly PeerRoute["method"][],
   streamRoutes: readonly StreamRoute[] = [],
 ): Info {
   const material = tls ? makeTls() : null;
@@ -40,21 +39,19 @@ export function servePeers(
     tls: material?.server ?? null,
     routes,
     streamRoutes,
-    batched,
     cluster: new ClusterId(LABEL),
   });
   const { key, cert, ca } = material?.client ?? { key: "", cert: "", ca: [""] };
   return { port: listener.port, key, cert, ca: ca[0] ?? "" };
 }
 
-/** The calling side. Calls of the `batched` methods may share requests. */
-export function peersFrom(server: Info, batched: readonly PeerRoute["method"][]): Peers {
+/** The calling side. */
+export function peersFrom(server: Info): Peers {
   const { key, cert, ca } = server;
   const tls = key === "" ? null : { key: String(key), cert: String(cert), ca: [String(ca)] };
   return connectPeers({
     clock: systemClock(),
     tls: () => tls,
-    batched,
     cluster: new ClusterId(LABEL),
   });
 }
@@ -63,13 +60,12 @@ const { deliver } = PeerService.method;
 
 if (import.meta.main) {
   await playRole({
-    server: async ({ tls, coalesced }) => {
+    server: async ({ tls }) => {
       const echo = serve(deliver, async ({ data }) => ({ data }));
-      const batched = coalesced === true ? [deliver] : [];
-      return { ...servePeers([echo], tls === true, batched), coalesced: coalesced === true };
+      return servePeers([echo], tls === true);
     },
     client: async (server) => {
-      const peers = peersFrom(server, server.coalesced ? [deliver] : []);
+      const peers = peersFrom(server);
       const data = new Uint8Array(64);
       return () => peers.unary(`127.0.0.1:${server.port}`, deliver, { data });
     },

@@ -21,9 +21,9 @@ const route = serveStream(KIND, ({ metadata: { bytes, seconds } }, input) =>
 );
 
 await playRole({
-  server: async ({ tls }) => servePeers([], tls === true, [], [route]),
+  server: async ({ tls }) => servePeers([], tls === true, [route]),
   load: async (server) => {
-    const peers = peersFrom(server, []);
+    const peers = peersFrom(server);
     const open = (metadata: Record<string, string>, input: AsyncIterable<Uint8Array> | []) =>
       peers.stream(`127.0.0.1:${server.port}`, KIND, { metadata }, input);
     const client = {

@@ -8,12 +8,6 @@ import type { PeerRoute } from "../rpc/port.ts";
 // Rules for the requests of other nodes. Their handlers are the `routes` of each part of a node.
 
 /**
- * Methods that travel in batches. A batch is answered when its slowest call has ended, and appends end with the same
- * commits. A ping in a batch would wait for the store.
- */
-export const BATCHED_METHODS: readonly DescMethodUnary[] = [PeerService.method.append];
-
-/**
  * Calls on behalf of users that cause work on other nodes, so their number is limited. Renewals of leases, locks and
  * permits are never limited.
  */

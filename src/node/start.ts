@@ -3,14 +3,13 @@ import type { Tracer } from "../observe/tracer.ts";
 import { CallGate } from "../flow/call-gate.ts";
 import { openCredentials } from "../tls/credentials.ts";
 import type { PeerEndpoint } from "../peers/endpoint.ts";
-import { ownerFetches } from "../peers/fetch-budget.ts";
 import { callBytesFor } from "../rpc/limits.ts";
 import type { Isolation } from "../peers/isolation.ts";
 import { connectPeers } from "../peers/peer-clients.ts";
 import { Operation } from "../runtime/operation.ts";
 import { processLimits } from "../runtime/process-limits.ts";
 import type { CallOptions, Runtime } from "../runtime/runtime.ts";
-import { fetchLimit, systemRuntime } from "../runtime/system.ts";
+import { systemRuntime } from "../runtime/system.ts";
 import { systemScratch } from "../runtime/system-scratch.ts";
 import { resolveAll } from "./address.ts";
 import * as given from "./arguments.ts";
@@ -23,7 +22,7 @@ import { NodeRoute } from "./node-route.ts";
 import { openNodeStore } from "./node-store.ts";
 import { ProcessNode } from "./process-nodes.ts";
 import { checkSpillDir, warnOfMemory } from "./spill-room.ts";
-import { BATCHED_METHODS, limitedRoutes } from "./routes.ts";
+import { limitedRoutes } from "./routes.ts";
 import { openTracer, tracedRoutes, tracedStreamRoutes } from "./tracing.ts";
 import { findAddress, openTo } from "./transport.ts";
 
@@ -80,7 +79,6 @@ export async function startNode<N extends { stop(): Promise<void> }>(
   opening.defer(() => credentials.close());
   /** Options for both requests to other nodes and requests from them. */
   const shared = {
-    batched: BATCHED_METHODS,
     cluster,
     traffic: counts.traffic,
     streamLimits: limits,
@@ -94,7 +92,6 @@ export async function startNode<N extends { stop(): Promise<void> }>(
     clock: runtime.clock,
     tls,
     network,
-    ownerFetches: ownerFetches(fetchLimit()),
   });
   opening.defer(() => peers.close());
   let node: N | null = null;

@@ -47,6 +47,8 @@ export class ClusterId {
   readonly #headers: Record<string, string> = {};
   /** Addresses whose nodes replied for another cluster, and the time of that reply. */
   readonly #foreign = new RecentMap<Address, number>(MAX_FOREIGN);
+  /** `#headers` and the store's servers; null after a change of `#headers`. */
+  #current: Readonly<Record<string, string>> | null = null;
   #readAt = Number.NEGATIVE_INFINITY;
 
   /** Without a label, requests with any label are accepted. `source` is null for nodes without a store. */
@@ -58,10 +60,16 @@ export class ClusterId {
     if (label !== undefined) this.#headers[LABEL_HEADER] = encodeURIComponent(label);
   }
 
-  /** Headers for every request. */
+  /** Headers for every request. Returns the same object until they change. */
   get headers(): Readonly<Record<string, string>> {
     const servers = this.source?.servers?.text;
-    return servers === undefined ? this.#headers : { ...this.#headers, [SERVERS_HEADER]: servers };
+    if (this.#current === null || this.#current[SERVERS_HEADER] !== servers) {
+      this.#current = {
+        ...this.#headers,
+        ...(servers !== undefined && { [SERVERS_HEADER]: servers }),
+      };
+    }
+    return this.#current;
   }
 
   /** Reads the database's identity. Throws the store's errors. */
@@ -74,6 +82,7 @@ export class ClusterId {
     const id = idOf(await identity());
     if (servers?.isIdentityComplete !== false) this.#headers[ID_HEADER] = id;
     if (servers !== undefined) this.#headers[BASIC_ID_HEADER] = idOf(servers.basicIdentity);
+    this.#current = null;
   }
 
   /**

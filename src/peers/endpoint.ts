@@ -1,24 +1,23 @@
-import type { DescMethodUnary } from "@bufbuild/protobuf";
 import { HedgerowError } from "../errors.ts";
+import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { peerPathOf } from "../rpc/base-route.ts";
-import { batchRoute } from "./batch.ts";
+import { batchRoute } from "./released/batch.ts";
 import { ClusterId } from "./cluster-id.ts";
 import { errorResponse } from "../rpc/errors.ts";
 import type { Isolation } from "./isolation.ts";
 import type { PeerRoute, StreamRoute } from "../rpc/port.ts";
 import { type IdleControl, noSuchRoute, unaryRoutes } from "../rpc/server.ts";
 import type { StreamLimits } from "./link/limits.ts";
-import { StreamServer } from "./link/server.ts";
+import { LinkServer } from "./link/server.ts";
+import { MAX_CALL_BYTES } from "../rpc/limits.ts";
 import { Traffic } from "../rpc/traffic.ts";
 
 export interface EndpointOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly routes: readonly PeerRoute[];
-  /** Methods that peers may call in batches. Default: none. */
-  readonly batched?: readonly DescMethodUnary[] | undefined;
   /** Requests from other clusters are rejected. Default: all requests are accepted. */
   readonly cluster?: ClusterId | undefined;
   /** Routes for streams from other nodes. Default: none. */
@@ -38,19 +37,23 @@ export const NO_IDLE_LIMIT: IdleControl = { timeout() {} };
 /**
  * Serves requests from peers, which arrive at a listener, through another server or within the process.
  *
- * `ClusterId` first rejects requests of other clusters. Single calls and batches then go to the unary routes, and links
- * to the `StreamServer`.
+ * `ClusterId` first rejects requests of other clusters. Links then go to the `LinkServer`. Contacts, and the calls and
+ * batches of nodes without links, go to the unary routes.
  */
 export class PeerEndpoint {
-  readonly #answer: (request: Request, server: IdleControl) => Response | Promise<Response>;
-  readonly #streams: StreamServer;
+  readonly #answer: (
+    request: Request,
+    server: IdleControl,
+    isGuest: boolean,
+  ) => Response | Promise<Response>;
+  readonly #links: LinkServer;
   readonly #cluster: ClusterId;
   #stopped = false;
 
   constructor(private readonly options: EndpointOptions) {
-    const { clock, logger, routes, batched = [], traffic = new Traffic() } = options;
+    const { clock, logger, routes, traffic = new Traffic() } = options;
     const shared = { clock, logger, traffic };
-    const inBatches = routes.filter(({ method }) => batched.includes(method));
+    const inBatches = routes.filter(({ method }) => method === PeerService.method.append);
     const unary = unaryRoutes({
       ...shared,
       routes,
@@ -59,42 +62,70 @@ export class PeerEndpoint {
       ...(options.maxCallBytes !== undefined && { maxBytes: options.maxCallBytes }),
     });
     const { streamRoutes = [], streamLimits: limits, isolation } = options;
-    const streams = new StreamServer({ ...shared, routes: streamRoutes, limits, isolation });
-    this.#streams = streams;
     const cluster = options.cluster ?? new ClusterId();
     this.#cluster = cluster;
-    this.#answer = (request, server) => {
+    const { maxCallBytes = MAX_CALL_BYTES } = options;
+    const links = new LinkServer({
+      ...shared,
+      cluster,
+      routes,
+      streamRoutes,
+      limits,
+      maxCallBytes,
+      isolation,
+    });
+    this.#links = links;
+    this.#answer = (request, server, isGuest) => {
       const refusal = cluster.refusal(request);
       if (refusal !== null) {
         traffic.strangers++;
         return errorResponse(refusal);
       }
-      return unary(request, server) ?? streams.handle(request, server) ?? noSuchRoute(request);
+      return (
+        unary(request, server) ?? links.handle(request, server, isGuest) ?? noSuchRoute(request)
+      );
     };
   }
 
-  readonly fetch = async (
+  /** Serves a request that a server of the program has received. */
+  readonly fetch = (request: Request, server: IdleControl = NO_IDLE_LIMIT): Promise<Response> =>
+    this.#serve(request, server, true);
+
+  /** Serves a request whose body may have any size. */
+  readonly fetchUnlimited = (
     request: Request,
     server: IdleControl = NO_IDLE_LIMIT,
-  ): Promise<Response> => {
+  ): Promise<Response> => this.#serve(request, server, false);
+
+  async #serve(request: Request, server: IdleControl, isGuest: boolean): Promise<Response> {
     const isolated = this.options.isolation?.refusal() ?? null;
     if (isolated !== null) return errorResponse(await isolated);
     const verified = this.#stopped ? null : this.#cluster.verify(request.headers);
     if (verified !== null) await verified;
     const reply = this.#stopped
       ? errorResponse(new HedgerowError("stopped", "the node has stopped"))
-      : await this.#answer(request, server);
+      : await this.#answer(request, server, isGuest);
     return this.#cluster.mark(reply);
-  };
+  }
 
-  /** Ends all streams. Calls in progress continue. */
-  endStreams(): void {
-    this.#streams.stop();
+  /** Asks all callers to open new links. */
+  retireLinks(): void {
+    this.#links.retireLinks();
+  }
+
+  /** Ends all streams, and closes each link after its calls in progress. */
+  drainLinks(): void {
+    this.#links.stop();
+  }
+
+  /** Fails the calls on links whose handlers still run. */
+  failCalls(error: HedgerowError): void {
+    this.#links.failCalls(error);
   }
 
   /** Ends all streams, and rejects later requests with `stopped`. */
   stop(): void {
     this.#stopped = true;
-    this.endStreams();
+    this.drainLinks();
   }
 }

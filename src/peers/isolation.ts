@@ -30,14 +30,11 @@ export class Isolation {
   guard(session: RequestSender): RequestSender {
     return {
       room: session.room,
-      fetch: async (path, init) => {
+      send: async (path, request) => {
         this.#cut.signal.throwIfAborted();
-        return session.fetch(path, init);
-      },
-      stream: async (path, request) => {
-        this.#cut.signal.throwIfAborted();
+        if (request.body instanceof Uint8Array) return session.send(path, request);
         const signal = AbortSignal.any([request.signal, this.#cut.signal]);
-        return session.stream(path, { ...request, signal });
+        return session.send(path, { ...request, signal });
       },
       close: () => session.close(),
       closeIfSilent: (sentAt) => session.closeIfSilent(sentAt),

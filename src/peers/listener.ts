@@ -34,7 +34,7 @@ export class PeerListener {
       host,
       port,
       tls: tls === null ? undefined : serverTls(tls),
-      fetch: this.endpoint.fetch,
+      fetch: this.endpoint.fetchUnlimited,
     });
     this.port = this.#server.port;
   }
@@ -42,12 +42,13 @@ export class PeerListener {
   /** See `RenewableServer.renew`. */
   renew(tls: TlsMaterial): void {
     this.#server.renew(serverTls(tls));
+    this.endpoint.retireLinks();
   }
 
   /** Rejects new calls and ends streams. Aborts calls that are still in progress after `graceMs`. Idempotent. */
   stop(): Promise<void> {
     const { runtime, graceMs = DEFAULT_GRACE_MS } = this.options;
-    this.endpoint.endStreams();
+    this.endpoint.drainLinks();
     return this.#server.stop(runtime.clock, graceMs);
   }
 }

@@ -3,9 +3,10 @@ import { Operation, sleep } from "../runtime/operation.ts";
 import { PEER_BASE } from "../rpc/base-route.ts";
 import type { PeerEndpoint } from "./endpoint.ts";
 import type { Address } from "../rpc/port.ts";
-import type { RequestSender, SessionContext } from "./peer-session.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import type { RequestSender } from "./peer-session.ts";
 import { copyOf } from "./link/frames.ts";
-import type { DuplexRequest } from "./link/over-socket.ts";
+import type { BodySource, HttpRequest } from "./http1.ts";
 
 /** Made by `memoryNetwork`. */
 export interface MemoryNetwork {
@@ -58,13 +59,15 @@ export class ProcessNetwork implements MemoryNetwork {
       if (closed.signal.aborted) return;
       this.#listening.delete(address);
       endpoint.stop();
-      closed.abort(new HedgerowError("outcome_unknown", `the connection to ${address} was closed`));
+      const error = new HedgerowError("outcome_unknown", `the connection to ${address} was closed`);
+      endpoint.failCalls(error);
+      closed.abort(error);
     };
   }
 
   /** A session with the node at an address. The node may start later. */
-  session(address: Address, context: SessionContext): RequestSender {
-    return new MemorySession(address, context, () => this.#listening.get(address));
+  session(address: Address, clock: Clock): RequestSender {
+    return new MemorySession(address, clock, () => this.#listening.get(address));
   }
 }
 
@@ -73,45 +76,40 @@ class MemorySession implements RequestSender {
 
   constructor(
     private readonly address: Address,
-    private readonly context: SessionContext,
+    private readonly clock: Clock,
     private readonly find: () => Listening | undefined,
   ) {}
 
-  async fetch(path: string, init: BunFetchRequestInit): Promise<Response> {
-    const { clock } = this.context;
+  /** Copies all data, since both sides reuse their memory. */
+  async send(path: string, { headers, body, signal, answered }: HttpRequest): Promise<void> {
+    const { clock } = this;
     // Waits for the event loop in each direction. Otherwise a caller in a tight loop would block all timers.
     await sleep(clock, 0);
-    init.signal?.throwIfAborted();
+    signal.throwIfAborted();
     const there = this.find();
     if (there === undefined) {
       throw new HedgerowError("unavailable", `${this.address} cannot be reached: no node is there`);
     }
+    const sent = body instanceof Uint8Array ? new Uint8Array(body) : this.#streamOf(body);
+    const init = { method: "POST", headers, body: sent, duplex: "half", signal } as const;
     const request = new Request(`http://${this.address}${PEER_BASE}${path}`, init);
-    const caller = { signal: init.signal ?? undefined };
-    using operation = new Operation(clock, "a request", caller, Infinity, there.closed.signal);
-    const response = await operation.race(there.endpoint.fetch(request));
+    using operation = new Operation(clock, "a request", { signal }, Infinity, there.closed.signal);
+    const response = await operation.race(there.endpoint.fetchUnlimited(request));
     await sleep(clock, 0);
-    return response;
+    const receive = answered(response.status, response.headers);
+    if (body instanceof Uint8Array) receive(await response.bytes());
+    else for await (const bytes of response.body ?? []) receive(new Uint8Array(bytes));
   }
 
-  /** Copies all data, since both sides reuse their memory. */
-  async stream(path: string, request: DuplexRequest): Promise<void> {
-    const body = new ReadableStream<Uint8Array>(
-      {
-        async pull(controller) {
-          const next = await request.next();
-          if (next === null) controller.close();
-          else controller.enqueue(copyOf(next));
-        },
-      },
-      { highWaterMark: 0 },
-    );
-    const { headers, signal } = request;
-    const init = { method: "POST", headers, body, duplex: "half", signal } as const;
-    const response = await this.fetch(path, init);
-    request.answered(response.status, response.headers);
-    if (response.body === null) return;
-    for await (const bytes of response.body) request.receive(bytes.slice());
+  #streamOf(source: BodySource): ReadableStream<Uint8Array> {
+    const pull = async (controller: ReadableStreamDefaultController<Uint8Array>) => {
+      await source.ready;
+      await sleep(this.clock, 0);
+      const next = await source.next();
+      if (next === null) controller.close();
+      else controller.enqueue(copyOf(next));
+    };
+    return new ReadableStream({ pull }, { highWaterMark: 0 });
   }
 
   close(): void {}

@@ -5,16 +5,10 @@ import type {
   MessageShape,
 } from "@bufbuild/protobuf";
 import { HedgerowError, messageOf } from "../errors.ts";
-import type { CallOptions, Clock } from "../runtime/runtime.ts";
-import { Call, type CallTarget, canceled } from "./calls.ts";
-import { ClusterId } from "./cluster-id.ts";
-import { encode } from "../rpc/codec.ts";
 import { Deadlines } from "../flow/deadlines.ts";
-import type { Isolation } from "./isolation.ts";
-import { laneOf, RequestSlots, slotLimits } from "./lanes.ts";
+import { GossipService } from "../gen/hedgerow/v1/gossip_pb.ts";
+import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import { DEFAULT_TIMEOUT_MS, MAX_CALL_BYTES, MAX_TIMEOUT_MS } from "../rpc/limits.ts";
-import type { ProcessNetwork } from "./memory-network.ts";
-import { Peer, type PeerContext } from "./peer.ts";
 import type {
   Address,
   Peers,
@@ -24,17 +18,31 @@ import type {
   StreamKind,
 } from "../rpc/port.ts";
 import { pathOf } from "../rpc/server.ts";
-import { PeerSession, type SessionContext } from "./peer-session.ts";
-import type { StreamLimits } from "./link/limits.ts";
-import type { TlsMaterial } from "../tls/tls.ts";
 import { Traffic } from "../rpc/traffic.ts";
+import { sleep } from "../runtime/operation.ts";
+import type { CallOptions, Clock } from "../runtime/runtime.ts";
+import type { TlsMaterial } from "../tls/tls.ts";
+import { Call, type Callee, type CallTarget, canceledError, encodeCallMessage } from "./call.ts";
+import { ClusterId } from "./cluster-id.ts";
+import { IdleConnections } from "./idle-connections.ts";
+import type { Isolation } from "./isolation.ts";
+import { requestTooLargeError } from "./link/calls.ts";
+import { ClientLink, type LinkContext, type LinkOwner } from "./link/client.ts";
+import type { CallMessage } from "./link/frames.ts";
+import { SMALL_CALL_BYTES, type StreamLimits } from "./link/limits.ts";
+import type { ProcessNetwork } from "./memory-network.ts";
+import {
+  PeerSession,
+  RENEWAL_MS,
+  type RequestSender,
+  type SessionContext,
+} from "./peer-session.ts";
+import { UnaryCalls } from "./unary-calls.ts";
 
 export interface PeersOptions {
   readonly clock: Clock;
-  /** Called before each request, since the certificate may have been renewed. null: plain text. */
+  /** Called before each call, since the certificate may have been renewed. null: plain text. */
   readonly tls: () => TlsMaterial | null;
-  /** Methods whose calls may share a request. The peers' listeners must accept them in batches. Default: none. */
-  readonly batched?: Iterable<DescMethodUnary>;
   /** Sent with every request. Replies from other clusters are rejected. Default: a cluster without a label. */
   readonly cluster?: ClusterId | undefined;
   /** Counts the calls. Default: not counted. */
@@ -42,8 +50,6 @@ export interface PeersOptions {
   readonly streamLimits?: StreamLimits | undefined;
   /** Maximum bytes of a request, and of a reply. Default 4 MiB + 64 KiB. */
   readonly maxCallBytes?: number | undefined;
-  /** Additional requests for messages to owners: see fetch-budget.ts. Default 0. */
-  readonly ownerFetches?: number | undefined;
   /** Replaces sockets. Default: none. */
   readonly network?: ProcessNetwork | undefined;
   /** Fails calls while the node is cut off. Default: it never is. */
@@ -58,42 +64,36 @@ export function connectPeers(options: PeersOptions): PeerClients {
 const ADDRESS = /^[^\s/?#@\\]+:\d{1,5}$/;
 /** Maximum known addresses. Beyond this, idle ones are forgotten. */
 const MAX_PEERS = 1024;
+/** Milliseconds until a node without links is asked for one again, since an update may have replaced it. */
+const FALLBACK_MS = 60_000;
 
 /**
  * The calls and streams of this node to all other nodes.
  *
- * Each address has a `Peer`. A call waits in one of the peer's lanes until the node's `RequestSlots` allow a request. A
- * `PeerRequest` then sends the call, alone or in a batch, over the peer's `PeerSession`. Streams to a peer share a
- * `ClientLink`. `PeerEndpoint` is the other side.
+ * Each address has a `Peer`, which chooses the way of each `Call`: a `ClientLink`, or a request of `UnaryCalls`. Both
+ * connect through the peer's `PeerSession`. `PeerEndpoint` is the other side.
  */
 export class PeerClients implements Peers {
   readonly #peers = new Map<Address, Peer>();
-  /** Forgotten peers with calls in progress. They are few, since each call holds a request slot. */
+  /** Forgotten peers with calls in progress. */
   readonly #retired = new Set<Peer>();
   readonly #targets = new Map<DescMethodUnary, CallTarget>();
   readonly #context: PeerContext;
-  readonly #traffic: Traffic;
   #closed = false;
 
   constructor(private readonly options: PeersOptions) {
     const { clock, tls, streamLimits, maxCallBytes = MAX_CALL_BYTES } = options;
-    const session: SessionContext = { clock, tls };
-    this.#traffic = options.traffic ?? new Traffic();
     this.#context = {
-      traffic: this.#traffic,
-      ...session,
+      clock,
+      tls,
+      traffic: options.traffic ?? new Traffic(),
       cluster: options.cluster ?? new ClusterId(),
       streamLimits,
       maxCallBytes,
-      open: (address) => {
-        const open =
-          options.network?.session(address, session) ?? new PeerSession(address, session);
-        return options.isolation?.guard(open) ?? open;
-      },
       deadlines: new Deadlines(clock),
-      slots: new RequestSlots(slotLimits(options.ownerFetches)),
+      idleLinks: new IdleConnections(clock),
+      idleSockets: new IdleConnections(clock),
     };
-    for (const desc of options.batched ?? []) this.#addTarget(desc, true);
   }
 
   /** Default timeout 10 s, maximum one hour. */
@@ -104,24 +104,12 @@ export class PeerClients implements Peers {
     { timeoutMs: wanted, signal }: CallOptions = {},
   ): Promise<MessageShape<O>> {
     return new Promise((resolve, reject) => {
-      const target = this.#targets.get(method) ?? this.#addTarget(method, false);
+      const target = this.#targets.get(method) ?? this.#addTarget(method);
       const peer = this.#peerAt(to);
-      if (signal?.aborted) throw canceled(`${method.name} to ${to}`, signal);
+      if (signal?.aborted) throw canceledError(`${method.name} to ${to}`, signal);
       const timeoutMs = Math.min(wanted ?? DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS);
-      const settings = {
-        target,
-        request: encodeRequest(method.input, request, this.#context.maxCallBytes),
-        deadline: this.options.clock.now() + timeoutMs,
-        timeoutMs,
-        signal,
-        peer: to,
-        deadlines: this.#context.deadlines,
-      };
-      const done = (reply: unknown) => {
-        peer.answeredAt = this.options.clock.now();
-        resolve(reply as MessageShape<O>);
-      };
-      peer.add(new Call(settings, done, reject));
+      const message = encodeRequest(method.input, request, this.#context.maxCallBytes);
+      peer.send(new Call(peer, target, message, timeoutMs, signal, resolve, reject));
     });
   }
 
@@ -168,7 +156,7 @@ export class PeerClients implements Peers {
       throw new HedgerowError("invalid_argument", `${address} is not an address: give host:port`);
     }
     if (this.#peers.size >= MAX_PEERS) this.#retireIdle();
-    const peer = new Peer(address, this.#context);
+    const peer = new Peer(address, this.#openSession(address), this.#context);
     this.#peers.set(address, peer);
     return peer;
   }
@@ -184,19 +172,159 @@ export class PeerClients implements Peers {
     for (const peer of this.#peers.values()) if (peer.idle) this.#retire(peer, "the peer is idle");
   }
 
-  #addTarget(desc: DescMethodUnary, batched: boolean): CallTarget {
-    const path = pathOf(desc);
-    const name = new TextEncoder().encode(path.slice(1));
-    const traffic = this.#traffic.asked(desc);
+  #openSession(address: Address): RequestSender {
+    const { network, isolation, clock } = this.options;
+    const session = network?.session(address, clock) ?? new PeerSession(address, this.#context);
+    return isolation?.guard(session) ?? session;
+  }
+
+  #addTarget(desc: DescMethodUnary): CallTarget {
+    // Probes and announcements go to every member in turn, so a link would rarely be used twice.
+    const isContact =
+      desc.parent.typeName === GossipService.typeName || desc === PeerService.method.announce;
     const target = {
       desc,
-      path,
-      name,
-      lane: laneOf(desc, batched, this.options.ownerFetches),
-      traffic,
+      path: pathOf(desc),
+      isContact,
+      traffic: this.#context.traffic.asked(desc),
     };
     this.#targets.set(desc, target);
     return target;
+  }
+}
+
+/** Data that all peers of a node share. */
+interface PeerContext extends SessionContext, LinkContext {
+  readonly deadlines: Deadlines;
+}
+
+/** `calls` takes small requests. `bulk` takes streams and large requests. `carry` takes the streams to a node without links. */
+type LinkPurpose = "calls" | "bulk" | "carry";
+
+/** A link, and the credentials with which it was opened. */
+interface CurrentLink {
+  readonly client: ClientLink;
+  readonly material: TlsMaterial | null;
+  readonly clusterHeaders: object;
+}
+
+/** One other node. Each of its links is opened when it is needed. */
+class Peer implements Callee, LinkOwner {
+  readonly clock: Clock;
+  readonly deadlines: Deadlines;
+  answeredAt = Number.NEGATIVE_INFINITY;
+  readonly #unary: UnaryCalls;
+  /** The links for new calls and streams. `#links` also has the retired ones. */
+  readonly #current: Record<LinkPurpose, CurrentLink | null> = {
+    calls: null,
+    bulk: null,
+    carry: null,
+  };
+  readonly #links = new Set<ClientLink>();
+  /** Until this time the peer counts as a node without links; null: it has links. */
+  #fallbackUntil: number | null = null;
+  /** Set when the peer is retired or closed. */
+  #endError: HedgerowError | null = null;
+
+  constructor(
+    readonly address: Address,
+    private readonly session: RequestSender,
+    private readonly context: PeerContext,
+  ) {
+    this.clock = context.clock;
+    this.deadlines = context.deadlines;
+    this.#unary = new UnaryCalls(address, session, context);
+  }
+
+  get idle(): boolean {
+    return this.#unary.idle && this.#links.values().every(({ link }) => link.idle);
+  }
+
+  send(call: Call): void {
+    if (call.target.isContact || this.#lacksLinks) {
+      this.#unary.add(call);
+      return;
+    }
+    this.#link(call.request.length > SMALL_CALL_BYTES ? "bulk" : "calls").calls?.add(call);
+  }
+
+  /** See `Peers.stream`. */
+  async stream<H extends DescMessage>(
+    kind: StreamKind<H>,
+    opening: MessageInitShape<H>,
+    input: PeerStreamInput,
+    options: StreamCallOptions,
+  ): Promise<Received> {
+    const open = async (): Promise<Received> => {
+      if (this.#endError !== null) throw this.#endError;
+      const purpose = this.#lacksLinks ? "carry" : "bulk";
+      try {
+        return await this.#link(purpose).link.open(kind, opening, input, options);
+      } catch (error) {
+        const isUnknown = HedgerowError.is(error, "not_supported", "not_found");
+        if (purpose === "bulk" && isUnknown && this.#lacksLinks) return open();
+        throw error;
+      }
+    };
+    try {
+      return await open();
+    } catch (error) {
+      if (!HedgerowError.is(error, "unavailable")) throw error;
+      await sleep(this.clock, RENEWAL_MS, options.signal); // the peer may have closed the link, or its port briefly
+      return open();
+    }
+  }
+
+  onLinkUnknown(): void {
+    this.#fallbackUntil = this.clock.now() + FALLBACK_MS;
+  }
+
+  /** Fails waiting calls with `error`, and ends streams. Resolves when the calls in progress have ended. */
+  async retire(error: HedgerowError): Promise<void> {
+    this.#end(error);
+    const streamError = new HedgerowError("outcome_unknown", error.message);
+    for (const link of this.#links) link.retire(streamError, error);
+    await Promise.all([this.#unary.ended, ...this.#links.values().map(({ ended }) => ended)]);
+  }
+
+  /**
+   * Fails waiting calls and streams with `error`, and calls in progress with `outcome_unknown`. Closes the connections.
+   * Resolves when the other node has been informed of the streams' end.
+   */
+  async close(error: HedgerowError): Promise<void> {
+    this.#end(error);
+    this.#unary.cut();
+    for (const { link } of this.#links) link.close(error);
+    await Promise.all(this.#links.values().map(({ ended }) => ended));
+  }
+
+  #end(error: HedgerowError): void {
+    this.#endError = error;
+    this.#unary.failWaiting(error);
+    this.session.close();
+  }
+
+  get #lacksLinks(): boolean {
+    return this.#fallbackUntil !== null && this.clock.now() < this.#fallbackUntil;
+  }
+
+  /** Returns a link with the current certificate and cluster id. */
+  #link(purpose: LinkPurpose): ClientLink {
+    const material = this.context.tls();
+    const clusterHeaders = this.context.cluster.headers;
+    const known = this.#current[purpose];
+    const isCurrent = known?.material === material && known.clusterHeaders === clusterHeaders;
+    if (isCurrent && !known.client.link.isRetired) return known.client;
+    known?.client.link.retire();
+    const owner = purpose === "carry" ? null : this;
+    const client = new ClientLink(this.address, this.session, this.context, owner);
+    this.#current[purpose] = { client, material, clusterHeaders };
+    this.#links.add(client);
+    void client.ended.then(() => {
+      this.#links.delete(client);
+      if (this.#current[purpose]?.client === client) this.#current[purpose] = null;
+    });
+    return client;
   }
 }
 
@@ -204,15 +332,13 @@ function encodeRequest<I extends DescMessage>(
   input: I,
   request: MessageInitShape<I>,
   maxBytes: number,
-): Uint8Array<ArrayBuffer> {
-  let bytes: Uint8Array<ArrayBuffer>;
+): CallMessage {
+  let message: CallMessage;
   try {
-    bytes = encode(input, request);
+    message = encodeCallMessage(input, request);
   } catch (cause) {
     throw new HedgerowError("invalid_argument", `${input.name}: ${messageOf(cause)}`, { cause });
   }
-  if (bytes.length > maxBytes) {
-    throw new HedgerowError("too_large", `the request is over ${maxBytes} bytes: shorten it`);
-  }
-  return bytes;
+  if (message.length > maxBytes) throw requestTooLargeError(maxBytes);
+  return message;
 }

@@ -1,49 +1,46 @@
-import { sleep } from "../runtime/operation.ts";
-import type { Clock } from "../runtime/runtime.ts";
 import { PEER_BASE } from "../rpc/base-route.ts";
 import { refusedConnection } from "../rpc/errors.ts";
 import type { Address } from "../rpc/port.ts";
-import { CHUNK_ROOM, type DuplexRequest, sendOverSocket } from "./link/over-socket.ts";
-import { clientTls, type TlsMaterial } from "../tls/tls.ts";
+import { sleep } from "../runtime/operation.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import type { TlsMaterial } from "../tls/tls.ts";
+import { CHUNK_ROOM, Http1Connection, type HttpRequest } from "./http1.ts";
+import type { IdleConnections } from "./idle-connections.ts";
+import { SILENCE_MS } from "./link/limits.ts";
 
-/** Seconds after which a client closes an idle connection. The server's IDLE_SECONDS (bind.ts) are longer. */
-const KEEP_ALIVE_SECONDS = 60;
-/** Maximum former sessions that are closed again, since connections may return to them. */
-const MAX_CLOSED = 4;
-/** Milliseconds without a response after which a connection may be broken. */
-const SILENCE_MS = 100;
 /** A peer closes its port for less than this to renew its certificate. */
 export const RENEWAL_MS = 25;
 
+/** Data that all sessions of a node share. */
 export interface SessionContext {
   readonly clock: Clock;
   readonly tls: () => TlsMaterial | null;
+  readonly idleSockets: IdleConnections;
 }
 
 /** Sends requests to one peer. */
 export interface RequestSender {
-  /** Sends one request. `path` is as `pathOf` returns it. */
-  fetch(path: string, init: BunFetchRequestInit): Promise<Response>;
   /** Bytes that a request leaves free before each piece of its body. */
   readonly room: number;
-  /** Resolves at the end of the response. */
-  stream(path: string, request: DuplexRequest): Promise<void>;
-  /** Closes idle connections. Connections in use close with the next `close` after their last request. */
+  /** Resolves at the end of the response. `path` is as `pathOf` returns it. */
+  send(path: string, request: HttpRequest): Promise<void>;
+  /** Closes idle connections. Connections in use close after their request. */
   close(): void;
   /**
    * Called when a request that was sent at `sentAt` is canceled without a response. If no other response has arrived
-   * since then, the connection may be broken, as after a partition. The next request then opens a new one.
+   * since then, the connections may be broken, as after a partition. The next request then opens a new one.
    */
   closeIfSilent(sentAt: number): void;
 }
 
-/** The connections to one peer. Each request uses the current certificate. */
+/** The connections to one peer. Each request uses the current certificate. Unary requests reuse connections. */
 export class PeerSession implements RequestSender {
   readonly room = CHUNK_ROOM;
-  #material: TlsMaterial | null | undefined;
-  #session: Bun.FetchSession | null = null;
-  /** Former sessions. A connection that was in use when its session closed returns to that session. */
-  #closed: readonly Bun.FetchSession[] = [];
+  #material: TlsMaterial | null = null;
+  /** Idle connections, and the functions that close them. */
+  readonly #idle = new Map<Http1Connection, () => void>();
+  /** Grows with each `close`. Connections from before are not reused. */
+  #generation = 0;
   /** Time of the peer's last response. */
   #lastReplyAt = Number.NEGATIVE_INFINITY;
 
@@ -52,28 +49,22 @@ export class PeerSession implements RequestSender {
     private readonly context: SessionContext,
   ) {}
 
-  /** Retries a refused connection once. */
-  async fetch(path: string, init: BunFetchRequestInit): Promise<Response> {
-    let response: Response;
-    try {
-      response = await this.#send(path, init);
-    } catch (error) {
-      if (!refusedConnection(error)) throw error;
-      await sleep(this.context.clock, RENEWAL_MS, init.signal ?? undefined);
-      response = await this.#send(path, init);
-    }
+  async send(path: string, request: HttpRequest): Promise<void> {
+    const material = this.context.tls();
+    if (material !== this.#material) this.close();
+    this.#material = material;
+    const generation = this.#generation;
+    const idle = request.body instanceof Uint8Array ? this.#takeIdle() : undefined;
+    const connection = idle ?? (await this.#connect(request.signal));
+    await connection.send(`${PEER_BASE}${path}`, request);
     this.#lastReplyAt = this.context.clock.now();
-    return response;
-  }
-
-  stream(path: string, request: DuplexRequest): Promise<void> {
-    return sendOverSocket(this.address, `${PEER_BASE}${path}`, this.context.tls(), request);
+    if (connection.isOpen && generation === this.#generation) this.#keep(connection);
+    else connection.close();
   }
 
   close(): void {
-    if (this.#session !== null) this.#closed = [...this.#closed, this.#session].slice(-MAX_CLOSED);
-    this.#session = null;
-    for (const session of this.#closed) session.close();
+    this.#generation++;
+    for (const close of this.#idle.values()) close();
   }
 
   closeIfSilent(sentAt: number): void {
@@ -81,23 +72,39 @@ export class PeerSession implements RequestSender {
     if (this.#lastReplyAt < sentAt && silentMs >= SILENCE_MS) this.close();
   }
 
-  #send(path: string, init: BunFetchRequestInit): Promise<Response> {
-    const material = this.context.tls();
-    if (this.#session === null || material !== this.#material) this.#open(material);
-    const session = this.#session as Bun.FetchSession;
-    const to = `${this.address}${PEER_BASE}${path}`;
-    return material === null
-      ? session.fetch(`http://${to}`, init)
-      : session.fetch(`https://${to}`, { ...init, protocol: "http2" });
+  /** Retries a refused connection once. */
+  async #connect(signal: AbortSignal): Promise<Http1Connection> {
+    const { clock } = this.context;
+    try {
+      return await Http1Connection.open(this.address, this.#material, clock, signal);
+    } catch (error) {
+      if (!(error instanceof Error && refusedConnection(error.cause))) throw error;
+      await sleep(clock, RENEWAL_MS, signal);
+      return Http1Connection.open(this.address, this.#material, clock, signal);
+    }
   }
 
-  #open(material: TlsMaterial | null): void {
-    this.close();
-    this.#material = material;
-    this.#session = new Bun.FetchSession({
-      ...(material !== null && { tls: clientTls(material) }),
-      proxy: false, // peers are reached directly, even if the environment names a proxy
-      keepAlive: { idleTimeout: KEEP_ALIVE_SECONDS },
-    });
+  #keep(connection: Http1Connection): void {
+    const close = () => {
+      this.#release(connection);
+      connection.close();
+    };
+    connection.onClose = close;
+    this.#idle.set(connection, close);
+    this.context.idleSockets.add(close);
+  }
+
+  /** Takes the newest idle connection, which lets the others expire. */
+  #takeIdle(): Http1Connection | undefined {
+    const connection = [...this.#idle.keys()].at(-1);
+    if (connection !== undefined) this.#release(connection);
+    return connection;
+  }
+
+  #release(connection: Http1Connection): void {
+    const close = this.#idle.get(connection);
+    if (close !== undefined) this.context.idleSockets.delete(close);
+    this.#idle.delete(connection);
+    connection.onClose = null;
   }
 }

@@ -14,7 +14,11 @@ import {
   messageOf,
 } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
-import { ErrorDetailSchema } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  ErrorDetailSchema,
+  type LostRecords,
+  LostRecordsSchema,
+} from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { type BatchError, BatchErrorSchema, LeaderHintSchema } from "../gen/hedgerow/v1/peer_pb.ts";
 import { hintFromWire, hintToWire } from "./hint.ts";
 import { isProxyStatus, proxyError } from "./proxy-error.ts";
@@ -94,7 +98,7 @@ export function toConnectError(error: HedgerowError): ConnectError {
   const { code, message, leader, retryDelayMs, current, lost } = error;
   const detail = {
     ...(current !== undefined && { current }),
-    ...(lost !== undefined && { lost: { from: BigInt(lost.from), to: BigInt(lost.to) } }),
+    ...(lost !== undefined && { lost: lostToWire(lost) }),
     code,
     leader: leader?.address ?? "",
     token: BigInt(leader?.token ?? 0),
@@ -131,7 +135,7 @@ function detailOf(error: ConnectError): HedgerowError | null {
       leader: hintFromWire(hint) ?? undefined,
       retryDelayMs: retryDelayFromWire(detail.retryDelayMs),
       current: detail.current,
-      ...(detail.lost && { lost: { from: Number(detail.lost.from), to: Number(detail.lost.to) } }),
+      ...(detail.lost && { lost: lostFromWire(detail.lost) }),
     });
   }
   return null;
@@ -180,9 +184,10 @@ function connectErrorOf(headers: Headers, body: Uint8Array): ConnectError | null
 }
 
 export function toBatchError(thrown: HedgerowError): BatchError {
-  const { code, message, leader, retryDelayMs, current } = thrown;
+  const { code, message, leader, retryDelayMs, current, lost } = thrown;
   const error = create(BatchErrorSchema, { code, message });
   if (current !== undefined) error.current = current;
+  if (lost !== undefined) error.lost = lostToWire(lost);
   const hint = hintToWire(leader ?? null);
   if (hint !== undefined) error.leader = hint;
   error.retryDelayMs = retryDelayToWire(retryDelayMs);
@@ -196,6 +201,7 @@ export function fromBatchError(error: BatchError): HedgerowError {
     leader: hintFromWire(error.leader) ?? undefined,
     retryDelayMs: retryDelayFromWire(error.retryDelayMs),
     current: error.current,
+    ...(error.lost && { lost: lostFromWire(error.lost) }),
   };
   return new HedgerowError(code, error.message, extras);
 }
@@ -234,6 +240,16 @@ export function distrustedPeer(thrown: unknown): boolean {
 function codeOf(thrown: unknown): string | undefined {
   if (!(thrown instanceof Error) || !("code" in thrown)) return undefined;
   return typeof thrown.code === "string" ? thrown.code : undefined;
+}
+
+type LostRange = NonNullable<HedgerowError["lost"]>;
+
+function lostToWire({ from, to }: LostRange): LostRecords {
+  return create(LostRecordsSchema, { from: BigInt(from), to: BigInt(to) });
+}
+
+function lostFromWire({ from, to }: LostRecords): LostRange {
+  return { from: Number(from), to: Number(to) };
 }
 
 function retryDelayToWire(ms: number | undefined): number {

@@ -2,7 +2,6 @@ import { usageError } from "../errors.ts";
 import { isLoopbackUrl } from "../runtime/hosts.ts";
 import type { MessageHandler } from "../node/api.ts";
 import type { KeyHandler } from "../owners/key-messages.ts";
-import { fetchLimitWith, spareFetches } from "../peers/fetch-budget.ts";
 import { pollForChanges } from "../runtime/poll-for-changes.ts";
 import { readSecretFile } from "../runtime/secret-file.ts";
 import { Callback, type CallbackOptions } from "./callback.ts";
@@ -75,19 +74,18 @@ export async function openCallbacks(options: CallbacksOptions): Promise<Callback
   };
 }
 
-/** Concurrent requests by kind. Together they leave the node's own calls their share of Bun's fetches. */
+/** Concurrent requests by kind. Together they stay within Bun's limit of fetches, so one kind cannot block another. */
 function concurrencyOf(options: CallbacksOptions): Record<CallbackOptions["kind"], number> {
   const { onSend, onBroadcast, onKey, concurrency, fetchLimit } = options;
   const kinds = [onSend, onBroadcast, onKey].filter((url) => url !== null).length;
-  const spare = spareFetches(fetchLimit);
   const { send: least } = CONCURRENCY;
   if (concurrency === null) {
-    const left = Math.max(least, spare - least * (kinds - 1));
+    const left = Math.max(least, fetchLimit - least * (kinds - 1));
     return { ...CONCURRENCY, key: Math.min(CONCURRENCY.key, left) };
   }
-  if (concurrency > least && kinds * concurrency > spare) {
+  if (concurrency > least && kinds * concurrency > fetchLimit) {
     const problem = `--callback-concurrency ${concurrency}: Bun runs only ${fetchLimit} fetches at once`;
-    const fix = `set BUN_CONFIG_MAX_HTTP_REQUESTS=${fetchLimitWith(kinds * concurrency)}`;
+    const fix = `set BUN_CONFIG_MAX_HTTP_REQUESTS=${kinds * concurrency}`;
     throw usageError(`${problem}: ${fix}`);
   }
   return { send: concurrency, broadcast: concurrency, key: concurrency };

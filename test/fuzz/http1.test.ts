@@ -5,7 +5,7 @@ import { parseRequestHead } from "../../src/router/heads.ts";
 import { RefusedRequest } from "../../src/router/rules.ts";
 import { DEFAULT_KEY_SOURCES } from "../../src/router/key-source.ts";
 import { RequestKeys } from "../../src/router/request-keys.ts";
-import { Http1ResponseParser } from "../../src/peers/link/http1-response-parser.ts";
+import { Http1ResponseParser } from "../../src/peers/http1.ts";
 import { bytes } from "../kit/rpc/nodes.ts";
 import type { Prng } from "../simulation/world/prng.ts";
 import { chunksOf, join, mutate, randomBytes } from "./kit/bytes.ts";

@@ -7,8 +7,8 @@ import {
   BatchResponseSchema,
   PeerService,
 } from "../../src/gen/hedgerow/v1/peer_pb.ts";
-import { batchRoute } from "../../src/peers/batch.ts";
-import { readBatch, readReplies } from "../../src/peers/batch-wire.ts";
+import { batchRoute } from "../../src/peers/released/batch.ts";
+import { readBatch } from "../../src/peers/released/batch-wire.ts";
 import { decode } from "../../src/rpc/codec.ts";
 import { errorFromResponse, fromBatchError } from "../../src/rpc/errors.ts";
 import { serve } from "../../src/rpc/port.ts";
@@ -62,7 +62,7 @@ test("any request gets a reply, or an error that names the sender's fault", asyn
     statuses.add(response.status);
     const bytes = await response.bytes();
     if (response.status === 200) {
-      if (path === "Batch") readReplies(bytes);
+      if (path === "Batch") decode(BatchResponseSchema, bytes);
       return;
     }
     const error = errorFromResponse(response.status, response.headers, bytes);
@@ -75,10 +75,7 @@ test("any request gets a reply, or an error that names the sender's fault", asyn
 test("batches and their replies are decoded, or rejected as malformed", async () => {
   let read = 0;
   await rounds(1_500, (prng) => {
-    for (const [schema, reader] of [
-      [BatchRequestSchema, readBatch],
-      [BatchResponseSchema, readReplies],
-    ] as const) {
+    for (const [schema, reader] of [[BatchRequestSchema, readBatch]] as const) {
       const bytes = hostileBytes(prng, schema, LIKELY);
       try {
         reader(bytes);

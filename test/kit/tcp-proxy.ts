@@ -73,6 +73,10 @@ export class TcpProxy implements AsyncDisposable {
     return `${this.address}:${this.#port}`;
   }
 
+  get openConnections(): number {
+    return this.#links.size;
+  }
+
   /** Accepts connections, after `refuse` on the same port. */
   async accept(): Promise<void> {
     await new Promise<void>((resolve, reject) => {

@@ -1,100 +1,173 @@
 import { HedgerowError } from "../../errors.ts";
 import { silentLogger } from "../../observe/logger.ts";
-import type { Clock, Timer } from "../../runtime/runtime.ts";
-import type { ClusterId } from "../cluster-id.ts";
 import { errorFromFetch } from "../../rpc/errors.ts";
-import { type PeerResponse, replyError } from "../reply-error.ts";
 import type { Address } from "../../rpc/port.ts";
+import type { Traffic } from "../../rpc/traffic.ts";
+import type { Clock, Timer } from "../../runtime/runtime.ts";
+import type { Call } from "../call.ts";
+import type { ClusterId } from "../cluster-id.ts";
+import type { BodySink } from "../http1.ts";
+import type { IdleConnections } from "../idle-connections.ts";
 import type { RequestSender } from "../peer-session.ts";
-import type { StreamTraffic } from "../../rpc/traffic.ts";
+import { isUnknownRoute, type PeerResponse, replyError } from "../reply-error.ts";
+import { OutgoingCalls } from "./calls.ts";
+import { linkClosedError } from "./frames.ts";
 import type { StreamLimits } from "./limits.ts";
 import { StreamLink } from "./link.ts";
-import { CARRY_PATH, STREAM_TYPE } from "./server.ts";
+import { CARRY_PATH, LINK_PATH, STREAM_TYPE } from "./server.ts";
 
 /** Milliseconds for sending the reason, after a link was closed. */
 const CLOSE_GRACE_MS = 200;
 /** Maximum bytes of a response that rejects the request. */
 const MAX_REFUSAL_BYTES = 64 * 1024;
 
-interface ClientLinkOptions {
+/** Data that all links of a node share. */
+export interface LinkContext {
   readonly clock: Clock;
   readonly cluster: ClusterId;
-  readonly address: Address;
-  readonly limits?: StreamLimits | undefined;
-  readonly traffic?: StreamTraffic | undefined;
+  readonly streamLimits?: StreamLimits | undefined;
+  /** Maximum bytes of a request, and of a reply. */
+  readonly maxCallBytes: number;
+  readonly traffic: Traffic;
+  readonly idleLinks: IdleConnections;
 }
 
-/** The request that carries all streams to one other node. */
+/** Takes over when a link cannot carry its calls. */
+export interface LinkOwner {
+  /** Sends a call another way, which this link has not sent. */
+  send(call: Call): void;
+  /** Called if the node does not have the method Link. The link's calls then go to `send`. */
+  onLinkUnknown(): void;
+}
+
+/**
+ * The request that carries a link to another node. Nothing is sent before a node of this cluster has accepted the
+ * request, so the calls of a link that fails to open were not executed.
+ */
 export class ClientLink {
   readonly link: StreamLink;
+  /** null for a link of Carry. */
+  readonly calls: OutgoingCalls | null;
   /** Resolves at the end of the request. */
   readonly ended: Promise<void>;
   readonly #abort = new AbortController();
+  readonly #accepted = Promise.withResolvers<void>();
   #closeTimer: Timer | null = null;
-  /** Whether the connection has asked for frames. Before that, no stream has reached the other node. */
-  #isConnected = false;
+  /** Whether frames may have reached the other node. */
+  #hasSent = false;
+  /** A response that does not accept the link. */
+  #refusal: PeerResponse | null = null;
 
+  /** Without `owner`, the link uses the method Carry. */
   constructor(
+    private readonly address: Address,
     session: RequestSender,
-    private readonly options: ClientLinkOptions,
+    private readonly context: LinkContext,
+    private readonly owner: LinkOwner | null,
   ) {
-    const { clock, address, limits, traffic } = options;
-    const onEnd = (isCut: boolean) => {
-      const end = () => this.#abort.abort();
-      if (isCut) end();
-      else this.#closeTimer = clock.schedule(CLOSE_GRACE_MS, end);
-    };
-    const shared = { clock, limits, traffic, room: session.room, onEnd };
-    this.link = new StreamLink({ ...shared, logger: silentLogger, peer: address });
+    const { clock, streamLimits: limits, traffic, maxCallBytes, idleLinks } = context;
+    const closeIdle = () => this.link.retire();
+    this.link = new StreamLink({
+      clock,
+      logger: silentLogger,
+      peer: address,
+      limits,
+      traffic: traffic.streams,
+      room: session.room,
+      onQuiet: (isQuiet) => (isQuiet ? idleLinks.add(closeIdle) : idleLinks.delete(closeIdle)),
+      onEnd: (isCut) => {
+        idleLinks.delete(closeIdle);
+        const abort = () => this.#abort.abort();
+        if (isCut || !this.#hasSent) abort();
+        else this.#closeTimer = clock.schedule(CLOSE_GRACE_MS, abort);
+      },
+    });
+    const redirect = (call: Call) => owner?.send(call);
+    this.calls = owner && new OutgoingCalls(this.link, { peer: address, maxCallBytes, redirect });
     this.ended = this.#run(session);
   }
 
-  /** Ends all streams with `error`, which the other side receives; or with `unsentError` while there is no connection. */
-  close(error: HedgerowError, unsentError: HedgerowError): void {
-    if (this.#isConnected) this.link.close(error);
-    else this.link.cut(unsentError);
+  /** Fails unsent calls and streams with `unsentError`, and other streams with `error`. Sent calls continue. */
+  retire(error: HedgerowError, unsentError: HedgerowError): void {
+    if (!this.#hasSent) {
+      this.link.cut(unsentError);
+      return;
+    }
+    for (const call of this.calls?.takeWaiting() ?? []) call.fail(unsentError);
+    this.link.failStreams(error);
+    this.link.retire();
+    this.link.onEnded();
   }
 
   async #run(session: RequestSender): Promise<void> {
-    const { address, cluster } = this.options;
-    const { link } = this;
-    let refusal: PeerResponse | null = null;
+    const { link, address } = this;
     try {
-      await session.stream(CARRY_PATH, {
+      await session.send(this.calls === null ? CARRY_PATH : LINK_PATH, {
         headers: {
-          ...cluster.headers,
+          ...this.context.cluster.headers,
           "content-type": STREAM_TYPE,
           "connect-protocol-version": "1",
         },
         signal: this.#abort.signal,
-        next: () => {
-          this.#isConnected = true;
-          return link.next();
-        },
-        answered: (status, headers) => {
-          const response = { from: address, status, headers, body: new Uint8Array() };
-          const error = replyError(cluster, STREAM_TYPE, response);
-          if (error === null) return;
-          refusal = response; // its body has the reason
-          if (status === 200) this.#abort.abort(error); // its body may never end
-        },
-        receive(bytes) {
-          if (refusal === null) return link.receive(bytes);
-          const body = Buffer.concat([refusal.body, bytes]).subarray(0, MAX_REFUSAL_BYTES);
-          refusal = { ...refusal, body };
-          return true;
-        },
+        body:
+          this.calls === null
+            ? { next: this.#nextOfCarry }
+            : { ready: this.#accepted.promise, next: link.next.bind(link) },
+        answered: (status, headers) => this.#onHead(status, headers),
       });
-      link.cut((refusal && replyError(cluster, STREAM_TYPE, refusal)) ?? closed(address));
+      this.#end(linkClosedError(address));
     } catch (error) {
-      link.cut(errorFromFetch(error, address));
+      this.#end(errorFromFetch(error, address));
     } finally {
       this.#closeTimer?.cancel();
       this.#abort.abort();
     }
   }
-}
 
-function closed(address: string): HedgerowError {
-  return new HedgerowError("outcome_unknown", `${address} closed the connection of its streams`);
+  /** A server of Carry responds only with its first frames, so the link sends at once. */
+  readonly #nextOfCarry = () => {
+    this.#hasSent = true;
+    return this.link.next();
+  };
+
+  #onHead(status: number, headers: Headers): BodySink {
+    const response = { from: this.address, status, headers, body: new Uint8Array() };
+    if (status !== 200) {
+      this.#refusal = response; // its body has the reason
+      return (bytes) => {
+        response.body = Buffer.concat([response.body, bytes]).subarray(0, MAX_REFUSAL_BYTES);
+        return true;
+      };
+    }
+    const verified = this.calls && this.context.cluster.verify(headers);
+    if (verified === null) this.#accept(response);
+    else void verified.then(() => this.#accept(response));
+    return this.link.receive.bind(this.link);
+  }
+
+  #accept(response: PeerResponse): void {
+    if (replyError(this.context.cluster, STREAM_TYPE, response) !== null) {
+      this.#refusal = response;
+      this.#end(linkClosedError(this.address));
+      return; // its body may never end
+    }
+    if (this.link.ended) return;
+    this.#hasSent = true;
+    this.calls?.start();
+    this.#accepted.resolve();
+  }
+
+  /** Cuts the link, with the reason of the response if that has one. */
+  #end(fallback: HedgerowError): void {
+    const { owner } = this;
+    const refusal = this.#refusal;
+    const error = (refusal && replyError(this.context.cluster, STREAM_TYPE, refusal)) ?? fallback;
+    if (owner !== null && refusal !== null && isUnknownRoute(refusal, error)) {
+      owner.onLinkUnknown();
+      for (const call of this.calls?.takeWaiting() ?? []) owner.send(call);
+    }
+    const isUnsent = !this.#hasSent && error.code === "outcome_unknown";
+    const { message, cause } = error;
+    this.link.cut(isUnsent ? new HedgerowError("unavailable", message, { cause }) : error);
+  }
 }

@@ -1,18 +1,36 @@
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { type StreamFrame, StreamFrameSchema } from "../../gen/hedgerow/v1/peer_pb.ts";
-import { HEADER_BYTES, writeHeader } from "../../rpc/envelopes.ts";
-import { ENVELOPE_BYTES } from "./limits.ts";
+import {
+  type CallFrame,
+  CallFrameSchema,
+  type StreamFrame,
+  StreamFrameSchema,
+} from "../../gen/hedgerow/v1/peer_pb.ts";
+import {
+  END_OF_STREAM_FLAG,
+  EnvelopeReader,
+  HEADER_BYTES,
+  type Header,
+  writeHeader,
+} from "../../rpc/envelopes.ts";
+import { ENVELOPE_BYTES, MAX_ENVELOPE_BYTES } from "./limits.ts";
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { HedgerowError } from "../../errors.ts";
 
-// Encodes and decodes CarryRequest and CarryResponse of peer.proto by hand. Both have the same form. A short message is
-// copied once, into its envelope. A long message is not copied. test/unit/peers/link/frames.test.ts compares the result with
+// Encodes and decodes LinkRequest and LinkResponse of peer.proto by hand. Both have the same form, and so have the
+// messages of Carry, without calls. A short message is copied once, into its envelope. A long message is not copied. test/unit/peers/link/frames.test.ts compares the result with
 // protobuf's own codec.
 
 // Tags of protobuf: a field's number and its wire type, 2 for bytes and 0 for a number.
 const FRAMES = (1 << 3) | 2;
 const STREAM = (1 << 3) | 0;
 const MESSAGES = (2 << 3) | 2;
+const CALLS = (2 << 3) | 2;
+const ID = (1 << 3) | 0;
+const METHOD = (2 << 3) | 0;
+const TIMEOUT_MS = (3 << 3) | 0;
+const MESSAGE = (4 << 3) | 2;
+
+export const NO_BYTES: Uint8Array = new Uint8Array();
 
 /** An envelope that is being sent. */
 export interface Outgoing {
@@ -20,17 +38,29 @@ export interface Outgoing {
   readonly head: Uint8Array<ArrayBuffer>;
   /** The rest, in the sender's memory. Valid until the transport asks for the next envelope, or the link is cut. */
   readonly body: Uint8Array | null;
+  /** Whether the transport gives the event loop a turn between pieces of the body. Default false. */
+  readonly isPaced?: boolean;
 }
+
+/** An encoded request or reply: `prefix`, then `body`. The bytes do not change. */
+export interface CallMessage {
+  readonly prefix: Uint8Array;
+  readonly body: Uint8Array;
+  readonly length: number;
+}
+
+export type CallFrameFields = MessageInitShape<typeof CallFrameSchema>;
 
 /** The envelope as one new array. */
 export function copyOf({ head, body }: Outgoing): Uint8Array<ArrayBuffer> {
   return body === null ? head : Buffer.concat([head, body]);
 }
 
-/** A message that is sent without a copy, and a function to call when its memory can be reused. */
+/** A message that is sent without a copy. */
 interface Lent {
   readonly data: Uint8Array;
-  readonly back: () => void;
+  /** Called when the memory can be reused. null for the message of a call. */
+  readonly back: (() => void) | null;
 }
 
 /** A tag, and a length that is filled in later. A varint may use more bytes than necessary. */
@@ -40,14 +70,17 @@ const NUMBER_BYTES = 5;
 export const LENT_BYTES = 128 * 1024;
 /** Maximum bytes that a message needs besides its data. */
 const OVERHEAD = FRAME_HEADER + 2 * (1 + NUMBER_BYTES);
+/** The same for a call, with its three numbers and its message's length. */
+const CALL_OVERHEAD = FRAME_HEADER + 4 * (1 + NUMBER_BYTES);
 const LEAST_BYTES = 512;
+const NO_BUFFER = Buffer.alloc(0);
 
 /**
  * Collects data for sending. Everything that is added before `take` shares an envelope. So small messages are sent
  * together as soon as they arrive faster than the connection sends.
  */
 export class FrameWriter {
-  #bytes = Buffer.alloc(0);
+  #bytes = NO_BUFFER;
   /** End of the written bytes, and start of the first frame. */
   #used: number;
   readonly #start: number;
@@ -58,6 +91,7 @@ export class FrameWriter {
   #expected = LEAST_BYTES;
   readonly #full: { readonly head: Buffer<ArrayBuffer>; readonly lent: Lent | null }[] = [];
   #fullBytes = 0;
+  #lentBytes = 0;
   /** The message that the transport is sending. */
   #taken: Lent | null = null;
 
@@ -69,6 +103,11 @@ export class FrameWriter {
   /** Bytes that wait for `take`. */
   get unsent(): number {
     return this.#fullBytes + this.#used - this.#start;
+  }
+
+  /** The part of `unsent` that this writer has copied. */
+  get copied(): number {
+    return this.unsent - this.#lentBytes;
   }
 
   /** Whether the transport may still read the last body. */
@@ -91,12 +130,42 @@ export class FrameWriter {
 
   addFrame(given: MessageInitShape<typeof StreamFrameSchema>): void {
     const frame = toBinary(StreamFrameSchema, create(StreamFrameSchema, given));
-    this.#reserve(FRAME_HEADER + frame.length);
+    this.#addEncoded(FRAMES, frame);
+  }
+
+  /** Adds a request, or with `method` 0 a reply. `rare` has the fields that most frames lack. */
+  addCall(
+    id: number,
+    method: number,
+    timeoutMs: number,
+    { prefix, body, length }: CallMessage,
+    rare?: CallFrameFields,
+  ): void {
+    const fields = rare === undefined ? NO_BYTES : encodeCallFrame(rare);
+    const isLent = body.length >= LENT_BYTES;
+    if (isLent && this.#used > this.#start) this.#seal();
+    this.#reserve(CALL_OVERHEAD + fields.length + (isLent ? prefix.length : length));
+    this.#beginFrame(CALLS);
+    this.#numberField(ID, id);
+    if (method !== 0) {
+      this.#numberField(METHOD, method);
+      this.#numberField(TIMEOUT_MS, timeoutMs);
+    }
+    this.#append(fields);
+    this.#numberField(MESSAGE, length);
+    this.#append(prefix);
+    if (isLent) {
+      this.#seal({ data: body, back: null });
+      return;
+    }
+    this.#append(body);
     this.#closeFrame();
-    this.#bytes[this.#used++] = FRAMES;
-    this.#number(frame.length);
-    this.#bytes.set(frame, this.#used);
-    this.#used += frame.length;
+    if (this.#used >= ENVELOPE_BYTES) this.#seal();
+  }
+
+  /** Adds a frame of calls that has no message. */
+  addCallNotice(fields: CallFrameFields): void {
+    this.#addEncoded(CALLS, encodeCallFrame(fields));
   }
 
   /** Adds a heartbeat: an envelope without frames. */
@@ -115,22 +184,24 @@ export class FrameWriter {
     this.#taken = lent;
     const body = lent?.data ?? null;
     this.#fullBytes -= head.length + (body?.length ?? 0);
-    return { head, body };
+    this.#lentBytes -= body?.length ?? 0;
+    return { head, body, isPaced: lent?.back === null };
   }
 
   /** Releases the envelope that was taken last, since it has been sent. */
   passed(): void {
     const taken = this.#taken;
     this.#taken = null;
-    taken?.back();
+    taken?.back?.();
   }
 
   /** Releases all messages, since nothing more is sent. */
   end(): void {
     this.passed();
-    for (const { lent } of this.#full) lent?.back();
+    for (const { lent } of this.#full) lent?.back?.();
     this.#full.length = 0;
     this.#fullBytes = 0;
+    this.#lentBytes = 0;
   }
 
   /** Sends a message without a copy, in its own envelope. */
@@ -145,14 +216,25 @@ export class FrameWriter {
     return promise;
   }
 
+  #addEncoded(tag: number, frame: Uint8Array): void {
+    this.#reserve(FRAME_HEADER + frame.length);
+    this.#closeFrame();
+    this.#numberField(tag, frame.length);
+    this.#append(frame);
+  }
+
   #openFrame(stream: number): void {
+    this.#beginFrame(FRAMES);
+    this.#frameStream = stream;
+    this.#numberField(STREAM, stream);
+  }
+
+  /** Starts a frame whose length `#closeFrame` fills in. */
+  #beginFrame(tag: number): void {
     this.#closeFrame();
     this.#frameAt = this.#used;
-    this.#frameStream = stream;
-    this.#bytes[this.#used] = FRAMES;
+    this.#bytes[this.#used] = tag;
     this.#used += FRAME_HEADER;
-    this.#bytes[this.#used++] = STREAM;
-    this.#number(stream);
   }
 
   /** `more`: bytes of the frame that are not copied. */
@@ -165,6 +247,17 @@ export class FrameWriter {
     }
     this.#bytes[this.#frameAt + FRAME_HEADER - 1] = left;
     this.#frameAt = 0;
+  }
+
+  #append(data: Uint8Array): void {
+    if (data.length === 0) return;
+    this.#bytes.set(data, this.#used);
+    this.#used += data.length;
+  }
+
+  #numberField(tag: number, value: number): void {
+    this.#bytes[this.#used++] = tag;
+    this.#number(value);
   }
 
   #number(value: number): void {
@@ -189,12 +282,17 @@ export class FrameWriter {
     writeHeader(this.#bytes, this.room, this.#used + more - this.#start);
     this.#full.push({ head: this.#bytes.subarray(0, this.#used), lent });
     this.#fullBytes += this.#used + more;
+    this.#lentBytes += more;
     if (lent === null) {
       this.#expected = Math.max(LEAST_BYTES, Math.min(ENVELOPE_BYTES, this.#used));
     }
-    this.#bytes = Buffer.alloc(0);
+    this.#bytes = NO_BUFFER;
     this.#used = this.#start;
   }
+}
+
+function encodeCallFrame(fields: CallFrameFields): Uint8Array {
+  return toBinary(CallFrameSchema, create(CallFrameSchema, fields));
 }
 
 /** Smaller messages are copied, since a view would keep the whole envelope in memory. */
@@ -206,33 +304,40 @@ export interface FrameSink {
   onMessage(stream: number, data: Uint8Array): void;
   /** Receives the fields of a frame other than its messages. */
   onFrame(frame: StreamFrame): void;
+  /** The frame's message is a view of the envelope. Default: calls are ignored. */
+  onCall?(frame: ReceivedCallFrame): void;
 }
 
-/** Decodes CarryRequest and CarryResponse of peer.proto, which have the same form. Throws `invalid_argument`. */
+/** A CallFrame. Most frames only have the required fields. */
+export type ReceivedCallFrame = Partial<CallFrame> &
+  Pick<CallFrame, "id" | "method" | "timeoutMs" | "message">;
+
+/** Decodes the message of one envelope. Throws `invalid_argument`. */
 export function readFrames(bytes: Uint8Array, sink: FrameSink): void {
   const reader = new BinaryReader(bytes);
   try {
     while (reader.pos < reader.len) {
       const tag = reader.uint32();
-      if (tag !== FRAMES) {
+      if (tag !== FRAMES && tag !== CALLS) {
         reader.skip(tag & 7, tag >>> 3);
         continue;
       }
       const end = reader.uint32() + reader.pos;
       if (end > reader.len) throw new RangeError("lengths do not agree");
-      readFrame(reader, bytes, end, sink);
+      if (tag === FRAMES) readFrame(reader, bytes, end, sink);
+      else sink.onCall?.(readCall(reader, bytes, end));
       reader.pos = end;
     }
   } catch (cause) {
     if (cause instanceof HedgerowError) throw cause;
-    throw new HedgerowError("invalid_argument", "malformed frames of streams: not valid protobuf", {
+    throw new HedgerowError("invalid_argument", "malformed frames: not valid protobuf", {
       cause,
     });
   }
 }
 
 /** Maximum bytes before the data of a message that has its own envelope. */
-export const MAX_HEAD_BYTES = 24;
+const MAX_HEAD_BYTES = 24;
 
 /** Decodes the head of an envelope with one message: its stream, and where its data starts. Otherwise null. */
 export function readHead(
@@ -272,9 +377,120 @@ function readFrame(reader: BinaryReader, bytes: Uint8Array, end: number, sink: F
   sink.onFrame(frame);
 }
 
+function readCall(reader: BinaryReader, bytes: Uint8Array, end: number): ReceivedCallFrame {
+  const start = reader.pos;
+  const frame = { id: 0, method: 0, timeoutMs: 0, message: NO_BYTES };
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    if (tag === ID) frame.id = reader.uint32();
+    else if (tag === METHOD) frame.method = reader.uint32();
+    else if (tag === TIMEOUT_MS) frame.timeoutMs = reader.uint32();
+    else if (tag === MESSAGE) frame.message = reader.bytes();
+    else return fromBinary(CallFrameSchema, bytes.subarray(start, end));
+  }
+  if (reader.pos > end) throw new RangeError("lengths do not agree");
+  return frame;
+}
+
 /** Returns the view, or a copy if the view would keep much more memory (`heldBytes`). */
-export function ownOf(view: Uint8Array, heldBytes: number): Uint8Array {
+function ownOf(view: Uint8Array, heldBytes: number): Uint8Array {
   return view.length < Math.max(COPIED_BYTES, heldBytes * COPIED_PART)
     ? Uint8Array.prototype.slice.call(view) // the method of a Buffer would not copy
     : view;
+}
+
+/** Minimum size of a message that is read in parts. Only for streams of bytes. */
+const PARTED_BYTES = 32 * 1024;
+/** Minimum size of a part, except the last. Smaller pieces are joined first. */
+const GATHERED_BYTES = 16 * 1024;
+
+export interface LinkSink extends FrameSink {
+  /** Whether a message of `bytes` bytes is read in parts. */
+  beginsParts(stream: number, bytes: number): boolean;
+  /** Whether the memory of parts can be reused at once. */
+  passesOn(stream: number): boolean;
+  onPart(stream: number, data: Uint8Array): void;
+  /** Called after each complete envelope. */
+  onEnvelope(): void;
+}
+
+/** Reads the data of a link. The data may be cut anywhere. */
+export class LinkReader {
+  readonly #envelopes = new EnvelopeReader(MAX_ENVELOPE_BYTES);
+  /** Stream of the message that is being read in parts, and its missing bytes. */
+  #stream = 0;
+  #left = 0;
+  /** The incomplete envelope, if it must be read as a whole. */
+  #whole: Header | null = null;
+  /** Whether memory of the pushed bytes is still in use. */
+  #keeps = false;
+
+  constructor(
+    /** The other side, for errors. */
+    private readonly peer: string,
+    private readonly sink: LinkSink,
+  ) {}
+
+  /** Whether all received envelopes were complete. */
+  get isBetweenEnvelopes(): boolean {
+    return this.#envelopes.empty;
+  }
+
+  /** Returns whether the memory of `bytes` can be reused. Throws for malformed data and at the connection's end. */
+  push(bytes: Uint8Array): boolean {
+    this.#keeps = false;
+    this.#envelopes.push(bytes);
+    while (this.#left > 0 ? this.#readPart() : this.#readEnvelope());
+    return !this.#keeps && this.#envelopes.unread === 0;
+  }
+
+  /** Returns false if more data must arrive first. */
+  #readEnvelope(): boolean {
+    const next = this.#envelopes.next();
+    if (next === null) return this.#beginParts();
+    if (next.flags === END_OF_STREAM_FLAG) throw linkClosedError(this.peer);
+    if (next.flags !== 0) throw unknownEnvelopeError();
+    this.#keeps = true;
+    readFrames(next.data, this.sink);
+    this.sink.onEnvelope();
+    return true;
+  }
+
+  /** Whether the incomplete envelope is a large message that is read in parts. */
+  #beginParts(): boolean {
+    const { coming } = this.#envelopes;
+    if (coming === null || coming === this.#whole) return false;
+    if (coming.flags !== 0 || coming.length < PARTED_BYTES) return false;
+    const first = this.#envelopes.peek(MAX_HEAD_BYTES);
+    if (first.length < MAX_HEAD_BYTES) return false;
+    const head = readHead(first, coming.length);
+    if (head === null || !this.sink.beginsParts(head.stream, coming.length - head.at)) {
+      this.#whole = coming;
+      return false;
+    }
+    this.#stream = head.stream;
+    this.#left = coming.length - head.at;
+    for (let at = 0; at < head.at;) at += this.#envelopes.part(1, head.at - at)?.length ?? head.at;
+    return true;
+  }
+
+  #readPart(): boolean {
+    const passesOn = this.sink.passesOn(this.#stream);
+    const least = passesOn ? 1 : Math.min(GATHERED_BYTES, this.#left);
+    const part = this.#envelopes.part(least, this.#left);
+    if (part === null) return false;
+    this.#left -= part.length;
+    if (!passesOn) this.#keeps = true;
+    this.sink.onPart(this.#stream, passesOn ? part : ownOf(part, part.buffer.byteLength));
+    if (this.#left === 0) this.sink.onEnvelope();
+    return true;
+  }
+}
+
+function unknownEnvelopeError(): HedgerowError {
+  return new HedgerowError("invalid_argument", "an envelope with unknown flags");
+}
+
+export function linkClosedError(peer: string): HedgerowError {
+  return new HedgerowError("outcome_unknown", `${peer} closed the link`);
 }

@@ -45,7 +45,7 @@ export function maxWaitingBytes({ maxBufferedBytes, maxStreams }: StreamLimits):
 
 /** Maximum bytes of one envelope. A message over this node's own limit only fails its stream. */
 export const MAX_ENVELOPE_BYTES = 65 * 1024 * 1024;
-/** Maximum unsent bytes of all streams to one node. Above this streams wait. This is enough to fill the next writes. */
+/** Maximum unsent bytes of a link. Above this streams and calls wait. This is enough to fill the next writes. */
 export const MAX_UNSENT_BYTES = 256 * 1024;
 /** Maximum unread responses to the other side. Stops a peer that opens streams and never reads. */
 export const MAX_UNREAD_BYTES = 16 * 1024 * 1024;
@@ -59,5 +59,21 @@ export const HEARTBEAT_MS = 250;
  * intervals instead of time, since a node that was suspended itself has only missed one.
  */
 export const MISSED_HEARTBEATS = 6;
-/** Heartbeat intervals without a stream after which the client closes the connection. */
+/** Milliseconds until the server's first heartbeat, which tells a caller with a short timeout that the link works. */
+export const FIRST_HEARTBEAT_MS = 50;
+/** Milliseconds without a byte from the other node after which an abandoned call puts its connection in doubt. */
+export const SILENCE_MS = 100;
+/** Heartbeat intervals without a stream after which the client closes a link of Carry. */
 export const IDLE_HEARTBEATS = 20;
+/** Milliseconds after which a client closes an idle connection. Servers wait twice as long. */
+export const IDLE_MS = 60_000;
+
+/** Larger requests take the bulk link, and larger replies are sent in parts. */
+export const SMALL_CALL_BYTES = 64 * 1024;
+/** Maximum calls on one link. The parts of a node run 1,024 calls of each kind, so their limits apply first. */
+export const MAX_CALLS = 16_384;
+
+/** Maximum bytes of the requests on one link, and of its unread replies. Each kind of call runs up to 64 MiB. */
+export function maxPendingBytes(maxCallBytes: number): number {
+  return Math.max(256 * 1024 * 1024, 4 * maxCallBytes);
+}

@@ -4,7 +4,7 @@ import type { StreamFrame, StreamFrameSchema, StreamOpen } from "../../gen/hedge
 import type { Logger } from "../../observe/logger.ts";
 import { currentTraceHeaders, inPresentTrace, traceHeaders } from "../../observe/trace-context.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
-import { canceled } from "../calls.ts";
+import { canceledError } from "../call.ts";
 import { decode } from "../../rpc/codec.ts";
 import { publicError } from "../../rpc/errors.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../rpc/limits.ts";
@@ -16,11 +16,20 @@ import type {
   StreamRoute,
   StreamRules,
 } from "../../rpc/port.ts";
-import { FrameWriter, type Outgoing } from "./frames.ts";
+import {
+  type CallFrameFields,
+  type CallMessage,
+  FrameWriter,
+  LinkReader,
+  type LinkSink,
+  type Outgoing,
+  type ReceivedCallFrame,
+} from "./frames.ts";
 import {
   HEARTBEAT_MS,
   DEFAULT_STREAM_LIMITS,
   ENVELOPE_BYTES,
+  FIRST_HEARTBEAT_MS,
   IDLE_HEARTBEATS,
   MAX_UNREAD_BYTES,
   MAX_UNSENT_BYTES,
@@ -29,7 +38,6 @@ import {
   type StreamLimits,
   windowBytes,
 } from "./limits.ts";
-import { LinkReader, type LinkSink } from "./link-reader.ts";
 import { StreamTraffic } from "../../rpc/traffic.ts";
 import { EventLoopBudget } from "../../flow/event-loop-budget.ts";
 import { MultiplexedStream, type StreamTransport } from "./stream.ts";
@@ -38,7 +46,20 @@ import { MultiplexedStream, type StreamTransport } from "./stream.ts";
 const GATHERING_TURNS = 32;
 /** Maximum shown characters of a kind's name. */
 const MAX_KIND = 64;
-const UNUSED = new HedgerowError("unavailable", "the connection had no streams");
+const UNUSED = new HedgerowError("unavailable", "the link was closed while it was idle");
+
+/** The calls of a link: those of this node, or those of the other one. */
+export interface LinkCalls {
+  /** Number of calls that have not ended. */
+  readonly size: number;
+  /** Whether the calls keep too much memory to wait for a silent peer. */
+  readonly isBacklogged: boolean;
+  receive(frame: ReceivedCallFrame): void;
+  /** Sends waiting messages while the link is writable. */
+  flush(): void;
+  /** Ends all calls, since the connection is broken. */
+  cut(error: HedgerowError): void;
+}
 
 interface LinkOptions {
   readonly clock: Clock;
@@ -59,12 +80,17 @@ interface LinkOptions {
    * owner may reuse the memory of the last result of `next`.
    */
   readonly onEnd?: (isCut: boolean) => void;
+  /** Called when the heartbeats of a link with calls stop since it is idle, and when they start again. */
+  readonly onQuiet?: (isQuiet: boolean) => void;
 }
 
 /**
- * One side of a connection with many streams. One side opens streams, the other serves them. This class does no I/O. A
- * transport passes the results of `next`, in order, to `receive` of the other side. The transport is HTTP between
+ * One side of a connection with many streams and calls. One side opens them, the other serves them. This class does no
+ * I/O. A transport passes the results of `next`, in order, to `receive` of the other side. The transport is HTTP between
  * processes, and a simulated network in the simulation.
+ *
+ * Each stream is a `MultiplexedStream`, and `LinkCalls` has the calls. Both write to one `FrameWriter`, and wait while
+ * it is full. A link without `LinkCalls` is one of the method Carry, whose heartbeats never stop.
  */
 export class StreamLink implements StreamTransport, LinkSink {
   readonly limits: StreamLimits;
@@ -79,14 +105,20 @@ export class StreamLink implements StreamTransport, LinkSink {
   readonly #opening = new Map<number, () => void>();
   readonly #writer: FrameWriter;
   readonly #reader: LinkReader;
+  #calls: LinkCalls | null = null;
   #lastId = 0;
   /** Unread bytes of all streams. */
   #waiting = 0;
-  #heard = false;
+  #receipts = 0;
+  /** `#receipts` at the last heartbeat. */
+  #receiptsBefore = 0;
   #missedHeartbeats = 0;
   #idleHeartbeats = 0;
   #heartbeat: Timer | null = null;
   #wake: (() => void) | null = null;
+  #isQuiet = false;
+  #isRetired = false;
+  #refusal: HedgerowError | null = null;
   #end: HedgerowError | null = null;
 
   constructor(private readonly options: LinkOptions) {
@@ -95,10 +127,34 @@ export class StreamLink implements StreamTransport, LinkSink {
     this.#traffic = options.traffic ?? new StreamTraffic();
     this.#reader = new LinkReader(options.peer, this);
     this.#writer = new FrameWriter(options.room);
-    if (options.isSilent !== true) this.#scheduleHeartbeat();
+    if (options.isSilent !== true) this.#scheduleHeartbeat(this.#firstHeartbeatMs);
   }
 
-  /** Whether the link accepts no more streams. */
+  /** Makes this a link with calls. */
+  attach(calls: LinkCalls): void {
+    this.#calls = calls;
+  }
+
+  /** Whether new calls and streams belong on another link. */
+  get isRetired(): boolean {
+    return this.#isRetired || this.#end !== null;
+  }
+
+  /** The error for new calls and streams after `drain`; null before. */
+  get refusal(): HedgerowError | null {
+    return this.#refusal;
+  }
+
+  /** A number that grows whenever data arrives. */
+  get receipts(): number {
+    return this.#receipts;
+  }
+
+  get hasStreams(): boolean {
+    return this.#streams.size > 0;
+  }
+
+  /** Whether the link has been closed or cut. */
   get ended(): boolean {
     return this.#end !== null;
   }
@@ -108,13 +164,17 @@ export class StreamLink implements StreamTransport, LinkSink {
     return this.options.routes === undefined;
   }
 
+  get #firstHeartbeatMs(): number {
+    return this.#opens ? HEARTBEAT_MS : FIRST_HEARTBEAT_MS;
+  }
+
   /** Whether the transport may still read the last body that `next` returned. */
   get lends(): boolean {
     return this.#writer.lends;
   }
 
   get idle(): boolean {
-    return this.#streams.size === 0;
+    return this.#streams.size === 0 && (this.#calls?.size ?? 0) === 0;
   }
 
   get writable(): boolean {
@@ -130,20 +190,21 @@ export class StreamLink implements StreamTransport, LinkSink {
   ): Promise<Received> {
     const { peer, clock } = this.options;
     const what = `${kind.name} to ${peer}`;
-    if (signal?.aborted) return Promise.reject(canceled(what, signal));
+    if (signal?.aborted) return Promise.reject(canceledError(what, signal));
     if (this.#end !== null) return Promise.reject(this.#end);
     if (!this.#allows(kind)) return Promise.reject(tooMany(this.limits));
     const stream = new MultiplexedStream(++this.#lastId, "client", this, { isBytes: kind.isBytes });
     this.#streams.set(stream.id, stream);
     if (kind.isExempt) this.#exempt.add(stream.id);
     this.#traffic.opened++;
+    this.onBegun();
     const bytes = toBinary(kind.opening, create(kind.opening, opening));
     const open = { kind: kind.name, opening: bytes, ...currentTraceHeaders() };
     this.sendFrame({ stream: stream.id, open });
     const send = inPresentTrace(() => stream.send(input)); // another stream's trace may have opened the link
     stream.grant();
     return new Promise((resolve, reject) => {
-      const abort = () => stream.fail(canceled(what, signal as AbortSignal));
+      const abort = () => stream.fail(canceledError(what, signal as AbortSignal));
       const late = () =>
         stream.fail(
           new HedgerowError("timeout", `${what}: not accepted within ${Math.round(timeoutMs)} ms`),
@@ -175,8 +236,9 @@ export class StreamLink implements StreamTransport, LinkSink {
       });
     }
     await this.#gather();
-    await this.budget.over();
+    if (this.#calls === null || this.hasStreams) await this.budget.over();
     const next = this.#writer.take();
+    this.#calls?.flush();
     for (const stream of this.#queue) {
       if (!this.writable) break;
       this.#queue.delete(stream);
@@ -188,26 +250,99 @@ export class StreamLink implements StreamTransport, LinkSink {
   /** Receives bytes of the other side, cut anywhere. Returns whether their memory can be reused. */
   receive(bytes: Uint8Array): boolean {
     if (this.#end !== null) return true;
-    this.#heard = true;
+    this.#receipts++;
     try {
-      return this.#reader.push(bytes);
+      const isFree = this.#reader.push(bytes);
+      if (this.#isQuiet && !this.#reader.isBetweenEnvelopes) this.onBegun();
+      return isFree;
     } catch (error) {
       this.cut(HedgerowError.from(error));
       return false;
     }
   }
 
-  /** Ends all streams with `error`, which the other side receives. Accepts no more streams. */
-  close(error: HedgerowError): void {
-    for (const stream of [...this.#streams.values()]) stream.fail(error);
-    this.#stop(error, false);
+  /** Sends new calls and streams to another link. The opening side closes this link after the last one has ended. */
+  retire(): void {
+    if (this.isRetired) return;
+    this.#isRetired = true;
+    if (!this.#opens) this.sendCallNotice({ leaving: true });
+    this.onEnded();
   }
 
-  /** Ends all streams, since the connection is broken. */
+  /** On the serving side: rejects new calls and streams with `error`, and closes after the last one has ended. */
+  drain(error: HedgerowError): void {
+    this.retire();
+    this.#refusal = error;
+    this.onEnded();
+  }
+
+  /** Ends all streams with `error`, which the other side receives. */
+  failStreams(error: HedgerowError): void {
+    for (const stream of [...this.#streams.values()]) stream.fail(error);
+  }
+
+  /** Ends all streams and calls with `error`, and then the link. The other side receives all that was sent. */
+  close(error: HedgerowError): void {
+    this.failStreams(error);
+    if (this.#end !== null) return;
+    if (!this.#opens && this.#calls?.size === 0) this.sendCallNotice({ finished: true });
+    this.#stop(error, false);
+    this.#calls?.cut(error);
+  }
+
+  /** Ends the streams that the other side has not accepted. */
+  cutOpenings(error: HedgerowError): void {
+    for (const id of [...this.#opening.keys()]) this.#streams.get(id)?.cut(error);
+  }
+
+  /** Ends all streams and calls, since the connection is broken. */
   cut(error: HedgerowError): void {
     this.#stop(error, true);
     this.#writer.end();
+    this.#calls?.cut(error);
     for (const stream of [...this.#streams.values()]) stream.cut(error);
+  }
+
+  /** Called when a call or stream begins. Starts the heartbeats of a quiet link. */
+  onBegun(): void {
+    if (!this.#isQuiet || this.#end !== null) return;
+    this.#isQuiet = false;
+    this.#scheduleHeartbeat(this.#firstHeartbeatMs);
+    this.options.onQuiet?.(false);
+  }
+
+  /** Called when a call or stream has ended. Closes a retired link after the last one. */
+  onEnded(): void {
+    if (!this.#isRetired || this.#end !== null || !this.idle) return;
+    if (this.#opens || this.#refusal !== null) this.close(UNUSED);
+  }
+
+  onCall(frame: ReceivedCallFrame): void {
+    if (this.#end === null) this.#calls?.receive(frame);
+  }
+
+  /** See `FrameWriter.addCall`. */
+  sendCall(
+    id: number,
+    method: number,
+    timeoutMs: number,
+    message: CallMessage,
+    rare?: CallFrameFields,
+  ): void {
+    this.#writer.addCall(id, method, timeoutMs, message, rare);
+    this.#ready();
+  }
+
+  sendCallNotice(fields: CallFrameFields): void {
+    this.#writer.addCallNotice(fields);
+    this.#ready();
+  }
+
+  /** Sends an envelope without frames, unless other data waits. */
+  sendHeartbeat(): void {
+    if (this.#writer.unsent > 0) return;
+    this.#writer.addHeartbeat();
+    this.#ready();
   }
 
   onMessage(id: number, data: Uint8Array): void {
@@ -240,7 +375,7 @@ export class StreamLink implements StreamTransport, LinkSink {
   onFrame(frame: StreamFrame): void {
     const { stream: id, open, taken } = frame;
     this.#checkRead();
-    if (open !== undefined) this.#take(id, open);
+    if (open !== undefined && this.#end === null) this.#take(id, open);
     if (taken) this.#opening.get(id)?.();
     this.#streams.get(id)?.receiveFrame(frame);
   }
@@ -278,6 +413,7 @@ export class StreamLink implements StreamTransport, LinkSink {
     if (this.#streams.delete(stream.id)) this.#traffic.ended++;
     this.#exempt.delete(stream.id);
     this.#queue.delete(stream);
+    this.onEnded();
   }
 
   /** Whether one more stream of this kind may be open. */
@@ -297,11 +433,8 @@ export class StreamLink implements StreamTransport, LinkSink {
 
   /** Throws if the other side has sent much, and has read nothing. */
   #checkRead(): void {
-    if (this.#writer.unsent <= this.limits.maxMessageBytes + MAX_UNREAD_BYTES) return;
-    throw new HedgerowError(
-      "overloaded",
-      "the other side does not read the responses of its streams",
-    );
+    if (this.#writer.copied <= this.limits.maxMessageBytes + MAX_UNREAD_BYTES) return;
+    throw new HedgerowError("overloaded", "the other side does not read its responses");
   }
 
   /** Serves a stream that the other side has opened. */
@@ -325,7 +458,9 @@ export class StreamLink implements StreamTransport, LinkSink {
     this.#streams.set(id, stream);
     if (route?.kind.isExempt) this.#exempt.add(id);
     this.#traffic.taken++;
-    if (!isAllowed) stream.fail(tooMany(this.limits));
+    this.onBegun();
+    if (this.#refusal !== null) stream.fail(this.#refusal);
+    else if (!isAllowed) stream.fail(tooMany(this.limits));
     else if (route === undefined) stream.fail(noSuchKind(kind));
     else this.#serve(stream, route, opening);
   }
@@ -362,22 +497,42 @@ export class StreamLink implements StreamTransport, LinkSink {
     wake?.();
   }
 
-  #scheduleHeartbeat(): void {
-    this.#heartbeat = this.options.clock.schedule(HEARTBEAT_MS, () => this.#onHeartbeat());
+  #scheduleHeartbeat(ms: number): void {
+    this.#heartbeat = this.options.clock.schedule(ms, () => this.#onHeartbeat());
   }
 
   #onHeartbeat(): void {
-    this.#missedHeartbeats = this.#heard ? 0 : this.#missedHeartbeats + 1;
-    this.#heard = false;
+    const isHeard = this.#receipts !== this.#receiptsBefore;
+    this.#receiptsBefore = this.#receipts;
+    this.#missedHeartbeats = isHeard ? 0 : this.#missedHeartbeats + 1;
     this.#idleHeartbeats = this.idle ? this.#idleHeartbeats + 1 : 0;
-    if (this.#missedHeartbeats >= MISSED_HEARTBEATS) this.cut(silent(this.options.peer));
-    else if (this.#idleHeartbeats >= IDLE_HEARTBEATS && this.#opens) this.close(UNUSED);
-    if (this.#end !== null) return;
-    if (this.#writer.unsent === 0) {
-      this.#writer.addHeartbeat();
-      this.#ready();
+    const isSilent = this.#missedHeartbeats >= MISSED_HEARTBEATS;
+    // A silent caller may only be paused. A server that has not responded to any call for so long is unreachable.
+    const mayRest = this.idle && this.#reader.isBetweenEnvelopes && !(isSilent && this.#opens);
+    if (this.#calls !== null && mayRest) {
+      this.#isQuiet = true;
+      this.options.onQuiet?.(true);
+      return;
     }
-    this.#scheduleHeartbeat();
+    if (isSilent) this.#onSilence();
+    else if (this.#calls === null && this.#opens && this.#idleHeartbeats >= IDLE_HEARTBEATS) {
+      this.close(UNUSED);
+    }
+    if (this.#end !== null) return;
+    this.sendHeartbeat();
+    this.#scheduleHeartbeat(HEARTBEAT_MS);
+  }
+
+  /** Streams end. Calls wait for their deadlines, since a paused process responds when it resumes. */
+  #onSilence(): void {
+    const error = silent(this.options.peer);
+    const calls = this.#calls;
+    if (calls === null || calls.size === 0 || calls.isBacklogged) {
+      this.cut(error);
+      return;
+    }
+    this.failStreams(error);
+    this.retire();
   }
 
   #stop(error: HedgerowError, isCut: boolean): void {

@@ -1,107 +1,165 @@
 import { HedgerowError } from "../../errors.ts";
 import { PeerService } from "../../gen/hedgerow/v1/peer_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
-import type { Clock } from "../../runtime/runtime.ts";
+import type { Clock, Timer } from "../../runtime/runtime.ts";
 import { freeBufferPart } from "../../runtime/free-buffer.ts";
 import { peerPathOf } from "../../rpc/base-route.ts";
 import { END_OF_STREAM_FLAG, envelope } from "../../rpc/envelopes.ts";
 import { errorFromFetch, errorResponse } from "../../rpc/errors.ts";
 import type { Isolation } from "../isolation.ts";
-import type { StreamRoute } from "../../rpc/port.ts";
+import type { PeerRoute, StreamRoute } from "../../rpc/port.ts";
 import { type IdleControl, pathOf } from "../../rpc/server.ts";
 import type { Traffic } from "../../rpc/traffic.ts";
-import type { StreamLimits } from "./limits.ts";
+import { Deadlines } from "../../flow/deadlines.ts";
+import type { ClusterId } from "../cluster-id.ts";
+import { type CallService, IncomingCalls } from "./calls.ts";
+import { linkClosedError } from "./frames.ts";
+import { IDLE_MS, type StreamLimits } from "./limits.ts";
 import { StreamLink } from "./link.ts";
 
+export const LINK_PATH = pathOf(PeerService.method.link);
 export const CARRY_PATH = pathOf(PeerService.method.carry);
 export const STREAM_TYPE = "application/connect+proto";
-/** Maximum connections with streams from other nodes. */
-const MAX_LINKS = 1_024;
-/** Seconds without a byte until a connection closes, after its streams have ended. */
+const CALLER = "the caller";
+/** Maximum links from other nodes: two of each of 1,000 nodes, and as many retired ones. */
+export const MAX_LINKS = 4_096;
+/** Seconds without a byte until a connection closes, after its link has ended. */
 const LAST_WORDS_SECONDS = 5;
 
 /** Bytes that are passed on at a time, since Bun copies all data that the system does not accept at once. */
 const PIECE_BYTES = 256 * 1024;
 
-interface StreamServerOptions {
+/**
+ * Received bytes after which a link through a program's server is retired. Bun.serve cuts a request at 128 MiB by
+ * default. A program may have lowered that limit to its largest message, so links without streams are retired early.
+ */
+const GUEST_BYTES = { streams: 64 * 1024 * 1024, calls: 512 * 1024 } as const;
+
+interface LinkServerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly routes: readonly StreamRoute[];
+  readonly cluster: ClusterId;
+  readonly routes: readonly PeerRoute[];
+  readonly streamRoutes: readonly StreamRoute[];
   readonly limits?: StreamLimits | undefined;
-  readonly traffic?: Traffic | undefined;
+  readonly maxCallBytes: number;
+  readonly traffic: Traffic;
   readonly isolation?: Isolation | undefined;
 }
 
-/** Serves the streams of other nodes. All streams of one node share one request. */
-export class StreamServer {
-  readonly #links = new Set<StreamLink>();
-  readonly #routes: ReadonlyMap<string, StreamRoute>;
+/** Serves the links of other nodes. Each link is one request, whose body and response last as long as the link. */
+export class LinkServer {
+  /** The links and their calls. A link of Carry has no calls. */
+  readonly #links = new Map<StreamLink, IncomingCalls | null>();
+  readonly #streamRoutes: ReadonlyMap<string, StreamRoute>;
+  readonly #service: CallService;
   #stopped: HedgerowError | null = null;
 
-  constructor(private readonly options: StreamServerOptions) {
-    this.#routes = new Map(options.routes.map((route) => [route.kind.name, route]));
+  constructor(private readonly options: LinkServerOptions) {
+    const { clock, logger, routes, streamRoutes, maxCallBytes, traffic } = options;
+    this.#streamRoutes = new Map(streamRoutes.map((route) => [route.kind.name, route]));
+    const counted = routes.map((route) => ({ ...route, traffic: traffic.served(route.method) }));
+    this.#service = {
+      clock,
+      logger,
+      maxCallBytes,
+      routes: new Map(counted.map((route) => [pathOf(route.method), route])),
+      deadlines: new Deadlines(clock),
+    };
   }
 
-  readonly handle = (request: Request, server: IdleControl): Promise<Response> | undefined => {
-    if (peerPathOf(request.url) !== CARRY_PATH) return undefined;
-    const refusal = this.#refusal(request);
-    if (refusal !== null) return Promise.resolve(errorResponse(refusal));
-    server.timeout(request, 0); // heartbeats detect a broken connection
-    return Promise.resolve(this.#carry(request, server));
-  };
+  /** Returns undefined for other requests. `isGuest`: a program's server carries the request, and limits its size. */
+  handle(request: Request, server: IdleControl, isGuest: boolean): Response | undefined {
+    const path = peerPathOf(request.url);
+    if (path !== LINK_PATH && path !== CARRY_PATH) return undefined;
+    const refusal = this.#refusal(request, path);
+    if (refusal !== null) return errorResponse(refusal);
+    server.timeout(request, 0); // the link detects a broken connection
+    const link = this.#open(request, server, path === LINK_PATH);
+    const gone = (error: unknown) => link.cut(errorFromFetch(error, CALLER));
+    const left = () => gone(new Error("the caller left"));
+    request.signal.addEventListener("abort", left, { once: true });
+    this.#receiveAll(request, link, isGuest).catch(gone);
+    return new Response(responseBody(link, left), { headers: { "content-type": STREAM_TYPE } });
+  }
 
-  /** Ends all streams with `stopped`, and rejects later ones. */
+  /** Asks all callers to open new links. */
+  retireLinks(): void {
+    for (const [link, calls] of this.#links) if (calls !== null) link.retire();
+  }
+
+  /** Ends all streams with `stopped`, and rejects later calls and streams. Calls in progress continue. */
   stop(): void {
-    this.#stopped = new HedgerowError("stopped", "the node is stopping");
-    for (const link of [...this.#links]) link.close(this.#stopped);
+    const message = "the node is stopping";
+    this.#stopped = new HedgerowError("stopped", message);
+    for (const [link, calls] of [...this.#links]) {
+      link.failStreams(this.#stopped);
+      if (calls === null) link.close(this.#stopped);
+      else link.drain(new HedgerowError("unavailable", message));
+    }
   }
 
-  #refusal({ headers, method, body }: Request): HedgerowError | null {
+  /** Fails the calls whose handlers still run. */
+  failCalls(error: HedgerowError): void {
+    for (const calls of [...this.#links.values()]) calls?.failRunning(error);
+  }
+
+  #refusal({ headers, method, body }: Request, path: string): HedgerowError | null {
     if (this.#stopped !== null) return this.#stopped;
     if (this.#links.size >= MAX_LINKS) {
-      return new HedgerowError("overloaded", `${MAX_LINKS} nodes have streams to this one already`);
+      const message = `this node has ${MAX_LINKS} links from other nodes already: try again later`;
+      return new HedgerowError("overloaded", message);
     }
     if (method === "POST" && body !== null && headers.get("content-type") === STREAM_TYPE)
       return null;
-    return new HedgerowError("invalid_argument", `POST ${STREAM_TYPE} to ${CARRY_PATH}`);
+    return new HedgerowError("invalid_argument", `POST ${STREAM_TYPE} to ${path}`);
   }
 
-  #carry(request: Request, server: IdleControl): Response {
+  #open(request: Request, server: IdleControl, hasCalls: boolean): StreamLink {
     const { clock, logger, limits, traffic, isolation } = this.options;
-    const peer = "the caller";
-    let unfollow: (() => void) | undefined; // if the node is cut off already, the link ends at once
-    const link = new StreamLink({
+    let unfollow: (() => void) | undefined;
+    let idleTimer: Timer | null = null;
+    const closeIdle = () => link.drain(new HedgerowError("unavailable", "the link was idle"));
+    const link: StreamLink = new StreamLink({
       clock,
       logger,
-      peer,
+      peer: CALLER,
       limits,
-      traffic: traffic?.streams,
-      routes: this.#routes,
+      traffic: traffic.streams,
+      routes: this.#streamRoutes,
+      onQuiet: (isQuiet) => {
+        idleTimer?.cancel();
+        idleTimer = isQuiet ? clock.schedule(2 * IDLE_MS, closeIdle) : null;
+      },
       onEnd: () => {
         unfollow?.();
+        idleTimer?.cancel();
         this.#links.delete(link);
         server.timeout(request, LAST_WORDS_SECONDS); // closes a broken connection
       },
     });
-    this.#links.add(link);
-    const gone = (error: unknown) => link.cut(errorFromFetch(error, peer));
-    unfollow = isolation?.onCutOff(gone);
-    request.signal.addEventListener("abort", () => gone(new Error("the caller left")), {
-      once: true,
-    });
-    void receiveAll(request.body as ReadableStream<Uint8Array>, link).catch(gone);
-    const body = responseBody(link, () => gone(new Error("the caller left")));
-    return new Response(body, { headers: { "content-type": STREAM_TYPE } });
+    this.#links.set(link, hasCalls ? new IncomingCalls(link, this.#service) : null);
+    if (hasCalls) link.sendHeartbeat(); // Bun sends the response's head, which the caller awaits, with the first bytes
+    unfollow = isolation?.onCutOff((error) => link.cut(error));
+    return link;
   }
-}
 
-/** Runs until the body or the link ends. */
-async function receiveAll(body: ReadableStream<Uint8Array>, link: StreamLink): Promise<void> {
-  for await (const bytes of body) {
-    if (link.ended) return;
-    if (link.receive(bytes)) freeBufferPart(bytes);
+  /** Runs until the body or the link ends. */
+  async #receiveAll(request: Request, link: StreamLink, isGuest: boolean): Promise<void> {
+    const hasCalls = this.#links.get(link) !== null;
+    let received = 0;
+    for await (const bytes of request.body as ReadableStream<Uint8Array>) {
+      if (link.ended) return;
+      // This node may have learned since that the caller uses another database. The next link gets that error.
+      const foreign = hasCalls ? this.options.cluster.refusal(request) : null;
+      if (foreign !== null) link.drain(new HedgerowError("unavailable", foreign.message));
+      received += bytes.length;
+      if (link.receive(bytes)) freeBufferPart(bytes);
+      const limit = link.hasStreams ? GUEST_BYTES.streams : GUEST_BYTES.calls;
+      if (isGuest && hasCalls && received > limit) link.retire();
+    }
+    throw linkClosedError(CALLER);
   }
-  throw new HedgerowError("outcome_unknown", "the connection of the streams was closed");
 }
 
 /** Returns the link's data as the body of a response. Reads the link only when the connection accepts more data. */

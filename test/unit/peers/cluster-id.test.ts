@@ -8,6 +8,7 @@ import { serve } from "../../../src/rpc/port.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 import {
   addressOf,
+  announce,
   append,
   atEnd,
   deliver,
@@ -43,13 +44,14 @@ afterEach(() => void handled.splice(0));
 
 const routes = [
   echo,
+  serve(announce, async () => ({})),
   serve(append, async ({ key }) => {
     handled.push(key);
     return { timestamp: 1 };
   }),
 ];
 
-const served = { routes, batched: [append], streamRoutes: [echoStream] };
+const served = { routes, streamRoutes: [echoStream] };
 const endpoint = (cluster: ClusterId) =>
   new PeerEndpoint({ ...served, cluster, clock: runtime.clock, logger: silentLogger });
 
@@ -68,15 +70,15 @@ const WAYS = {
 };
 
 for (const [name, serveAt] of Object.entries(WAYS)) {
-  /** Makes a call, a batch of calls and a stream. Returns their error codes. */
+  /** Makes calls, a contact and a stream. Returns their error codes. */
   const ask = async (asking: ClusterId, serving: ClusterId) => {
     const { to, ...way } = serveAt(serving);
-    const clients = peers({ ...way, cluster: asking, batched: [append] });
+    const clients = peers({ ...way, cluster: asking });
     const calls = lookedAtLater([
       clients.unary(to, deliver, {}),
       clients.unary(to, append, { key: "a" }),
-      clients.unary(to, append, { key: "b" }), // in a batch with the next
-      clients.unary(to, append, { key: "c" }),
+      clients.unary(to, append, { key: "b" }),
+      clients.unary(to, announce, {}),
       clients.stream(to, KIND, {}, texts("x")).then(textsOf),
     ]);
     const codes = new Set(await Promise.all(calls.map(outcomeOf)));
@@ -119,9 +121,25 @@ test("a reply from another cluster acknowledges nothing", async () => {
   other.refusal = () => null;
   const to = addressOf(listen({ ...served, cluster: other }));
   const clients = peers({ cluster: own });
-  expect(await outcomeOf(clients.unary(to, append, { key: "a" }))).toBe("outcome_unknown");
-  expect(await outcomeOf(clients.stream(to, KIND, {}, []))).toBe("outcome_unknown");
+  expect(await outcomeOf(clients.unary(to, announce, {}))).toBe("outcome_unknown");
+  // A link sends nothing before it is accepted.
+  expect(await outcomeOf(clients.unary(to, append, { key: "a" }))).toBe("unavailable");
+  expect(await outcomeOf(clients.stream(to, KIND, {}, []))).toBe("unavailable");
+  expect(handled).toEqual([]);
   expect(clients.isForeign(to)).toBe(true);
+});
+
+test("an open link executes no calls after its server has changed to another database", async () => {
+  const database = { name: "first" };
+  const serving = await clusterOn(database);
+  const { to } = WAYS.listener(serving);
+  const clients = peers({ cluster: await clusterOn({ name: "first" }) });
+  const call = (key: string) => outcomeOf(clients.unary(to, append, { key }));
+  expect(await call("before")).toBe("replied");
+  database.name = "second";
+  await serving.read();
+  expect([await call("a"), await call("b")]).toEqual(["unavailable", "other_cluster"]);
+  expect(handled).toEqual(["before"]);
 });
 
 test("nodes adopt the identity of a database that was created again", async () => {

@@ -1,8 +1,12 @@
 import { expect, test } from "bun:test";
+import type { DescMethodUnary } from "@bufbuild/protobuf";
 import { HedgerowError } from "../../../src/errors.ts";
+import { MAX_CALLS } from "../../../src/peers/link/limits.ts";
+import { STREAM_TYPE } from "../../../src/peers/link/server.ts";
 import { MAX_CALL_BYTES } from "../../../src/rpc/limits.ts";
+import { serve } from "../../../src/rpc/port.ts";
 import {
-  append,
+  announce,
   bytes,
   deliver,
   deliverRoute,
@@ -55,7 +59,7 @@ test("an invalid call is the caller's error, and sends nothing", async () => {
   expect(silent.connections()).toBe(0);
 });
 
-test("two calls larger than the queue's limit run at the same time", async () => {
+test("two calls of 32 MiB run at the same time", async () => {
   const maxCallBytes = 33 * 1024 * 1024;
   const { clients, address } = pair({ routes: [echo], maxCallBytes }, { maxCallBytes });
   const data = new Uint8Array(32 * 1024 * 1024);
@@ -75,59 +79,41 @@ test.each<[string, (socket: Bun.Socket<undefined>) => unknown]>([
   ["a reply over the limit", (socket) => socket.write(tooLarge)],
   ["a response that is not HTTP", (socket) => socket.end("no HTTP\r\n\r\n")],
   ["a broken connection", (socket) => socket.end()],
-])("after %s the outcome is unknown, and the call is not repeated", async (_, respond) => {
-  const { address, received } = rawServer((socket) => void respond(socket));
-  const error = await failureOf(peers().unary(address, deliver, {}));
-  expect(error).toMatchObject({ code: "outcome_unknown" });
-  expect(received).toHaveLength(1);
-});
+])(
+  "after %s the outcome of a contact is unknown, and the call is not repeated",
+  async (_, respond) => {
+    const { address, received } = rawServer((socket) => void respond(socket));
+    const error = await failureOf(peers().unary(address, announce, {}));
+    expect(error).toMatchObject({ code: "outcome_unknown" });
+    expect(received).toHaveLength(1);
+  },
+);
 
 test("a response from another kind of server at a peer's address is no reply", async () => {
-  const types = [undefined, "text/html", "application/json", "application/connect+proto"];
+  const types = [undefined, "text/html", "application/json", STREAM_TYPE];
   for (const type of types) {
     const respond = (status: number) =>
       new Response(null, { status, headers: type === undefined ? {} : { "content-type": type } });
     const codes: Record<number, unknown> = {};
     for (const status of [200, 204, 404, 405, 502]) {
       const to = httpServer(() => respond(status));
-      const clients = peers({ batched: [append] });
-      const appends = [1, 2].map(() => clients.unary(to, append, {}));
-      const calls = [clients.unary(to, deliver, {}), ...appends];
+      const clients = peers();
+      const calls = [clients.unary(to, announce, {}), clients.unary(to, deliver, {})];
       const errors = await Promise.all(calls.map(failureOf));
-      codes[status] = [...new Set(errors.map((error) => HedgerowError.from(error).code))];
+      codes[status] = errors.map((error) => HedgerowError.from(error).code);
     }
     expect({ type, codes }).toEqual({
       type,
       codes: {
-        200: ["outcome_unknown"],
-        204: ["outcome_unknown"],
-        404: ["unavailable"], // by HTTP's definition the server did nothing
-        405: ["unavailable"],
-        502: ["outcome_unknown"],
+        // A link sends nothing before a response of its own type.
+        200: ["outcome_unknown", type === STREAM_TYPE ? "outcome_unknown" : "unavailable"],
+        204: ["outcome_unknown", "unavailable"],
+        404: ["unavailable", "unavailable"], // by HTTP's definition the server did nothing
+        405: ["unavailable", "unavailable"],
+        502: ["outcome_unknown", "unavailable"],
       },
     });
   }
-});
-
-test("a malformed part of a batch's response leaves the outcome of its calls unknown", async () => {
-  const good = "\x0a\x02\x0a\x00"; // an empty reply
-  const answer = async (body: string) => {
-    const head = `${REPLY_HEAD}content-length: ${body.length}\r\n\r\n`;
-    const peer = rawServer((socket) => void socket.write(Buffer.from(head + body, "latin1")));
-    const clients = peers({ batched: [deliver] });
-    const calls = [1, 2].map(() => clients.unary(peer.address, deliver, {}));
-    const ends = await Promise.allSettled(calls);
-    return ends.map((end) =>
-      end.status === "fulfilled" ? "reply" : (end.reason as HedgerowError).code,
-    );
-  };
-  expect(await answer("\xff\xff")).toEqual(["outcome_unknown", "outcome_unknown"]);
-  expect(await answer(good)).toEqual(["reply", "outcome_unknown"]);
-  expect(await answer(`${good}\x0a\x00`)).toEqual(["reply", "outcome_unknown"]);
-  // An invalid error, whose field is longer than the data, and then a reply.
-  expect(await answer(`\x0a\x04\x12\x02\x0a\x09${good}`)).toEqual(["outcome_unknown", "reply"]);
-  const refused = "\x0a\x0c\x12\x0a\x0a\x08conflict";
-  expect(await answer(refused + good)).toEqual(["conflict", "reply"]);
 });
 
 test("the caller's signal and the deadline end a call, and abort its handler's signal", async () => {
@@ -166,20 +152,19 @@ test("C2: a peer without responses delays only its own callers, until their dead
   for (const error of await Promise.all(short)) expect(error).toMatchObject({ code: "timeout" });
   for (let i = 0; i < 50; i++) await clients.unary(healthy, deliver, { data: bytes("x") });
   expect(ended).toBe(200);
-  // Calls whose deadline passed in the queue were not sent.
-  expect(hung.connections()).toBeLessThan(100);
+  expect(hung.connections()).toBe(1);
   for (const error of await Promise.all(stuck)) expect(error).toMatchObject({ code: "timeout" });
 });
 
 test("C2: too many waiting calls for one peer are rejected at once", async () => {
   const hung = rawServer();
   const clients = peers();
-  const calls = Array.from({ length: 5_000 }, () =>
+  const calls = Array.from({ length: MAX_CALLS + 10 }, () =>
     failureOf(clients.unary(hung.address, deliver, {}, { timeoutMs: 1_000 })),
   );
   const codes = (await Promise.all(calls)).map((error) => (error as HedgerowError).code);
-  expect(codes.filter((code) => code === "overloaded").length).toBeGreaterThan(800);
-  expect(codes.filter((code) => code === "timeout").length).toBeGreaterThan(4_000);
+  expect(codes.filter((code) => code === "overloaded").length).toBe(10);
+  expect(codes.filter((code) => code === "timeout").length).toBe(MAX_CALLS);
 });
 
 test.each(SECURE)(
@@ -195,34 +180,44 @@ test.each(SECURE)(
     const { clients, address } = pair({ secure, routes: [route] });
     const call = () => clients.unary(address, deliver, { data: bytes("x") });
     const calls = Array.from({ length: 60 }, call);
-    await until("the maximum of calls runs", () => running === 48);
+    await until("the calls run", () => running === 60);
     clients.forget(address);
-    for (const waiting of calls.slice(48)) {
-      expect(await failureOf(waiting)).toMatchObject({ code: "unavailable" });
-    }
+    const unsent = call(); // its link is still connecting
+    clients.forget(address);
+    expect(await failureOf(unsent)).toMatchObject({ code: "unavailable" });
     const later = call();
-    await until("a later call does not wait for those before", () => running === 49);
+    await until("a later call runs", () => running === 61);
     clients.forget(address);
     gate.resolve();
-    for (const { data } of await Promise.all([...calls.slice(0, 48), later])) {
-      expect(data).toEqual(bytes("x"));
-    }
+    for (const { data } of await Promise.all([...calls, later])) expect(data).toEqual(bytes("x"));
     clients.forget("10.0.0.1:1");
   },
 );
 
-test("calls to a forgotten peer end at their deadlines, or at close", async () => {
-  const hung = rawServer();
-  const clients = peers();
-  const call = (timeoutMs: number) =>
-    failureOf(clients.unary(hung.address, deliver, {}, { timeoutMs }));
-  const [short, long] = [call(50), call(20_000)];
-  await until("the calls are in progress", () => hung.received.length === 2);
-  clients.forget(hung.address);
-  expect(await short).toMatchObject({ code: "timeout" });
-  void clients.close();
-  expect(await long).toMatchObject({ code: "outcome_unknown" });
-});
+/** A listener whose handlers never end, a client of it, and the number of handlers. */
+function hangingPair() {
+  let running = 0;
+  const hang = () => new Promise<never>(() => running++);
+  return {
+    ...pair({ routes: [deliverRoute(hang), serve(announce, hang)] }),
+    running: () => running,
+  };
+}
+
+test.each([deliver, announce])(
+  "calls to a forgotten peer end at their deadlines, or at close ($name)",
+  async (method: DescMethodUnary) => {
+    const { clients, address, running } = hangingPair();
+    const call = (timeoutMs: number) =>
+      failureOf(clients.unary(address, method, {}, { timeoutMs }));
+    const [short, long] = [call(1_000), call(20_000)];
+    await until("the calls are in progress", () => running() === 2);
+    clients.forget(address);
+    expect(await short).toMatchObject({ code: "timeout" });
+    void clients.close();
+    expect(await long).toMatchObject({ code: "outcome_unknown" });
+  },
+);
 
 test("C3: idle connections to a forgotten peer close at once, others after their last call", async () => {
   const answer = (socket: Bun.Socket<undefined>) =>
@@ -232,11 +227,11 @@ test("C3: idle connections to a forgotten peer close at once, others after their
     nth === 1 ? answer(socket) : void waiting.push(socket),
   );
   const clients = peers();
-  await clients.unary(server.address, deliver, {});
+  await clients.unary(server.address, announce, {});
   expect(server.open()).toBe(1);
   clients.forget(server.address);
   await until("the idle connection closes", () => server.open() === 0);
-  const call = clients.unary(server.address, deliver, {});
+  const call = clients.unary(server.address, announce, {});
   await until("the call is in progress", () => waiting.length === 1);
   clients.forget(server.address);
   answer(waiting[0] as Bun.Socket<undefined>);
@@ -251,15 +246,21 @@ test("after close every call fails with stopped", async () => {
   await until("the peer has a connection", () => hung.connections() > 0);
   void clients.close();
   void clients.close();
-  expect(await waiting).toMatchObject({ code: "outcome_unknown" });
+  expect(await waiting).toMatchObject({ code: "stopped" });
   expect(await failureOf(clients.unary(hung.address, deliver, {}))).toMatchObject({
     code: "stopped",
   });
 });
 
-test("C3: consecutive calls share a connection", async () => {
-  const { listener, clients } = pair({ secure: true, routes: [echo] });
-  await using proxy = await TcpProxy.before(`127.0.0.1:${listener.port}`);
-  for (let i = 0; i < 50; i++) await clients.unary(proxy.host, deliver, {});
-  expect(proxy.connections).toBe(1);
-});
+test.each([deliver, announce])(
+  "C3: consecutive calls share a connection ($name)",
+  async (method: DescMethodUnary) => {
+    const { listener, clients } = pair({
+      secure: true,
+      routes: [echo, serve(announce, async () => ({}))],
+    });
+    await using proxy = await TcpProxy.before(`127.0.0.1:${listener.port}`);
+    for (let i = 0; i < 50; i++) await clients.unary(proxy.host, method, {});
+    expect(proxy.connections).toBe(1);
+  },
+);

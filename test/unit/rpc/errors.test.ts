@@ -33,13 +33,14 @@ test.each(codes)("%s arrives over each protocol with its leader and retry delay"
   expect(facts(fromBatchError(batched))).toEqual(facts(error));
 });
 
-test("data_lost arrives at clients with the range of lost records", async () => {
+test("data_lost arrives at clients and nodes with the range of lost records", async () => {
   const lost = { from: 7, to: 2 ** 40 };
   const error = new HedgerowError("data_lost", "records 7 to ... are lost", { lost });
   const response = errorResponse(error);
   const body = await response.bytes();
   expect(fromConnectError(toConnectError(error)).lost).toEqual(lost);
   expect(errorFromResponse(response.status, response.headers, body).lost).toEqual(lost);
+  expect(fromBatchError(toBatchError(error)).lost).toEqual(lost);
   expect(fromConnectError(toConnectError(new HedgerowError("internal", "x"))).lost).toBeUndefined();
 });
 

@@ -32,7 +32,7 @@ function counted() {
     serve(GossipService.method.ping, async () => ({ digest: 1 })),
     serve(GossipService.method.sync, async () => ({})),
   ];
-  const shared = { batched: [append], cluster: new ClusterId("traffic") };
+  const shared = { cluster: new ClusterId("traffic") };
   const options = { ...shared, routes, streamRoutes: [echoStream], traffic: serving };
   return { asking, serving, ...pair(options, { ...shared, traffic: asking }) };
 }
@@ -50,7 +50,7 @@ test("both sides count the same calls, errors and bytes of messages", async () =
   expect(asking.asked(deliver).underWay).toBe(0);
 });
 
-test("calls in a batch are counted one by one", async () => {
+test("concurrent calls are counted one by one", async () => {
   const { asking, serving, clients, address } = counted();
   const keys = ["a", "bad", ...Array<string>(30).fill("c")];
   const calls = keys.map((key) => clients.unary(address, append, { key }));

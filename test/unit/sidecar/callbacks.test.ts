@@ -57,13 +57,13 @@ test("each kind of message goes to its own URL, and a kind without a URL has no 
   expect(logger.lines).toEqual([]); // services on loopback need no key
 });
 
-test("more requests than Bun can make beside the node's calls are refused, with a limit that fits", async () => {
+test("more requests than Bun can make are refused, with a limit that fits", async () => {
   const url = service(() => new Response());
-  const asked = { onSend: url, onKey: url, concurrency: 500 };
+  const asked = { onSend: url, onKey: url, concurrency: 600 };
   await expect(open({ ...asked, fetchLimit: 1_024 })).rejects.toThrow(
-    "--callback-concurrency 500: Bun runs only 1024 fetches at once: set BUN_CONFIG_MAX_HTTP_REQUESTS=1547",
+    "--callback-concurrency 600: Bun runs only 1024 fetches at once: set BUN_CONFIG_MAX_HTTP_REQUESTS=1200",
   );
-  await open({ ...asked, fetchLimit: 1_547 });
+  await open({ ...asked, fetchLimit: 1_200 });
 });
 
 test("an added key signs after the next read of the file; an invalid file changes nothing", async () => {

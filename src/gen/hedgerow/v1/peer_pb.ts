@@ -6,7 +6,7 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { NodeCondition } from "./hedgerow_pb.ts";
+import type { LostRecords, NodeCondition } from "./hedgerow_pb.ts";
 import { file_hedgerow_v1_hedgerow } from "./hedgerow_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/peer.proto.
  */
 export const file_hedgerow_v1_peer: GenFile = /*@__PURE__*/
-  fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUijgEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBQgoKCF9jdXJyZW50Ij4KCkxlYWRlckhpbnQSDwoHYWRkcmVzcxgBIAEoCRINCgV0b2tlbhgCIAEoBBIQCghyZWxlYXNlZBgDIAEoCCKIAQoNQXBwZW5kUmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEhIKCmZlbmNlX25hbWUYBSABKAkSEwoLZmVuY2VfdG9rZW4YBiABKARCDQoLX2lmX3ZlcnNpb24iIwoOQXBwZW5kUmVzcG9uc2USEQoJdGltZXN0YW1wGAEgASgBImIKDkRlbGl2ZXJSZXF1ZXN0EgwKBGRhdGEYASABKAwSCgoCaWQYAiABKAkSDwoHYXR0ZW1wdBgDIAEoDRIMCgRmcm9tGAQgASgJEhcKD21heF9yZXBseV9ieXRlcxgFIAEoDSIfCg9EZWxpdmVyUmVzcG9uc2USDAoEZGF0YRgBIAEoDCJrChdEZWxpdmVyQnJvYWRjYXN0UmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iKAoYRGVsaXZlckJyb2FkY2FzdFJlc3BvbnNlEgwKBGRhdGEYASABKAwiOgoPQW5ub3VuY2VSZXF1ZXN0EicKBmxlYWRlchgBIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQiEgoQQW5ub3VuY2VSZXNwb25zZSIQCg5FeGFtaW5lUmVxdWVzdCJACg9FeGFtaW5lUmVzcG9uc2USLQoJY29uZGl0aW9uGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbiI4CgxDYXJyeVJlcXVlc3QSKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUiOQoNQ2FycnlSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSKaAQoLU3RyZWFtRnJhbWUSDgoGc3RyZWFtGAEgASgNEhAKCG1lc3NhZ2VzGAIgAygMEg4KBmNyZWRpdBgDIAEoDRIlCgRvcGVuGAQgASgLMhcuaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbhINCgV0YWtlbhgFIAEoCBIjCgNlbmQYBiABKAsyFi5oZWRnZXJvdy52MS5TdHJlYW1FbmQiVAoKU3RyZWFtT3BlbhIMCgRraW5kGAEgASgJEg8KB29wZW5pbmcYAiABKAwSEwoLdHJhY2VwYXJlbnQYAyABKAkSEgoKdHJhY2VzdGF0ZRgEIAEoCSIzCglTdHJlYW1FbmQSJgoFZXJyb3IYASABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yIooBCg1TdHJlYW1PcGVuaW5nEjoKCG1ldGFkYXRhGAEgAygLMiguaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbmluZy5NZXRhZGF0YUVudHJ5EgwKBGZyb20YAiABKAkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBMooECgtQZWVyU2VydmljZRI+CgVCYXRjaBIZLmhlZGdlcm93LnYxLkJhdGNoUmVxdWVzdBoaLmhlZGdlcm93LnYxLkJhdGNoUmVzcG9uc2USQQoGQXBwZW5kEhouaGVkZ2Vyb3cudjEuQXBwZW5kUmVxdWVzdBobLmhlZGdlcm93LnYxLkFwcGVuZFJlc3BvbnNlEkQKB0RlbGl2ZXISGy5oZWRnZXJvdy52MS5EZWxpdmVyUmVxdWVzdBocLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXNwb25zZRJfChBEZWxpdmVyQnJvYWRjYXN0EiQuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QaJS5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USRwoIQW5ub3VuY2USHC5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlcXVlc3QaHS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlc3BvbnNlEkQKB0V4YW1pbmUSGy5oZWRnZXJvdy52MS5FeGFtaW5lUmVxdWVzdBocLmhlZGdlcm93LnYxLkV4YW1pbmVSZXNwb25zZRJCCgVDYXJyeRIZLmhlZGdlcm93LnYxLkNhcnJ5UmVxdWVzdBoaLmhlZGdlcm93LnYxLkNhcnJ5UmVzcG9uc2UoATABYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUitgEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCI+CgpMZWFkZXJIaW50Eg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSEAoIcmVsZWFzZWQYAyABKAgiiAEKDUFwcGVuZFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARISCgpmZW5jZV9uYW1lGAUgASgJEhMKC2ZlbmNlX3Rva2VuGAYgASgEQg0KC19pZl92ZXJzaW9uIiMKDkFwcGVuZFJlc3BvbnNlEhEKCXRpbWVzdGFtcBgBIAEoASJiCg5EZWxpdmVyUmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iHwoPRGVsaXZlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiawoXRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIigKGERlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRIMCgRkYXRhGAEgASgMIjoKD0Fubm91bmNlUmVxdWVzdBInCgZsZWFkZXIYASABKAsyFy5oZWRnZXJvdy52MS5MZWFkZXJIaW50IhIKEEFubm91bmNlUmVzcG9uc2UiEAoORXhhbWluZVJlcXVlc3QiQAoPRXhhbWluZVJlc3BvbnNlEi0KCWNvbmRpdGlvbhgBIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24iOAoMQ2FycnlSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIjkKDUNhcnJ5UmVzcG9uc2USKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUiXgoLTGlua1JlcXVlc3QSKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUSJQoFY2FsbHMYAiADKAsyFi5oZWRnZXJvdy52MS5DYWxsRnJhbWUiXwoMTGlua1Jlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIoMCCglDYWxsRnJhbWUSCgoCaWQYASABKA0SDgoGbWV0aG9kGAIgASgNEhIKCnRpbWVvdXRfbXMYAyABKA0SDwoHbWVzc2FnZRgEIAEoDBImCgVlcnJvchgFIAEoCzIXLmhlZGdlcm93LnYxLkJhdGNoRXJyb3ISDAoEbmFtZRgGIAEoCRIOCgZjYW5jZWwYByABKAgSDwoHbGVhdmluZxgIIAEoCBIQCghmaW5pc2hlZBgJIAEoCBITCgt0b3RhbF9ieXRlcxgKIAEoDRIOCgZjcmVkaXQYCyABKA0SEwoLdHJhY2VwYXJlbnQYDCABKAkSEgoKdHJhY2VzdGF0ZRgNIAEoCSKaAQoLU3RyZWFtRnJhbWUSDgoGc3RyZWFtGAEgASgNEhAKCG1lc3NhZ2VzGAIgAygMEg4KBmNyZWRpdBgDIAEoDRIlCgRvcGVuGAQgASgLMhcuaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbhINCgV0YWtlbhgFIAEoCBIjCgNlbmQYBiABKAsyFi5oZWRnZXJvdy52MS5TdHJlYW1FbmQiVAoKU3RyZWFtT3BlbhIMCgRraW5kGAEgASgJEg8KB29wZW5pbmcYAiABKAwSEwoLdHJhY2VwYXJlbnQYAyABKAkSEgoKdHJhY2VzdGF0ZRgEIAEoCSIzCglTdHJlYW1FbmQSJgoFZXJyb3IYASABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yIooBCg1TdHJlYW1PcGVuaW5nEjoKCG1ldGFkYXRhGAEgAygLMiguaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbmluZy5NZXRhZGF0YUVudHJ5EgwKBGZyb20YAiABKAkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBMssECgtQZWVyU2VydmljZRI+CgVCYXRjaBIZLmhlZGdlcm93LnYxLkJhdGNoUmVxdWVzdBoaLmhlZGdlcm93LnYxLkJhdGNoUmVzcG9uc2USQQoGQXBwZW5kEhouaGVkZ2Vyb3cudjEuQXBwZW5kUmVxdWVzdBobLmhlZGdlcm93LnYxLkFwcGVuZFJlc3BvbnNlEkQKB0RlbGl2ZXISGy5oZWRnZXJvdy52MS5EZWxpdmVyUmVxdWVzdBocLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXNwb25zZRJfChBEZWxpdmVyQnJvYWRjYXN0EiQuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QaJS5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USRwoIQW5ub3VuY2USHC5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlcXVlc3QaHS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlc3BvbnNlEkQKB0V4YW1pbmUSGy5oZWRnZXJvdy52MS5FeGFtaW5lUmVxdWVzdBocLmhlZGdlcm93LnYxLkV4YW1pbmVSZXNwb25zZRJCCgVDYXJyeRIZLmhlZGdlcm93LnYxLkNhcnJ5UmVxdWVzdBoaLmhlZGdlcm93LnYxLkNhcnJ5UmVzcG9uc2UoATABEj8KBExpbmsSGC5oZWRnZXJvdy52MS5MaW5rUmVxdWVzdBoZLmhlZGdlcm93LnYxLkxpbmtSZXNwb25zZSgBMAFiBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
 
 /**
  * @generated from message hedgerow.v1.BatchRequest
@@ -162,6 +162,13 @@ export type BatchError = Message<"hedgerow.v1.BatchError"> & {
    * @generated from field: optional string current = 5;
    */
   current?: string | undefined;
+
+  /**
+   * For `data_lost` and `out_of_reach`: the affected records of the spill store.
+   *
+   * @generated from field: hedgerow.v1.LostRecords lost = 6;
+   */
+  lost?: LostRecords | undefined;
 };
 
 /**
@@ -497,6 +504,151 @@ export const CarryResponseSchema: GenMessage<CarryResponse> = /*@__PURE__*/
   messageDesc(file_hedgerow_v1_peer, 17);
 
 /**
+ * @generated from message hedgerow.v1.LinkRequest
+ */
+export type LinkRequest = Message<"hedgerow.v1.LinkRequest"> & {
+  /**
+   * @generated from field: repeated hedgerow.v1.StreamFrame frames = 1;
+   */
+  frames: StreamFrame[];
+
+  /**
+   * @generated from field: repeated hedgerow.v1.CallFrame calls = 2;
+   */
+  calls: CallFrame[];
+};
+
+/**
+ * Describes the message hedgerow.v1.LinkRequest.
+ * Use `create(LinkRequestSchema)` to create a new message.
+ */
+export const LinkRequestSchema: GenMessage<LinkRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_peer, 18);
+
+/**
+ * @generated from message hedgerow.v1.LinkResponse
+ */
+export type LinkResponse = Message<"hedgerow.v1.LinkResponse"> & {
+  /**
+   * @generated from field: repeated hedgerow.v1.StreamFrame frames = 1;
+   */
+  frames: StreamFrame[];
+
+  /**
+   * @generated from field: repeated hedgerow.v1.CallFrame calls = 2;
+   */
+  calls: CallFrame[];
+};
+
+/**
+ * Describes the message hedgerow.v1.LinkResponse.
+ * Use `create(LinkResponseSchema)` to create a new message.
+ */
+export const LinkResponseSchema: GenMessage<LinkResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_peer, 19);
+
+/**
+ * A request, a response, or a notice about the calls of a link.
+ *
+ * @generated from message hedgerow.v1.CallFrame
+ */
+export type CallFrame = Message<"hedgerow.v1.CallFrame"> & {
+  /**
+   * Number of the call, greater for each new call. Its response has the same number. 0: the frame is about the link.
+   *
+   * @generated from field: uint32 id = 1;
+   */
+  id: number;
+
+  /**
+   * In a request: number of the method on this link.
+   *
+   * @generated from field: uint32 method = 2;
+   */
+  method: number;
+
+  /**
+   * @generated from field: uint32 timeout_ms = 3;
+   */
+  timeoutMs: number;
+
+  /**
+   * The encoded request or response, or a part of the response.
+   *
+   * @generated from field: bytes message = 4;
+   */
+  message: Uint8Array;
+
+  /**
+   * Set if the call failed.
+   *
+   * @generated from field: hedgerow.v1.BatchError error = 5;
+   */
+  error?: BatchError | undefined;
+
+  /**
+   * In the first request of a method: its path, such as `/hedgerow.v1.PeerService/Append`.
+   *
+   * @generated from field: string name = 6;
+   */
+  name: string;
+
+  /**
+   * The caller no longer waits for the response.
+   *
+   * @generated from field: bool cancel = 7;
+   */
+  cancel: boolean;
+
+  /**
+   * From the server: use another link for further calls and streams.
+   *
+   * @generated from field: bool leaving = 8;
+   */
+  leaving: boolean;
+
+  /**
+   * The server's last frame. The server has not executed the calls that have no response.
+   *
+   * @generated from field: bool finished = 9;
+   */
+  finished: boolean;
+
+  /**
+   * Set if `message` is a part of the response: length of the whole response.
+   *
+   * @generated from field: uint32 total_bytes = 10;
+   */
+  totalBytes: number;
+
+  /**
+   * From the caller: bytes of parts that have arrived. The server sends up to 512 KiB ahead.
+   *
+   * @generated from field: uint32 credit = 11;
+   */
+  credit: number;
+
+  /**
+   * W3C trace context of the caller. Empty without a trace.
+   *
+   * @generated from field: string traceparent = 12;
+   */
+  traceparent: string;
+
+  /**
+   * @generated from field: string tracestate = 13;
+   */
+  tracestate: string;
+};
+
+/**
+ * Describes the message hedgerow.v1.CallFrame.
+ * Use `create(CallFrameSchema)` to create a new message.
+ */
+export const CallFrameSchema: GenMessage<CallFrame> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_peer, 20);
+
+/**
  * A part of one stream.
  *
  * @generated from message hedgerow.v1.StreamFrame
@@ -549,7 +701,7 @@ export type StreamFrame = Message<"hedgerow.v1.StreamFrame"> & {
  * Use `create(StreamFrameSchema)` to create a new message.
  */
 export const StreamFrameSchema: GenMessage<StreamFrame> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 18);
+  messageDesc(file_hedgerow_v1_peer, 21);
 
 /**
  * @generated from message hedgerow.v1.StreamOpen
@@ -587,7 +739,7 @@ export type StreamOpen = Message<"hedgerow.v1.StreamOpen"> & {
  * Use `create(StreamOpenSchema)` to create a new message.
  */
 export const StreamOpenSchema: GenMessage<StreamOpen> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 19);
+  messageDesc(file_hedgerow_v1_peer, 22);
 
 /**
  * @generated from message hedgerow.v1.StreamEnd
@@ -606,7 +758,7 @@ export type StreamEnd = Message<"hedgerow.v1.StreamEnd"> & {
  * Use `create(StreamEndSchema)` to create a new message.
  */
 export const StreamEndSchema: GenMessage<StreamEnd> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 20);
+  messageDesc(file_hedgerow_v1_peer, 23);
 
 /**
  * Opens a stream to the leader's stream handler, or to the broadcast stream handler of a member.
@@ -634,14 +786,14 @@ export type StreamOpening = Message<"hedgerow.v1.StreamOpening"> & {
  * Use `create(StreamOpeningSchema)` to create a new message.
  */
 export const StreamOpeningSchema: GenMessage<StreamOpening> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 21);
+  messageDesc(file_hedgerow_v1_peer, 24);
 
 /**
  * @generated from service hedgerow.v1.PeerService
  */
 export const PeerService: GenService<{
   /**
-   * Runs several calls in one request. Each call has its own response or error.
+   * Runs several calls in one request. Each call has its own response or error. Only nodes without Link call it.
    *
    * @generated from rpc hedgerow.v1.PeerService.Batch
    */
@@ -702,7 +854,7 @@ export const PeerService: GenService<{
   },
   /**
    * Carries all streams that one node opens to another. Each stream has its own flow control. A message without frames
-   * is a heartbeat.
+   * is a heartbeat. Only used with nodes that have no Link.
    *
    * @generated from rpc hedgerow.v1.PeerService.Carry
    */
@@ -710,6 +862,17 @@ export const PeerService: GenService<{
     methodKind: "bidi_streaming";
     input: typeof CarryRequestSchema;
     output: typeof CarryResponseSchema;
+  },
+  /**
+   * Carries calls and streams from one node to another. The caller sends its first message after the head of the
+   * response. A message without frames is a heartbeat. An idle link has no heartbeats.
+   *
+   * @generated from rpc hedgerow.v1.PeerService.Link
+   */
+  link: {
+    methodKind: "bidi_streaming";
+    input: typeof LinkRequestSchema;
+    output: typeof LinkResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_hedgerow_v1_peer, 0);

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../../src/errors.ts";
 import type { PeerStreamInput } from "../../../../src/rpc/port.ts";
-import { sendOverSocket } from "../../../../src/peers/link/over-socket.ts";
-import { addressOf, listen, peers } from "../../../kit/rpc/nodes.ts";
+import { Http1Connection } from "../../../../src/peers/http1.ts";
+import { addressOf, listen, peers, runtime } from "../../../kit/rpc/nodes.ts";
 import { KIND, streamRoute, texts } from "../../../kit/rpc/streams.ts";
 import { failureOf, until } from "../../../kit/wait.ts";
 
@@ -59,12 +59,18 @@ test("received memory is freed at once, unless another message in the same buffe
       socket: { data: (socket) => void socket.write(answer) },
     });
     const given: Uint8Array[] = [];
-    await sendOverSocket(`127.0.0.1:${server.port}`, "/x", null, {
+    const { signal } = new AbortController();
+    const connection = await Http1Connection.open(
+      `127.0.0.1:${server.port}`,
+      null,
+      runtime.clock,
+      signal,
+    );
+    await connection.send("/x", {
       headers: {},
-      signal: new AbortController().signal,
-      next: async () => null,
-      answered() {},
-      receive(bytes) {
+      signal,
+      body: { next: async () => null },
+      answered: () => (bytes) => {
         given.push(bytes);
         return !isKept || Buffer.from(bytes).toString() === "free";
       },

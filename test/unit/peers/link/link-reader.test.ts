@@ -4,8 +4,12 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import fc from "fast-check";
 import { CarryRequestSchema } from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { envelope } from "../../../../src/rpc/envelopes.ts";
-import { copyOf, FrameWriter } from "../../../../src/peers/link/frames.ts";
-import { LinkReader, type LinkSink } from "../../../../src/peers/link/link-reader.ts";
+import {
+  copyOf,
+  FrameWriter,
+  LinkReader,
+  type LinkSink,
+} from "../../../../src/peers/link/frames.ts";
 
 const KB = 1024;
 const MB = KB * KB;

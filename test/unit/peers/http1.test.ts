@@ -1,18 +1,22 @@
 import { expect, test } from "bun:test";
 import { readdirSync, readlinkSync } from "node:fs";
 import { networkInterfaces } from "node:os";
-import { HedgerowError } from "../../../../src/errors.ts";
-import { connect } from "../../../../src/peers/link/connection.ts";
-import { sendOverSocket, CHUNK_ROOM } from "../../../../src/peers/link/over-socket.ts";
-import { serverTls, type TlsMaterial } from "../../../../src/tls/tls.ts";
-import { TestCluster, validity } from "../../../kit/rpc/cluster.ts";
-import { withoutLong } from "../../../kit/manual-clock.ts";
-import { peers, runtime } from "../../../kit/rpc/nodes.ts";
-import { otherName } from "../../../kit/rpc/edited-certificate.ts";
-import { rawServer } from "../../../kit/rpc/sockets.ts";
-import { freePort } from "../../../kit/ports.ts";
-import { KIND } from "../../../kit/rpc/streams.ts";
-import { failureOf, until, untilStill } from "../../../kit/wait.ts";
+import { HedgerowError } from "../../../src/errors.ts";
+import {
+  CHUNK_ROOM,
+  connect,
+  Http1Connection,
+  type HttpRequest,
+} from "../../../src/peers/http1.ts";
+import { serverTls, type TlsMaterial } from "../../../src/tls/tls.ts";
+import { TestCluster, validity } from "../../kit/rpc/cluster.ts";
+import { withoutLong } from "../../kit/manual-clock.ts";
+import { peers, runtime } from "../../kit/rpc/nodes.ts";
+import { otherName } from "../../kit/rpc/edited-certificate.ts";
+import { freePort } from "../../kit/ports.ts";
+import { rawServer } from "../../kit/rpc/sockets.ts";
+import { KIND } from "../../kit/rpc/streams.ts";
+import { failureOf, until, untilStill } from "../../kit/wait.ts";
 
 const cluster = new TestCluster();
 const foreign = new TestCluster();
@@ -233,22 +237,29 @@ test.each(SECURE)("a waiting write ends when either side closes (TLS %p)", async
 
 const HEAD = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n";
 
+async function send(address: string, request: HttpRequest): Promise<void> {
+  const connection = await Http1Connection.open(address, null, runtime.clock, request.signal);
+  await connection.send("/x", request);
+}
+
 /** Opens a stream to the address, and returns its end and the received response. */
 async function exchange(address: string) {
   let status = 0;
   let body = "";
   let isOver = false;
-  const over = sendOverSocket(address, "/x", null, {
+  const over = send(address, {
     headers: { a: "b" },
     signal: never,
-    next: async () =>
-      isOver ? null : { head: new Uint8Array(CHUNK_ROOM + 3), body: new Uint8Array(200_000) },
+    body: {
+      next: async () =>
+        isOver ? null : { head: new Uint8Array(CHUNK_ROOM + 3), body: new Uint8Array(200_000) },
+    },
     answered(given) {
       status = given;
-    },
-    receive(bytes) {
-      body += Buffer.from(bytes).toString();
-      return true;
+      return (bytes) => {
+        body += Buffer.from(bytes).toString();
+        return true;
+      };
     },
   });
   const code = await over.then(
@@ -288,17 +299,18 @@ test("a canceled stream ends at once, and reads no more input", async () => {
   const controller = new AbortController();
   let asked = 0;
   const reason = new HedgerowError("canceled", "given up");
-  const over = sendOverSocket(server.address, "/x", null, {
+  const over = send(server.address, {
     headers: {},
     signal: controller.signal,
-    next: async () => {
-      asked++;
-      return controller.signal.aborted
-        ? null
-        : { head: new Uint8Array(CHUNK_ROOM), body: new Uint8Array(64 * MB) };
+    body: {
+      next: async () => {
+        asked++;
+        return controller.signal.aborted
+          ? null
+          : { head: new Uint8Array(CHUNK_ROOM), body: new Uint8Array(64 * MB) };
+      },
     },
-    answered() {},
-    receive: () => true,
+    answered: () => () => true,
   });
   await until("the stream sends", () => asked === 1 && server.received.length > 0);
   controller.abort(reason);

@@ -1,17 +1,17 @@
 import type { Message } from "@bufbuild/protobuf";
-import { HedgerowError } from "../errors.ts";
-import { BatchErrorSchema, PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
-import type { Logger } from "../observe/logger.ts";
-import type { Clock } from "../runtime/runtime.ts";
+import { HedgerowError } from "../../errors.ts";
+import { BatchErrorSchema, PeerService } from "../../gen/hedgerow/v1/peer_pb.ts";
+import type { Logger } from "../../observe/logger.ts";
+import type { Clock } from "../../runtime/runtime.ts";
 import { readBatch, replySize, type WireCall, type WireReply, writeReplies } from "./batch-wire.ts";
-import { decode, encode } from "../rpc/codec.ts";
-import { Deadlines, type Expiring } from "../flow/deadlines.ts";
-import { handlerError, toBatchError } from "../rpc/errors.ts";
-import { MAX_CALL_BYTES } from "../rpc/limits.ts";
-import type { PeerRoute } from "../rpc/port.ts";
-import { type MethodTraffic, Traffic } from "../rpc/traffic.ts";
-import type { CallInProgress } from "../rpc/call-in-progress.ts";
-import { type ByteRoute, pathOf, replyTooLarge } from "../rpc/server.ts";
+import { decode, encode } from "../../rpc/codec.ts";
+import { Deadlines, type Expiring } from "../../flow/deadlines.ts";
+import { handlerError, toBatchError } from "../../rpc/errors.ts";
+import { MAX_CALL_BYTES } from "../../rpc/limits.ts";
+import type { PeerRoute } from "../../rpc/port.ts";
+import { type MethodTraffic, Traffic } from "../../rpc/traffic.ts";
+import type { CallInProgress } from "../../rpc/call-in-progress.ts";
+import { type ByteRoute, pathOf, replyTooLarge } from "../../rpc/server.ts";
 
 const MAX_BATCH_CALLS = 512;
 
@@ -22,7 +22,7 @@ interface BatchOptions {
   readonly traffic?: Traffic | undefined;
 }
 
-/** Serves several calls in one request. They run at the same time, and each has its own deadline, reply and error. */
+/** Serves the batches of nodes without links. Their calls run at the same time, and each has its own deadline, reply and error. */
 export function batchRoute(routes: readonly PeerRoute[], options: BatchOptions): ByteRoute {
   const { traffic = new Traffic() } = options;
   const counted = routes.map((route) => ({ ...route, traffic: traffic.served(route.method) }));

@@ -1,15 +1,15 @@
 import { BinaryReader } from "@bufbuild/protobuf/wire";
-import { HedgerowError } from "../errors.ts";
-import { type TraceHeaders, traceHeaders } from "../observe/trace-context.ts";
-import { fieldSize, numberSize, WireWriter } from "../rpc/message-wire.ts";
+import { HedgerowError } from "../../errors.ts";
+import { type TraceHeaders, traceHeaders } from "../../observe/trace-context.ts";
+import { fieldSize, WireWriter } from "../../rpc/message-wire.ts";
 
-// Encodes and decodes BatchRequest and BatchResponse of peer.proto by hand. The messages in a batch stay bytes, without
-// an object for each layer. This halves the cost of a batched call. test/unit/peers/batch-wire.test.ts compares the result
+// Decodes BatchRequest and encodes BatchResponse of peer.proto by hand. The messages in a batch stay bytes, without
+// an object for each layer. This halves the cost of a batched call. test/unit/peers/released/batch-wire.test.ts compares the result
 // with protobuf's own codec.
 
-export interface WireCall<Method = string> {
-  /** Such as `hedgerow.v1.PeerService/Append`. Callers that write batches encode it once. */
-  readonly method: Method;
+export interface WireCall {
+  /** Such as `hedgerow.v1.PeerService/Append`. */
+  readonly method: string;
   readonly message: Uint8Array;
   readonly timeoutMs: number;
   /** ASCII. */
@@ -32,26 +32,6 @@ const TRACESTATE = (5 << 3) | 2;
 const REPLIES = (1 << 3) | 2;
 const REPLY = (1 << 3) | 2;
 const ERROR = (2 << 3) | 2;
-
-export function writeBatch(calls: readonly WireCall<Uint8Array>[]): Uint8Array<ArrayBuffer> {
-  let total = 0;
-  for (const call of calls) total += fieldSize(callSize(call));
-  const bytes = new Uint8Array(total);
-  const writer = new WireWriter(bytes);
-  for (const call of calls) {
-    writer.number(CALLS);
-    writer.number(callSize(call));
-    writer.field(METHOD, call.method);
-    writer.field(MESSAGE, call.message);
-    writer.number(TIMEOUT_MS);
-    writer.number(call.timeoutMs);
-    if (call.trace === undefined) continue;
-    const { traceparent, tracestate } = call.trace;
-    writer.field(TRACEPARENT, Buffer.from(traceparent, "latin1"));
-    if (tracestate !== undefined) writer.field(TRACESTATE, Buffer.from(tracestate, "latin1"));
-  }
-  return bytes;
-}
 
 /** Throws `invalid_argument` if `body` is not a BatchRequest. */
 export function readBatch(body: Uint8Array): WireCall[] {
@@ -96,20 +76,6 @@ export function replySize(bytes: number): number {
   return fieldSize(fieldSize(bytes));
 }
 
-/** Throws `invalid_argument` if `body` is not a BatchResponse. */
-export function readReplies(body: Uint8Array): WireReply[] {
-  return readAll(body, REPLIES, (reader, end) => {
-    let reply: WireReply = { ok: false, bytes: EMPTY };
-    while (reader.pos < end) {
-      const tag = reader.uint32();
-      if (tag === REPLY) reply = { ok: true, bytes: reader.bytes() };
-      else if (tag === ERROR) reply = { ok: false, bytes: reader.bytes() };
-      else reader.skip(tag & 7, tag >>> 3);
-    }
-    return reply;
-  });
-}
-
 const EMPTY = new Uint8Array();
 
 function readAll<T>(
@@ -134,13 +100,4 @@ function readAll<T>(
     throw new HedgerowError("invalid_argument", "malformed batch: not valid protobuf", { cause });
   }
   return all;
-}
-
-function callSize({ method, message, timeoutMs, trace }: WireCall<Uint8Array>): number {
-  const size = fieldSize(method.length) + fieldSize(message.length) + 1 + numberSize(timeoutMs);
-  return size + optionalSize(trace?.traceparent) + optionalSize(trace?.tracestate);
-}
-
-function optionalSize(ascii: string | undefined): number {
-  return ascii === undefined ? 0 : fieldSize(ascii.length);
 }

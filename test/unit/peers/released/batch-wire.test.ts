@@ -6,15 +6,8 @@ import {
   BatchErrorSchema,
   BatchRequestSchema,
   BatchResponseSchema,
-} from "../../../src/gen/hedgerow/v1/peer_pb.ts";
-import { traceHeaders } from "../../../src/observe/trace-context.ts";
-import {
-  readBatch,
-  readReplies,
-  replySize,
-  writeBatch,
-  writeReplies,
-} from "../../../src/peers/batch-wire.ts";
+} from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
+import { readBatch, replySize, writeReplies } from "../../../../src/peers/released/batch-wire.ts";
 
 // Sizes around those at which the length takes one more byte.
 const message = fc.oneof(
@@ -34,22 +27,12 @@ const call = fc.record({
 });
 const reply = fc.record({ ok: fc.boolean(), bytes: message });
 
-test("batches are encoded like protobuf's own codec does, and decoded by it", () => {
+test("batches of protobuf's own codec are decoded unchanged", () => {
   fc.assert(
     fc.property(fc.array(call, { maxLength: 8 }), (calls) => {
-      const encoded = calls.map((each) => ({
-        ...each,
-        method: new TextEncoder().encode(each.method),
-      }));
-      const ours = writeBatch(encoded);
-      const theirs = fromBinary(BatchRequestSchema, ours);
-      expect(
-        theirs.calls.map(({ method, message, timeoutMs, traceparent, tracestate }) => ({
-          ...{ method, message, timeoutMs, trace: traceHeaders(traceparent, tracestate) },
-        })),
-      ).toEqual(calls);
-      expect(readBatch(toBinary(BatchRequestSchema, theirs))).toEqual(calls);
-      expect(readBatch(ours)).toEqual(calls);
+      const flat = calls.map(({ trace, ...rest }) => ({ ...rest, ...trace }));
+      const theirs = toBinary(BatchRequestSchema, create(BatchRequestSchema, { calls: flat }));
+      expect(readBatch(theirs)).toEqual(calls);
     }),
   );
 });
@@ -68,9 +51,12 @@ test("replies are encoded like protobuf's own codec does, and decoded by it", ()
       });
       const ours = writeReplies(real);
       expect(ours).toHaveLength(real.reduce((sum, each) => sum + replySize(each.bytes.length), 0));
-      expect(readReplies(ours)).toEqual(real);
-      const theirs = toBinary(BatchResponseSchema, fromBinary(BatchResponseSchema, ours));
-      expect(readReplies(theirs)).toEqual(real);
+      const decoded = fromBinary(BatchResponseSchema, ours).replies.map(({ outcome }) =>
+        outcome.case === "error"
+          ? { ok: false, bytes: toBinary(BatchErrorSchema, outcome.value) }
+          : { ok: true, bytes: outcome.value },
+      );
+      expect(decoded).toEqual(real);
     }),
   );
 });

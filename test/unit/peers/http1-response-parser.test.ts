@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { HedgerowError } from "../../../../src/errors.ts";
-import { Http1ResponseParser } from "../../../../src/peers/link/http1-response-parser.ts";
+import { HedgerowError } from "../../../src/errors.ts";
+import { Http1ResponseParser } from "../../../src/peers/http1.ts";
 
 /** Parses a response that arrives in pieces of these sizes. */
 function read(text: string | Buffer, sizes: readonly number[] = [1e9]) {

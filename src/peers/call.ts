@@ -1,0 +1,155 @@
+import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
+import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+import { HedgerowError } from "../errors.ts";
+import type { Deadlines, Expiring } from "../flow/deadlines.ts";
+import { currentTraceHeaders } from "../observe/trace-context.ts";
+import { checkAcknowledgement } from "../rpc/acknowledgement.ts";
+import { decode, encode } from "../rpc/codec.ts";
+import type { Address } from "../rpc/port.ts";
+import type { MethodTraffic } from "../rpc/traffic.ts";
+import { onAbort } from "../runtime/abort.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import { type CallMessage, LENT_BYTES, NO_BYTES } from "./link/frames.ts";
+
+/** A method, with data that all its calls share. */
+export interface CallTarget {
+  readonly desc: DescMethodUnary;
+  /** Such as `/hedgerow.v1.PeerService/Append`. */
+  readonly path: string;
+  /** Whether the calls are unary requests, which open no link. */
+  readonly isContact: boolean;
+  readonly traffic: MethodTraffic;
+}
+
+/** The node that a call goes to. */
+export interface Callee {
+  readonly address: Address;
+  readonly clock: Clock;
+  readonly deadlines: Deadlines;
+  /** Time of the last successful reply. Errors do not count, since another program may have the address now. */
+  answeredAt: number;
+}
+
+/** The link or request that has a call. */
+export interface CallTracker {
+  /** Called when the call ends without a reply. */
+  abandoned(call: Call): void;
+}
+
+/** One call to a peer. It settles once: by its reply, its deadline or its signal. */
+export class Call implements Expiring {
+  readonly deadline: number;
+  /** The peer continues the caller's trace with these headers. */
+  readonly trace = currentTraceHeaders();
+  /** The link or request that has the call now. */
+  tracker: CallTracker | null = null;
+  /** Number of the call on its link; 0 until the call is sent. */
+  id = 0;
+  /** The link's `receipts` when the call was sent. */
+  receiptsBefore = 0;
+  #settled = false;
+  readonly #unfollow: (() => void) | undefined;
+
+  constructor(
+    private readonly callee: Callee,
+    readonly target: CallTarget,
+    readonly request: CallMessage,
+    private readonly timeoutMs: number,
+    signal: AbortSignal | undefined,
+    private readonly resolve: (reply: never) => void,
+    private readonly reject: (error: HedgerowError) => void,
+  ) {
+    this.deadline = callee.clock.now() + timeoutMs;
+    callee.deadlines.add(this);
+    target.traffic.begun++;
+    target.traffic.requestBytes += request.length;
+    this.#unfollow = signal && onAbort(signal, () => this.#end(canceledError(this.#what, signal)));
+  }
+
+  /** Whole milliseconds until the deadline. At least 1, since some servers read 0 as no timeout. */
+  get remainingMs(): number {
+    return Math.max(1, Math.ceil(this.deadline - this.callee.clock.now()));
+  }
+
+  get elapsedMs(): number {
+    return this.callee.clock.now() - (this.deadline - this.timeoutMs);
+  }
+
+  succeed(reply: Uint8Array): void {
+    if (this.#settled) return;
+    const output: DescMessage = this.target.desc.output;
+    try {
+      const message = checkAcknowledgement(decode(output, reply));
+      this.#settle();
+      this.target.traffic.succeeded(reply.length);
+      this.callee.answeredAt = this.callee.clock.now();
+      this.resolve(message as never);
+    } catch (cause) {
+      const message = `${this.#what}: the reply cannot be read`;
+      this.fail(new HedgerowError("outcome_unknown", message, { cause }));
+    }
+  }
+
+  fail(error: HedgerowError): void {
+    if (this.#settled) return;
+    this.#settle();
+    this.target.traffic.failed(error.code);
+    this.reject(error);
+  }
+
+  expire(): void {
+    const message = `${this.#what}: no response within ${Math.round(this.timeoutMs)} ms`;
+    this.#end(new HedgerowError("timeout", message));
+  }
+
+  /** Ends the call before its reply arrives. */
+  #end(error: HedgerowError): void {
+    if (this.#settled) return;
+    const { tracker } = this;
+    this.fail(error);
+    tracker?.abandoned(this);
+  }
+
+  #settle(): void {
+    this.#settled = true;
+    this.tracker = null;
+    this.callee.deadlines.delete(this);
+    this.#unfollow?.();
+  }
+
+  get #what(): string {
+    return `${this.target.desc.name} to ${this.callee.address}`;
+  }
+}
+
+/** Encodes a request or reply. A large field `data` is not copied, and must not change until the call has ended. */
+export function encodeCallMessage<T extends DescMessage>(
+  schema: T,
+  given: MessageInitShape<T>,
+): CallMessage {
+  const { data } = given as { readonly data?: unknown };
+  const isLarge = data instanceof Uint8Array && data.length >= LENT_BYTES;
+  const field = isLarge ? schema.field.data : undefined;
+  if (!isLarge || field === undefined) {
+    const body = encode(schema, given);
+    return { prefix: NO_BYTES, body, length: body.length };
+  }
+  const prefix = new BinaryWriter()
+    .raw(encode(schema, { ...given, data: NO_BYTES }))
+    .tag(field.number, WireType.LengthDelimited)
+    .uint32(data.length)
+    .finish();
+  return { prefix, body: data, length: prefix.length + data.length };
+}
+
+/** Returns the signal's own reason if it is a HedgerowError, such as `stopped`. */
+export function canceledError(what: string, signal: AbortSignal): HedgerowError {
+  const reason: unknown = signal.reason;
+  if (reason instanceof HedgerowError) return reason;
+  return new HedgerowError("canceled", `${what}: cancelled by the caller`);
+}
+
+export function tooManyCallsError(method: DescMethodUnary): HedgerowError {
+  const message = `${method.name}: too many calls wait for the peer: try again later`;
+  return new HedgerowError("overloaded", message);
+}

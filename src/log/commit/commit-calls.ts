@@ -62,7 +62,7 @@ export class CommitClient {
       if (leader.token !== this.#appendOnly) return await this.#commit(leader, writes, timeoutMs);
     } catch (thrown) {
       const error = HedgerowError.from(thrown);
-      if (error.code !== "not_found") return writes.map(() => error);
+      if (!HedgerowError.is(error, "not_supported", "not_found")) return writes.map(() => error);
       this.#appendOnly = leader.token;
     }
     return Promise.all(writes.map(({ write }) => this.#append(leader, write, timeoutMs)));

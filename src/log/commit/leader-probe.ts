@@ -85,7 +85,7 @@ export class LeaderProbe {
       const error = HedgerowError.from(thrown);
       directory.learn(error.leader);
       // A leader of a former release does not know the call, but it has responded.
-      if (error.code !== "not_found") return onLeaderUnreachable();
+      if (!HedgerowError.is(error, "not_supported", "not_found")) return onLeaderUnreachable();
     }
     this.#hadPong = true;
     if (!this.isReachable(leader)) this.#unreachable = 0;

@@ -1,5 +1,7 @@
 import type { DescMethodUnary } from "@bufbuild/protobuf";
 import { GossipService } from "../gen/hedgerow/v1/gossip_pb.ts";
+import { LogService } from "../gen/hedgerow/v1/log_pb.ts";
+import { loadOfWrites } from "../log/commit/commit-calls.ts";
 import { OwnerService } from "../gen/hedgerow/v1/owners_pb.ts";
 import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import { CallGate } from "../flow/call-gate.ts";
@@ -12,6 +14,7 @@ import type { PeerRoute } from "../rpc/port.ts";
  * permits are never limited.
  */
 const GATED_METHODS: readonly DescMethodUnary[] = [
+  LogService.method.commit,
   PeerService.method.append,
   PeerService.method.deliver,
   PeerService.method.deliverBroadcast,
@@ -32,6 +35,10 @@ export function limitedRoutes(
     const handle: PeerRoute["handle"] = (request, call) =>
       inFlight.run(() => route.handle(request, call));
     if (!GATED_METHODS.includes(method)) return { method, handle };
-    return { method, handle: (request, call) => gate.run(() => handle(request, call)) };
+    return {
+      method,
+      handle: (request, call) =>
+        gate.run(() => handle(request, call), loadOfWrites(method, request)),
+    };
   });
 }

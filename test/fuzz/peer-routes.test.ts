@@ -35,6 +35,7 @@ test("a message with a longer list than any node sends is rejected", () => {
   const lists: Readonly<Record<string, Record<string, unknown>>> = {
     Sync: { cluster, self, members: many(self) },
     Ping: { label: "simulated", target: address, self, updates: many(self) },
+    Commit: { writes: many({ id: "id", changes: [{ key: "key" }] }) },
     AwaitCommits: { keys: many("key") },
     AwaitPermits: { holder: address, incarnation: 1n, grants: many("grant") },
     RenewSpill: { owners: many({ address, incarnation: 1n, store: 1n }) },

@@ -1,5 +1,6 @@
-import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { DescMethod, MessageInitShape } from "@bufbuild/protobuf";
 import { HedgerowError, type LeaderHint, usageError } from "../../errors.ts";
+import type { Load } from "../../flow/call-gate.ts";
 import {
   type CommitRequest,
   type CommitResponseSchema,
@@ -130,6 +131,17 @@ export function commitRoutes(server: () => CommitServer): PeerRoute[] {
     serve(LogService.method.commit, async (request) => server().serveCommit(request)),
     serve(PeerService.method.append, async (request, call) => server().serveAppend(request, call)),
   ];
+}
+
+/** The size of a request with writes, for the leader's gate; undefined for other methods. A ping has no calls. */
+export function loadOfWrites(method: DescMethod, request: unknown): Load | undefined {
+  if (method === PeerService.method.append)
+    return { calls: 1, bytes: (request as AppendRequest).value.length };
+  if (method !== LogService.method.commit) return undefined;
+  const { writes } = request as CommitRequest;
+  let bytes = 0;
+  for (const { changes } of writes) for (const { value } of changes) bytes += value.length;
+  return { calls: writes.length, bytes };
 }
 
 /** The leader's end. */

@@ -21,7 +21,7 @@ import {
   type Write,
   writeBytes,
 } from "../write.ts";
-import { type Candidate, judge, type Plan, Snapshot } from "./judge.ts";
+import { type Candidate, judge, type Plan, BatchSnapshot } from "./judge.ts";
 import type { LogClock } from "./log-clock.ts";
 
 /** Limits of one batch. Rows and conditions count as items. A larger write goes alone. */
@@ -197,12 +197,12 @@ export class Committer {
     return writes.filter((queued) => !queued.isOver);
   }
 
-  async #lookUp(batch: readonly QueuedWrite[]): Promise<Snapshot> {
+  async #lookUp(batch: readonly QueuedWrite[]): Promise<BatchSnapshot> {
     const { store, logClock } = this.options;
-    const lookup = Snapshot.lookupFor(batch);
+    const lookup = BatchSnapshot.lookupFor(batch);
     const found = await store.lookUp(lookup, { timeoutMs: timeoutFor(batch) });
     logClock.update(found.time);
-    return new Snapshot(lookup, found);
+    return new BatchSnapshot(lookup, found);
   }
 
   /** Carries out a plan. Returns false if the batch must be judged again. */

@@ -48,7 +48,7 @@ export interface Plan<C extends Candidate> {
  */
 export function judge<C extends Candidate>(
   batch: readonly C[],
-  snapshot: Snapshot | null,
+  snapshot: BatchSnapshot | null,
   versionsPerKey: LogAbilities["versionsPerKey"],
 ): Plan<C> {
   const draft = new CommitDraft(versionsPerKey);
@@ -77,7 +77,7 @@ export function judge<C extends Candidate>(
 }
 
 /** The rows and tokens on which the verdicts on a batch depend, as of one moment. */
-export class Snapshot {
+export class BatchSnapshot {
   readonly #newest: ReadonlyMap<string, VersionHead | null>;
   readonly #versions = new Map<string, StoredEntry>();
   readonly #tokens: ReadonlyMap<string, number | null>;
@@ -139,7 +139,10 @@ function assumed({ key, version }: Condition): ExpectedVersion {
 }
 
 /** The timestamp of a write that is stored, the error if its rows prevent it, or null for a new write. */
-function storedOutcome(candidate: Candidate, snapshot: Snapshot): number | HedgerowError | null {
+function storedOutcome(
+  candidate: Candidate,
+  snapshot: BatchSnapshot,
+): number | HedgerowError | null {
   const { write, rows } = candidate;
   if (!isRepeatable(write)) return replacedOutcome(candidate, snapshot);
   let timestamp: number | null = null;
@@ -156,7 +159,10 @@ function storedOutcome(candidate: Candidate, snapshot: Snapshot): number | Hedge
  * As `storedOutcome`, for a `-` row. A row from after the unconfirmed attempt may be another writer's, so it stands for
  * the write only if writing again would change nothing.
  */
-function replacedOutcome(candidate: Candidate, snapshot: Snapshot): number | HedgerowError | null {
+function replacedOutcome(
+  candidate: Candidate,
+  snapshot: BatchSnapshot,
+): number | HedgerowError | null {
   const { write, rows, attemptedAfter, validUntil } = candidate;
   const [row] = rows;
   if (attemptedAfter === null || row === undefined) return null;
@@ -177,7 +183,10 @@ function isSameVersion(stored: StoredEntry, row: Entry): boolean {
 }
 
 /** The reason why a new write must not be committed; null if it may be. */
-function refusalOf({ write, validUntil }: Candidate, snapshot: Snapshot): HedgerowError | null {
+function refusalOf(
+  { write, validUntil }: Candidate,
+  snapshot: BatchSnapshot,
+): HedgerowError | null {
   const { conditions, fence } = write;
   if (fence !== null && !snapshot.holds(fence)) return fencedError(write, fence);
   for (const condition of conditions) {

@@ -29,7 +29,7 @@ test("one trace of a forwarded put shows client, follower, leader and store", as
   expect(chain.map(({ name, instance, kind }) => [name, instance, kind])).toEqual([
     ["Put", "cli", 3],
     ["put", follower.peer, 2],
-    ["Append", leader.peer, 2],
+    ["Commit", leader.peer, 2],
     ["store log_append", leader.peer, 3],
   ]);
   expect(spans).toHaveLength(chain.length);

@@ -72,7 +72,7 @@ test("X1: puts inside the program's spans are their children, also on the leader
   const requests = Array.from({ length: 20 }, (_, i) => `request ${i}`);
   await Promise.all(requests.map((name) => inSpan(name, () => follower.put(name, "value"))));
   expect(pathsTo(spans(), "store log_append").toSorted()).toEqual(
-    requests.map((name) => `${name} > put > Append > store log_append`).toSorted(),
+    requests.map((name) => `${name} > put > Commit > store log_append`).toSorted(),
   );
 });
 

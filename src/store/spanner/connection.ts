@@ -13,7 +13,12 @@ import {
 } from "./errors.ts";
 import { LiveClient } from "./live-client.ts";
 import { Sessions } from "./sessions.ts";
-import { type ResultSize, type Snapshot, Transaction, type Work } from "./transaction.ts";
+import {
+  type ResultSize,
+  type SnapshotReader,
+  SpannerTransaction,
+  type Work,
+} from "./transaction.ts";
 import { microsOf, type Mutation, type Row, type Statement } from "./values.ts";
 
 /**
@@ -75,7 +80,7 @@ export class Connection implements AsyncDisposable {
   readOnly<T>(
     what: string,
     options: CallOptions,
-    work: (snapshot: Snapshot) => Promise<T>,
+    work: (snapshot: SnapshotReader) => Promise<T>,
   ): Promise<T> {
     return this.#run(what, options, work);
   }
@@ -134,7 +139,7 @@ export class Connection implements AsyncDisposable {
   async #run<T>(
     what: string,
     options: CallOptions,
-    work: (attempt: Transaction) => Promise<T>,
+    work: (attempt: SpannerTransaction) => Promise<T>,
   ): Promise<T> {
     const shutdown = this.#shutdown.signal;
     if (shutdown.aborted) throw storeClosed(what);
@@ -177,9 +182,12 @@ export class Connection implements AsyncDisposable {
     }
   }
 
-  async #attempt<T>(operation: Operation, work: (attempt: Transaction) => Promise<T>): Promise<T> {
+  async #attempt<T>(
+    operation: Operation,
+    work: (attempt: SpannerTransaction) => Promise<T>,
+  ): Promise<T> {
     const session = await this.#sessions.take(operation);
-    const attempt = new Transaction(operation, this.#clients, session);
+    const attempt = new SpannerTransaction(operation, this.#clients, session);
     const working = work(attempt);
     const cleanUp = this.#cleanUp(session, attempt, working);
     this.#cleanUps.add(cleanUp);
@@ -194,7 +202,11 @@ export class Connection implements AsyncDisposable {
   }
 
   /** Ends an attempt's transaction, which would block others. Waits until nothing of the attempt is in progress. */
-  async #cleanUp(session: string, attempt: Transaction, working: Promise<unknown>): Promise<void> {
+  async #cleanUp(
+    session: string,
+    attempt: SpannerTransaction,
+    working: Promise<unknown>,
+  ): Promise<void> {
     const error = await working.then(
       () => null,
       (thrown: unknown) => thrown,

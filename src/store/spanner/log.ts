@@ -1,26 +1,24 @@
-import { HedgerowError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { TableNames } from "../adapter.ts";
 import { timeLeft } from "../calls.ts";
 import {
-  checkAppend,
   checkCommit,
   checkCount,
   checkKey,
   checkLookup,
   checkPrefixRead,
   checkTrim,
-  checkVersionId,
   firstKeyFrom,
 } from "../limits.ts";
-import type { LogAbilities, LogCursor, LogStore, NewEntry, StoredEntry } from "../ports.ts";
-import { fillPage, isConditional, type ReadRange, readRange } from "../store-rules.ts";
+import type { LogAbilities, LogCursor, LogStore, StoredEntry } from "../ports.ts";
+import { RETIRED_CALLS } from "../retired-calls.ts";
+import { fillPage, type ReadRange, readRange } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
-import { appendEntries, checkFence, commitRows, insertions } from "./log-writes.ts";
+import { checkFence, commitRows } from "./log-writes.ts";
 import { ENTRY_COLUMNS, entryOf, NEWEST_ID, ENTRY_BYTES } from "./log-row.ts";
 import { lookUp } from "./look-up.ts";
 import { readChanges, readNewest } from "./prefix-reads.ts";
-import type { Snapshot } from "./transaction.ts";
+import type { SnapshotReader } from "./transaction.ts";
 import { deleteVersions, type OldVersion, oldVersions } from "./trim.ts";
 import { microsOf, type Statement, statement } from "./values.ts";
 
@@ -59,7 +57,7 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
   }
 
   async function readVersions(
-    snapshot: Snapshot,
+    snapshot: SnapshotReader,
     key: string,
     range: ReadRange,
     from: LogCursor | null,
@@ -78,6 +76,7 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
   }
 
   return {
+    ...RETIRED_CALLS,
     abilities: async () => ABILITIES,
     time: end,
     end,
@@ -110,25 +109,6 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
       );
     },
 
-    async append(entries, fence, options = {}) {
-      checkAppend(entries, fence);
-      const rest = timeLeft(clock, options);
-      const append = (suspected: readonly NewEntry[], call: CallOptions) =>
-        connection.readWrite("append", call, (transaction) =>
-          appendEntries(transaction, tables, entries, fence, suspected),
-        );
-      try {
-        if (fence !== null || entries.some(isConditional)) return await append([], options);
-        if (entries.length === 0) return [];
-        const timestamp = await connection.write("append", options, insertions(logTable, entries));
-        return entries.map(() => ({ kind: "written", timestamp }));
-      } catch (error) {
-        if (!HedgerowError.is(error, "conflict")) throw error;
-        // One of the entries exists, so none was written. Now inserts only the missing ones.
-        return append(entries, rest());
-      }
-    },
-
     async read(key, limit, options = {}) {
       checkKey(key);
       return connection.readOnly("read", options, (snapshot) =>
@@ -157,14 +137,6 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
       return connection.readOnly("read on", options, (snapshot) =>
         readVersions(snapshot, key, { oldestFirst: true, count: limit }, after),
       );
-    },
-
-    async locate(key, id, options = {}) {
-      checkKey(key);
-      checkVersionId(id);
-      const sql = `SELECT timestamp FROM ${table} WHERE key = @key AND id = @id`;
-      const [row] = await connection.query("find a version", options, statement(sql, { key, id }));
-      return microsOf(row?.[0]);
     },
 
     async keys(start, limit, options = {}) {

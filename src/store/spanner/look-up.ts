@@ -1,7 +1,7 @@
 import type { TableNames } from "../adapter.ts";
 import type { Lookup, LookupResult, StoredEntry, VersionHead } from "../ports.ts";
 import { ENTRY_COLUMNS, entryOf } from "./log-row.ts";
-import type { Transaction } from "./transaction.ts";
+import type { SpannerTransaction } from "./transaction.ts";
 import { microsOf, statement } from "./values.ts";
 
 /**
@@ -9,7 +9,7 @@ import { microsOf, statement } from "./values.ts";
  * Of a lock's row it reads only the token. Renewals write only `heartbeat`, so they and commits never block each other.
  */
 export async function lookUp(
-  reader: Pick<Transaction, "query" | "read">,
+  reader: Pick<SpannerTransaction, "query" | "read">,
   { lockTable, logTable }: TableNames,
   { keys, ids, locks }: Lookup,
 ): Promise<LookupResult> {
@@ -46,7 +46,7 @@ export async function lookUp(
 
 /** Versions in the order of their `ids`; null for those that do not exist. */
 export async function readByIds(
-  reader: Pick<Transaction, "read">,
+  reader: Pick<SpannerTransaction, "read">,
   logTable: string,
   ids: Lookup["ids"],
 ): Promise<(StoredEntry | null)[]> {

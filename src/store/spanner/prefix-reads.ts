@@ -3,7 +3,7 @@ import { type ChangePage, NO_APPEND_ID, type PageSize, type SnapshotPage } from 
 import { fillPage } from "../store-rules.ts";
 import { ENTRY_BYTES, ENTRY_COLUMNS, entryOf, NEWEST_ID } from "./log-row.ts";
 import { readByIds } from "./look-up.ts";
-import type { Snapshot } from "./transaction.ts";
+import type { SnapshotReader } from "./transaction.ts";
 import { statement } from "./values.ts";
 
 // Each page takes two reads of one snapshot: the sizes, then the rows that fit. Values are large, and a statement
@@ -11,7 +11,7 @@ import { statement } from "./values.ts";
 
 /** See `LogStore.changes`. The snapshot's timestamp is the table's end. */
 export async function readChanges(
-  snapshot: Snapshot,
+  snapshot: SnapshotReader,
   logTable: string,
   prefix: string,
   after: number,
@@ -45,7 +45,7 @@ export async function readChanges(
 
 /** See `LogStore.newest`. `from`: the first possible key. */
 export async function readNewest(
-  snapshot: Snapshot,
+  snapshot: SnapshotReader,
   logTable: string,
   { prefix, from }: { readonly prefix: string; readonly from: string },
   at: number,

@@ -3,7 +3,7 @@ import type { SessionData, SessionRow, ShardStore, ShardToken } from "../shard-p
 import { ShardRowNames } from "../shard-rows.ts";
 import { soundToken } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
-import type { Transaction } from "./transaction.ts";
+import type { SpannerTransaction } from "./transaction.ts";
 import {
   COMMIT_TIMESTAMP,
   deleteRows,
@@ -53,7 +53,7 @@ export function spannerShards(
     return rows.map(sessionRow);
   }
 
-  async function storedShards(transaction: Transaction, shards: readonly ShardToken[]) {
+  async function storedShards(transaction: SpannerTransaction, shards: readonly ShardToken[]) {
     const keys = shards.map(({ shard }) => names.shard(shard));
     const rows = await transaction.read(lockTable, keys, ["name", "token", "writer"], "large");
     return new Map(

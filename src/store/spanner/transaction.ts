@@ -44,13 +44,15 @@ export type SessionState =
  * Reads, and returns the result, or a function that makes the result from the commit's time in microseconds. What it
  * reads is unchanged when its writes are committed.
  */
-export type Work<T> = (transaction: Transaction) => Promise<T | ((commitMicros: number) => T)>;
+export type Work<T> = (
+  transaction: SpannerTransaction,
+) => Promise<T | ((commitMicros: number) => T)>;
 
 /** Reads that all see the database at one timestamp, which the first read chooses. */
-export type Snapshot = Pick<Transaction, "read" | "query" | "readMicros">;
+export type SnapshotReader = Pick<SpannerTransaction, "read" | "query" | "readMicros">;
 
 /** One attempt of a call, on its own session: reads, a write, or sequential reads and then writes. */
-export class Transaction {
+export class SpannerTransaction {
   /** The read-write transaction, which its first read begins; undefined outside of `readWrite`. */
   #selector: protos.google.spanner.v1.ITransactionSelector | undefined;
   /** Timestamp of the reads outside of `readWrite`; null before the first. */

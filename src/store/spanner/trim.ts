@@ -1,5 +1,5 @@
 import { NO_APPEND_ID, type Trim } from "../ports.ts";
-import type { Transaction } from "./transaction.ts";
+import type { SpannerTransaction } from "./transaction.ts";
 import { deleteRows, type Statement, statement } from "./values.ts";
 
 export type OldVersion = readonly [key: string, id: string, timestamp: string];
@@ -32,7 +32,7 @@ export function oldVersions(
 
 /** Deletes versions that a query found earlier, except `-` rows that were replaced since. Returns their number. */
 export async function deleteVersions(
-  transaction: Transaction,
+  transaction: SpannerTransaction,
   logTable: string,
   versions: readonly OldVersion[],
 ): Promise<number> {

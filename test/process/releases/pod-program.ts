@@ -28,6 +28,7 @@ export type PodResponse = { readonly id: number } & (
 export type PodMessage = PodEvent | PodResponse | "started";
 
 const SAMPLE_EVERY_MS = 50;
+const LETTER_MS = 10;
 const TICK_MS = 250;
 /** Long enough to wait for the shards of a crashed pod. */
 const SEND_TIMEOUT_MS = 30_000;
@@ -40,6 +41,8 @@ const node: library.HedgerowNode = await Hedgerow.start({
   store: process.env.HEDGEROW_STORE ?? "sqlite:hedgerow.db",
   address: "127.0.0.1:0",
   onKey: appendLine,
+  onSend: (message) => message,
+  onStream: (messages) => messages,
   ...JSON.parse(options),
 });
 
@@ -73,6 +76,23 @@ const actions = {
     return JSON.parse(reply) as { owner: string; name: string; token: string };
   },
 
+  send: async (text: string) => new TextDecoder().decode(await node.send(text)),
+
+  /** Sends the text to the leader letter by letter, and returns the echo. */
+  async stream(text: string): Promise<string> {
+    async function* letters() {
+      for (const letter of text) yield await Bun.sleep(LETTER_MS).then(() => letter);
+    }
+    return Buffer.concat(await Array.fromAsync(node.streamToLeader(letters()))).toString();
+  },
+
+  /** Acquires and releases a lock. Returns its token. */
+  async passLock(name: string): Promise<string> {
+    const held = await node.lock(name, { leaseMs: 5_000 }).acquire();
+    await held.release();
+    return held.token;
+  },
+
   reportOwned(keys: readonly string[]): void {
     setInterval(() => keys.forEach(reportOwned), SAMPLE_EVERY_MS).unref();
   },
@@ -99,6 +119,16 @@ const actions = {
       send({ kind: "run", time: time.getTime(), attempt });
       if (job === "hangs") await new Promise(() => {});
     });
+  },
+
+  /** Starts requests to a server that never responds. They end with the process. */
+  startFetches(url: string, count: number): void {
+    for (let i = 0; i < count; i++) fetch(url).catch(() => {});
+  },
+
+  /** The value of a metric without labels. */
+  async metric(name: string): Promise<number> {
+    return Number(new RegExp(`^${name} (.*)$`, "m").exec(await node.metrics())?.[1]);
   },
 
   stop: () => node.stop(),

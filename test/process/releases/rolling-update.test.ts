@@ -37,10 +37,11 @@ class Deployment {
 
 for (const kind of [SQLITE, POSTGRES]) {
   kind.describe(`on ${kind.name}`, () => {
-    test("a rolling update and a roll-back lose no write, keys have one owner, and scheduled times run once", async () => {
+    test("a rolling update and a roll-back of three pods fail no call, lose no write, keys have one owner, and scheduled times run once", async () => {
       const deployment = new Deployment(await podsOn(kind));
       const { running, all } = deployment;
-      await Promise.all([deployment.add("released"), deployment.add("released")]);
+      await Promise.all([1, 2, 3].map(() => deployment.add("released")));
+      await leaderOf(running);
       await using traffic = new Traffic(running);
       const leadersOfBoth = new Set<Version>();
       const work = async (): Promise<Pod> => {
@@ -62,6 +63,13 @@ for (const kind of [SQLITE, POSTGRES]) {
       }
       await traffic.stop();
 
+      // A stream never moves to the next leader, so each of the two changes may end the one that is open.
+      const { streams = [], others = [] } = Object.groupBy(traffic.failures, ({ key }) =>
+        key === "stream" ? "streams" : "others",
+      );
+      expect(others).toEqual([]);
+      expect(streams.filter(({ code }) => code !== "not_leader" && code !== "stopped")).toEqual([]);
+      expect(streams.length).toBeLessThanOrEqual(2);
       const lost = await traffic.violations(await leaderOf(running));
       expect([...lost, ...doubleOwners(all), ...doubleRuns(all)]).toEqual([]);
       // Only a pod that stops during a run leaves it to the next.

@@ -1,4 +1,5 @@
-// Puts and messages through the pods of a changing cluster, and the checks of what the pods did.
+// Puts, messages, streams and locks through the pods of a changing cluster, and the checks of what the pods did.
+import { expect } from "bun:test";
 import { until } from "../../kit/wait.ts";
 import { type Pod, runsOf } from "./pod.ts";
 import type { PodEvent } from "./pod-program.ts";
@@ -24,27 +25,58 @@ const WRITERS: readonly (readonly [key: string, write: Write])[] = [
   ),
 ];
 
-/** One writer for each key, which counts up through all pods in turn. */
+/** Calls that store nothing. Each throws if its result is wrong. */
+function otherCalls(): (readonly [name: string, call: Write])[] {
+  let lastToken = 0;
+  const lock: Write = async (pod) => {
+    const token = Number(await pod.call("passLock", "turns"));
+    expect(token).toBeGreaterThan(lastToken);
+    lastToken = token;
+  };
+  return [
+    ["send", async (pod, _, value) => expect(await pod.call("send", value)).toBe(value)],
+    [
+      "stream",
+      async (pod, _, value) =>
+        expect(await pod.call("stream", `no. ${value}`)).toBe(`no. ${value}`),
+    ],
+    ["lock", lock],
+  ];
+}
+
+export interface FailedCall {
+  /** The key of a write, or the name of another call. */
+  readonly key: string;
+  readonly code: string | undefined;
+  readonly message: string;
+}
+
+/** One caller for each key and each other call, which counts up through all pods in turn. */
 export class Traffic implements AsyncDisposable {
   readonly writes = new Map<string, Writes>();
+  readonly failures: FailedCall[] = [];
+  readonly #calls = [...WRITERS, ...otherCalls()];
   /** `address key` of the acknowledged writes since `untilAllWrite` began. */
   readonly #written = new Set<string>();
   readonly #writers: Promise<void>[];
-  #lastError: unknown = null;
   #isStopped = false;
 
   /** The caller adds and removes pods, and leaves at least one. */
   constructor(private readonly pods: readonly Pod[]) {
-    this.#writers = WRITERS.map(([key, write]) => this.#countUp(key, write));
+    this.#writers = this.#calls.map(([key, write]) => this.#countUp(key, write));
   }
 
-  /** Waits until each key was written through each pod. */
+  /** Waits until each caller has succeeded through each pod. */
   async untilAllWrite(): Promise<void> {
     this.#written.clear();
-    const wanted = this.pods.flatMap(({ address }) => WRITERS.map(([key]) => `${address} ${key}`));
+    const wanted = this.pods.flatMap(({ address }) =>
+      this.#calls.map(([key]) => `${address} ${key}`),
+    );
     const missing = () => wanted.filter((each) => !this.#written.has(each));
     await until("all pods write", () => missing().length === 0).catch(() => {
-      throw new Error(`no write of ${missing().join(", ")}; last error: ${this.#lastError}`);
+      throw new Error(
+        `no write of ${missing().join(", ")}; last error: ${this.failures.at(-1)?.message}`,
+      );
     });
   }
 
@@ -68,7 +100,8 @@ export class Traffic implements AsyncDisposable {
         this.#written.add(`${pod.address} ${key}`);
       } catch (error) {
         writes.failed.push(n);
-        this.#lastError = error;
+        const { code, message } = error as Error & { code?: string };
+        this.failures.push({ key, code, message: `${pod.version} pod: ${message}` });
       }
       await Bun.sleep(PAUSE_MS);
     }
@@ -77,7 +110,8 @@ export class Traffic implements AsyncDisposable {
   /** Compares the acknowledged writes with what a pod reads. */
   async violations(reader: Pod): Promise<string[]> {
     const found: string[] = [];
-    for (const [key, writes] of this.writes) {
+    for (const [key] of WRITERS) {
+      const writes = this.writes.get(key) as Writes;
       const values = (await reader.call("history", key)).map(({ value }) => value).reverse();
       const stored = values.flatMap((value) => value.trim().split("\n")).map(Number);
       const acknowledged = writes.acknowledged.slice(key === "replaced" ? -1 : 0);

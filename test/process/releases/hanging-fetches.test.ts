@@ -1,0 +1,36 @@
+// Bun runs 256 requests of fetch in a process. A program that holds them all must not cut its node off.
+import { expect, test } from "bun:test";
+import { rawServer } from "../../kit/rpc/sockets.ts";
+import { until } from "../../kit/wait.ts";
+import { leaderOf, podStarter } from "./pod.ts";
+
+const FETCHES = 1_000;
+const BUN_FETCH_LIMIT = 256;
+
+test("with 1,000 hanging fetches in the leader and in a follower, calls go on and no node is suspected", async () => {
+  const start = await podStarter({ BUN_CONFIG_MAX_HTTP_REQUESTS: String(BUN_FETCH_LIMIT) });
+  const pods = await Promise.all([1, 2, 3].map(() => start("current", { shards: 13 })));
+  const leader = await leaderOf(pods);
+  for (const pod of [leader, ...pods.filter((pod) => pod !== leader).slice(0, 1)]) {
+    const silent = rawServer();
+    await pod.call("startFetches", `http://${silent.address}`, FETCHES);
+    await until("the pod has no fetch left", () => silent.open() === BUN_FETCH_LIMIT);
+  }
+
+  const total = async (name: string) => Promise.all(pods.map((pod) => pod.call("metric", name)));
+  const probesBefore = await total("hedgerow_cluster_transport_tx_packets_total");
+  let round = 0;
+  await until("each pod has sent and answered several probes", async () => {
+    for (const pod of pods) {
+      const text = `${round++}`;
+      await pod.call("put", "key", text);
+      expect(await pod.call("send", text)).toBe(text);
+      await pod.call("sendToOwner", `key-${text}`, text);
+    }
+    const probes = await total("hedgerow_cluster_transport_tx_packets_total");
+    return probes.every((count, i) => count >= (probesBefore[i] as number) + 6);
+  });
+  expect(await total("hedgerow_cluster_node_gossip_suspicions_total")).toEqual([0, 0, 0]);
+  expect(await leaderOf(pods)).toBe(leader);
+  expect(await leader.call("history", "key")).toHaveLength(round);
+});

@@ -32,6 +32,7 @@ function broadcastCase(title: string, callers: number): Case {
       fanOut("grpc-js", "peer", "grpc-js.ts", callers),
     ],
     targets: [],
+    warmUpSeconds: 2, // for the JIT compiler
   };
 }
 

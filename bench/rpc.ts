@@ -3,7 +3,7 @@ import type { Benchmark, Case, Contender, Target } from "./harness.ts";
 import { pair, roleServer, THROUGHPUT } from "./pair.ts";
 import { sharedCore } from "./processes.ts";
 import type { Info } from "./roles.ts";
-import { atLeastOf } from "./targets.ts";
+import { atLeastOf, atMost } from "./targets.ts";
 
 interface Setting {
   readonly callers: number;
@@ -32,6 +32,32 @@ function rpcCase(title: string, setting: Setting, targets: readonly Target[]): C
       between("grpc-js", "peer", "grpc-js.ts"),
     ],
     targets,
+    warmUpSeconds: 2, // for the JIT compiler
+  };
+}
+
+/** One caller of 64 B, while the same two processes exchange messages of 4 MiB. */
+function besideLargeCase(): Case {
+  const script = join(import.meta.dir, "contenders", "peers.ts");
+  const beside = (large: "nothing" | "requests" | "replies" | "both", name: string) =>
+    pair({
+      name,
+      role: large === "nothing" ? "limit" : "ours",
+      callers: 1,
+      client: script,
+      options: { large },
+      server: () => roleServer(script, { tls: true }),
+    });
+  const ours = [
+    beside("requests", "beside requests of 4 MiB"),
+    beside("replies", "beside replies of 4 MiB"),
+    beside("both", "beside echoes of 4 MiB"),
+  ];
+  return {
+    title: "1 caller beside 4 callers of 4 MiB, mTLS",
+    metrics: THROUGHPUT,
+    contenders: [beside("nothing", "alone"), ...ours],
+    targets: ours.map(({ name }) => atMost(name, 5, "p50Ms")),
   };
 }
 
@@ -42,5 +68,6 @@ export const benchmark: Benchmark = {
     rpcCase("1 caller, both processes on one core", { callers: 1, core: sharedCore }, [
       atLeastOf(OURS, 0.5, RAW),
     ]),
+    besideLargeCase(),
   ],
 };

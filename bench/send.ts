@@ -51,6 +51,7 @@ function sendCase(title: string, setting: { callers: number; core?: number }): C
       }),
     ],
     targets: [],
+    warmUpSeconds: 2, // for the JIT compiler
   };
 }
 

@@ -8,6 +8,7 @@ import { connectPeers } from "../../src/peers/peer-clients.ts";
 import { type PeerRoute, type Peers, type StreamRoute, serve } from "../../src/rpc/port.ts";
 import type { TlsMaterial } from "../../src/tls/tls.ts";
 import { systemClock, systemRuntime } from "../../src/runtime/system.ts";
+import { closedLoop } from "../load.ts";
 import { type Info, playRole } from "../roles.ts";
 
 const HOUR_MS = 3_600_000;
@@ -56,18 +57,40 @@ export function peersFrom(server: Info): Peers {
   });
 }
 
-const { deliver } = PeerService.method;
+const { deliver, deliverBroadcast } = PeerService.method;
+const LARGE_BYTES = 4 * 1024 * 1024;
+const LARGE_CALLERS = 4;
 
 if (import.meta.main) {
+  const large = new Uint8Array(LARGE_BYTES);
   await playRole({
     server: async ({ tls }) => {
       const echo = serve(deliver, async ({ data }) => ({ data }));
-      return servePeers([echo], tls === true);
+      const sized = serve(deliverBroadcast, async ({ maxReplyBytes }) => ({
+        data: large.subarray(0, maxReplyBytes),
+      }));
+      return servePeers([echo, sized], tls === true);
     },
-    client: async (server) => {
+    load: async (server) => {
       const peers = peersFrom(server);
+      const address = `127.0.0.1:${server.port}`;
       const data = new Uint8Array(64);
-      return () => peers.unary(`127.0.0.1:${server.port}`, deliver, { data });
+      const small = () => peers.unary(address, deliver, { data });
+      if (server.large === undefined || server.large === "nothing") {
+        return (options) => closedLoop(small, options);
+      }
+      const request = {
+        data: server.large === "replies" ? data : large,
+        maxReplyBytes: server.large === "requests" ? 0 : LARGE_BYTES,
+      };
+      const callLarge = () => peers.unary(address, deliverBroadcast, request);
+      return async ({ callers, seconds }) => {
+        const [load] = await Promise.all([
+          closedLoop(small, { callers, seconds }),
+          closedLoop(callLarge, { callers: LARGE_CALLERS, seconds }),
+        ]);
+        return load;
+      };
     },
   });
 }

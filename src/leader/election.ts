@@ -46,6 +46,7 @@ export class Election {
   readonly lease: Lease;
   readonly #monitor: LeaderMonitor;
   #recheckedAt = Number.NEGATIVE_INFINITY;
+  #isAskedToYield = false;
 
   constructor(private readonly options: ElectionOptions) {
     const { leaseMs, lockName, protections, directory } = options;
@@ -73,6 +74,11 @@ export class Election {
 
   get isLeader(): boolean {
     return this.lease.heldLease() !== null;
+  }
+
+  /** Whether any node asked this one to yield, at its last renewal as the leader. */
+  get isAskedToYield(): boolean {
+    return this.#isAskedToYield;
   }
 
   /** The known leader. A hint that names this node while it does not lead is from an earlier process at its address. */
@@ -125,6 +131,7 @@ export class Election {
   async #mustYield(call: CallOptions): Promise<boolean> {
     const { store, lockName, self, leaseMs, reached } = this.options;
     const askers = await readAskers(store, { lockName, holder: self }, leaseTiming(leaseMs), call);
+    this.#isAskedToYield = askers.size > 0;
     return mustYield(self, reached(), askers);
   }
 

@@ -1,7 +1,9 @@
 import { usageError } from "../errors.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import { checkKey, pastReserved } from "../store/limits.ts";
+import { checkKey, checkUserKey, pastReserved } from "../store/limits.ts";
 import type { KeyHistory, KeyStart, LogStore } from "../store/ports.ts";
+import { isDeleted } from "./entry.ts";
+import { readPurgeTombstones } from "./hidden-versions.ts";
 
 export interface KeysOptions extends CallOptions {
   /** Prefix of the keys. Default: all keys. */
@@ -14,12 +16,15 @@ export interface KeysOptions extends CallOptions {
 
 /** A page of keys in the store's order. */
 export interface KeyPage {
+  /** Among many deleted keys a page may have fewer keys than the limit, or none. */
   readonly keys: readonly KeyHistory[];
   /** Token for the next page; null after the last page. */
   readonly nextPageToken: string | null;
 }
 
 const MAX_KEYS = 1_000;
+/** Maximum deleted keys that one page skips. */
+export const MAX_SKIPPED_KEYS = 10_000;
 /** Maximum keys of one query. SQLite reads on the event loop, and keys after the prefix are not needed. */
 const BATCH = 100;
 /** Maximum bytes of all keys of a page. The first key may be longer. */
@@ -30,22 +35,39 @@ const MAX_BYTES = 1024 * 1024;
  */
 const ORDERED_CHARACTERS = 300;
 
-/** Reads a page of users' keys. Skips Hedgerow's own keys, however many there are. */
+/** Reads a page of users' keys that are not deleted. */
 export async function readKeyPage(
   store: LogStore,
   { prefix = "", limit = MAX_KEYS, pageToken = "", ...call }: KeysOptions,
 ): Promise<KeyPage> {
   checkPage(prefix, limit, pageToken);
+  const { keys, nextPageToken } = await readStoredKeys(store, { prefix, limit, pageToken }, call);
+  const withHistory = keys.filter(({ oldest, newest }) => oldest < newest).map(({ key }) => key);
+  const purges = await readPurgeTombstones(store, withHistory, call);
+  const visible = keys.map(({ key, oldest, newest }) => {
+    return { key, oldest: Math.min(purges.get(key)?.timestamp ?? oldest, newest), newest };
+  });
+  return { keys: visible, nextPageToken };
+}
+
+/** Skips deleted keys, and Hedgerow's own keys, however many there are. `oldest` may be a hidden version. */
+async function readStoredKeys(
+  store: LogStore,
+  { prefix, limit, pageToken }: { prefix: string; limit: number; pageToken: string },
+  call: CallOptions,
+): Promise<KeyPage> {
   const stem = prefix.slice(0, ORDERED_CHARACTERS);
   const keys: KeyHistory[] = [];
   let bytes = 0;
+  let skipped = 0;
   let start: KeyStart = pageToken === "" ? { from: prefix } : pageToken;
   for (;;) {
     // Reads one key more than the page may have, to know whether another page follows.
-    const wanted = Math.min(BATCH, limit + 1 - keys.length);
+    const wanted = skipped > 0 ? BATCH : Math.min(BATCH, limit + 1 - keys.length);
     const found = await store.keys(start, wanted, call);
     let next: KeyStart = found.length < wanted ? null : (found.at(-1)?.key ?? null);
-    for (const { key, oldest, newest } of found) {
+    for (const listed of found) {
+      const { key } = listed;
       const past = pastReserved(key);
       if (past !== null) {
         next = { from: past };
@@ -53,23 +75,35 @@ export async function readKeyPage(
       }
       if (!key.startsWith(stem)) return { keys, nextPageToken: null };
       if (!key.startsWith(prefix)) continue;
+      if (isDeleted(listed)) {
+        if (++skipped === MAX_SKIPPED_KEYS) return { keys, nextPageToken: key };
+        continue;
+      }
       bytes += Buffer.byteLength(key);
       const last = keys.at(-1);
       if (last !== undefined && (keys.length === limit || bytes > MAX_BYTES)) {
         return { keys, nextPageToken: last.key };
       }
-      keys.push({ key, oldest, newest });
+      keys.push(listed);
     }
     if (next === null) return { keys, nextPageToken: null };
     start = next;
   }
 }
 
+/** Checks a prefix of users' keys. Empty: all keys. */
+export function checkPrefix(prefix: string): void {
+  if (prefix !== "") checkUserKey(prefix);
+}
+
+export function checkPageLimit(what: string, limit: number): void {
+  if (Number.isSafeInteger(limit) && limit >= 1 && limit <= MAX_KEYS) return;
+  throw usageError(`${what}: limit ${limit}: give a whole number from 1 to ${MAX_KEYS}`);
+}
+
 function checkPage(prefix: string, limit: number, pageToken: string): void {
   if (prefix !== "") checkKey(prefix);
-  if (!Number.isSafeInteger(limit) || limit < 1 || limit > MAX_KEYS) {
-    throw usageError(`keys: limit ${limit}: give a whole number from 1 to ${MAX_KEYS}`);
-  }
+  checkPageLimit("keys", limit);
   if (pageToken === "") return;
   checkKey(pageToken);
   if (pageToken.startsWith(prefix)) return;

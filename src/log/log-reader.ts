@@ -1,39 +1,54 @@
-import { usageError } from "../errors.ts";
+import { errorFields, usageError } from "../errors.ts";
 import { CallLimiter } from "../flow/call-limiter.ts";
-import type { AwaitCommitsRequest } from "../gen/hedgerow/v1/claims_pb.ts";
-import type { ServedCall } from "../rpc/port.ts";
+import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
+import { type PeerRoute, serve } from "../rpc/port.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { checkUserKey } from "../store/limits.ts";
-import type { StoredEntry } from "../store/ports.ts";
 import type { GetOptions, WatchOptions } from "./api.ts";
-import { notLeaderError } from "./commit/committer.ts";
+import type { LogEntry } from "./entry.ts";
 import { type KeyPage, type KeysOptions, readKeyPage } from "./key-page.ts";
+import { type Mirror, type MirrorOptions, type MirrorSource, openMirror } from "./mirror.ts";
 import type { StoredLogOptions } from "./options.ts";
-import { type PageOptions, readPage, type VersionPage } from "./page.ts";
-import { KeyWatchers, MAX_KEYS } from "./watch/key-watchers.ts";
-import { RecentCommits } from "./watch/recent-commits.ts";
+import { type PageOptions, readPage, readVersions, type VersionPage } from "./page.ts";
+import { type ListOptions, type ListPage, readListPage } from "./snapshot.ts";
+import type { PrefixWatchOptions, WatchBatch } from "./watch/api.ts";
+import { CommitReporter } from "./watch/commit-reporter.ts";
+import { FeedServer } from "./watch/feed-server.ts";
+import { Watchers } from "./watch/watchers.ts";
 
-/** Default timeout of a get, in milliseconds. */
-const GET_TIMEOUT_MS = 10_000;
-/** Maximum milliseconds for which a watching node waits for a commit. */
-const MAX_WAIT_MS = 10_000;
+/** Default timeout of a read, in milliseconds. */
+const READ_TIMEOUT_MS = 10_000;
 
-/** The reading half of the log. Each node reads from its own connection to the store. */
+/**
+ * The reading half of the log. Each node reads from its own connection to the store.
+ *
+ * Single reads pass a `CallLimiter`. `Watchers` has this node's watches, and asks the leader's `FeedServer` when to
+ * read. That server learns of the leader's commits directly, and of other nodes' commits from their `CommitReporter`.
+ */
 export class LogReader {
   /** Reads need no leader, so they do not wait behind puts. */
-  readonly #gets: CallLimiter;
-  readonly #commits: RecentCommits;
-  readonly #watchers: KeyWatchers;
+  readonly #reads: CallLimiter;
+  readonly #watchers: Watchers;
+  readonly #server: FeedServer;
+  readonly #reporter: CommitReporter;
 
   constructor(private readonly options: StoredLogOptions) {
-    const { runtime, shutdown, directory, leadership } = options;
-    this.#gets = new CallLimiter(runtime.clock, shutdown);
-    this.#commits = new RecentCommits(runtime.clock);
-    this.#watchers = new KeyWatchers(options);
-    directory.onChange(() => {
-      if (leadership.heldLease() === null) this.#commits.end(notLeaderError("watch"));
-    });
+    this.#reads = new CallLimiter(options.runtime.clock, options.shutdown);
+    this.#watchers = new Watchers(options);
+    this.#server = new FeedServer(options);
+    this.#reporter = new CommitReporter(options);
+  }
+
+  /** Handlers for requests from other nodes. `reader` is called for each request, and throws without a log table. */
+  static routes(reader: () => LogReader): PeerRoute[] {
+    const { awaitCommits, reportCommits } = ClaimService.method;
+    return [
+      serve(awaitCommits, async (request, call) =>
+        reader().#server.serveAwaitCommits(request, call),
+      ),
+      serve(reportCommits, async (request) => reader().#server.serveReportCommits(request)),
+    ];
   }
 
   /** Number of watchers on this node. */
@@ -42,19 +57,19 @@ export class LogReader {
   }
 
   /** Reads versions, newest first. See ReadLimit. */
-  async get(key: string, options: GetOptions = {}): Promise<StoredEntry[]> {
+  async get(key: string, options: GetOptions = {}): Promise<LogEntry[]> {
     checkUserKey(key);
     const { limit = 0 } = options;
     if (!Number.isSafeInteger(limit)) {
       throw usageError(`get: limit ${limit}: give a whole number`);
     }
     return this.#read("get", options, key.length, (timeoutMs) =>
-      this.options.store.read(key, limit, { timeoutMs }),
+      readVersions(this.options.store, key, limit, { timeoutMs }),
     );
   }
 
   /** Reads versions in pages. */
-  async getPage(key: string, options: PageOptions = {}): Promise<VersionPage> {
+  async getPage(key: string, options: PageOptions = {}): Promise<VersionPage<LogEntry>> {
     checkUserKey(key);
     const { limit, pageToken } = options;
     return this.#read("get", options, key.length, (timeoutMs) =>
@@ -69,9 +84,32 @@ export class LogReader {
     );
   }
 
+  /** See HedgerowNode.list. */
+  async list(options: ListOptions = {}): Promise<ListPage> {
+    return this.#read("list", options, 0, (timeoutMs, { signal }) =>
+      readListPage(this.options, { ...options, timeoutMs, signal }),
+    );
+  }
+
   /** See HedgerowNode.watch. */
-  watch(key: string, { fromId, signal }: WatchOptions = {}): AsyncIterableIterator<StoredEntry> {
-    return this.#watchers.watch(key, fromId, signal);
+  watch(key: string, options: WatchOptions = {}): AsyncIterableIterator<LogEntry> {
+    return this.#watchers.watchKey(key, options);
+  }
+
+  /** See HedgerowNode.watch. */
+  watchPrefix(options: PrefixWatchOptions): AsyncIterableIterator<WatchBatch> {
+    return this.#watchers.watchPrefix(options);
+  }
+
+  /** See HedgerowNode.mirror. */
+  mirror(prefix: string, options?: MirrorOptions): Promise<Mirror> {
+    const { runtime, logger } = this.options;
+    const source: MirrorSource = {
+      runtime,
+      watch: (cursor, signal) => this.watchPrefix({ prefix, cursor, signal }),
+      logError: (error) => logger.warn("a mirror has failed", { prefix, ...errorFields(error) }),
+    };
+    return openMirror(source, options);
   }
 
   /**
@@ -79,24 +117,12 @@ export class LogReader {
    * commit had none.
    */
   committed(token: number | null, keys: readonly string[]): void {
-    if (token !== null) this.#commits.add(token, keys);
-    else for (const key of keys) this.#watchers.written(key);
-  }
-
-  /** Tells a watching node which of its keys were written. */
-  async serveAwaitCommits(
-    { keys, since, token, waitMs }: AwaitCommitsRequest,
-    { timeoutMs, signal }: ServedCall,
-  ) {
-    if (keys.length > MAX_KEYS) {
-      throw usageError(`watch: more than ${MAX_KEYS} keys in one request`);
+    if (token === null) {
+      this.#watchers.markWritten(keys);
+      this.#reporter.report(keys);
+    } else {
+      this.#server.add(token, keys);
     }
-    const claim = this.options.leadership.heldLease();
-    if (claim === null) throw notLeaderError("watch");
-    const seen = { token: Number(token), since: Number(since) };
-    const ms = Math.min(waitMs, MAX_WAIT_MS, timeoutMs);
-    const answer = await this.#commits.next(claim.token, keys, seen, ms, signal);
-    return { keys: [...answer.keys], token: BigInt(answer.token), since: BigInt(answer.since) };
   }
 
   /** Runs a read of the store. `work` gets the remaining time in milliseconds. */
@@ -107,8 +133,8 @@ export class LogReader {
     work: (timeoutMs: number, operation: Operation) => Promise<T>,
   ): Promise<T> {
     const { runtime, shutdown } = this.options;
-    const operation = new Operation(runtime.clock, what, options, GET_TIMEOUT_MS, shutdown);
-    return this.#gets.run(operation, bytes, async () => {
+    const operation = new Operation(runtime.clock, what, options, READ_TIMEOUT_MS, shutdown);
+    return this.#reads.run(operation, bytes, async () => {
       using _ = operation;
       return await operation.race(work(operation.remainingMs(), operation));
     });

@@ -1,7 +1,6 @@
 import { errorFields, HedgerowError } from "../errors.ts";
-import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
-import { type PeerRoute, serve } from "../rpc/port.ts";
+import type { PeerRoute } from "../rpc/port.ts";
 import type { GetOptions, PutOptions, PutResult, WatchOptions } from "./api.ts";
 import { commitRoutes, CommitServer } from "./commit/commit-calls.ts";
 import { Committer, type CommitterOptions } from "./commit/committer.ts";
@@ -32,9 +31,7 @@ export class Log {
   /** Handlers for requests from other nodes. */
   readonly routes: readonly PeerRoute[] = [
     ...commitRoutes(() => this.#open().server),
-    serve(ClaimService.method.awaitCommits, (request, call) =>
-      this.reader.serveAwaitCommits(request, call),
-    ),
+    ...LogReader.routes(() => this.reader),
   ];
   readonly #parts: LogParts | null;
 

@@ -18,6 +18,8 @@ export interface LogOptions extends LeaderAccess {
   readonly putTimeoutMs: number;
   /** Maximum milliseconds between two reads of a watched key. */
   readonly pollMs: number;
+  /** Whether a member may reach the store, but not this node. It would then commit by itself. */
+  readonly hasCutOffMember: () => boolean;
   /** Names of other clusters' locks that use the same log table. If there are any, no version is deleted. */
   readonly otherLocks: () => Promise<readonly string[]>;
   /** null: keep all versions. */

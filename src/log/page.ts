@@ -2,7 +2,9 @@ import { usageError } from "../errors.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { readRange } from "../store/store-rules.ts";
 import { checkVersionId } from "../store/limits.ts";
-import type { LogCursor, LogStore, ReadLimit, StoredEntry } from "../store/ports.ts";
+import type { LogCursor, LogStore, PageSize, ReadLimit, StoredEntry } from "../store/ports.ts";
+import { entryOf, isDeleted, type LogEntry } from "./entry.ts";
+import { isPurge, readPurgeTombstones, withoutPurged } from "./hidden-versions.ts";
 
 export interface PageOptions extends CallOptions {
   /** Limit for all pages together, see ReadLimit. Default: only the newest version. */
@@ -12,30 +14,58 @@ export interface PageOptions extends CallOptions {
 }
 
 /** A page of a key's versions, newest first. */
-export interface VersionPage {
-  readonly entries: readonly StoredEntry[];
+export interface VersionPage<Entry extends StoredEntry = StoredEntry> {
+  readonly entries: readonly Entry[];
   /** Token for the next page; null after the last page. */
   readonly nextPageToken: string | null;
 }
 
 /** Limits of a page. As JSON a page takes at most six times as many bytes, which fits into a response. */
-const PAGE_SIZE = { count: 1_000, bytes: 1024 * 1024 };
+export const PAGE_SIZE: PageSize = { count: 1_000, bytes: 1024 * 1024 };
+
+/** Reads a key's visible versions, newest first. */
+export async function readVersions(
+  store: LogStore,
+  key: string,
+  limit: ReadLimit,
+  call: CallOptions,
+): Promise<LogEntry[]> {
+  const rows = await store.read(key, limit, call);
+  if (!readRange(limit).oldestFirst) return visibleEntries(rows, limit);
+  const purge = (await readPurgeTombstones(store, [key], call)).get(key);
+  return (purge === undefined ? rows : [purge]).map(entryOf);
+}
 
 /** Reads a page of at most 1,000 versions and 1 MiB, but at least one version. */
 export async function readPage(
   store: LogStore,
   key: string,
   { limit = 0, pageToken = "", ...call }: PageOptions,
-): Promise<VersionPage> {
+): Promise<VersionPage<LogEntry>> {
   const { oldestFirst, count } = readRange(limit);
-  if (oldestFirst) return { entries: await store.read(key, limit, call), nextPageToken: null };
+  if (oldestFirst)
+    return { entries: await readVersions(store, key, limit, call), nextPageToken: null };
   const { before, left } = pageToken === "" ? { before: null, left: count } : placeOf(pageToken);
   const size = { ...PAGE_SIZE, count: Math.min(left, PAGE_SIZE.count) };
-  const { entries, more } = await store.readPage(key, before, size, call);
-  const last = entries.at(-1);
-  const rest = left - entries.length;
-  const isLast = !more || last === undefined || rest === 0;
-  return { entries, nextPageToken: isLast ? null : tokenOf(last, rest) };
+  const page = await store.readPage(key, before, size, call);
+  // A purge may have followed the previous page.
+  const rows = before === null ? page.entries : await withoutPurged(store, page.entries, call);
+  const last = rows.at(-1);
+  const rest = left - rows.length;
+  const reachesPurge = rows.length < page.entries.length || rows.some(isPurge);
+  const isLast = !page.more || last === undefined || rest === 0 || reachesPurge;
+  return {
+    entries: visibleEntries(rows, limit),
+    nextPageToken: isLast ? null : tokenOf(last, rest),
+  };
+}
+
+/** The entries of rows that are ordered newest first. Only a history shows tombstones, and it ends at a purge. */
+function visibleEntries(rows: readonly StoredEntry[], limit: ReadLimit): LogEntry[] {
+  const isHistory = limit > 0 || limit === -1;
+  if (!isHistory) return rows.filter((row) => !isDeleted(row)).map(entryOf);
+  const purge = rows.findIndex(isPurge);
+  return (purge < 0 ? rows : rows.slice(0, purge + 1)).map(entryOf);
 }
 
 /** `left`: number of versions on later pages; Infinity: all. */

@@ -162,7 +162,7 @@ export class Core {
 
     this.log =
       store === null
-        ? missingPart((method) => (method === "getPage" ? "get" : method))
+        ? missingPart((member) => (member === "reader" ? "a read of keys" : member))
         : this.#add(
             new Log({
               ...shared,
@@ -170,6 +170,8 @@ export class Core {
               onFenced: (fence) => this.locks.invalidate(fence),
               putTimeoutMs: leaderTimeoutMs,
               pollMs: config.gossip.syncIntervalMs,
+              hasCutOffMember: () =>
+                election?.isAskedToYield === true || this.#reached().length < members().length,
               retention: config.retention,
               otherLocks: () => otherLocks(store.lock, lockName),
             }),

@@ -42,6 +42,7 @@ interface KeysOptions extends CallOptions {
 }
 /** A page of keys in the store's order. */
 interface KeyPage {
+    /** Among many deleted keys a page may have fewer keys than the limit, or none. */
     readonly keys: readonly KeyHistory[];
     /** Token for the next page; null after the last page. */
     readonly nextPageToken: string | null;
@@ -54,8 +55,8 @@ interface PageOptions extends CallOptions {
     readonly pageToken?: string | undefined;
 }
 /** A page of a key's versions, newest first. */
-interface VersionPage {
-    readonly entries: readonly StoredEntry[];
+interface VersionPage<Entry extends StoredEntry = StoredEntry> {
+    readonly entries: readonly Entry[];
     /** Token for the next page; null after the last page. */
     readonly nextPageToken: string | null;
 }

@@ -1,22 +1,29 @@
 import { errorFields } from "../../errors.ts";
 import { type AwaitCommitsResponse, ClaimService } from "../../gen/hedgerow/v1/claims_pb.ts";
-import { askLeader, type LeaderAccess } from "../../leader/call-leader.ts";
+import { askLeader } from "../../leader/call-leader.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
-import type { WatchedKey } from "./watched-key.ts";
+import type { Timer } from "../../runtime/runtime.ts";
+import type { StoredLogOptions } from "../options.ts";
+import { ChangeScanner, SCAN_INTERVAL_MS } from "./change-scanner.ts";
+import type { WatchTargets } from "./watch-targets.ts";
 
-/** Maximum milliseconds before the leader responds. The node then asks again. */
-const WAIT_MS = 10_000;
-/** Additional milliseconds for the network. */
-const MARGIN_MS = 2_000;
-const TIMEOUT_MS = WAIT_MS + MARGIN_MS;
+/** Maximum milliseconds between two responses of the leader. The node then asks again. */
+const WAIT_MS = 500;
+/** Milliseconds without a response after which the feed is broken. */
+const SILENCE_MS = 1_000;
+/** Timeout of a request with all its attempts, in milliseconds. */
+const TIMEOUT_MS = 12_000;
 /** Maximum pause between attempts while no leader responds, in milliseconds. A change of leader ends a pause. */
 const PAUSE_MS = 2_000;
 /** Minimum milliseconds between requests. Commits in between are reported together. */
 const GAP_MS = 2;
+/** Milliseconds between scans under a leader of a release that reports no prefixes. */
+const OLD_LEADER_SCAN_MS = 1_000;
 
 /**
- * Asks the leader which of the watched keys were written. One request covers all keys, and the leader responds when
- * one was written. No request runs while nothing is watched.
+ * Tells this node's watch targets when they were written. One request to the leader covers all targets, and the leader
+ * responds when one was written. While the leader is silent or unreachable, nodes commit by themselves, so a
+ * `ChangeScanner` reads the table instead. Nothing runs while nothing is watched.
  */
 export class CommitFeed {
   /** The leader's commits that this node knows. */
@@ -25,25 +32,38 @@ export class CommitFeed {
   #asking: AbortController | null = null;
   #running = false;
   #renewing = false;
+  /** Time of the last response, or of the first request. */
+  #heardAt = 0;
+  #silence: Timer | null = null;
+  #isBroken = false;
+  #leaderKnowsPrefixes = true;
+  readonly #scanner: ChangeScanner;
 
   constructor(
-    private readonly options: LeaderAccess,
-    private readonly keys: ReadonlyMap<string, WatchedKey>,
-  ) {}
+    private readonly options: StoredLogOptions,
+    private readonly targets: WatchTargets,
+  ) {
+    this.#scanner = new ChangeScanner(options, {
+      intervalMs: () => this.#scanIntervalMs(),
+      watched: () => ({ count: targets.size, prefix: commonPrefix(targets) }),
+      onWritten: (rows) => targets.markWritten(rows?.map(({ key }) => key) ?? null),
+    });
+  }
 
-  /** Sends a new request with the new keys, once for all keys added in this turn of the event loop. */
+  /** Sends a new request with the new targets, once for all that were added in this turn of the event loop. */
   renew(): void {
     if (this.#renewing) return;
     this.#renewing = true;
     this.options.runtime.clock.schedule(0, () => {
       this.#renewing = false;
-      this.stop();
+      this.interrupt();
       if (!this.#running) void this.#run();
+      this.#scanIfNeeded();
     });
   }
 
   /** Ends the request in progress. */
-  stop(): void {
+  interrupt(): void {
     this.#asking?.abort();
   }
 
@@ -51,39 +71,102 @@ export class CommitFeed {
     const { runtime, shutdown, logger } = this.options;
     const { clock } = runtime;
     this.#running = true;
-    while (this.keys.size > 0 && !shutdown.aborted) {
+    this.#expectResponse();
+    while (this.targets.size > 0 && !shutdown.aborted) {
       const askedAt = clock.now();
       const asking = new AbortController();
       this.#asking = asking;
       try {
-        const { keys, token, since } = await this.#ask(asking.signal);
-        this.#seen = { token, since };
-        for (const key of keys) this.keys.get(key)?.markChanged();
+        this.#receive(await this.#ask(asking.signal));
         const gapMs = GAP_MS - (clock.now() - askedAt);
         if (gapMs > 0) await sleep(clock, gapMs);
       } catch (error) {
         if (!asking.signal.aborted) {
           const message = "the leader does not report its commits: polling the store";
           logger.debug(message, errorFields(error));
-          await sleep(clock, PAUSE_MS, asking.signal).catch(() => {}); // other keys end the pause
+          this.#markBroken();
+          await this.#pause(asking);
         }
       }
       asking.abort(); // ends a request that may still wait at a former leader
     }
+    this.#silence?.cancel();
+    this.#isBroken = false;
     this.#running = false;
   }
 
   async #ask(signal: AbortSignal): Promise<AwaitCommitsResponse> {
-    const { runtime, shutdown } = this.options;
-    using operation = new Operation(runtime.clock, "watch", { signal }, TIMEOUT_MS, shutdown);
-    const keys = [...this.keys.keys()];
+    const { options } = this;
+    const { clock } = options.runtime;
+    using operation = new Operation(clock, "watch", { signal }, TIMEOUT_MS, options.shutdown);
+    const names = this.targets.names();
     const request = () => {
-      const waitMs = Math.min(WAIT_MS, Math.floor(operation.remainingMs()) - MARGIN_MS);
-      return { ...this.#seen, keys, waitMs: Math.max(0, waitMs) };
+      // Counts from the last response, or frequent new targets would keep the leader from responding.
+      const waitMs = this.#isBroken ? 0 : Math.floor(this.#heardAt + WAIT_MS - clock.now());
+      return { ...this.#seen, ...names, waitMs: Math.max(0, waitMs) };
     };
-    const rules = { attemptTimeoutMs: TIMEOUT_MS, longestPauseMs: PAUSE_MS };
+    const onLeaderUnreachable = () => {
+      options.onLeaderUnreachable();
+      this.#markBroken();
+    };
     const { awaitCommits } = ClaimService.method;
-    const { reply } = await askLeader(this.options, operation, awaitCommits, request, rules);
+    const access = { ...options, onLeaderUnreachable };
+    const rules = { longestPauseMs: PAUSE_MS };
+    const { reply } = await askLeader(access, operation, awaitCommits, request, rules);
     return reply;
   }
+
+  /** Waits before the next request. New targets and a change of leader end the pause. */
+  async #pause(asking: AbortController): Promise<void> {
+    const { directory, runtime } = this.options;
+    const unlisten = directory.onChange(() => asking.abort());
+    await sleep(runtime.clock, PAUSE_MS, asking.signal).catch(() => {}); // the caller continues in any case
+    unlisten();
+  }
+
+  #receive(response: AwaitCommitsResponse): void {
+    const { token, since, knowsPrefixes } = response;
+    // The response says nothing about targets that were added after its request.
+    if (!this.#renewing) this.#seen = { token, since };
+    this.targets.markChanged(response);
+    this.#leaderKnowsPrefixes = knowsPrefixes;
+    this.#isBroken = false;
+    this.#scanIfNeeded();
+    this.#expectResponse();
+  }
+
+  #expectResponse(): void {
+    const { clock } = this.options.runtime;
+    this.#heardAt = clock.now();
+    this.#silence?.cancel();
+    this.#silence = clock.schedule(SILENCE_MS, () => this.#markBroken());
+  }
+
+  #markBroken(): void {
+    if (this.#isBroken) return;
+    this.#isBroken = true;
+    this.#scanner.scanNow();
+    this.#scanIfNeeded();
+  }
+
+  #scanIfNeeded(): void {
+    if (this.#scanIntervalMs() === null) return;
+    this.#scanner.start(this.options.runtime.clock.now() - this.#heardAt + SILENCE_MS);
+  }
+
+  #scanIntervalMs(): number | null {
+    if (this.#isBroken) return SCAN_INTERVAL_MS;
+    return this.targets.hasPrefixes && !this.#leaderKnowsPrefixes ? OLD_LEADER_SCAN_MS : null;
+  }
+}
+
+/** The longest prefix of all watched keys and prefixes. */
+function commonPrefix(targets: WatchTargets): string {
+  const { keys, prefixes } = targets.names();
+  const names = [...keys, ...prefixes];
+  let prefix = names[0] ?? "";
+  for (const name of names) {
+    while (!name.startsWith(prefix)) prefix = prefix.slice(0, -1);
+  }
+  return prefix.isWellFormed() ? prefix : prefix.slice(0, -1);
 }

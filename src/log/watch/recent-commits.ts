@@ -1,10 +1,22 @@
 import { HedgerowError } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import { PrefixMap } from "./prefix-map.ts";
+
+/** Limits of one request: keys and prefixes, and their UTF-16 code units, each of which takes at most three bytes. */
+export const MAX_NAMES = 10_000;
+export const MAX_NAMES_LENGTH = 1024 * 1024;
 
 /** Maximum commits to remember, and maximum waiting polls. */
 const REMEMBERED = 4_096;
 const MAX_POLLS = 4_096;
+
+export interface WatchedNames {
+  readonly keys: readonly string[];
+  readonly prefixes: readonly string[];
+}
+
+const NO_NAMES: WatchedNames = { keys: [], prefixes: [] };
 
 /** The leader's commits that a node knows: all commits with `token` up to number `since`. */
 export interface SeenCommits {
@@ -12,74 +24,83 @@ export interface SeenCommits {
   readonly since: number;
 }
 
-export interface CommitsAnswer extends SeenCommits {
-  /**
-   * Requested keys that were written after the commits that the node knows. If the leader cannot tell, all requested
-   * keys.
-   */
-  readonly keys: readonly string[];
-}
+/**
+ * Requested keys and prefixes that were written after the commits that the node knows. If the leader cannot tell, all
+ * requested ones.
+ */
+export interface CommitsAnswer extends SeenCommits, WatchedNames {}
 
 interface Poll {
-  readonly keys: readonly string[];
-  /** Keys of this poll in the commit that is being reported. */
-  readonly hits: string[];
-  readonly answer: (keys: readonly string[]) => void;
+  readonly names: WatchedNames;
+  /** Names of this poll in the commit that is being reported. */
+  readonly hits: { readonly keys: string[]; readonly prefixes: string[] };
+  readonly answer: (written: WatchedNames) => void;
   readonly fail: (error: HedgerowError) => void;
 }
 
-/** The leader's last written keys, counted per token, and the polls of the nodes that watch keys. */
+const KINDS = ["keys", "prefixes"] as const;
+
+/** The leader's last written keys, counted per token, and the polls of the nodes that watch keys or prefixes. */
 export class RecentCommits {
   readonly #ring: string[] = [];
   #token = 0;
   #count = 0;
-  /** Number of the first commit of this token that was counted. */
+  /** Number of the first commit from which on all were counted. */
   #first = 0;
-  readonly #pollsByKey = new Map<string, Set<Poll>>();
+  readonly #pollsBy = { keys: new Map<string, Set<Poll>>(), prefixes: new PrefixMap<Set<Poll>>() };
   readonly #polls = new Set<Poll>();
 
   constructor(private readonly clock: Clock) {}
 
-  /** Records keys that were written with this token, or may have been. */
-  add(token: number, keys: readonly string[]): void {
-    this.#turnTo(token);
+  /** Number of keys and prefixes for which polls wait. */
+  get watched(): number {
+    return this.#pollsBy.keys.size + this.#pollsBy.prefixes.size;
+  }
+
+  /** Records keys that were written during this token's term, or may have been. null: any key. */
+  add(token: number, keys: readonly string[] | null): void {
+    if (keys === null || token !== this.#token) this.#restartCount(token);
+    if (keys === null) return;
     for (const key of keys) this.#ring[this.#count++ % REMEMBERED] = key;
     if (this.#polls.size === 0) return;
+    const written = { keys: new Set(keys), prefixes: this.#pollsBy.prefixes.matching(keys) };
     const hit = new Set<Poll>();
-    for (const key of keys) {
-      for (const poll of this.#pollsByKey.get(key) ?? []) {
-        poll.hits.push(key);
-        hit.add(poll);
+    for (const kind of KINDS) {
+      for (const name of written[kind]) {
+        for (const poll of this.#pollsBy[kind].get(name) ?? []) {
+          poll.hits[kind].push(name);
+          hit.add(poll);
+        }
       }
     }
     for (const poll of hit) poll.answer(poll.hits);
   }
 
   /**
-   * Resolves when one of the keys is written, at the latest after `waitMs`. Resolves at once if a key was written
+   * Resolves when one of the names is written, at the latest after `waitMs`. Resolves at once if one was written
    * before.
    */
   async next(
     token: number,
-    keys: readonly string[],
+    names: WatchedNames,
     seen: SeenCommits,
     waitMs: number,
     signal?: AbortSignal,
   ): Promise<CommitsAnswer> {
-    this.#turnTo(token);
-    const missed = this.#missed(keys, seen);
-    if (missed.length > 0) return this.#answer(missed);
+    if (token !== this.#token) this.#restartCount(token);
+    const missed = this.#missed(names, seen);
+    if (missed.keys.length + missed.prefixes.length > 0) return this.#answer(missed);
     if (this.#polls.size >= MAX_POLLS) {
       const message = "watch: too many nodes wait already: the node retries";
       throw new HedgerowError("overloaded", message, { retryDelayMs: 1_000 });
     }
     const { promise, resolve, reject } = Promise.withResolvers<CommitsAnswer>();
     // The response has the present count, so a commit that follows at once belongs to the next request.
-    const answer = (written: readonly string[]) => resolve(this.#answer(written));
-    const poll: Poll = { keys, hits: [], answer, fail: reject };
-    const timer = this.clock.schedule(waitMs, () => answer([]));
-    const unfollow = signal && onAbort(signal, () => answer([]));
-    if (signal?.aborted) answer([]);
+    const answer = (written: WatchedNames) => resolve(this.#answer(written));
+    const poll: Poll = { names, hits: { keys: [], prefixes: [] }, answer, fail: reject };
+    const timer = this.clock.schedule(waitMs, () => answer(NO_NAMES));
+    const unfollow = signal && onAbort(signal, () => answer(NO_NAMES));
+    if (signal?.aborted) answer(NO_NAMES);
     this.#join(poll);
     try {
       return await promise;
@@ -95,46 +116,48 @@ export class RecentCommits {
     for (const poll of this.#polls) poll.fail(error);
   }
 
-  /** Starts a new count for a new token. Earlier counts say nothing about its commits. */
-  #turnTo(token: number): void {
-    if (token === this.#token) return;
+  /** Makes all nodes read all that they watch, since earlier counts say nothing about the latest commits. */
+  #restartCount(token: number): void {
     this.#token = token;
     this.#first = ++this.#count;
-    for (const poll of this.#polls) poll.answer(poll.keys);
+    for (const poll of this.#polls) poll.answer(poll.names);
   }
 
-  #missed(keys: readonly string[], { token, since }: SeenCommits): readonly string[] {
+  #missed(names: WatchedNames, { token, since }: SeenCommits): WatchedNames {
     const untold = token !== this.#token || since < this.#first || since > this.#count;
-    if (untold || this.#count - since > REMEMBERED) return keys;
-    if (since === this.#count) return [];
-    const asked = new Set(keys);
-    const missed = new Set<string>();
-    for (let i = since; i < this.#count; i++) {
-      const key = this.#ring[i % REMEMBERED] as string;
-      if (asked.has(key)) missed.add(key);
-    }
-    return [...missed];
+    if (untold || this.#count - since > REMEMBERED) return names;
+    if (since === this.#count) return NO_NAMES;
+    const written = new Set<string>();
+    for (let i = since; i < this.#count; i++) written.add(this.#ring[i % REMEMBERED] as string);
+    const prefixes = new PrefixMap<null>();
+    for (const prefix of names.prefixes) prefixes.set(prefix, null);
+    const keys = names.keys.filter((key) => written.has(key));
+    return { keys, prefixes: [...prefixes.matching(written)] };
   }
 
-  #answer(keys: readonly string[]): CommitsAnswer {
-    return { keys, token: this.#token, since: this.#count };
+  #answer({ keys, prefixes }: WatchedNames): CommitsAnswer {
+    return { keys, prefixes, token: this.#token, since: this.#count };
   }
 
   #join(poll: Poll): void {
     this.#polls.add(poll);
-    for (const key of poll.keys) {
-      const polls = this.#pollsByKey.get(key);
-      if (polls === undefined) this.#pollsByKey.set(key, new Set([poll]));
-      else polls.add(poll);
+    for (const kind of KINDS) {
+      const pollsByName = this.#pollsBy[kind];
+      for (const name of poll.names[kind]) {
+        pollsByName.set(name, (pollsByName.get(name) ?? new Set<Poll>()).add(poll));
+      }
     }
   }
 
   #leave(poll: Poll): void {
     this.#polls.delete(poll);
-    for (const key of poll.keys) {
-      const polls = this.#pollsByKey.get(key);
-      polls?.delete(poll);
-      if (polls?.size === 0) this.#pollsByKey.delete(key);
+    for (const kind of KINDS) {
+      const pollsByName = this.#pollsBy[kind];
+      for (const name of poll.names[kind]) {
+        const polls = pollsByName.get(name);
+        polls?.delete(poll);
+        if (polls?.size === 0) pollsByName.delete(name);
+      }
     }
   }
 }

@@ -121,7 +121,7 @@ test("a watcher on a node that was cut off from the others receives the versions
   expect(watcher.values).toEqual(["a", "b", "c"]);
 });
 
-test("a directWrite is received at once on its node, and within 30 s on others", () => {
+test("a directWrite is received at once on its node, and through the leader on others", () => {
   story = new Story();
   const [, writer, other] = story.leaderFirst();
   const own = new Watcher(writer);
@@ -129,7 +129,7 @@ test("a directWrite is received at once on its node, and within 30 s on others",
   story.pass(100);
   put(writer, "direct", { directWrite: true });
   expect(untilSeen(1, 1_000, own)).toBeLessThan(20);
-  untilSeen(1, 30_000, theirs);
+  untilSeen(1, 20, theirs);
   expect(theirs.values).toEqual(["direct"]);
   // The checker takes a writer that does not lead for a former leader.
   story.observer.violations.length = 0;
@@ -179,14 +179,14 @@ test("all watchers of a node share one request per commit, and those of one key 
   expect([...watchers, other].every(({ done, error }) => done && error === null)).toBe(true);
 });
 
-test("an idle watch costs one request in ten seconds, an ended one none, and one on the leader none", () => {
+test("an idle watch costs two requests a second, an ended one none, and one on the leader none", () => {
   story = new Story();
   const [leader, follower] = story.leaderFirst();
   const watcher = new Watcher(follower);
   story.pass(1_000);
   story.recordTrace();
   story.pass(50_000);
-  expect(story.count(/AwaitCommits$/)).toBeWithin(1, 7);
+  expect(story.count(/AwaitCommits$/)).toBeWithin(95, 102);
   watcher.end();
   const own = new Watcher(leader);
   story.pass(100);

@@ -16,7 +16,7 @@ function setUp() {
   const scheduler = new Scheduler();
   const commits = new RecentCommits(new Machine(scheduler));
   const ask = (token: number, keys: string[], seen: SeenCommits, signal?: AbortSignal) =>
-    commits.next(token, keys, seen, WAIT_MS, signal);
+    commits.next(token, { keys, prefixes: [] }, seen, WAIT_MS, signal);
   /** Lets all waits time out. Returns the number of timers that were left. */
   const timeOut = () => {
     const before = scheduler.events;
@@ -78,6 +78,26 @@ test("under another token all keys are reported, also to waiting nodes", async (
   expect(await settled(ask(8, ["a"], second))).toMatchObject({ keys: ["a"] });
 });
 
+test("a written key is reported for all its prefixes, to waiting nodes and to later ones", async () => {
+  const { commits } = setUp();
+  const names = { keys: [], prefixes: ["", "a/", "a/b", "a/b/c", "b/"] };
+  const first = await commits.next(7, names, NOTHING, WAIT_MS);
+  const waiting = commits.next(7, names, first, WAIT_MS);
+  commits.add(7, ["a/b", "a/c"]);
+  for (const answer of [waiting, commits.next(7, names, first, WAIT_MS)]) {
+    expect((await answer).prefixes.toSorted()).toEqual(["", "a/", "a/b"]);
+  }
+});
+
+test("after a commit of unknown keys all keys are reported, to waiting nodes and to later ones", async () => {
+  const { commits, ask } = setUp();
+  const first = await ask(7, ["a"], NOTHING);
+  const waiting = ask(7, ["a"], first);
+  commits.add(7, null);
+  expect(await settled(waiting)).toMatchObject({ keys: ["a"] });
+  expect(await settled(ask(7, ["a"], first))).toMatchObject({ keys: ["a"] });
+});
+
 test("a node that asks too late is told of all its keys", async () => {
   const { commits, ask } = setUp();
   const first = await ask(7, ["a"], NOTHING);
@@ -112,7 +132,7 @@ test("every write is reported, whatever the order of writes and requests", async
     fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
       const { commits, ask, timeOut } = setUp();
       let token = 7;
-      let seen: CommitsAnswer = { ...NOTHING, keys: [] };
+      let seen: CommitsAnswer = { ...NOTHING, keys: [], prefixes: [] };
       /** Written keys that were not reported yet. */
       const untold = new Set(["a", "b", "c"]);
       for (const now of steps) {

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/claims.proto.
  */
 export const file_hedgerow_v1_claims: GenFile = /*@__PURE__*/
-  fileDesc("ChhoZWRnZXJvdy92MS9jbGFpbXMucHJvdG8SC2hlZGdlcm93LnYxIj4KC1Blcm1pdENsYWltEhEKCXNlbWFwaG9yZRgBIAEoCRINCgVvd25lchgCIAEoCRINCgVncmFudBgDIAEoCSKmAQoUQWNxdWlyZVBlcm1pdFJlcXVlc3QSJwoFY2xhaW0YASABKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbRINCgVsaW1pdBgCIAEoDRIOCgZob2xkZXIYAyABKAkSEwoLaW5jYXJuYXRpb24YBCABKAQSDAoEd2FpdBgFIAEoCBIRCgl3YWl0ZWRfbXMYBiABKA0SEAoIZGV0YWNoZWQYByABKAgiggIKFUFjcXVpcmVQZXJtaXRSZXNwb25zZRI7CgdvdXRjb21lGAEgASgOMiouaGVkZ2Vyb3cudjEuQWNxdWlyZVBlcm1pdFJlc3BvbnNlLk91dGNvbWUSDQoFbGltaXQYAiABKA0SEAoIbGVhc2VfbXMYAyABKA0iigEKB091dGNvbWUSFwoTT1VUQ09NRV9VTlNQRUNJRklFRBAAEhQKEE9VVENPTUVfQUNRVUlSRUQQARITCg9PVVRDT01FX1dBSVRJTkcQAhIQCgxPVVRDT01FX0ZVTEwQAxIQCgxPVVRDT01FX0hFTEQQBBIXChNPVVRDT01FX09USEVSX0xJTUlUEAUiWwoTQXdhaXRQZXJtaXRzUmVxdWVzdBIOCgZob2xkZXIYASABKAkSEwoLaW5jYXJuYXRpb24YAiABKAQSDgoGZ3JhbnRzGAMgAygJEg8KB3dhaXRfbXMYBCABKA0iSwoUQXdhaXRQZXJtaXRzUmVzcG9uc2USEAoIYWNxdWlyZWQYASADKAkSDwoHdW5rbm93bhgCIAMoCRIQCghsZWFzZV9tcxgDIAEoDSJVChRSZWxlYXNlUGVybWl0UmVxdWVzdBInCgVjbGFpbRgBIAEoCzIYLmhlZGdlcm93LnYxLlBlcm1pdENsYWltEhQKDHdpdGhkcmF3bl9ieRgCIAEoCSIXChVSZWxlYXNlUGVybWl0UmVzcG9uc2UiPwoTUmVuZXdQZXJtaXRzUmVxdWVzdBIoCgZjbGFpbXMYASADKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbSJQChRSZW5ld1Blcm1pdHNSZXNwb25zZRImCgRsb3N0GAEgAygLMhguaGVkZ2Vyb3cudjEuUGVybWl0Q2xhaW0SEAoIbGVhc2VfbXMYAiABKA0iNQoRRmluZFBlcm1pdFJlcXVlc3QSEQoJc2VtYXBob3JlGAEgASgJEg0KBW93bmVyGAIgASgJIjQKEkZpbmRQZXJtaXRSZXNwb25zZRINCgVncmFudBgBIAEoCRIPCgd3YWl0aW5nGAIgASgIIiYKFkZvcndhcmRLZWVwSG9sZFJlcXVlc3QSDAoEaG9sZBgBIAEoCSJDChdGb3J3YXJkS2VlcEhvbGRSZXNwb25zZRIYCgtoZWxkX2Zvcl9tcxgBIAEoDUgAiAEBQg4KDF9oZWxkX2Zvcl9tcyJWChBBd2FpdExvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEQoJY29udGVuZGVyGAIgASgJEg4KBm1lbWJlchgDIAEoCRIRCgl3YWl0ZWRfbXMYBCABKA0iIgoRQXdhaXRMb2NrUmVzcG9uc2USDQoFYWhlYWQYASABKA0iUgoQTGVhdmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhEKCWNvbnRlbmRlchgCIAEoCRINCgV0b2tlbhgDIAEoBBIOCgZtZW1iZXIYBCABKAkiEwoRTGVhdmVMb2NrUmVzcG9uc2UiQAoTTG9ja1JlbGVhc2VkUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgEEgwKBHRvbGQYAyABKAkiFgoUTG9ja1JlbGVhc2VkUmVzcG9uc2UiUQoPTG9ja05leHRSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAQSEQoJY29udGVuZGVyGAMgASgJEg4KBm1lbWJlchgEIAEoCSISChBMb2NrTmV4dFJlc3BvbnNlIkEKD0xvY2tUdXJuUmVxdWVzdBIMCgRuYW1lGAEgASgJEhEKCWNvbnRlbmRlchgCIAEoCRINCgV0b2tlbhgDIAEoBCIjChBMb2NrVHVyblJlc3BvbnNlEg8KB3dhaXRpbmcYASABKAgiUgoTQXdhaXRDb21taXRzUmVxdWVzdBIMCgRrZXlzGAEgAygJEg0KBXNpbmNlGAIgASgEEg0KBXRva2VuGAMgASgEEg8KB3dhaXRfbXMYBCABKA0iQgoUQXdhaXRDb21taXRzUmVzcG9uc2USDAoEa2V5cxgBIAMoCRINCgVzaW5jZRgCIAEoBBINCgV0b2tlbhgDIAEoBCITChFMaXN0Q2xhaW1zUmVxdWVzdCJBChJMaXN0Q2xhaW1zUmVzcG9uc2USKwoGY2xhaW1zGAEgASgLMhsuaGVkZ2Vyb3cudjEuQ2xhaW1zUmVzcG9uc2UiIwoTV2FrZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhYKFFdha2VTY2hlZHVsZVJlc3BvbnNlMo0JCgxDbGFpbVNlcnZpY2USVgoNQWNxdWlyZVBlcm1pdBIhLmhlZGdlcm93LnYxLkFjcXVpcmVQZXJtaXRSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuQWNxdWlyZVBlcm1pdFJlc3BvbnNlElMKDEF3YWl0UGVybWl0cxIgLmhlZGdlcm93LnYxLkF3YWl0UGVybWl0c1JlcXVlc3QaIS5oZWRnZXJvdy52MS5Bd2FpdFBlcm1pdHNSZXNwb25zZRJWCg1SZWxlYXNlUGVybWl0EiEuaGVkZ2Vyb3cudjEuUmVsZWFzZVBlcm1pdFJlcXVlc3QaIi5oZWRnZXJvdy52MS5SZWxlYXNlUGVybWl0UmVzcG9uc2USUwoMUmVuZXdQZXJtaXRzEiAuaGVkZ2Vyb3cudjEuUmVuZXdQZXJtaXRzUmVxdWVzdBohLmhlZGdlcm93LnYxLlJlbmV3UGVybWl0c1Jlc3BvbnNlEk0KCkZpbmRQZXJtaXQSHi5oZWRnZXJvdy52MS5GaW5kUGVybWl0UmVxdWVzdBofLmhlZGdlcm93LnYxLkZpbmRQZXJtaXRSZXNwb25zZRJcCg9Gb3J3YXJkS2VlcEhvbGQSIy5oZWRnZXJvdy52MS5Gb3J3YXJkS2VlcEhvbGRSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuRm9yd2FyZEtlZXBIb2xkUmVzcG9uc2USSgoJQXdhaXRMb2NrEh0uaGVkZ2Vyb3cudjEuQXdhaXRMb2NrUmVxdWVzdBoeLmhlZGdlcm93LnYxLkF3YWl0TG9ja1Jlc3BvbnNlEkoKCUxlYXZlTG9jaxIdLmhlZGdlcm93LnYxLkxlYXZlTG9ja1JlcXVlc3QaHi5oZWRnZXJvdy52MS5MZWF2ZUxvY2tSZXNwb25zZRJTCgxMb2NrUmVsZWFzZWQSIC5oZWRnZXJvdy52MS5Mb2NrUmVsZWFzZWRSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuTG9ja1JlbGVhc2VkUmVzcG9uc2USRwoITG9ja05leHQSHC5oZWRnZXJvdy52MS5Mb2NrTmV4dFJlcXVlc3QaHS5oZWRnZXJvdy52MS5Mb2NrTmV4dFJlc3BvbnNlEkcKCExvY2tUdXJuEhwuaGVkZ2Vyb3cudjEuTG9ja1R1cm5SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuTG9ja1R1cm5SZXNwb25zZRJTCgxBd2FpdENvbW1pdHMSIC5oZWRnZXJvdy52MS5Bd2FpdENvbW1pdHNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuQXdhaXRDb21taXRzUmVzcG9uc2USTQoKTGlzdENsYWltcxIeLmhlZGdlcm93LnYxLkxpc3RDbGFpbXNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuTGlzdENsYWltc1Jlc3BvbnNlElMKDFdha2VTY2hlZHVsZRIgLmhlZGdlcm93LnYxLldha2VTY2hlZHVsZVJlcXVlc3QaIS5oZWRnZXJvdy52MS5XYWtlU2NoZWR1bGVSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChhoZWRnZXJvdy92MS9jbGFpbXMucHJvdG8SC2hlZGdlcm93LnYxIj4KC1Blcm1pdENsYWltEhEKCXNlbWFwaG9yZRgBIAEoCRINCgVvd25lchgCIAEoCRINCgVncmFudBgDIAEoCSKmAQoUQWNxdWlyZVBlcm1pdFJlcXVlc3QSJwoFY2xhaW0YASABKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbRINCgVsaW1pdBgCIAEoDRIOCgZob2xkZXIYAyABKAkSEwoLaW5jYXJuYXRpb24YBCABKAQSDAoEd2FpdBgFIAEoCBIRCgl3YWl0ZWRfbXMYBiABKA0SEAoIZGV0YWNoZWQYByABKAgiggIKFUFjcXVpcmVQZXJtaXRSZXNwb25zZRI7CgdvdXRjb21lGAEgASgOMiouaGVkZ2Vyb3cudjEuQWNxdWlyZVBlcm1pdFJlc3BvbnNlLk91dGNvbWUSDQoFbGltaXQYAiABKA0SEAoIbGVhc2VfbXMYAyABKA0iigEKB091dGNvbWUSFwoTT1VUQ09NRV9VTlNQRUNJRklFRBAAEhQKEE9VVENPTUVfQUNRVUlSRUQQARITCg9PVVRDT01FX1dBSVRJTkcQAhIQCgxPVVRDT01FX0ZVTEwQAxIQCgxPVVRDT01FX0hFTEQQBBIXChNPVVRDT01FX09USEVSX0xJTUlUEAUiWwoTQXdhaXRQZXJtaXRzUmVxdWVzdBIOCgZob2xkZXIYASABKAkSEwoLaW5jYXJuYXRpb24YAiABKAQSDgoGZ3JhbnRzGAMgAygJEg8KB3dhaXRfbXMYBCABKA0iSwoUQXdhaXRQZXJtaXRzUmVzcG9uc2USEAoIYWNxdWlyZWQYASADKAkSDwoHdW5rbm93bhgCIAMoCRIQCghsZWFzZV9tcxgDIAEoDSJVChRSZWxlYXNlUGVybWl0UmVxdWVzdBInCgVjbGFpbRgBIAEoCzIYLmhlZGdlcm93LnYxLlBlcm1pdENsYWltEhQKDHdpdGhkcmF3bl9ieRgCIAEoCSIXChVSZWxlYXNlUGVybWl0UmVzcG9uc2UiPwoTUmVuZXdQZXJtaXRzUmVxdWVzdBIoCgZjbGFpbXMYASADKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbSJQChRSZW5ld1Blcm1pdHNSZXNwb25zZRImCgRsb3N0GAEgAygLMhguaGVkZ2Vyb3cudjEuUGVybWl0Q2xhaW0SEAoIbGVhc2VfbXMYAiABKA0iNQoRRmluZFBlcm1pdFJlcXVlc3QSEQoJc2VtYXBob3JlGAEgASgJEg0KBW93bmVyGAIgASgJIjQKEkZpbmRQZXJtaXRSZXNwb25zZRINCgVncmFudBgBIAEoCRIPCgd3YWl0aW5nGAIgASgIIiYKFkZvcndhcmRLZWVwSG9sZFJlcXVlc3QSDAoEaG9sZBgBIAEoCSJDChdGb3J3YXJkS2VlcEhvbGRSZXNwb25zZRIYCgtoZWxkX2Zvcl9tcxgBIAEoDUgAiAEBQg4KDF9oZWxkX2Zvcl9tcyJWChBBd2FpdExvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEQoJY29udGVuZGVyGAIgASgJEg4KBm1lbWJlchgDIAEoCRIRCgl3YWl0ZWRfbXMYBCABKA0iIgoRQXdhaXRMb2NrUmVzcG9uc2USDQoFYWhlYWQYASABKA0iUgoQTGVhdmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhEKCWNvbnRlbmRlchgCIAEoCRINCgV0b2tlbhgDIAEoBBIOCgZtZW1iZXIYBCABKAkiEwoRTGVhdmVMb2NrUmVzcG9uc2UiQAoTTG9ja1JlbGVhc2VkUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgEEgwKBHRvbGQYAyABKAkiFgoUTG9ja1JlbGVhc2VkUmVzcG9uc2UiUQoPTG9ja05leHRSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAQSEQoJY29udGVuZGVyGAMgASgJEg4KBm1lbWJlchgEIAEoCSISChBMb2NrTmV4dFJlc3BvbnNlIkEKD0xvY2tUdXJuUmVxdWVzdBIMCgRuYW1lGAEgASgJEhEKCWNvbnRlbmRlchgCIAEoCRINCgV0b2tlbhgDIAEoBCIjChBMb2NrVHVyblJlc3BvbnNlEg8KB3dhaXRpbmcYASABKAgiZAoTQXdhaXRDb21taXRzUmVxdWVzdBIMCgRrZXlzGAEgAygJEg0KBXNpbmNlGAIgASgEEg0KBXRva2VuGAMgASgEEg8KB3dhaXRfbXMYBCABKA0SEAoIcHJlZml4ZXMYBSADKAkibAoUQXdhaXRDb21taXRzUmVzcG9uc2USDAoEa2V5cxgBIAMoCRINCgVzaW5jZRgCIAEoBBINCgV0b2tlbhgDIAEoBBIQCghwcmVmaXhlcxgEIAMoCRIWCg5rbm93c19wcmVmaXhlcxgFIAEoCCI1ChRSZXBvcnRDb21taXRzUmVxdWVzdBIMCgRrZXlzGAEgAygJEg8KB2FueV9rZXkYAiABKAgiFwoVUmVwb3J0Q29tbWl0c1Jlc3BvbnNlIhMKEUxpc3RDbGFpbXNSZXF1ZXN0IkEKEkxpc3RDbGFpbXNSZXNwb25zZRIrCgZjbGFpbXMYASABKAsyGy5oZWRnZXJvdy52MS5DbGFpbXNSZXNwb25zZSIjChNXYWtlU2NoZWR1bGVSZXF1ZXN0EgwKBG5hbWUYASABKAkiFgoUV2FrZVNjaGVkdWxlUmVzcG9uc2Uy5QkKDENsYWltU2VydmljZRJWCg1BY3F1aXJlUGVybWl0EiEuaGVkZ2Vyb3cudjEuQWNxdWlyZVBlcm1pdFJlcXVlc3QaIi5oZWRnZXJvdy52MS5BY3F1aXJlUGVybWl0UmVzcG9uc2USUwoMQXdhaXRQZXJtaXRzEiAuaGVkZ2Vyb3cudjEuQXdhaXRQZXJtaXRzUmVxdWVzdBohLmhlZGdlcm93LnYxLkF3YWl0UGVybWl0c1Jlc3BvbnNlElYKDVJlbGVhc2VQZXJtaXQSIS5oZWRnZXJvdy52MS5SZWxlYXNlUGVybWl0UmVxdWVzdBoiLmhlZGdlcm93LnYxLlJlbGVhc2VQZXJtaXRSZXNwb25zZRJTCgxSZW5ld1Blcm1pdHMSIC5oZWRnZXJvdy52MS5SZW5ld1Blcm1pdHNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmVuZXdQZXJtaXRzUmVzcG9uc2USTQoKRmluZFBlcm1pdBIeLmhlZGdlcm93LnYxLkZpbmRQZXJtaXRSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuRmluZFBlcm1pdFJlc3BvbnNlElwKD0ZvcndhcmRLZWVwSG9sZBIjLmhlZGdlcm93LnYxLkZvcndhcmRLZWVwSG9sZFJlcXVlc3QaJC5oZWRnZXJvdy52MS5Gb3J3YXJkS2VlcEhvbGRSZXNwb25zZRJKCglBd2FpdExvY2sSHS5oZWRnZXJvdy52MS5Bd2FpdExvY2tSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuQXdhaXRMb2NrUmVzcG9uc2USSgoJTGVhdmVMb2NrEh0uaGVkZ2Vyb3cudjEuTGVhdmVMb2NrUmVxdWVzdBoeLmhlZGdlcm93LnYxLkxlYXZlTG9ja1Jlc3BvbnNlElMKDExvY2tSZWxlYXNlZBIgLmhlZGdlcm93LnYxLkxvY2tSZWxlYXNlZFJlcXVlc3QaIS5oZWRnZXJvdy52MS5Mb2NrUmVsZWFzZWRSZXNwb25zZRJHCghMb2NrTmV4dBIcLmhlZGdlcm93LnYxLkxvY2tOZXh0UmVxdWVzdBodLmhlZGdlcm93LnYxLkxvY2tOZXh0UmVzcG9uc2USRwoITG9ja1R1cm4SHC5oZWRnZXJvdy52MS5Mb2NrVHVyblJlcXVlc3QaHS5oZWRnZXJvdy52MS5Mb2NrVHVyblJlc3BvbnNlElMKDEF3YWl0Q29tbWl0cxIgLmhlZGdlcm93LnYxLkF3YWl0Q29tbWl0c1JlcXVlc3QaIS5oZWRnZXJvdy52MS5Bd2FpdENvbW1pdHNSZXNwb25zZRJWCg1SZXBvcnRDb21taXRzEiEuaGVkZ2Vyb3cudjEuUmVwb3J0Q29tbWl0c1JlcXVlc3QaIi5oZWRnZXJvdy52MS5SZXBvcnRDb21taXRzUmVzcG9uc2USTQoKTGlzdENsYWltcxIeLmhlZGdlcm93LnYxLkxpc3RDbGFpbXNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuTGlzdENsYWltc1Jlc3BvbnNlElMKDFdha2VTY2hlZHVsZRIgLmhlZGdlcm93LnYxLldha2VTY2hlZHVsZVJlcXVlc3QaIS5oZWRnZXJvdy52MS5XYWtlU2NoZWR1bGVSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
 
 /**
  * A permit, as its holder identifies it.
@@ -708,6 +708,13 @@ export type AwaitCommitsRequest = Message<"hedgerow.v1.AwaitCommitsRequest"> & {
    * @generated from field: uint32 wait_ms = 4;
    */
   waitMs: number;
+
+  /**
+   * Prefixes that the node watches.
+   *
+   * @generated from field: repeated string prefixes = 5;
+   */
+  prefixes: string[];
 };
 
 /**
@@ -741,6 +748,20 @@ export type AwaitCommitsResponse = Message<"hedgerow.v1.AwaitCommitsResponse"> &
    * @generated from field: uint64 token = 3;
    */
   token: bigint;
+
+  /**
+   * Requested prefixes of written keys. If the leader does not know, all requested prefixes.
+   *
+   * @generated from field: repeated string prefixes = 4;
+   */
+  prefixes: string[];
+
+  /**
+   * False in the responses of releases that ignore `prefixes`.
+   *
+   * @generated from field: bool knows_prefixes = 5;
+   */
+  knowsPrefixes: boolean;
 };
 
 /**
@@ -749,6 +770,43 @@ export type AwaitCommitsResponse = Message<"hedgerow.v1.AwaitCommitsResponse"> &
  */
 export const AwaitCommitsResponseSchema: GenMessage<AwaitCommitsResponse> = /*@__PURE__*/
   messageDesc(file_hedgerow_v1_claims, 24);
+
+/**
+ * @generated from message hedgerow.v1.ReportCommitsRequest
+ */
+export type ReportCommitsRequest = Message<"hedgerow.v1.ReportCommitsRequest"> & {
+  /**
+   * @generated from field: repeated string keys = 1;
+   */
+  keys: string[];
+
+  /**
+   * The keys were too many to name.
+   *
+   * @generated from field: bool any_key = 2;
+   */
+  anyKey: boolean;
+};
+
+/**
+ * Describes the message hedgerow.v1.ReportCommitsRequest.
+ * Use `create(ReportCommitsRequestSchema)` to create a new message.
+ */
+export const ReportCommitsRequestSchema: GenMessage<ReportCommitsRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_claims, 25);
+
+/**
+ * @generated from message hedgerow.v1.ReportCommitsResponse
+ */
+export type ReportCommitsResponse = Message<"hedgerow.v1.ReportCommitsResponse"> & {
+};
+
+/**
+ * Describes the message hedgerow.v1.ReportCommitsResponse.
+ * Use `create(ReportCommitsResponseSchema)` to create a new message.
+ */
+export const ReportCommitsResponseSchema: GenMessage<ReportCommitsResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_claims, 26);
 
 /**
  * @generated from message hedgerow.v1.ListClaimsRequest
@@ -761,7 +819,7 @@ export type ListClaimsRequest = Message<"hedgerow.v1.ListClaimsRequest"> & {
  * Use `create(ListClaimsRequestSchema)` to create a new message.
  */
 export const ListClaimsRequestSchema: GenMessage<ListClaimsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 25);
+  messageDesc(file_hedgerow_v1_claims, 27);
 
 /**
  * @generated from message hedgerow.v1.ListClaimsResponse
@@ -778,7 +836,7 @@ export type ListClaimsResponse = Message<"hedgerow.v1.ListClaimsResponse"> & {
  * Use `create(ListClaimsResponseSchema)` to create a new message.
  */
 export const ListClaimsResponseSchema: GenMessage<ListClaimsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 26);
+  messageDesc(file_hedgerow_v1_claims, 28);
 
 /**
  * @generated from message hedgerow.v1.WakeScheduleRequest
@@ -795,7 +853,7 @@ export type WakeScheduleRequest = Message<"hedgerow.v1.WakeScheduleRequest"> & {
  * Use `create(WakeScheduleRequestSchema)` to create a new message.
  */
 export const WakeScheduleRequestSchema: GenMessage<WakeScheduleRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 27);
+  messageDesc(file_hedgerow_v1_claims, 29);
 
 /**
  * @generated from message hedgerow.v1.WakeScheduleResponse
@@ -808,7 +866,7 @@ export type WakeScheduleResponse = Message<"hedgerow.v1.WakeScheduleResponse"> &
  * Use `create(WakeScheduleResponseSchema)` to create a new message.
  */
 export const WakeScheduleResponseSchema: GenMessage<WakeScheduleResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 28);
+  messageDesc(file_hedgerow_v1_claims, 30);
 
 /**
  * The leader answers these calls, unless the comment names another node. Other nodes fail with `not_leader`, and name
@@ -931,7 +989,8 @@ export const ClaimService: GenService<{
     output: typeof LockTurnResponseSchema;
   },
   /**
-   * Waits until one of the keys is written, maximum `wait_ms`. Returns at once if a key was written after `since`.
+   * Waits until one of the keys or prefixes is written, maximum `wait_ms`. Returns at once if one was written after
+   * `since`.
    *
    * @generated from rpc hedgerow.v1.ClaimService.AwaitCommits
    */
@@ -939,6 +998,16 @@ export const ClaimService: GenService<{
     methodKind: "unary";
     input: typeof AwaitCommitsRequestSchema;
     output: typeof AwaitCommitsResponseSchema;
+  },
+  /**
+   * Tells the leader of keys that a node has written without it. The leader passes them on by AwaitCommits.
+   *
+   * @generated from rpc hedgerow.v1.ClaimService.ReportCommits
+   */
+  reportCommits: {
+    methodKind: "unary";
+    input: typeof ReportCommitsRequestSchema;
+    output: typeof ReportCommitsResponseSchema;
   },
   /**
    * Forwards a client's call of HedgerowService.Claims.

@@ -1,0 +1,100 @@
+import type { CallOptions } from "../runtime/runtime.ts";
+import { MAX_BATCH_ENTRIES } from "../store/limits.ts";
+import { type LogStore, NO_APPEND_ID, type StoredEntry, type VersionHead } from "../store/ports.ts";
+import { MIN_KEEP_MS } from "./compactor.ts";
+import { cursorExpiredError } from "./cursor.ts";
+import { dueKey, type DueVersion, isSameVersion, parseDueRow } from "./expiry/due-rows.ts";
+import { floorOf, readFloorRow } from "./expiry/floor.ts";
+import { markOf } from "./marks.ts";
+
+// A purge hides a key's older versions at once, but the leader erases them only later. A reader that has the key's
+// later versions finds the purge among them. Any other reader looks up the purge's due row, which outlasts the versions.
+
+/**
+ * A reader that has read everything within this time has missed no version, since younger versions are never
+ * deleted. The margin is for different clock rates.
+ */
+export const SURELY_KEPT_MS = MIN_KEEP_MS - 10_000;
+
+type LookUp = Pick<LogStore, "lookUp">;
+
+/** Whether the row is the tombstone of a purge. */
+export function isPurge({ leader }: Pick<VersionHead, "leader">): boolean {
+  return markOf(leader) === "purged";
+}
+
+/** Drops the rows that a later row of the list hides. The rows are in the order of their versions. */
+export function sinceLastPurges(rows: readonly StoredEntry[]): readonly StoredEntry[] {
+  const lastPurges = new Map<string, number>();
+  for (const [i, row] of rows.entries()) if (isPurge(row)) lastPurges.set(row.key, i);
+  if (lastPurges.size === 0) return rows;
+  return rows.filter(({ key }, i) => i >= (lastPurges.get(key) ?? 0));
+}
+
+/** Drops the rows that any purge hides. */
+export async function withoutPurged(
+  store: LookUp,
+  rows: readonly StoredEntry[],
+  call: CallOptions,
+): Promise<readonly StoredEntry[]> {
+  const purges = await readPurges(store, [...new Set(rows.map(({ key }) => key))], call);
+  return rows.filter(({ key, id, timestamp }) => {
+    const purge = purges.get(key);
+    return purge === undefined || timestamp >= purge.timestamp || id === purge.id;
+  });
+}
+
+/** The tombstones of the keys' last purges, by key. Each is its key's oldest visible version. */
+export async function readPurgeTombstones(
+  store: LookUp,
+  keys: readonly string[],
+  call: CallOptions,
+): Promise<Map<string, StoredEntry>> {
+  const purges = [...(await readPurges(store, keys, call)).values()];
+  const rows = await readVersions(store, purges, call);
+  const tombstones = new Map<string, StoredEntry>();
+  for (const [i, purge] of purges.entries()) {
+    const row = rows[i];
+    if (row && isSameVersion(purge, row)) tombstones.set(row.key, row);
+  }
+  return tombstones;
+}
+
+/** Throws `expired` if a tombstone after the position may have been erased. Call it after the read that it checks. */
+export async function checkAboveFloor(
+  what: "list" | "watch",
+  store: LookUp,
+  position: number,
+  call: CallOptions,
+): Promise<void> {
+  if (position >= floorOf(await readFloorRow(store, call))) return;
+  throw cursorExpiredError(what, "keys that were deleted after the cursor have been erased");
+}
+
+/** The due rows of the keys' last purges, by key. */
+async function readPurges(
+  store: LookUp,
+  keys: readonly string[],
+  call: CallOptions,
+): Promise<Map<string, DueVersion>> {
+  const ids = keys.map((key) => ({ key: dueKey("purge", key), id: NO_APPEND_ID }));
+  const purges = new Map<string, DueVersion>();
+  for (const row of await readVersions(store, ids, call)) {
+    const purge = row && parseDueRow(row);
+    if (purge) purges.set(purge.key, purge);
+  }
+  return purges;
+}
+
+async function readVersions(
+  store: LookUp,
+  versions: readonly Pick<VersionHead, "key" | "id">[],
+  call: CallOptions,
+): Promise<(StoredEntry | null)[]> {
+  const rows: (StoredEntry | null)[] = [];
+  for (let start = 0; start < versions.length; start += MAX_BATCH_ENTRIES) {
+    const ids = versions.slice(start, start + MAX_BATCH_ENTRIES);
+    rows.push(...(await store.lookUp({ keys: [], ids, locks: [] }, call)).versions);
+  }
+  return rows;
+}

@@ -1,0 +1,105 @@
+import { errorFields } from "../../errors.ts";
+import { sleep } from "../../runtime/operation.ts";
+import type { VersionHead } from "../../store/ports.ts";
+import type { StoredLogOptions } from "../options.ts";
+import { PAGE_SIZE } from "../page.ts";
+import { READ_LIMITS } from "./watch-target.ts";
+
+/** Milliseconds between scans while nodes may commit without telling the leader. */
+export const SCAN_INTERVAL_MS = 200;
+/** Maximum pages of one scan. With more changes it is cheaper that each watcher reads its own. */
+const MAX_PAGES = 4;
+/** Milliseconds of pause for each watched key on a table without an order, where each scan makes all watchers read. */
+const PAUSE_PER_KEY_MS = 1;
+/** Maximum milliseconds between scans. */
+const MAX_PAUSE_MS = 10_000;
+
+/** The part for which a scanner works. */
+export interface ScanClient {
+  /** Milliseconds between scans; null: no more scans are needed. */
+  intervalMs(): number | null;
+  /** Number of watched keys and prefixes, and a prefix of all of them. */
+  watched(): { readonly count: number; readonly prefix: string };
+  /** Called with new versions. null: any key may have been written. */
+  onWritten(rows: readonly VersionHead[] | null): void;
+}
+
+/** Finds commits that nobody reports, with one read of the table's changes for any number of watchers. */
+export class ChangeScanner {
+  #running = false;
+  /** Ends the pause in progress. */
+  #pause = new AbortController();
+
+  constructor(
+    private readonly options: Pick<StoredLogOptions, "store" | "runtime" | "logger" | "shutdown">,
+    private readonly client: ScanClient,
+  ) {
+    options.shutdown.addEventListener("abort", () => this.#pause.abort(), { once: true });
+  }
+
+  /** Scans until the client needs no more, and then once more. The first scan covers the last `lookBackMs`. */
+  start(lookBackMs: number): void {
+    if (!this.#running) void this.#run(lookBackMs);
+  }
+
+  /** Ends the pause before the next scan. */
+  scanNow(): void {
+    this.#pause.abort();
+  }
+
+  async #run(lookBackMs: number): Promise<void> {
+    const { runtime, shutdown, logger } = this.options;
+    const { clock } = runtime;
+    this.#running = true;
+    const since = clock.now() - lookBackMs;
+    let position: number | null = null;
+    let isFailing = false;
+    while (!shutdown.aborted) {
+      const startedAt = clock.now();
+      const wasNeeded = this.client.intervalMs() !== null;
+      const { count } = this.client.watched();
+      if (count === 0) break;
+      let minPauseMs = 0;
+      try {
+        position = await this.#scan(position, since);
+        isFailing = false;
+        // On a store that reads all versions of the prefix, scans take at most half of the time.
+        minPauseMs = position === null ? count * PAUSE_PER_KEY_MS : clock.now() - startedAt;
+      } catch (error) {
+        logger.debug("cannot read the table's changes", errorFields(error));
+        if (!isFailing) this.client.onWritten(null); // the watchers' own reads show them the failure
+        isFailing = true;
+      }
+      const intervalMs = this.client.intervalMs();
+      if ((!wasNeeded && intervalMs === null) || shutdown.aborted) break;
+      const pauseMs = Math.min(Math.max(intervalMs ?? 0, minPauseMs), MAX_PAUSE_MS);
+      this.#pause = new AbortController();
+      await sleep(clock, pauseMs, this.#pause.signal).catch(() => {}); // `scanNow` ends the pause
+    }
+    this.#running = false;
+  }
+
+  /** Reports the versions after a position, or since a time. Returns the new position; null without a table order. */
+  async #scan(from: number | null, since: number): Promise<number | null> {
+    const { store, runtime } = this.options;
+    if (from === null && !(await store.abilities(READ_LIMITS)).hasTableOrder) {
+      this.client.onWritten(null);
+      return null;
+    }
+    // Timestamps follow the database's clock. If it jumped, the watchers' periodic reads find what this misses.
+    const lookBack = (end: number) => Math.floor(end - (runtime.clock.now() - since) * 1_000);
+    let position = from ?? Math.max(0, lookBack(await store.end(READ_LIMITS)));
+    for (let pages = 0; pages < MAX_PAGES; pages++) {
+      const { prefix } = this.client.watched();
+      const page = await store.changes(prefix, position, PAGE_SIZE, READ_LIMITS);
+      // A watch that began during the read may lie outside its prefix.
+      if (!this.client.watched().prefix.startsWith(prefix)) continue;
+      this.client.onWritten(page.entries);
+      position = page.position;
+      if (!page.more) return position;
+    }
+    const end = await store.end(READ_LIMITS);
+    this.client.onWritten(null);
+    return end;
+  }
+}

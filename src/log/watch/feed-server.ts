@@ -1,0 +1,97 @@
+import { usageError } from "../../errors.ts";
+import type { AwaitCommitsRequest, ReportCommitsRequest } from "../../gen/hedgerow/v1/claims_pb.ts";
+import type { ServedCall } from "../../rpc/port.ts";
+import type { VersionHead } from "../../store/ports.ts";
+import { notLeaderError } from "../commit/committer.ts";
+import { addressOf } from "../marks.ts";
+import type { StoredLogOptions } from "../options.ts";
+import { ChangeScanner, SCAN_INTERVAL_MS } from "./change-scanner.ts";
+import { MAX_NAMES, RecentCommits } from "./recent-commits.ts";
+
+/** Maximum milliseconds for which a request waits for a commit. Nodes of former releases ask for that long. */
+const MAX_WAIT_MS = 10_000;
+/**
+ * Milliseconds that the scans look back, and go on after the last sign of a cut-off member. They cover the time until
+ * that member is suspected, and the time from its declared death until it asks the leader to yield.
+ */
+const CUT_OFF_MARGIN_MS = 10_000;
+
+/**
+ * The leader's side of the commit feeds. `RecentCommits` holds the written keys and the waiting requests. The keys come
+ * from the leader's own commits, from reports of other nodes, and from a `ChangeScanner` while a member may be writing
+ * without a way to report.
+ */
+export class FeedServer {
+  readonly #commits: RecentCommits;
+  readonly #scanner: ChangeScanner;
+  /** Time of the last sign of a cut-off member. */
+  #cutOffAt = Number.NEGATIVE_INFINITY;
+  /** Time of the last request. */
+  #askedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly options: StoredLogOptions) {
+    const { runtime, directory, leadership } = options;
+    this.#commits = new RecentCommits(runtime.clock);
+    this.#scanner = new ChangeScanner(options, {
+      intervalMs: () => (this.#needsScans() ? SCAN_INTERVAL_MS : null),
+      watched: () => ({ count: this.#watchedCount(), prefix: "" }),
+      onWritten: (rows) => this.#addScanned(rows),
+    });
+    directory.onChange(() => {
+      if (leadership.heldLease() === null) this.#commits.end(notLeaderError("watch"));
+    });
+  }
+
+  /** Records keys that the leader wrote with this token, or may have written. */
+  add(token: number, keys: readonly string[]): void {
+    this.#commits.add(token, keys);
+  }
+
+  /** Tells a watching node which of its keys and prefixes were written. */
+  async serveAwaitCommits(request: AwaitCommitsRequest, { timeoutMs, signal }: ServedCall) {
+    const leaderToken = this.#checkRequest(request.keys.length + request.prefixes.length);
+    const seen = { token: Number(request.token), since: Number(request.since) };
+    const waitMs = Math.min(request.waitMs, MAX_WAIT_MS, timeoutMs);
+    this.#askedAt = this.options.runtime.clock.now();
+    const answer = this.#commits.next(leaderToken, request, seen, waitMs, signal);
+    if (this.#needsScans()) this.#scanner.start(CUT_OFF_MARGIN_MS);
+    const { keys, prefixes, token, since } = await answer;
+    const names = { keys: [...keys], prefixes: [...prefixes] };
+    return { ...names, token: BigInt(token), since: BigInt(since), knowsPrefixes: true };
+  }
+
+  /** Records the commits that a node made without the leader. */
+  async serveReportCommits({ keys, anyKey }: ReportCommitsRequest): Promise<object> {
+    this.#commits.add(this.#checkRequest(keys.length), anyKey ? null : keys);
+    return {};
+  }
+
+  /** Returns this leader's token. */
+  #checkRequest(names: number): number {
+    if (names > MAX_NAMES) throw usageError(`watch: more than ${MAX_NAMES} keys in one request`);
+    const lease = this.options.leadership.heldLease();
+    if (lease === null) throw notLeaderError("watch");
+    return lease.token;
+  }
+
+  #needsScans(): boolean {
+    const { runtime, leadership, hasCutOffMember } = this.options;
+    if (leadership.heldLease() === null) return false;
+    if (hasCutOffMember()) this.#cutOffAt = runtime.clock.now();
+    return runtime.clock.now() - this.#cutOffAt < CUT_OFF_MARGIN_MS;
+  }
+
+  /** Number of watched keys and prefixes. Minimum 1 after a recent request, since its node may be about to ask again. */
+  #watchedCount(): number {
+    const wasAsked = this.options.runtime.clock.now() - this.#askedAt < MAX_WAIT_MS;
+    return Math.max(this.#commits.watched, wasAsked ? 1 : 0);
+  }
+
+  #addScanned(rows: readonly VersionHead[] | null): void {
+    const { leadership, self } = this.options;
+    const lease = leadership.heldLease();
+    if (lease === null) return;
+    const ofOthers = rows?.filter(({ leader }) => addressOf(leader) !== self);
+    this.#commits.add(lease.token, ofOthers?.map(({ key }) => key) ?? null);
+  }
+}

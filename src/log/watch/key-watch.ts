@@ -1,0 +1,169 @@
+import { HedgerowError, usageError } from "../../errors.ts";
+import { type Operation, sleep } from "../../runtime/operation.ts";
+import { checkVersionId } from "../../store/limits.ts";
+import {
+  type LogCursor,
+  type LogStore,
+  NO_APPEND_ID,
+  type StoredEntry,
+} from "../../store/ports.ts";
+import { entryOf, isDeleted, type LogEntry } from "../entry.ts";
+import {
+  isPurge,
+  readPurgeTombstones,
+  sinceLastPurges,
+  SURELY_KEPT_MS,
+} from "../hidden-versions.ts";
+import type { StoredLogOptions } from "../options.ts";
+import { READ_LIMITS, readDespiteOutages, type SharedPage, WatchTarget } from "./watch-target.ts";
+
+/** Maximum versions of one read. With the largest values that is 64 MiB. */
+const PAGE_ENTRIES = 32;
+
+/** The next visible versions of a key. */
+interface VersionsAfter {
+  readonly rows: readonly StoredEntry[];
+  readonly more: boolean;
+}
+
+export type KeyTarget = WatchTarget<LogCursor | null, VersionsAfter>;
+
+/** Position of a watcher. */
+interface KeyPosition {
+  readonly after: LogCursor | null;
+  /** Whether the key has a value at the position. */
+  readonly exists: boolean;
+  /** The last appended version up to the position. While it exists, no later version has been deleted. */
+  readonly anchor: LogCursor | null;
+  /** Time by this node's clock at which no version followed the position. */
+  readonly completeAt: number;
+}
+
+const START: KeyPosition = {
+  after: null,
+  exists: false,
+  anchor: null,
+  completeAt: Number.NEGATIVE_INFINITY,
+};
+
+export function keyTarget(key: string, options: StoredLogOptions): KeyTarget {
+  return new WatchTarget<LogCursor | null, VersionsAfter>(
+    {
+      read: (after) => readVersionsAfter(options.store, key, after),
+      serves: (a, b) => a?.timestamp === b?.timestamp && a?.id === b?.id,
+    },
+    options,
+  );
+}
+
+async function readVersionsAfter(
+  store: LogStore,
+  key: string,
+  after: LogCursor | null,
+): Promise<VersionsAfter> {
+  const rows = await store.readAfter(key, after, PAGE_ENTRIES, READ_LIMITS);
+  const last = rows[PAGE_ENTRIES - 1];
+  if (last === undefined) return { rows: sinceLastPurges(rows), more: false };
+  const purge = (await readPurgeTombstones(store, [key], READ_LIMITS)).get(key);
+  const isAllHidden = purge !== undefined && purge.timestamp > last.timestamp;
+  return { rows: isAllHidden ? [purge] : sinceLastPurges(rows), more: true };
+}
+
+/** One watcher of a key. It reads at its own pace, and keeps one page. */
+export class KeyWatch {
+  constructor(
+    private readonly key: string,
+    private readonly target: KeyTarget,
+    private readonly operation: Operation,
+    private readonly options: StoredLogOptions,
+  ) {}
+
+  /** See HedgerowNode.watch. */
+  async *versions(fromId: string | undefined): AsyncGenerator<LogEntry, never, undefined> {
+    const { target, operation } = this;
+    const { runtime } = this.options;
+    let position = await operation.race(this.#begin(fromId));
+    for (;;) {
+      const read = await readDespiteOutages(runtime, operation, () => this.#readAfter(position));
+      const { rows, more } = read.page;
+      position = advance(position, rows, more ? position.completeAt : read.readAt);
+      for (const row of rows) yield entryOf(row);
+      // Yields to the event loop, since a store without I/O would block it during a long history.
+      if (more) await sleep(runtime.clock, 0, operation.signal);
+      else await operation.race(target.changedSince(read));
+    }
+  }
+
+  async #begin(fromId: string | undefined): Promise<KeyPosition> {
+    const { key } = this;
+    const { store, runtime } = this.options;
+    if (fromId === "") return START;
+    if (fromId === undefined) {
+      const completeAt = runtime.clock.now();
+      return advance(START, await store.read(key, 0), completeAt);
+    }
+    checkVersionId(fromId);
+    const ids = [{ key, id: fromId }];
+    const { versions, newest } = await store.lookUp({ keys: [key], ids, locks: [] });
+    const [version] = versions;
+    if (version && version.timestamp > 0) return advance(START, [version], START.completeAt);
+    // The version of a `-` row has its position, even if the row has been replaced.
+    const timestamp = Number(/^-@(\d{1,16})$/.exec(fromId)?.[1]);
+    if (timestamp <= (newest[0]?.timestamp ?? -1)) {
+      return { ...START, after: { timestamp, id: NO_APPEND_ID } };
+    }
+    throw usageError(
+      `watch: ${JSON.stringify(key)} has no version ${JSON.stringify(fromId)}, or no longer: start at another version`,
+    );
+  }
+
+  /** Throws `expired` if versions between the position and the page may have been deleted. */
+  async #readAfter(position: KeyPosition): Promise<SharedPage<VersionsAfter>> {
+    const read = await this.target.read(position.after);
+    const isLate = this.options.runtime.clock.now() - position.completeAt > SURELY_KEPT_MS;
+    if (isLate && (await this.#mayHaveMissed(position, read.page.rows[0]))) {
+      throw expiredError(this.key, position.anchor);
+    }
+    return read;
+  }
+
+  /** Versions are deleted from the oldest on, so none is missing while an earlier one exists. */
+  async #mayHaveMissed(position: KeyPosition, next: StoredEntry | undefined): Promise<boolean> {
+    const { after, exists, anchor, completeAt } = position;
+    // The key may have been deleted, and then erased with its tombstone.
+    if (next === undefined) return exists && after !== null && (await this.#find(after)) === null;
+    if (isPurge(next)) return false;
+    if (anchor !== null) return (await this.#find(anchor))?.timestamp !== anchor.timestamp;
+    // Without an anchor, versions that came after an empty read may have been deleted unseen. A watch from the oldest
+    // version has not read yet.
+    return this.options.retention !== null && completeAt !== START.completeAt;
+  }
+
+  async #find({ id }: LogCursor): Promise<StoredEntry | null> {
+    const lookup = { keys: [], ids: [{ key: this.key, id }], locks: [] };
+    const { versions } = await this.options.store.lookUp(lookup, READ_LIMITS);
+    return versions[0] ?? null;
+  }
+}
+
+/** The position after some rows. The `-` row is no anchor, since it is replaced. */
+function advance(from: KeyPosition, rows: readonly StoredEntry[], completeAt: number): KeyPosition {
+  const last = rows.at(-1);
+  if (last === undefined) return { ...from, completeAt };
+  const appended = rows.findLast(({ id }) => id !== NO_APPEND_ID);
+  const anchor = appended === undefined ? from.anchor : cursorOf(appended);
+  return { after: cursorOf(last), exists: !isDeleted(last), anchor, completeAt };
+}
+
+/** The position of a version, without its value. */
+function cursorOf({ timestamp, id }: StoredEntry): LogCursor {
+  return { timestamp, id };
+}
+
+function expiredError(key: string, anchor: LogCursor | null): HedgerowError {
+  const after = anchor === null ? "" : ` after ${JSON.stringify(anchor.id)}`;
+  return new HedgerowError(
+    "expired",
+    `watch: versions of ${JSON.stringify(key)}${after} may have been deleted: start a new watch`,
+  );
+}

@@ -1,0 +1,127 @@
+import { usageError } from "../../errors.ts";
+import { type Operation, sleep } from "../../runtime/operation.ts";
+import type { ChangePage, LogStore, StoredEntry } from "../../store/ports.ts";
+import { type Cursor, cursorExpiredError, formatCursor, parseCursor } from "../cursor.ts";
+import { entryOf } from "../entry.ts";
+import {
+  checkAboveFloor,
+  sinceLastPurges,
+  SURELY_KEPT_MS,
+  withoutPurged,
+} from "../hidden-versions.ts";
+import type { StoredLogOptions } from "../options.ts";
+import { PAGE_SIZE } from "../page.ts";
+import { readSnapshot } from "../snapshot.ts";
+import type { WatchBatch } from "./api.ts";
+import { isOutage, READ_LIMITS, readDespiteOutages, WatchTarget } from "./watch-target.ts";
+import { readWholeChanges } from "./whole-changes.ts";
+
+export type PrefixTarget = WatchTarget<number, ChangePage>;
+
+/** A read serves all watchers at or after its position. So watchers that started apart soon share each read. */
+export function prefixTarget(prefix: string, options: StoredLogOptions): PrefixTarget {
+  return new WatchTarget<number, ChangePage>(
+    {
+      read: (after) => readVisibleChanges(options.store, prefix, after),
+      serves: (started, wanted) => started <= wanted,
+    },
+    options,
+  );
+}
+
+async function readVisibleChanges(
+  store: LogStore,
+  prefix: string,
+  after: number,
+): Promise<ChangePage> {
+  const page = await readWholeChanges(store, prefix, after);
+  if (page.position < after) {
+    throw cursorExpiredError("watch", "the cursor is beyond the table's end");
+  }
+  // The last page has the tombstones of all purges that hide one of its versions.
+  const rows = sinceLastPurges(page.entries);
+  return { ...page, entries: page.more ? await withoutPurged(store, rows, READ_LIMITS) : rows };
+}
+
+/** One step of a watch: rows to yield, and the position after them. */
+interface Step {
+  readonly rows: readonly StoredEntry[];
+  readonly cursor: Cursor;
+  /** Only at the table's end: resolves when a change may have followed. */
+  readonly changed: (() => Promise<void>) | null;
+}
+
+/** One watcher of a prefix. It reads at its own pace, and keeps one page. */
+export class PrefixWatch {
+  /** Time by this node's clock at which the watcher was last at the table's end. */
+  #completeAt = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly prefix: string,
+    private readonly target: PrefixTarget,
+    private readonly operation: Operation,
+    private readonly options: StoredLogOptions,
+  ) {}
+
+  /** See HedgerowNode.watch. */
+  async *batches(from = ""): AsyncGenerator<WatchBatch, never, undefined> {
+    const { operation, prefix } = this;
+    const { runtime } = this.options;
+    let position = this.#parse(from);
+    let told = { cursor: from, synced: false };
+    for (;;) {
+      const read = () => this.#readAfter(position);
+      let step: Step;
+      try {
+        step = await operation.race(read());
+      } catch (error) {
+        if (!isOutage(error)) throw error;
+        told = { ...told, synced: false };
+        yield { entries: [], ...told, error };
+        step = await readDespiteOutages(runtime, operation, read);
+      }
+      position = step.cursor;
+      const now = { cursor: formatCursor(position, prefix), synced: step.changed !== null };
+      const isNews = now.cursor !== told.cursor || now.synced !== told.synced;
+      told = now;
+      if (isNews) yield { entries: step.rows.map(entryOf), ...now };
+      // Yields to the event loop, since a store without I/O would block it during a long history.
+      if (step.changed === null) await sleep(runtime.clock, 0, operation.signal);
+      else await operation.race(step.changed());
+    }
+  }
+
+  #parse(text: string): Cursor | null {
+    if (text === "") return null;
+    const cursor = parseCursor("watch: the cursor", text, this.prefix);
+    if (cursor !== null) return cursor;
+    const shown = JSON.stringify(text.slice(0, 100));
+    throw usageError(`watch: cursor ${shown} is invalid: use the cursor of a batch or of a list`);
+  }
+
+  /** The snapshot's last part comes with the first changes, so a small prefix is synced in one batch. */
+  async #readAfter(from: Cursor | null): Promise<Step> {
+    if (from?.snapshot === null) return this.#readChanges(from.at);
+    const read = { what: "watch", prefix: this.prefix, limit: PAGE_SIZE.count, from } as const;
+    const { rows, cursor } = await readSnapshot(this.options, read, READ_LIMITS);
+    if (cursor.snapshot !== null) return { rows, cursor, changed: null };
+    const changes = await this.#readChanges(cursor.at);
+    return { ...changes, rows: sinceLastPurges([...rows, ...changes.rows]) };
+  }
+
+  async #readChanges(after: number): Promise<Step> {
+    const { store, runtime } = this.options;
+    const { page, signals, readAt } = await this.target.read(after);
+    if (runtime.clock.now() - this.#completeAt > SURELY_KEPT_MS) {
+      await checkAboveFloor("watch", store, after, READ_LIMITS);
+    }
+    // A shared read may have ended before this watcher's position.
+    const isAtEnd = !page.more && page.position >= after;
+    if (isAtEnd) this.#completeAt = readAt;
+    return {
+      rows: page.entries.filter(({ timestamp }) => timestamp > after),
+      cursor: { at: Math.max(after, page.position), snapshot: null },
+      changed: isAtEnd ? () => this.target.changedSince({ signals }) : null,
+    };
+  }
+}

@@ -1,0 +1,121 @@
+import { HedgerowError } from "../../errors.ts";
+import { type Operation, sleep } from "../../runtime/operation.ts";
+import { backoffMs, type CallOptions, type Runtime, type Timer } from "../../runtime/runtime.ts";
+import type { StoredLogOptions } from "../options.ts";
+
+/** Limits of one read. */
+export const READ_LIMITS: CallOptions = { timeoutMs: 5_000 };
+/** Pauses between reads while the store does not respond, in milliseconds. */
+const PAUSE_MS = { first: 100, longest: 5_000 };
+/** Maximum milliseconds between two reads, so no version is deleted before it is read. */
+const MAX_POLL_MS = 30_000;
+
+/** The versions of a key or prefix in the store. */
+export interface PageSource<Position, Page> {
+  read(after: Position): Promise<Page>;
+  /** Whether a read after the position `started` also serves a watcher at `wanted`. */
+  serves(started: Position, wanted: Position): boolean;
+}
+
+export interface SharedPage<Page> {
+  readonly page: Page;
+  /** Number of change signals before the read. */
+  readonly signals: number;
+  /** Start of the read, by this node's clock. */
+  readonly readAt: number;
+}
+
+/** State that all watchers of one key or prefix on this node share: change signals, and the read in progress. */
+export class WatchTarget<Position, Page> {
+  #signals = 0;
+  #nextSignal = Promise.withResolvers<void>();
+  #reading: { readonly after: Position; readonly result: Promise<SharedPage<Page>> } | null = null;
+  #poll: Timer | null = null;
+  #watchers = 0;
+
+  constructor(
+    private readonly source: PageSource<Position, Page>,
+    private readonly options: Pick<StoredLogOptions, "runtime" | "pollMs">,
+  ) {
+    this.#pollLater();
+  }
+
+  /** Adds a watcher. It shares no read that began earlier, and so may lack a write that its caller knows. */
+  enter(): void {
+    this.#watchers++;
+    this.#reading = null;
+  }
+
+  /** Removes a watcher. Returns whether it was the last. */
+  leave(): boolean {
+    return --this.#watchers === 0;
+  }
+
+  /** Signals that the target was written, or may have been. */
+  markChanged(): void {
+    this.#signals++;
+    this.#nextSignal.resolve();
+    this.#nextSignal = Promise.withResolvers();
+  }
+
+  /** Reads the versions after a position, or joins a read that has them. */
+  read(after: Position): Promise<SharedPage<Page>> {
+    const running = this.#reading;
+    if (running !== null && this.source.serves(running.after, after)) return running.result;
+    const reading = { after, result: this.#readPage(after) };
+    this.#reading = reading;
+    const end = () => {
+      if (this.#reading === reading) this.#reading = null;
+    };
+    reading.result.then(end, end);
+    return reading.result;
+  }
+
+  /** Resolves at the first change signal after the start of a read, at the latest after `pollMs`. */
+  changedSince({ signals }: Pick<SharedPage<Page>, "signals">): Promise<void> {
+    return this.#signals > signals ? Promise.resolve() : this.#nextSignal.promise;
+  }
+
+  /** Ends the periodic reads, which find versions that nobody reported. */
+  stop(): void {
+    this.#poll?.cancel();
+  }
+
+  #pollLater(): void {
+    const { runtime, pollMs } = this.options;
+    const longestMs = Math.min(pollMs, MAX_POLL_MS);
+    // Random delay, so targets are not all read at once.
+    this.#poll = runtime.clock.schedule(longestMs * (1 - runtime.random.next() / 4), () => {
+      this.markChanged();
+      this.#pollLater();
+    });
+  }
+
+  async #readPage(after: Position): Promise<SharedPage<Page>> {
+    const signals = this.#signals;
+    const readAt = this.options.runtime.clock.now();
+    return { page: await this.source.read(after), signals, readAt };
+  }
+}
+
+/** Whether a read failed because the store does not respond. */
+export function isOutage(error: unknown): error is HedgerowError {
+  return HedgerowError.is(error, "unavailable", "timeout", "overloaded");
+}
+
+/** Repeats a read while the store does not respond. Throws its other errors. */
+export async function readDespiteOutages<T>(
+  { clock, random }: Runtime,
+  operation: Operation,
+  read: () => Promise<T>,
+): Promise<T> {
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await operation.race(read());
+    } catch (error) {
+      if (!isOutage(error)) throw error;
+      const pauseMs = backoffMs(random, attempt, PAUSE_MS.first, PAUSE_MS.longest);
+      await sleep(clock, pauseMs, operation.signal);
+    }
+  }
+}

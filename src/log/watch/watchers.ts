@@ -1,0 +1,106 @@
+import { onAbort } from "../../runtime/abort.ts";
+import { Operation } from "../../runtime/operation.ts";
+import { checkUserKey } from "../../store/limits.ts";
+import type { WatchOptions } from "../api.ts";
+import type { LogEntry } from "../entry.ts";
+import { checkPrefix } from "../key-page.ts";
+import type { StoredLogOptions } from "../options.ts";
+import type { PrefixWatchOptions, WatchBatch } from "./api.ts";
+import { CommitFeed } from "./commit-feed.ts";
+import { KeyWatch } from "./key-watch.ts";
+import { PrefixWatch } from "./prefix-watch.ts";
+import { WatchTargets } from "./watch-targets.ts";
+
+/**
+ * All watchers on this node. Each is a `KeyWatch` or a `PrefixWatch`, which reads from the store at its own pace and
+ * delays no other. Those of one key or prefix share one of the `WatchTargets`. The `CommitFeed` tells the targets when
+ * to read.
+ */
+export class Watchers {
+  readonly #targets: WatchTargets;
+  #size = 0;
+
+  constructor(private readonly options: StoredLogOptions) {
+    this.#targets = new WatchTargets(options, (change) => {
+      if (change === "added") feed.renew();
+      else if (this.#targets.size === 0) feed.interrupt();
+    });
+    const feed = new CommitFeed(options, this.#targets);
+    // A caller that has not asked for the next version sees the end later. No timer may wait for that caller.
+    const stop = () => {
+      this.#targets.stop();
+      feed.interrupt();
+    };
+    options.shutdown.addEventListener("abort", stop, { once: true });
+  }
+
+  /** Number of current watchers. */
+  get size(): number {
+    return this.#size;
+  }
+
+  watchKey(key: string, { fromId, signal }: WatchOptions): AsyncIterableIterator<LogEntry> {
+    const { options } = this;
+    const targets = this.#targets;
+    return this.#start(signal, async function* (operation) {
+      checkUserKey(key);
+      using use = targets.useKey(key);
+      yield* new KeyWatch(key, use.target, operation, options).versions(fromId);
+    });
+  }
+
+  watchPrefix({ prefix, cursor, signal }: PrefixWatchOptions): AsyncIterableIterator<WatchBatch> {
+    const { options } = this;
+    const targets = this.#targets;
+    return this.#start(signal, async function* (operation) {
+      checkPrefix(prefix);
+      using use = targets.usePrefix(prefix);
+      yield* new PrefixWatch(prefix, use.target, operation, options).batches(cursor);
+    });
+  }
+
+  /** Called when this node itself has written the keys. */
+  markWritten(keys: readonly string[]): void {
+    this.#targets.markWritten(keys);
+  }
+
+  /** An iterator that ends without an error when the signal aborts or its caller leaves, even during a wait. */
+  #start<T>(
+    signal: AbortSignal | undefined,
+    watch: (operation: Operation) => AsyncIterable<T>,
+  ): AsyncIterableIterator<T> {
+    const left = new AbortController();
+    const items = this.#run(signal, left, watch);
+    const end = items.return.bind(items);
+    items.return = (value) => {
+      left.abort();
+      return end(value);
+    };
+    return items;
+  }
+
+  async *#run<T>(
+    caller: AbortSignal | undefined,
+    left: AbortController,
+    watch: (operation: Operation) => AsyncIterable<T>,
+  ): AsyncGenerator<T, void, undefined> {
+    const { signal } = left;
+    if (caller?.aborted || signal.aborted) return;
+    const { runtime, shutdown } = this.options;
+    const unfollow = caller && onAbort(caller, () => left.abort());
+    using operation = new Operation(runtime.clock, "watch", { signal }, Infinity, shutdown);
+    this.#size++;
+    try {
+      operation.check();
+      for await (const item of watch(operation)) {
+        yield item;
+        if (signal.aborted) return;
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    } finally {
+      this.#size--;
+      unfollow?.();
+    }
+  }
+}

@@ -57,7 +57,7 @@ export interface Transaction {
 }
 
 export interface WatchOptions {
-  /** Starts after the version with this id; empty: starts with the oldest version. Default: only new versions. */
+  /** Starts after the entry with this `id` or `version`; empty: starts with the oldest version. Default: only new versions. */
   readonly fromId?: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }

@@ -14,6 +14,7 @@ export interface Mirror extends ReadonlyMap<string, LogEntry>, AsyncDisposable {
    * Stops following the table. The entries stay. Idempotent.
    *
    * @example
+   * const flags = await node.mirror("flags/");
    * await flags.close();
    */
   close(): Promise<void>;

@@ -1,10 +1,13 @@
+import type { LogEntry } from "../log/entry.ts";
 import type { KeyPage, KeysOptions } from "../log/key-page.ts";
+import type { Mirror, MirrorOptions } from "../log/mirror.ts";
 import type { PageOptions, VersionPage } from "../log/page.ts";
+import type { ListOptions, ListPage } from "../log/snapshot.ts";
+import type { PrefixWatchOptions, WatchBatch } from "../log/watch/api.ts";
 import type { OwnedKey } from "../owners/key-messages.ts";
 import type { OwnedObserver } from "../owners/owners.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { SpillLimits, SpillStore } from "../spill/api.ts";
-import type { StoredEntry } from "../store/ports.ts";
 import type {
   LeaderTerm,
   RunInfo,
@@ -92,13 +95,14 @@ export interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
     options?: types.TransactionOptions,
   ): Promise<types.PutResult>;
   /**
-   * Reads versions of `key` from the store, newest first. Default: only the newest.
+   * Reads versions of `key` from the store, newest first. Default: only the newest, or none if the key is deleted. A
+   * history, which any `limit` asks for, shows deletions as entries with `deleted`, and ends at a purge.
    *
    * @example
    * const [newest] = await node.get("greeting"); // undefined for an unknown key
    * const lastTen = await node.get("greeting", { limit: 10 });
    */
-  get(key: string, options?: types.GetOptions): Promise<StoredEntry[]>;
+  get(key: string, options?: types.GetOptions): Promise<LogEntry[]>;
   /**
    * Reads versions of `key` in pages of at most 1 MiB, or one version. Use it for keys with long histories. A page
    * may miss a `-` row that is replaced between two pages.
@@ -111,10 +115,10 @@ export interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
    *   pageToken = page.nextPageToken;
    * }
    */
-  getPage(key: string, options?: PageOptions): Promise<VersionPage>;
+  getPage(key: string, options?: PageOptions): Promise<VersionPage<LogEntry>>;
   /**
-   * Lists the keys that begin with `prefix`, in pages, with the times of their oldest and newest version. The pages
-   * may miss a key that is written while they are read.
+   * Lists the keys that begin with `prefix`, in pages, with the times of their oldest and newest version. Skips
+   * deleted keys. The pages may miss a key that is written while they are read.
    *
    * @example
    * const { keys, nextPageToken } = await node.keys({ prefix: "orders/", limit: 100 });
@@ -122,11 +126,23 @@ export interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
    */
   keys(options?: KeysOptions): Promise<KeyPage>;
   /**
+   * Reads the keys that begin with `prefix` with their values, in pages of at most 1,000 keys and 1 MiB. All pages
+   * show the moment of the first, except that `noAppend` keys have their newest value, and purged keys are gone.
+   * Throws `expired` if the versions of that moment may have been deleted: with `keepVersions` or `keepAge` after 50 s.
+   * Throws `not_supported` on a PostgreSQL table that still needs `hedgerow schema apply`.
+   *
+   * @example
+   * const { entries, cursor, nextPageToken } = await node.list({ prefix: "flags/" });
+   * for (const { key, value } of entries) console.log(key, value);
+   */
+  list(options?: ListOptions): Promise<ListPage>;
+  /**
    * Yields each version of `key` once, oldest first, also across leader changes. It yields the versions after
-   * `fromId`, then new versions as they are written. The watch starts when the caller asks for the first version.
+   * `fromId`, then new versions as they are written, also deletions. It skips versions that a purge has hidden. The
+   * watch starts when the caller asks for the first version.
    *
    * A replaced `-` row counts as a new version; the watch may skip intermediate contents of the row. Versions that
-   * another node wrote with `directWrite` arrive within the sync interval, maximum 30 s.
+   * another cluster or program wrote arrive within the sync interval, maximum 30 s.
    *
    * The watch ends when `signal` aborts. Throws `invalid_argument` if the key has no version `fromId`, `expired` if
    * the next versions may have been deleted, `overloaded`, `stopped`, and the errors of `get`. While the store is
@@ -137,7 +153,31 @@ export interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
    *   console.log(id, value); // all stored versions, then each new one
    * }
    */
-  watch(key: string, options?: types.WatchOptions): AsyncIterableIterator<StoredEntry>;
+  watch(key: string, options?: types.WatchOptions): AsyncIterableIterator<LogEntry>;
+  /**
+   * Yields the keys that begin with `prefix` as `list` does, then each change in the order of the commits. With a
+   * `cursor` it continues after that batch or list, on any node. A batch never splits a transaction, and may be empty.
+   *
+   * The watch ends when `signal` aborts. Throws `expired` if deletions after the cursor may have been erased,
+   * `overloaded`, `stopped`, and the errors of `list`. While the store is unreachable, the watch waits.
+   *
+   * @example
+   * for await (const { entries, cursor, synced } of node.watch({ prefix: "orders/" })) {
+   *   for (const { key, value, deleted } of entries) console.log(key, deleted ? "is gone" : value);
+   *   if (synced) console.log("up to date at", cursor);
+   * }
+   */
+  watch(options: PrefixWatchOptions): AsyncIterableIterator<WatchBatch>;
+  /**
+   * Keeps a live copy of the keys that begin with `prefix`, as a read-only map. Resolves when the copy is complete.
+   * The map changes by whole transactions. While it cannot follow the table it keeps its entries, tells why in
+   * `error`, and catches up by itself. Throws `timeout`, `canceled` and the errors of `watch`, except `expired`.
+   *
+   * @example
+   * await using flags = await node.mirror("flags/", { onChange: (changes) => console.log(changes) });
+   * if (flags.get("flags/dark-mode")?.value === "on") console.log("dark");
+   */
+  mirror(prefix: string, options?: MirrorOptions): Promise<Mirror>;
   /**
    * Sends a message to the leader's `onSend` and returns the reply. Waits for the next leader if there is none. Never
    * delivers a message twice: throws `outcome_unknown` if the leader crashed after it got the message. Default

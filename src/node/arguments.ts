@@ -24,6 +24,7 @@ const KINDS = {
   attempts: NUMBER,
   catchUp: YES_NO,
   cron: TEXT,
+  cursor: TEXT,
   data: [
     "a string or a Uint8Array",
     (given) => typeof given === "string" || given instanceof Uint8Array,
@@ -65,6 +66,8 @@ const KINDS = {
   name: TEXT,
   noAppend: YES_NO,
   observer: CALLBACK,
+  onChange: CALLBACK,
+  onError: CALLBACK,
   onlySendTo: TEXTS,
   openMetrics: YES_NO,
   owner: TEXT,
@@ -104,6 +107,8 @@ export const GET_OPTIONS: Names = [...CALL_OPTIONS, "limit"];
 export const PAGE_OPTIONS: Names = [...GET_OPTIONS, "pageToken"];
 export const KEYS_OPTIONS: Names = [...PAGE_OPTIONS, "prefix"];
 export const WATCH_OPTIONS: Names = ["fromId", "signal"];
+export const PREFIX_WATCH_OPTIONS: Names = ["prefix", "cursor", "signal"];
+export const MIRROR_OPTIONS: Names = [...CALL_OPTIONS, "onChange", "onError"];
 export const SEND_TO_LEADER_OPTIONS: Names = [...CALL_OPTIONS, "retries"];
 export const BROADCAST_OPTIONS: Names = [...CALL_OPTIONS, "skipSelf", "onlySendTo"];
 export const STREAM_OPTIONS: Names = [...CALL_OPTIONS, "metadata"];

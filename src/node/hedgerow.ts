@@ -1,12 +1,15 @@
-import { HedgerowError } from "../errors.ts";
+import { HedgerowError, usageError } from "../errors.ts";
+import type { LogEntry } from "../log/entry.ts";
 import type { KeyPage, KeysOptions } from "../log/key-page.ts";
+import type { Mirror, MirrorOptions } from "../log/mirror.ts";
 import type { PageOptions, VersionPage } from "../log/page.ts";
+import type { ListOptions, ListPage } from "../log/snapshot.ts";
+import type { PrefixWatchOptions, WatchBatch } from "../log/watch/api.ts";
 import { outsideTraces } from "../observe/trace-context.ts";
 import { PEER_BASE } from "../rpc/base-route.ts";
 import type { Isolation } from "../peers/isolation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { SpillLimits, SpillStore } from "../spill/api.ts";
-import type { StoredEntry } from "../store/ports.ts";
 import type * as api from "./api.ts";
 import * as given from "./arguments.ts";
 import type { Core } from "./core.ts";
@@ -175,14 +178,14 @@ export class Hedgerow implements api.HedgerowNode {
     });
   }
 
-  get(key: string, options?: api.GetOptions): Promise<StoredEntry[]> {
+  get(key: string, options?: api.GetOptions): Promise<LogEntry[]> {
     return this.#call("get", () => {
       given.check("get", { key }, options, given.GET_OPTIONS);
       return this.core.log.get(key, options);
     });
   }
 
-  getPage(key: string, options?: PageOptions): Promise<VersionPage> {
+  getPage(key: string, options?: PageOptions): Promise<VersionPage<LogEntry>> {
     return this.#call("get", () => {
       given.check("getPage", { key }, options, given.PAGE_OPTIONS);
       return this.core.log.reader.getPage(key, options);
@@ -196,10 +199,48 @@ export class Hedgerow implements api.HedgerowNode {
     });
   }
 
-  /** A stop ends the watch without waiting for it, since a watch has no end of its own. */
-  watch(key: string, options?: api.WatchOptions): AsyncIterableIterator<StoredEntry> {
-    given.check("watch", { key }, options, given.WATCH_OPTIONS);
-    return this.core.log.watch(key, options);
+  list(options?: ListOptions): Promise<ListPage> {
+    return this.#call("get", () => {
+      given.check("list", {}, options, given.KEYS_OPTIONS);
+      return this.core.log.reader.list(options);
+    });
+  }
+
+  // Overloads inherit no docstrings. A stop does not wait for a watch, since a watch has no end of its own.
+  /**
+   * Yields each version of `key` once, oldest first. See {@link HedgerowNode.watch}.
+   *
+   * @example
+   * for await (const { value } of node.watch("settings", { fromId: "" })) console.log(value);
+   */
+  watch(key: string, options?: api.WatchOptions): AsyncIterableIterator<LogEntry>;
+  /**
+   * Yields the keys that begin with `prefix`, then each change. See {@link HedgerowNode.watch}.
+   *
+   * @example
+   * for await (const { entries, synced } of node.watch({ prefix: "orders/" })) console.log(entries, synced);
+   */
+  watch(options: PrefixWatchOptions): AsyncIterableIterator<WatchBatch>;
+  watch(
+    target: string | PrefixWatchOptions,
+    options?: api.WatchOptions,
+  ): AsyncIterableIterator<LogEntry | WatchBatch> {
+    if (typeof target !== "object" || target === null) {
+      given.check("watch", { key: target }, options, given.WATCH_OPTIONS);
+      return this.core.log.watch(target, options);
+    }
+    given.check("watch", { prefix: target.prefix }, target, given.PREFIX_WATCH_OPTIONS);
+    if (options !== undefined) {
+      throw usageError("watch: a prefix takes no second argument: give { prefix, cursor, signal }");
+    }
+    return this.core.log.reader.watchPrefix(target);
+  }
+
+  mirror(prefix: string, options?: MirrorOptions): Promise<Mirror> {
+    return this.#call("get", () => {
+      given.check("mirror", { prefix }, options, given.MIRROR_OPTIONS);
+      return this.core.log.reader.mirror(prefix, options);
+    });
   }
 
   send(data: api.Bytes, options?: CallOptions): Promise<Uint8Array> {

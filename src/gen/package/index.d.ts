@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" />
-export { E as ErrorCode, H as HedgerowError, L as LeaderHint, a as LostRecords } from './errors.js';
+import { H as HedgerowError } from './errors.js';
+export { E as ErrorCode, L as LeaderHint, a as LostRecords } from './errors.js';
 
 /** Options of all calls that wait. */
 interface CallOptions {
@@ -32,6 +33,20 @@ interface KeyHistory {
  */
 type ReadLimit = number;
 
+/** A version of a key, as users read it. */
+interface LogEntry extends StoredEntry {
+    /** Address of the node that wrote the version. */
+    readonly leader: string;
+    /** The text that `ifVersion` and `fromId` take. It differs for each write of a key, also with `noAppend`. */
+    readonly version: string;
+    /** Present if the key was deleted or purged, or has expired. The value is then empty. */
+    readonly deleted?: true;
+    /** Milliseconds from the write until the key expires. Absent without a ttl. */
+    readonly ttlMs?: number;
+    /** Present if the key is deleted when its node or lock ends. */
+    readonly ephemeral?: true;
+}
+
 interface KeysOptions extends CallOptions {
     /** Prefix of the keys. Default: all keys. */
     readonly prefix?: string | undefined;
@@ -46,6 +61,54 @@ interface KeyPage {
     readonly keys: readonly KeyHistory[];
     /** Token for the next page; null after the last page. */
     readonly nextPageToken: string | null;
+}
+
+interface PrefixWatchOptions {
+    /** Prefix of the keys; empty: all keys. */
+    readonly prefix: string;
+    /** `cursor` of a batch or of a `list`, after which the watch continues. Default: starts with a snapshot. */
+    readonly cursor?: string | undefined;
+    readonly signal?: AbortSignal | undefined;
+}
+/** One step of a prefix watch. It has all of a transaction's versions within the prefix, or none. */
+interface WatchBatch {
+    /** Keys of the snapshot, then changes in the order of their commits. May be empty. */
+    readonly entries: readonly LogEntry[];
+    /** Position after these entries. A watch of the same prefix on any node can continue there. */
+    readonly cursor: string;
+    /** Whether the watch has reached the table's end. The entries so far then add up to the table's state. */
+    readonly synced: boolean;
+    /** Present in one empty batch when the store stops responding. The watch waits, and continues by itself. */
+    readonly error?: HedgerowError;
+}
+
+/** A live copy of the keys with a prefix. Its entries are always those of one moment of the table. */
+interface Mirror extends ReadonlyMap<string, LogEntry>, AsyncDisposable {
+    /** Whether the copy follows the table. If not, it keeps its last entries. */
+    readonly synced: boolean;
+    /** The reason why the copy does not follow the table; null while it does, and after `close`. */
+    readonly error: HedgerowError | null;
+    /**
+     * Stops following the table. The entries stay. Idempotent.
+     *
+     * @example
+     * await flags.close();
+     */
+    close(): Promise<void>;
+}
+interface MirrorChange {
+    readonly key: string;
+    /** undefined: the key was deleted. */
+    readonly entry: LogEntry | undefined;
+    /** undefined: the key is new. */
+    readonly previous: LogEntry | undefined;
+}
+/** `timeoutMs` (default 30,000) and `signal` limit only the wait for the first complete copy. */
+interface MirrorOptions extends CallOptions {
+    /** Called after each update of the mirror, with one change for each key. Not called for the first copy. */
+    readonly onChange?: ((changes: readonly MirrorChange[]) => void) | undefined;
+    /** Called when the mirror stops following the table, and with errors that `onChange` throws. */
+    readonly onError?: ((error: HedgerowError) => void) | undefined;
 }
 
 interface PageOptions extends CallOptions {
@@ -72,6 +135,17 @@ interface Logger {
 }
 /** Logs nothing: the library's default. */
 declare const silentLogger: Logger;
+
+type ListOptions = KeysOptions;
+/** A page of keys with their values, in the store's order. */
+interface ListPage {
+    /** Each key's version at the moment of the first page. Any page may have fewer entries than the limit, or none. */
+    readonly entries: readonly LogEntry[];
+    /** That moment, the same on all pages. A watch from this cursor yields all later changes. */
+    readonly cursor: string;
+    /** Token for the next page; null after the last page. */
+    readonly nextPageToken: string | null;
+}
 
 /** Text is sent as UTF-8. */
 type Bytes = Uint8Array | string;
@@ -946,13 +1020,14 @@ interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
      */
     transaction(transaction: Transaction, options?: TransactionOptions): Promise<PutResult>;
     /**
-     * Reads versions of `key` from the store, newest first. Default: only the newest.
+     * Reads versions of `key` from the store, newest first. Default: only the newest, or none if the key is deleted. A
+     * history, which any `limit` asks for, shows deletions as entries with `deleted`, and ends at a purge.
      *
      * @example
      * const [newest] = await node.get("greeting"); // undefined for an unknown key
      * const lastTen = await node.get("greeting", { limit: 10 });
      */
-    get(key: string, options?: GetOptions): Promise<StoredEntry[]>;
+    get(key: string, options?: GetOptions): Promise<LogEntry[]>;
     /**
      * Reads versions of `key` in pages of at most 1 MiB, or one version. Use it for keys with long histories. A page
      * may miss a `-` row that is replaced between two pages.
@@ -965,10 +1040,10 @@ interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
      *   pageToken = page.nextPageToken;
      * }
      */
-    getPage(key: string, options?: PageOptions): Promise<VersionPage>;
+    getPage(key: string, options?: PageOptions): Promise<VersionPage<LogEntry>>;
     /**
-     * Lists the keys that begin with `prefix`, in pages, with the times of their oldest and newest version. The pages
-     * may miss a key that is written while they are read.
+     * Lists the keys that begin with `prefix`, in pages, with the times of their oldest and newest version. Skips
+     * deleted keys. The pages may miss a key that is written while they are read.
      *
      * @example
      * const { keys, nextPageToken } = await node.keys({ prefix: "orders/", limit: 100 });
@@ -976,11 +1051,23 @@ interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
      */
     keys(options?: KeysOptions): Promise<KeyPage>;
     /**
+     * Reads the keys that begin with `prefix` with their values, in pages of at most 1,000 keys and 1 MiB. All pages
+     * show the moment of the first, except that `noAppend` keys have their newest value, and purged keys are gone.
+     * Throws `expired` if the versions of that moment may have been deleted: with `keepVersions` or `keepAge` after 50 s.
+     * Throws `not_supported` on a PostgreSQL table that still needs `hedgerow schema apply`.
+     *
+     * @example
+     * const { entries, cursor, nextPageToken } = await node.list({ prefix: "flags/" });
+     * for (const { key, value } of entries) console.log(key, value);
+     */
+    list(options?: ListOptions): Promise<ListPage>;
+    /**
      * Yields each version of `key` once, oldest first, also across leader changes. It yields the versions after
-     * `fromId`, then new versions as they are written. The watch starts when the caller asks for the first version.
+     * `fromId`, then new versions as they are written, also deletions. It skips versions that a purge has hidden. The
+     * watch starts when the caller asks for the first version.
      *
      * A replaced `-` row counts as a new version; the watch may skip intermediate contents of the row. Versions that
-     * another node wrote with `directWrite` arrive within the sync interval, maximum 30 s.
+     * another cluster or program wrote arrive within the sync interval, maximum 30 s.
      *
      * The watch ends when `signal` aborts. Throws `invalid_argument` if the key has no version `fromId`, `expired` if
      * the next versions may have been deleted, `overloaded`, `stopped`, and the errors of `get`. While the store is
@@ -991,7 +1078,31 @@ interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
      *   console.log(id, value); // all stored versions, then each new one
      * }
      */
-    watch(key: string, options?: WatchOptions): AsyncIterableIterator<StoredEntry>;
+    watch(key: string, options?: WatchOptions): AsyncIterableIterator<LogEntry>;
+    /**
+     * Yields the keys that begin with `prefix` as `list` does, then each change in the order of the commits. With a
+     * `cursor` it continues after that batch or list, on any node. A batch never splits a transaction, and may be empty.
+     *
+     * The watch ends when `signal` aborts. Throws `expired` if deletions after the cursor may have been erased,
+     * `overloaded`, `stopped`, and the errors of `list`. While the store is unreachable, the watch waits.
+     *
+     * @example
+     * for await (const { entries, cursor, synced } of node.watch({ prefix: "orders/" })) {
+     *   for (const { key, value, deleted } of entries) console.log(key, deleted ? "is gone" : value);
+     *   if (synced) console.log("up to date at", cursor);
+     * }
+     */
+    watch(options: PrefixWatchOptions): AsyncIterableIterator<WatchBatch>;
+    /**
+     * Keeps a live copy of the keys that begin with `prefix`, as a read-only map. Resolves when the copy is complete.
+     * The map changes by whole transactions. While it cannot follow the table it keeps its entries, tells why in
+     * `error`, and catches up by itself. Throws `timeout`, `canceled` and the errors of `watch`, except `expired`.
+     *
+     * @example
+     * await using flags = await node.mirror("flags/", { onChange: (changes) => console.log(changes) });
+     * if (flags.get("flags/dark-mode")?.value === "on") console.log("dark");
+     */
+    mirror(prefix: string, options?: MirrorOptions): Promise<Mirror>;
     /**
      * Sends a message to the leader's `onSend` and returns the reply. Waits for the next leader if there is none. Never
      * delivers a message twice: throws `outcome_unknown` if the leader crashed after it got the message. Default
@@ -1601,11 +1712,14 @@ declare class Hedgerow implements HedgerowNode {
      */
     purge(keys: KeyPrefix, options?: PrefixDeleteOptions): Promise<number>;
     transaction(transaction: Transaction, options?: TransactionOptions): Promise<PutResult>;
-    get(key: string, options?: GetOptions): Promise<StoredEntry[]>;
-    getPage(key: string, options?: PageOptions): Promise<VersionPage>;
+    get(key: string, options?: GetOptions): Promise<LogEntry[]>;
+    getPage(key: string, options?: PageOptions): Promise<VersionPage<LogEntry>>;
     keys(options?: KeysOptions): Promise<KeyPage>;
+    list(options?: ListOptions): Promise<ListPage>;
     /** A stop ends the watch without waiting for it, since a watch has no end of its own. */
-    watch(key: string, options?: WatchOptions): AsyncIterableIterator<StoredEntry>;
+    watch(key: string, options?: WatchOptions): AsyncIterableIterator<LogEntry>;
+    watch(options: PrefixWatchOptions): AsyncIterableIterator<WatchBatch>;
+    mirror(prefix: string, options?: MirrorOptions): Promise<Mirror>;
     send(data: Bytes, options?: CallOptions): Promise<Uint8Array>;
     sendToLeader(data: Bytes, options?: SendToLeaderOptions): Promise<Uint8Array>;
     broadcast(data: Bytes, options?: BroadcastOptions): Promise<BroadcastReply[]>;
@@ -1664,5 +1778,5 @@ declare class ShardError extends Error {
     constructor(code: ShardErrorCode, message: string);
 }
 
-export { Hedgerow, ShardError, Sharder, maglev, memoryNetwork, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger };
-export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClusterTasks, DeleteOptions, GetOptions, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeysOptions, LeaderTerm, Lifetime, Lock, LockOptions, LogFields, Logger, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, NodeHandler, NodeStatus, ObserveOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PutOptions, PutResult, ReadLimit, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Tier, TierStats, Transaction, TransactionOptions, VersionPage, WatchOptions };
+export { Hedgerow, HedgerowError, ShardError, Sharder, maglev, memoryNetwork, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger };
+export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClusterTasks, DeleteOptions, GetOptions, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeysOptions, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LogEntry, LogFields, Logger, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Tier, TierStats, Transaction, TransactionOptions, VersionPage, WatchBatch, WatchOptions };

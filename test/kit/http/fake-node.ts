@@ -1,10 +1,15 @@
 import { HedgerowError } from "../../../src/errors.ts";
+import type { LogEntry } from "../../../src/log/entry.ts";
 import type * as api from "../../../src/node/api.ts";
-import type { StoredEntry } from "../../../src/store/ports.ts";
+
+/** Methods that replace those of a fake node. `watch` needs only its form for a key. */
+export type FakeMethods = Partial<Omit<api.HedgerowNode, "watch">> & {
+  readonly watch?: (key: string, options?: api.WatchOptions) => AsyncIterableIterator<LogEntry>;
+};
 
 /** A node that keeps its log in memory. A test can replace any method. */
-export function fakeNode(replaced: Partial<api.HedgerowNode> = {}): api.HedgerowNode {
-  const entries: StoredEntry[] = [];
+export function fakeNode(replaced: FakeMethods = {}): api.HedgerowNode {
+  const entries: LogEntry[] = [];
   const self = "10.0.0.1:8080";
   const member = (address: string, suspect = false): api.MemberInfo => ({
     name: address,
@@ -31,7 +36,7 @@ export function fakeNode(replaced: Partial<api.HedgerowNode> = {}): api.Hedgerow
       if (options.id === "taken") throw new HedgerowError("conflict", "id taken has another value");
       const id = options.noAppend ? "-" : (options.id ?? `id-${entries.length}`);
       const timestamp = 1_735_787_045_123_456 + entries.length;
-      entries.unshift({ key, value, id, timestamp, leader: self });
+      entries.unshift({ key, value, id, version: id, timestamp, leader: self });
       return { id, version: id, timestamp };
     },
     async get(key, { limit = 0 } = {}) {
@@ -53,10 +58,10 @@ export function fakeNode(replaced: Partial<api.HedgerowNode> = {}): api.Hedgerow
       });
       return { keys, nextPageToken: left.length > limit ? (keys.at(-1)?.key ?? null) : null };
     },
-    async *watch(key, { fromId = "" } = {}) {
+    watch: async function* (key: string, { fromId = "" }: api.WatchOptions = {}) {
       const versions = entries.filter((entry) => entry.key === key).reverse();
       yield* versions.slice(versions.findIndex(({ id }) => id === fromId) + 1);
-    },
+    } as FakeMethods["watch"] as api.HedgerowNode["watch"],
     send: async (data) => reply("sent", data),
     sendToLeader: async (data) => reply("reliably sent", data),
     broadcast: async (data) =>
@@ -82,6 +87,8 @@ export function fakeNode(replaced: Partial<api.HedgerowNode> = {}): api.Hedgerow
         for (const { address } of members) yield { node: address, data: reply(address, data) };
       }
     },
+    list: notFaked,
+    mirror: notFaked,
     lock: notFaked,
     semaphore: notFaked,
     spill: notFaked,

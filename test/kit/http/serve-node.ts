@@ -3,7 +3,7 @@ import { HttpListener, type Served } from "../../../src/http/listener.ts";
 import type { HedgerowNode } from "../../../src/node/api.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { fakeNode } from "./fake-node.ts";
+import { type FakeMethods, fakeNode } from "./fake-node.ts";
 import { loneApi } from "./lone-api.ts";
 
 const systemTime = systemClock();
@@ -31,7 +31,7 @@ export function serveApp(app: Served, clock = systemTime): HttpListener {
 
 /** Starts an HTTP listener for a fake node. The caller stops it. */
 export function serveNode(
-  replaced: Partial<HedgerowNode> = {},
+  replaced: FakeMethods = {},
   options: Partial<HttpAppOptions> = {},
 ): HttpListener {
   return serveApp(appFor(fakeNode(replaced), options));

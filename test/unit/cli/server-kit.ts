@@ -1,10 +1,10 @@
-import type * as api from "../../../src/node/api.ts";
+import type { FakeMethods } from "../../kit/http/fake-node.ts";
 import { serveNode } from "../../kit/http/serve-node.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 
 /** Serves a fake node over HTTP while `use` runs. */
 export async function withServer<T>(
-  replaced: Partial<api.HedgerowNode>,
+  replaced: FakeMethods,
   use: (url: string) => Promise<T>,
 ): Promise<T> {
   const listener = serveNode(replaced);
@@ -15,5 +15,5 @@ export async function withServer<T>(
   }
 }
 
-export const run = (replaced: Partial<api.HedgerowNode>, ...argv: string[]) =>
+export const run = (replaced: FakeMethods, ...argv: string[]) =>
   withServer(replaced, (url) => cli([...argv, "--server", url]));

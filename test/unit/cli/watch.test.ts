@@ -8,6 +8,7 @@ import { run, withServer } from "./server-kit.ts";
 const version = (id: string, value: string, laterMicros = 0) => ({
   key: "k",
   id,
+  version: id,
   value,
   leader: "10.0.0.1:8080",
   timestamp: 1_735_787_045_123_456 + laterMicros,
@@ -48,7 +49,8 @@ test("watch --json prints an object per line; if versions may be deleted it ends
   const { code, stdout, stderr } = await run({ watch }, "watch", "k", "--json");
   expect(stdout).toMatch(/^.+\n$/);
   const timestamp = "2025-01-02T03:04:05.123456Z";
-  expect(JSON.parse(stdout)).toEqual({ ...version("1", "two\nlines"), timestamp });
+  const { version: _, ...printed } = version("1", "two\nlines");
+  expect(JSON.parse(stdout)).toEqual({ ...printed, timestamp });
   const line = "hedgerow watch: versions may have been removed; continue with --from 1 (expired)\n";
   expect([code, stderr]).toEqual([1, line]);
 });

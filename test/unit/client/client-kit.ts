@@ -1,11 +1,12 @@
 import { expect } from "bun:test";
 import { HedgerowError } from "../../../src/client/index.ts";
 import type { HedgerowNode } from "../../../src/node/api.ts";
+import type { FakeMethods } from "../../kit/http/fake-node.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { serveNode } from "../../kit/http/serve-node.ts";
 
 /** Serves a fake node until the test ends. Returns the URL of its HTTP listener. */
-export function serving(replaced: Partial<HedgerowNode> = {}): string {
+export function serving(replaced: FakeMethods = {}): string {
   const listener = serveNode(replaced);
   atEnd(() => listener.stop());
   return `http://${listener.address}`;

@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test";
 import { createClient, HedgerowError } from "../../../src/client/index.ts";
-import type { StoredEntry } from "../../../src/store/ports.ts";
 import { serving } from "./client-kit.ts";
 
 test("a call is retried until its own timeout, without a maximum", async () => {
@@ -22,7 +21,7 @@ test("a call is retried until its own timeout, without a maximum", async () => {
 
 test("a broken watch continues after its last version, at another node", async () => {
   const versions = ["a", "b", "c", "d", "e"].map((id, index) => ({
-    ...{ key: "k", id, value: id, leader: "n" },
+    ...{ key: "k", id, version: id, value: id, leader: "n" },
     timestamp: index + 1,
   }));
   const begun: (string | undefined)[] = [];
@@ -30,10 +29,10 @@ test("a broken watch continues after its last version, at another node", async (
   async function* watch(_: string, { fromId }: { fromId?: string | undefined } = {}) {
     begun.push(fromId);
     const from = versions.findIndex(({ id }) => id === fromId) + 1;
-    yield* versions.slice(from, from + 2) as StoredEntry[];
+    yield* versions.slice(from, from + 2);
     throw new HedgerowError("stopped", "the node is stopping");
   }
-  const get = async () => versions.slice(0, 1) as StoredEntry[];
+  const get = async () => versions.slice(0, 1);
   const addresses = [serving({ watch, get }), serving({ watch, get })];
   const seen: string[] = [];
   for await (const { entry } of createClient({ addresses }).watchLog({ key: "k" })) {

@@ -1,10 +1,9 @@
 import type { ClientLimits } from "../../../src/http/access/client-address.ts";
 import type { HttpAppOptions } from "../../../src/http/app.ts";
 import type { GuardRules } from "../../../src/http/access/guard.ts";
-import type { HedgerowNode } from "../../../src/node/api.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
 import { RecordingLogger } from "../../kit/rpc/nodes.ts";
-import { fakeNode } from "../../kit/http/fake-node.ts";
+import { type FakeMethods, fakeNode } from "../../kit/http/fake-node.ts";
 import { appFor } from "../../kit/http/serve-node.ts";
 import { loneApi } from "../../kit/http/lone-api.ts";
 
@@ -27,7 +26,7 @@ interface AppKitOptions extends Partial<GuardRules & Pick<HttpAppOptions, "clock
 
 /** The app of a fake node, called without a socket. */
 export function appKit(
-  replaced: Partial<HedgerowNode> = {},
+  replaced: FakeMethods = {},
   { limits, clock = systemClock(), tokens, ...rules }: AppKitOptions = {},
 ): AppKit {
   const logger = new RecordingLogger();

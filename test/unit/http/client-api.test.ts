@@ -197,8 +197,8 @@ describe.each([
     async function* watch(key: string, { fromId, signal }: api.WatchOptions = {}) {
       asked.push([key, fromId]);
       const version = { key, value: "v", leader: "n", timestamp: 1_735_787_045_123_456 };
-      yield { ...version, id: "1" };
-      yield { ...version, id: "2" };
+      yield { ...version, id: "1", version: "1" };
+      yield { ...version, id: "2", version: "2" };
       if (signal?.aborted !== true) {
         await new Promise((resolve) => signal?.addEventListener("abort", resolve));
       }

@@ -92,6 +92,7 @@ interface Mirror extends ReadonlyMap<string, LogEntry>, AsyncDisposable {
      * Stops following the table. The entries stay. Idempotent.
      *
      * @example
+     * const flags = await node.mirror("flags/");
      * await flags.close();
      */
     close(): Promise<void>;
@@ -741,7 +742,7 @@ interface Transaction {
     readonly delete?: readonly string[] | undefined;
 }
 interface WatchOptions {
-    /** Starts after the version with this id; empty: starts with the oldest version. Default: only new versions. */
+    /** Starts after the entry with this `id` or `version`; empty: starts with the oldest version. Default: only new versions. */
     readonly fromId?: string | undefined;
     readonly signal?: AbortSignal | undefined;
 }
@@ -1716,8 +1717,19 @@ declare class Hedgerow implements HedgerowNode {
     getPage(key: string, options?: PageOptions): Promise<VersionPage<LogEntry>>;
     keys(options?: KeysOptions): Promise<KeyPage>;
     list(options?: ListOptions): Promise<ListPage>;
-    /** A stop ends the watch without waiting for it, since a watch has no end of its own. */
+    /**
+     * Yields each version of `key` once, oldest first. See {@link HedgerowNode.watch}.
+     *
+     * @example
+     * for await (const { value } of node.watch("settings", { fromId: "" })) console.log(value);
+     */
     watch(key: string, options?: WatchOptions): AsyncIterableIterator<LogEntry>;
+    /**
+     * Yields the keys that begin with `prefix`, then each change. See {@link HedgerowNode.watch}.
+     *
+     * @example
+     * for await (const { entries, synced } of node.watch({ prefix: "orders/" })) console.log(entries, synced);
+     */
     watch(options: PrefixWatchOptions): AsyncIterableIterator<WatchBatch>;
     mirror(prefix: string, options?: MirrorOptions): Promise<Mirror>;
     send(data: Bytes, options?: CallOptions): Promise<Uint8Array>;

@@ -10,11 +10,8 @@ import { MAX_NAMES, RecentCommits } from "./recent-commits.ts";
 
 /** Maximum milliseconds for which a request waits for a commit. Nodes of former releases ask for that long. */
 const MAX_WAIT_MS = 10_000;
-/**
- * Milliseconds that the scans look back, and go on after the last sign of a cut-off member. They cover the time until
- * that member is suspected, and the time from its declared death until it asks the leader to yield.
- */
-const CUT_OFF_MARGIN_MS = 10_000;
+/** Milliseconds that the first scan looks back. They cover the time until a cut-off member is suspected. */
+const LOOK_BACK_MS = 10_000;
 
 /**
  * The leader's side of the commit feeds. `RecentCommits` holds the written keys and the waiting requests. The keys come
@@ -54,7 +51,7 @@ export class FeedServer {
     const waitMs = Math.min(request.waitMs, MAX_WAIT_MS, timeoutMs);
     this.#askedAt = this.options.runtime.clock.now();
     const answer = this.#commits.next(leaderToken, request, seen, waitMs, signal);
-    if (this.#needsScans()) this.#scanner.start(CUT_OFF_MARGIN_MS);
+    if (this.#needsScans()) this.#scanner.start(LOOK_BACK_MS);
     const { keys, prefixes, token, since } = await answer;
     const names = { keys: [...keys], prefixes: [...prefixes] };
     return { ...names, token: BigInt(token), since: BigInt(since), knowsPrefixes: true };
@@ -75,10 +72,11 @@ export class FeedServer {
   }
 
   #needsScans(): boolean {
-    const { runtime, leadership, hasCutOffMember } = this.options;
+    const { runtime, leadership, hasCutOffMember, putTimeoutMs } = this.options;
     if (leadership.heldLease() === null) return false;
     if (hasCutOffMember()) this.#cutOffAt = runtime.clock.now();
-    return runtime.clock.now() - this.#cutOffAt < CUT_OFF_MARGIN_MS;
+    // A member that was declared dead asks the leader to yield within about two leases, the timeout of a put.
+    return runtime.clock.now() - this.#cutOffAt < 1.5 * putTimeoutMs;
   }
 
   /** Number of watched keys and prefixes. Minimum 1 after a recent request, since its node may be about to ask again. */

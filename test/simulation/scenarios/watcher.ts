@@ -1,10 +1,10 @@
 import { HedgerowError } from "../../../src/errors.ts";
-import type { StoredEntry } from "../../../src/store/ports.ts";
+import type { LogEntry } from "../../../src/log/entry.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 
 /** Watches a key. Records the versions and the error. */
 export class Watcher {
-  readonly seen: StoredEntry[] = [];
+  readonly seen: LogEntry[] = [];
   error: HedgerowError | null = null;
   done = false;
   readonly #abort = new AbortController();
@@ -14,7 +14,7 @@ export class Watcher {
     fromId?: string,
     readonly key = "key",
     /** Called for each version. The watcher takes the next one when this resolves. */
-    consume: (entry: StoredEntry) => Promise<void> = async () => {},
+    consume: (entry: LogEntry) => Promise<void> = async () => {},
   ) {
     void (async () => {
       try {

@@ -1,0 +1,267 @@
+// Lists, watches and mirrors of a prefix, where time or faults matter. test/contract/reader.ts has the rest.
+import { afterEach, expect, test } from "bun:test";
+import type { HedgerowError } from "../../../src/errors.ts";
+import { FLOOR_KEY } from "../../../src/log/expiry/floor.ts";
+import type { MirrorChange } from "../../../src/log/mirror.ts";
+import type { LogStore } from "../../../src/store/ports.ts";
+import { append } from "../../kit/append.ts";
+import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
+import { PrefixWatcher } from "./prefix-watcher.ts";
+import { Watcher } from "./watcher.ts";
+import { Story } from "./world.ts";
+
+const RETENTION = { configure: () => ({ retention: { keepVersions: 1, keepAgeMs: null } }) };
+
+let story: Story;
+afterEach(() => expect(story.wrong).toEqual([]));
+
+function start(options: Partial<ClusterOptions> = {}) {
+  story = new Story(options);
+  return story.leaderFirst();
+}
+
+const put = (node: SimulatedNode, key: string, value = "v") =>
+  story.value(node.core.log.put(key, value));
+
+/** The log without the faults of the nodes' connections. */
+const database = () => story.cluster.database.connect().log as LogStore;
+
+/** Writes the keys `p/0000` and following as another program. */
+function fill(count: number): void {
+  for (let i = 0; i < count; i++) {
+    story.cluster.database.insertLogRow(`p/${`${i}`.padStart(4, "0")}`, `${i}`, "v", "other:1");
+  }
+}
+
+/** Erases a deleted key as the leader does after an hour. */
+function erase(key: string, tombstone: number): void {
+  const floor = { key: FLOOR_KEY, id: "-", value: `${tombstone}`, leader: "other:1" };
+  story.value(append(database(), [floor]));
+  story.value(database().trim([{ key, before: tombstone + 1 }], 0, 100, null));
+}
+
+/** A consumer that stops at each batch until it is released. */
+function gate() {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  return { wait: () => promise, release: resolve };
+}
+
+const untilSynced = (...watchers: PrefixWatcher[]) =>
+  story.until("the watchers are synced", 60_000, () => watchers.every(({ synced }) => synced));
+
+test("a change reaches mirrors on all nodes within 16 ms, and a transaction in one step", () => {
+  const [leader] = start();
+  put(leader, "p/a", "1");
+  const steps: string[][] = [];
+  const onChange = (changes: readonly MirrorChange[]) =>
+    void steps.push(changes.map((c) => `${c.key} ${c.previous?.value} ${c.entry?.value}`));
+  const mirrors = story.cluster.nodes.map(({ core }) =>
+    story.value(core.log.reader.mirror("p/", { onChange })),
+  );
+  story.pass(100);
+  const move = { put: [{ key: "p/b", value: "1" }], delete: ["p/a"] };
+  story.value(leader.core.log.writer.transact(move));
+  story.until("all have it", 16, () => mirrors.every((mirror) => mirror.has("p/b")));
+  expect(steps).toEqual(Array(3).fill(["p/b undefined 1", "p/a 1 undefined"]));
+  for (const mirror of mirrors) expect([...mirror.keys()]).toEqual(["p/b"]);
+});
+
+test("if only other keys are written, the cursor advances with each periodic read, and the leader signals nothing", () => {
+  const [leader, node] = start();
+  const watcher = new PrefixWatcher(node, "p/");
+  untilSynced(watcher);
+  story.pass(100);
+  story.recordTrace();
+  const { timestamp } = put(leader, "other");
+  story.pass(5_000);
+  expect(story.count(/store changes$/)).toBe(0);
+  story.until("the cursor advances", 30_000, () => watcher.cursor === `${timestamp}`);
+  story.pass(120_000);
+  expect(watcher.batches.map(({ entries, synced }) => [entries, synced])).toEqual([
+    [[], true],
+    [[], true],
+  ]);
+});
+
+test("watchers of a prefix that started at different positions share one read for each commit", () => {
+  const [leader, node] = start();
+  const watchers = Array.from({ length: 20 }, () => {
+    put(leader, "other");
+    const watcher = new PrefixWatcher(node, "p/");
+    untilSynced(watcher);
+    return watcher;
+  });
+  story.pass(100);
+  story.recordTrace();
+  for (let i = 0; i < 5; i++) {
+    put(leader, "p/a", `${i}`);
+    story.pass(50);
+  }
+  expect(story.count(/store (changes|look up)$/)).toBe(5);
+  for (const { changes } of watchers)
+    expect(changes).toEqual([0, 1, 2, 3, 4].map((i) => `p/a=${i}`));
+});
+
+test("a consumer that stops makes its watch read nothing, delays no other, and misses nothing", () => {
+  const [leader, node] = start();
+  const stop = gate();
+  const slow = new PrefixWatcher(node, "p/", undefined, stop.wait);
+  untilSynced(slow);
+  story.pass(100);
+  story.recordTrace();
+  for (let i = 0; i < 30; i++) put(leader, `p/${i}`);
+  expect(story.count(/store changes$/)).toBe(0);
+  const quick = new PrefixWatcher(node, "p/", slow.cursor);
+  untilSynced(quick);
+  story.pass(120_000);
+  stop.release();
+  story.until("the slow one has all", 100, () => slow.entries.length === 30);
+  expect(slow.changes).toEqual(quick.changes);
+});
+
+test("with retention a snapshot expires after 50 s, and without it lasts", () => {
+  for (const [options, code] of [
+    [RETENTION, "expired"],
+    [{}, undefined],
+  ] as const) {
+    const [leader, node] = start(options);
+    fill(1_500);
+    const stop = gate();
+    const watcher = new PrefixWatcher(node, "p/", undefined, stop.wait);
+    const first = story.value(leader.core.log.reader.list({ prefix: "p/" }));
+    const next = () =>
+      node.core.log.reader.list({ prefix: "p/", pageToken: first.nextPageToken ?? "" });
+    story.pass(49_000);
+    expect(story.value(next()).entries).toHaveLength(500);
+    story.pass(2_000);
+    stop.release();
+    story.pass(100);
+    expect<unknown>([story.outcome(next()).error?.code, watcher.error?.code]).toEqual([code, code]);
+  }
+});
+
+test("a cursor before an erased tombstone expires, and a cursor at it continues", () => {
+  const [leader, node] = start();
+  const before = put(leader, "p/a").timestamp;
+  const live = new PrefixWatcher(node, "p/");
+  const stop = gate();
+  const paused = new PrefixWatcher(node, "p/", undefined, stop.wait);
+  untilSynced(live, paused);
+  const tombstone = story.value(leader.core.log.writer.remove("delete", "p/a")).timestamp;
+  story.pass(60_000);
+  erase("p/a", tombstone);
+  stop.release();
+  const early = new PrefixWatcher(node, "p/", `${before}`);
+  const exact = new PrefixWatcher(node, "p/", `${tombstone}`);
+  put(leader, "p/b");
+  story.pass(100);
+  expect([early.error?.code, paused.error?.code]).toEqual(["expired", "expired"]);
+  expect([exact.changes, live.changes]).toEqual([["p/b=v"], ["p/a=v", "p/a deleted", "p/b=v"]]);
+});
+
+test.each([false, true])(
+  "a key's late watcher whose key was erased gets `expired` (noAppend: %p)",
+  (noAppend) => {
+    const [leader, node] = start();
+    story.value(leader.core.log.put("key", "v", { noAppend }));
+    const stop = gate();
+    const late = new Watcher(node, "", "key", stop.wait);
+    const live = new Watcher(node, "");
+    story.pass(100);
+    const { timestamp } = story.value(leader.core.log.writer.remove("delete", "key"));
+    story.pass(60_000);
+    erase("key", timestamp);
+    stop.release();
+    story.pass(120_000);
+    expect([late.error?.code, live.error, live.values]).toEqual(["expired", null, ["v", ""]]);
+  },
+);
+
+test("a key's late watcher whose last version was purged and erased continues at the tombstone", () => {
+  const [leader, node] = start();
+  put(leader, "key", "secret");
+  const stop = gate();
+  const late = new Watcher(node, "", "key", stop.wait);
+  story.pass(100);
+  const { timestamp } = story.value(leader.core.log.writer.remove("purge", "key"));
+  story.pass(60_000);
+  story.value(database().trim([{ key: "key", before: timestamp }], 0, 100, null));
+  stop.release();
+  story.pass(100);
+  expect([late.error, late.seen.map(({ deleted }) => deleted)]).toEqual([null, [undefined, true]]);
+});
+
+test("a mirror without its store keeps its entries and says why, and after `expired` changes in one step", () => {
+  const [leader, node] = start();
+  fill(2_500);
+  const errors: HedgerowError[] = [];
+  const steps: string[][] = [];
+  const mirror = story.value(
+    node.core.log.reader.mirror("p/", {
+      onError: (error) => void errors.push(error),
+      onChange: (changes) => void steps.push(changes.map(({ key }) => key)),
+    }),
+  );
+  story.cluster.storeFaults.cutOff = new Set([node.address]);
+  const { timestamp } = story.value(leader.core.log.writer.remove("delete", "p/0000"));
+  put(leader, "p/new");
+  put(leader, "p/2499", "changed");
+  story.pass(60_000);
+  expect([mirror.synced, mirror.error?.code, mirror.size]).toEqual([false, "timeout", 2_500]);
+  erase("p/0000", timestamp);
+  story.cluster.storeFaults.cutOff = new Set();
+  story.until("the mirror is synced", 20_000, () => {
+    expect([mirror.size, mirror.has("p/0000")]).toEqual([2_500, !mirror.has("p/new")]);
+    return mirror.synced;
+  });
+  expect(errors.map(({ code }) => code)).toEqual(["timeout", "expired"]);
+  expect([steps, mirror.error]).toEqual([[["p/0000", "p/2499", "p/new"]], null]);
+});
+
+test("a mirror that cannot sync in time fails with the cause, and leaves no watch", () => {
+  const [, node] = start();
+  story.cluster.storeFaults.cutOff = new Set([node.address]);
+  const { error } = story.outcome(node.core.log.reader.mirror("p/", { timeoutMs: 8_000 }));
+  expect(error?.message).toMatch(/^mirror: not done within 8000 ms \(.+\)$/);
+  expect(node.core.log.stats.watching).toBe(0);
+});
+
+test("a mirror outlasts a failing callback, and ends with `close` and with its node", () => {
+  const [leader, node] = start();
+  const codes: string[] = [];
+  const options = {
+    onChange: () => Promise.reject(new Error("a bug")),
+    onError: ({ code }: HedgerowError) => void codes.push(code),
+  };
+  const open = story.value(node.core.log.reader.mirror("p/", options));
+  const closed = story.value(node.core.log.reader.mirror("p/", options));
+  story.value(closed.close());
+  put(leader, "p/a");
+  story.pass(100);
+  expect([open.size, open.synced, closed.size, closed.synced]).toEqual([1, true, 0, false]);
+  story.outcome(node.core.stop());
+  story.pass(100);
+  expect([codes, open.error?.code, open.size]).toEqual([
+    ["handler_failed", "stopped"],
+    "stopped",
+    1,
+  ]);
+});
+
+test("on a table without an order, lists, watches and mirrors of a prefix name `schema apply`", () => {
+  const [, node] = start();
+  story.cluster.database.setAbilities({ hasTableOrder: false, versionsPerKey: "one" });
+  const { reader } = node.core.log;
+  const calls = [
+    () => reader.list(),
+    () => reader.watchPrefix({ prefix: "" }).next(),
+    () => reader.mirror(""),
+  ];
+  for (const call of calls) {
+    const { error } = story.outcome<unknown>(call());
+    expect([error?.code, error?.message]).toEqual([
+      "not_supported",
+      expect.stringContaining("schema apply"),
+    ]);
+  }
+});

@@ -1,0 +1,139 @@
+// How soon watchers learn of commits that did not go through the leader.
+import { afterEach, expect, test } from "bun:test";
+import { ClaimService } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
+import type { PeerRoute } from "../../../src/rpc/port.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { PrefixWatcher } from "./prefix-watcher.ts";
+import { Watcher } from "./watcher.ts";
+import { Story } from "./world.ts";
+
+let story: Story;
+afterEach(() => expect(story.wrong).toEqual([]));
+
+/** A long lease, so the cluster stays without a leader for a while. */
+function start() {
+  story = new Story({ leaseMs: 8_000 });
+  return story.leaderFirst();
+}
+
+/** Watches `key` by itself and by a prefix. */
+function watchBothWays(node: SimulatedNode): () => number {
+  const byKey = new Watcher(node, "");
+  const byPrefix = new PrefixWatcher(node, "k");
+  story.pass(700);
+  return () => Math.min(byKey.seen.length, byPrefix.entries.length);
+}
+
+/** Puts `key` again and again. Returns the longest time from a commit until the watchers have it. */
+function longestDelayMs(forMs: number, seen: () => number, write: () => void): number {
+  let longestMs = 0;
+  for (const end = story.now + forMs; story.now < end; story.pass(70)) {
+    const before = seen();
+    write();
+    const ms = story.until("the watchers have it", 40_000, () => seen() > before);
+    longestMs = Math.max(longestMs, ms);
+  }
+  return longestMs;
+}
+
+const putThrough = (node: SimulatedNode) => () => void story.value(node.core.log.put("key", "v"));
+const putUnreported = () => story.cluster.database.insertLogRow("key", `${story.now}`, "v", "x:1");
+
+test("after a crash of the leader, watchers are at most 250 ms late until the next leads, and then stop scanning", () => {
+  const [leader, writer, node] = start();
+  const seen = watchBothWays(node);
+  story.cluster.crash(leader);
+  // The simulated network resets no connection: the request in progress ends by silence.
+  story.pass(1_000);
+  expect(longestDelayMs(15_000, seen, putThrough(writer))).toBeLessThan(250);
+  expect(story.settledLeader()).not.toBe(leader);
+  story.pass(30_000);
+  story.recordTrace();
+  story.pass(10_000);
+  expect(story.count(/store changes$/)).toBeLessThan(2);
+});
+
+test("after a pause of the leader, watchers are at most 1 s late", () => {
+  const [leader, , node] = start();
+  const seen = watchBothWays(node);
+  story.cluster.pause(leader);
+  expect(longestDelayMs(5_000, seen, putUnreported)).toBeLessThan(1_020);
+});
+
+test("control: beside a healthy leader an unreported commit waits for the periodic read", () => {
+  const [, , node] = start();
+  expect(longestDelayMs(1, watchBothWays(node), putUnreported)).toBeGreaterThan(10_000);
+});
+
+test("a node without a leader reads changes five times a second, however many keys it watches", () => {
+  const [leader, , node] = start();
+  for (let i = 0; i < 50; i++) new Watcher(node, "", `key ${i}`);
+  story.pass(700);
+  story.recordTrace();
+  story.cluster.pause(leader);
+  story.pass(5_000);
+  expect(story.count(/store changes$/)).toBeWithin(19, 24);
+  expect(story.count(/store read on$/)).toBe(0);
+});
+
+test("without a table order, a key's watcher on a node without a leader is at most 250 ms late", () => {
+  const [leader, , node] = start();
+  story.cluster.database.setAbilities({ hasTableOrder: false, versionsPerKey: "one" });
+  const watcher = new Watcher(node, "");
+  story.cluster.pause(leader);
+  story.pass(1_100);
+  expect(longestDelayMs(3_000, () => watcher.seen.length, putUnreported)).toBeLessThan(250);
+});
+
+test("the commits of a member that is cut off from the others reach their watchers, also after it is declared dead", () => {
+  const [leader, cutOff, node] = start();
+  const seen = watchBothWays(node);
+  story.cluster.partition([cutOff], false);
+  expect(longestDelayMs(3_000, seen, putThrough(cutOff))).toBeLessThan(2_000);
+  expect(longestDelayMs(60_000, seen, putThrough(cutOff))).toBeLessThan(250);
+  expect(leader.core.members()).toHaveLength(2);
+});
+
+test("a leader with a dead member scans only for open feeds, and not for long", () => {
+  const [, dead, node] = start();
+  story.recordTrace();
+  story.cluster.crash(dead);
+  story.pass(1_500);
+  expect(story.count(/store changes$/)).toBe(0);
+  new Watcher(node);
+  story.pass(30_000);
+  expect(story.count(/store changes$/)).toBeGreaterThan(0);
+  story.recordTrace();
+  story.pass(20_000);
+  expect(story.count(/store changes$/)).toBe(0);
+});
+
+test("new watches in quick succession do not make a healthy feed count as broken", () => {
+  const [, node] = start();
+  story.recordTrace();
+  for (let i = 0; i < 50; i++) {
+    new Watcher(node, "", `key ${i}`);
+    story.pass(100);
+  }
+  expect(story.count(/store changes$/)).toBe(0);
+});
+
+test("under a leader that knows no prefixes, a prefix's watcher is at most 1 s late", () => {
+  const [leader, node] = start();
+  const { awaitCommits, reportCommits } = ClaimService.method;
+  const asReleased = (route: PeerRoute): PeerRoute => ({
+    ...route,
+    handle: async (request, call) => {
+      const response = await route.handle(Object.assign(request as object, { prefixes: [] }), call);
+      return { ...(response as object), knowsPrefixes: false };
+    },
+  });
+  const routes = leader.core.routes
+    .filter(({ method }) => method !== reportCommits)
+    .map((route) => (route.method === awaitCommits ? asReleased(route) : route));
+  story.cluster.network.listen(leader.address, leader.machine, routes);
+  const watcher = new PrefixWatcher(node, "k");
+  story.pass(100);
+  const delayMs = longestDelayMs(10_000, () => watcher.entries.length, putThrough(leader));
+  expect(delayMs).toBeWithin(500, 1_020);
+});

@@ -41,7 +41,7 @@ export async function openNodeStore(options: NodeStoreOptions): Promise<Store | 
       return counts.store.track(kind, outages.watched(kind, reach));
     },
   };
-  const store = countedStore(await openStore(name, options), tracker);
+  const store = countedStore(await openStore(name, { ...options, migrates: true }), tracker);
   const lock = rememberLocks(name, store.lock, heldLocks);
   const call = { timeoutMs: RELEASE_TIMEOUT_MS, signal };
   const left = leftLocks().filter((each) => each.store === name);

@@ -17,6 +17,8 @@ export interface OpenOptions extends TableNames {
   readonly lockedMs?: number | undefined;
   /** Returns the PostgreSQL password for each new connection. Default: the URL's. */
   readonly storePassword?: (() => string | Promise<string>) | undefined;
+  /** Whether the store migrates the tables of a former release in the background, as a node does. Default: false. */
+  readonly migrates?: boolean | undefined;
   /** Ends the opening with `canceled`. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -291,7 +291,7 @@ export interface KeyHistory {
 
 /** A key's history, and the column `leader` of its newest version. */
 export interface ListedKey extends KeyHistory {
-  readonly leader?: string;
+  readonly leader: string;
 }
 
 /** A key after which to start, or a text from which on to start, which need not be a key; null: the first key. */

@@ -1,4 +1,4 @@
-import { type Commit, type Fence, NO_APPEND_ID } from "../ports.ts";
+import { type Commit, type Entry, type Fence, NO_APPEND_ID } from "../ports.ts";
 import { BoundValues } from "./bound-values.ts";
 import type { Value } from "./connection.ts";
 import { RIVAL_COMMIT } from "./errors.ts";
@@ -6,9 +6,10 @@ import { writeGuard } from "./guarded-writer.ts";
 import {
   fenceTable,
   fenceValues,
+  isNewest,
   keyHash,
   MICROS,
-  selectNewest,
+  REPLACE_ROW,
   selectVersion,
   TIMELINE,
 } from "./sql.ts";
@@ -24,8 +25,26 @@ export interface CommitStatement {
 export interface CommitRow {
   /** The log's time; null if the commit was refused. */
   readonly time: string | null;
-  /** The rows' timestamps, separated by commas. */
-  readonly timestamps: string;
+  /** The rows' timestamps, separated by commas. Absent if they are consecutive, and end with `time`. */
+  readonly timestamps?: string;
+}
+
+/** The commit on tables with an order. It locks the fences' rows before the table, like all other writers. */
+export function orderedCommit(
+  tables: Tables,
+  { rows, expected, fences, validUntil }: Commit,
+  fence: Fence | null,
+): CommitStatement {
+  const bound = new BoundValues(fenceValues(fence));
+  const parameters = [
+    ...rowColumns(rows, bound),
+    bound.addColumn(expected, "uuid", ({ key }) => keyHash(key)),
+    bound.addColumn(expected, "text", ({ id }) => id),
+    bound.addColumn(expected, "bigint", ({ timestamp }) => timestamp ?? null),
+    bound.add(lastValidTime(validUntil), "bigint"),
+  ];
+  const time = `CASE WHEN ${fencesHold(tables, fences, bound)} THEN ${tables.commit}(${parameters}) END`;
+  return withFence(tables, fence, bound, ` SELECT ${time} AS time FROM fence`);
 }
 
 /**
@@ -41,11 +60,7 @@ export function unorderedCommit(
   const bound = new BoundValues(fenceValues(fence));
   const byKey = new Map(expected.map((version) => [version.key, version]));
   const columns = [
-    bound.addColumn(rows, "uuid", ({ key }) => keyHash(key)),
-    bound.addColumn(rows, "text", ({ key }) => key),
-    bound.addColumn(rows, "text", ({ id }) => id),
-    bound.addColumn(rows, "text", ({ value }) => value),
-    bound.addColumn(rows, "text", ({ leader }) => leader),
+    ...rowColumns(rows, bound),
     // Empty arrays are shorter to send than nulls, and unnest treats both alike.
     bound.addColumn(byKey.size > 0 ? rows : [], "text", ({ key }) => byKey.get(key)?.id ?? null),
     bound.addColumn(
@@ -81,21 +96,28 @@ export function unorderedCommit(
     added AS (${insert} WHERE id <> '-')${replaced}
     SELECT (SELECT greatest(${MICROS}, (SELECT max(newest) FROM head)) FROM go) AS time,
       array_to_string(ARRAY(SELECT newest FROM written ORDER BY n), ',') AS timestamps FROM fence`;
-  const guard = writeGuard(tables, bound.values.length + 1);
-  return {
-    text: `WITH ${fenceTable(tables, fence !== null, guard)}, ${body}`,
-    values: bound.values,
-  };
+  return withFence(tables, fence, bound, `, ${body}`);
 }
 
-/** Ends an INSERT of `-` rows. */
-const REPLACE_ROW = `ON CONFLICT (id, hash) DO UPDATE
-  SET timestamp = excluded.timestamp, value = excluded.value, leader = excluded.leader`;
+function rowColumns(rows: readonly Entry[], bound: BoundValues): string[] {
+  return [
+    bound.addColumn(rows, "uuid", ({ key }) => keyHash(key)),
+    bound.addColumn(rows, "text", ({ key }) => key),
+    bound.addColumn(rows, "text", ({ id }) => id),
+    bound.addColumn(rows, "text", ({ value }) => value),
+    bound.addColumn(rows, "text", ({ leader }) => leader),
+  ];
+}
 
-/** Whether a key's newest version has this id (empty: it has none) and this timestamp (null: any). */
-function isNewest(tables: Tables, hash: string, id: string, timestamp: string): string {
-  return `coalesce((SELECT v.id = ${id} AND v.timestamp = coalesce(${timestamp}, v.timestamp)
-    FROM (${selectNewest(tables, hash)}) AS v), ${id} = '')`;
+/** Begins a statement with the table `fence`. */
+function withFence(
+  tables: Tables,
+  fence: Fence | null,
+  { values }: BoundValues,
+  rest: string,
+): CommitStatement {
+  const guard = writeGuard(tables, values.length + 1);
+  return { text: `WITH ${fenceTable(tables, fence !== null, guard)}${rest}`, values };
 }
 
 /** Whether all locks have their tokens. The row locks block take-overs until the commit ends. */

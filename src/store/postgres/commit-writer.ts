@@ -1,12 +1,22 @@
 import { HedgerowError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { fenced, timeLeft } from "../calls.ts";
-import { type Commit, type CommitOutcome, type Entry, type Fence, NO_APPEND_ID } from "../ports.ts";
-import { type CommitRow, unorderedCommit } from "./commit-statement.ts";
-import { isLockTimeout, isUntranslatable } from "./errors.ts";
+import { checkCommit } from "../limits.ts";
+import {
+  type Commit,
+  type CommitOutcome,
+  type Entry,
+  type Fence,
+  type LogAbilities,
+  NO_APPEND_ID,
+} from "../ports.ts";
+import { type CommitRow, orderedCommit, unorderedCommit } from "./commit-statement.ts";
+import { isDenied, isLockTimeout, isTableLockTimeout, isUntranslatable } from "./errors.ts";
 import { GuardedWriter, mayWaitAgain } from "./guarded-writer.ts";
+import { selectLockHolder } from "./order-ddl.ts";
 import type { ConnectionPool } from "./pool.ts";
 import { keyHash, selectVersion } from "./sql.ts";
+import type { TableOrder } from "./table-order.ts";
 import type { Tables } from "./tables.ts";
 import { unstorableTexts } from "./unstorable-texts.ts";
 
@@ -24,6 +34,7 @@ export class CommitWriter {
   constructor(
     private readonly pool: ConnectionPool,
     private readonly tables: Tables,
+    private readonly order: TableOrder,
   ) {
     this.leaders = new GuardedWriter(pool, tables);
     this.#direct = new GuardedWriter(pool, tables);
@@ -32,20 +43,27 @@ export class CommitWriter {
   async commit(commit: Commit, fence: Fence | null, options: CallOptions): Promise<CommitOutcome> {
     const rest = timeLeft(this.pool.runtime.clock, options);
     const writer = fence === null ? this.#direct : this.leaders;
-    const { text, values } = unorderedCommit(this.tables, commit, fence);
     for (;;) {
+      const abilities = await this.#abilitiesFor(commit, rest());
+      checkCommit(commit, fence, abilities);
       const errors = await this.#probeLockedKeys(commit.rows, rest());
       if (errors.size > 0) return { kind: "failed", errors };
+      const statement = abilities.hasTableOrder ? orderedCommit : unorderedCommit;
+      const { text, values } = statement(this.tables, commit, fence);
       try {
         const [row] = await writer.writeOnce<CommitRow>("commit", rest(), text, values);
         if (row === undefined) throw fenced(fence?.name ?? "");
-        return outcomeOf(row);
+        return outcomeOf(row, commit.rows);
       } catch (error) {
         if (isUntranslatable(error)) return this.#unstorableOutcome(commit, error, rest);
+        if (abilities.hasTableOrder && (await this.order.noticeLoss(error, rest()))) continue;
         if (!isLockTimeout(error)) throw error;
-        const locked = await this.#findLockedKeys(commit.rows, rest());
-        if (locked.length > 0) return this.#lockedOutcome(locked, HedgerowError.from(error));
-        if (!mayWaitAgain(rest())) throw error;
+        if (isTableLockTimeout(error)) await this.#endStalledHolder(rest());
+        else {
+          const locked = await this.#findLockedKeys(commit.rows, rest());
+          if (locked.length > 0) return this.#lockedOutcome(locked, HedgerowError.from(error));
+        }
+        if (!mayWaitAgain(rest())) throw isTableLockTimeout(error) ? tableLockedError() : error;
       }
     }
   }
@@ -54,6 +72,30 @@ export class CommitWriter {
   async settle(what: string, rest: () => CallOptions): Promise<void> {
     await this.leaders.settle(what, rest());
     await this.#direct.settle(what, rest());
+  }
+
+  /** Reads the database only for a commit that needs an order which this store has not seen yet. */
+  async #abilitiesFor({ rows, expected }: Commit, options: CallOptions): Promise<LogAbilities> {
+    const { abilities } = this.order;
+    if (abilities.hasTableOrder) return abilities;
+    const keys = new Set(rows.map(({ key }) => key));
+    const needsOrder = keys.size < rows.length || expected.some(({ key }) => !keys.has(key));
+    return needsOrder ? this.order.readAbilities(options) : abilities;
+  }
+
+  /**
+   * Ends the holder of the table's lock if it waits for its client. A statement is committed at the message after it,
+   * which a paused or disconnected node may not have sent. The server allows this to users of the same role.
+   */
+  async #endStalledHolder(options: CallOptions): Promise<void> {
+    const text = `SELECT pg_terminate_backend(pid) FROM (${selectLockHolder(this.tables)}) AS holder
+      JOIN pg_stat_activity AS a USING (pid) JOIN pg_roles AS r ON r.oid = a.usesysid
+      WHERE state = 'active' AND wait_event_type = 'Client' AND starts_with(query, '/* hedgerow:')
+        AND pg_has_role(r.oid, 'USAGE') AND (NOT r.rolsuper OR current_setting('is_superuser')::boolean)`;
+    await this.pool.read("commit", options, text).catch((error: unknown) => {
+      // A server may deny these functions. The holder then stays until the server notices its lost client.
+      if (!isDenied(error)) throw error;
+    });
   }
 
   #lockedOutcome(keys: readonly string[], error: HedgerowError): CommitOutcome {
@@ -120,8 +162,19 @@ export class CommitWriter {
   }
 }
 
-function outcomeOf({ time, timestamps }: CommitRow): CommitOutcome {
+function outcomeOf({ time, timestamps }: CommitRow, rows: readonly Entry[]): CommitOutcome {
   if (time === null) return { kind: "refused" };
-  const each = timestamps === "" ? [] : timestamps.split(",").map(Number);
-  return { kind: "committed", timestamps: each, time: Number(time) };
+  const first = Number(time) - rows.length + 1;
+  const listed = timestamps?.split(",");
+  return {
+    kind: "committed",
+    timestamps: rows.map((_, i) => (listed === undefined ? first + i : Number(listed[i]))),
+    time: Number(time),
+  };
+}
+
+function tableLockedError(): HedgerowError {
+  const problem = "commit: another transaction holds the log table's lock, nothing was written";
+  const fix = "check the synchronous replicas, and run hedgerow doctor";
+  return new HedgerowError("unavailable", `${problem}: ${fix}`);
 }

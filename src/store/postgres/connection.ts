@@ -20,6 +20,13 @@ const SETTINGS: Readonly<Record<string, string>> = {
   enable_seqscan: "off",
   jit: "off",
 };
+/** Settings for a statement that takes long, and that should go on if this process ends. */
+const LONG_SETTINGS: Readonly<Record<string, string>> = {
+  client_connection_check_interval: "0",
+  statement_timeout: "0",
+  lock_timeout: "0",
+  transaction_timeout: "0",
+};
 /** Limits of a connection's patience in milliseconds, and the round trips that it lasts between them. */
 const PATIENCE = { minMs: 250, maxMs: 2_000, roundTrips: 4 };
 /** Milliseconds after which a timeline from the lock table's rows is read again. */
@@ -122,6 +129,16 @@ export class Connection {
     await this.#query(script);
   }
 
+  /** Runs a statement without the session's time limits, unless a pooler is in between. Closes the connection. */
+  async runLong(statement: string): Promise<void> {
+    try {
+      if (!this.isPooled) await this.#applySettings(Object.entries(LONG_SETTINGS));
+      await this.#query(statement);
+    } finally {
+      this.close();
+    }
+  }
+
   /** Whether another node may have written a newer timeline than the one that this connection took from the rows. */
   isTimelineOld(now: number): boolean {
     const { timelineSource, tables } = this.server;
@@ -166,19 +183,21 @@ export class Connection {
     const basic = { started: String(started), database: String(database), tables: tables ?? null };
     this.#server = await this.#reader.read((text) => this.#query(text), basic);
     // Behind a pooler, a setting would reach other programs' statements, or pin the session.
-    if (!this.isPooled) await this.#applySettings(Object.keys(SETTINGS));
+    if (!this.isPooled) await this.#applySettings(Object.entries(SETTINGS));
     this.usedAt = this.#checkedAt = this.#clock.now();
     return true;
   }
 
-  /** Applies the settings that the server accepts. They only make statements faster, or end them earlier. */
-  async #applySettings(names: readonly string[]): Promise<void> {
-    const calls = names.map((name) => `set_config('${name}', '${SETTINGS[name]}', false)`);
+  /** Applies the settings that the server accepts. No promise depends on them. */
+  async #applySettings(
+    settings: readonly (readonly [name: string, value: string])[],
+  ): Promise<void> {
+    const calls = settings.map(([name, value]) => `set_config('${name}', '${value}', false)`);
     try {
       await this.#query(`SELECT ${calls.join(" || ")}`);
     } catch (error) {
       if (isConnectionLost(error)) throw error;
-      if (names.length > 1) for (const name of names) await this.#applySettings([name]);
+      if (settings.length > 1) for (const setting of settings) await this.#applySettings([setting]);
     }
   }
 

@@ -1,11 +1,22 @@
 import type { TableNames } from "../adapter.ts";
-import { checkTableNames } from "../limits.ts";
-import { qualify, qualifyTables, quoteName } from "./tables.ts";
+import { LOG_FORMAT_SETTING, NEW_TABLES_FORMAT } from "../format-setting.ts";
+import { checkTableNames, settingRow } from "../limits.ts";
+import {
+  createOrderIndex,
+  createOrderObjects,
+  dropInvalidIndex,
+  hasOrderObjects,
+  indent,
+  isIndexValid,
+  LOCK_CLASS,
+} from "./order-ddl.ts";
+import { quoteText, revokeOthers, sortKey } from "./sql.ts";
+import { qualify, qualifyTables, quoteName, type Tables } from "./tables.ts";
 
 /** Maximum length of a table name. PostgreSQL truncates longer names, and the longest suffix is `_by_time`. */
 const MAX_TABLE_NAME = 63 - "_by_time".length;
-/** Id of the advisory lock for creating tables: "HDGR". */
-const SCHEMA_LOCK = 0x48444752;
+/** Maximum size of a log table whose index is built within a transaction. That takes about 100 ms. */
+const MAX_BLOCKING_BYTES = 16 * 1024 * 1024;
 
 export interface TableDefinition {
   readonly name: string;
@@ -13,6 +24,8 @@ export interface TableDefinition {
   readonly columns: readonly string[];
   /** Create the table and its indexes, unless they exist. */
   readonly statements: readonly string[];
+  /** PL/pgSQL that runs when all tables exist. The array `created` has the oids of the new ones. */
+  readonly laterSteps?: readonly string[];
 }
 
 /** The tables. DESIGN.md explains them. Throws `invalid_argument` unless the names differ and are safe in SQL text. */
@@ -61,7 +74,7 @@ export function tableDefinitions(names: TableNames, schema: string | null): Tabl
   newest_id text NOT NULL,
   expected text
 ) WITH (fillfactor = 70)`,
-        `CREATE INDEX IF NOT EXISTS "${logTable}_by_key" ON ${tables.keys} (left(key, 600) COLLATE "C", hash)`,
+        `CREATE INDEX IF NOT EXISTS "${logTable}_by_key" ON ${tables.keys} (${sortKey("key")}, hash)`,
       ],
     },
     {
@@ -79,14 +92,25 @@ export function tableDefinitions(names: TableNames, schema: string | null): Tabl
 )`,
         `CREATE INDEX IF NOT EXISTS "${logTable}_by_time" ON ${tables.log} (hash, timestamp)`,
       ],
+      laterSteps: orderSteps(tables),
     },
   ];
 }
 
 /** Makes the creators of tables wait for each other, since IF NOT EXISTS alone fails when several run it at once. */
-export const LOCK_SCHEMA = `SELECT pg_advisory_xact_lock(${SCHEMA_LOCK})`;
+export const LOCK_SCHEMA = `SELECT pg_advisory_xact_lock(${LOCK_CLASS})`;
 
-/** The statement that creates all missing tables. Throws `invalid_argument` for invalid names. */
+/** Runs statements that change the schema as one transaction, after those of other processes. */
+export function schemaTransaction(statements: readonly string[]): string {
+  return [
+    // Only this level sees what was committed during the wait for the lock.
+    "SET TRANSACTION ISOLATION LEVEL READ COMMITTED",
+    LOCK_SCHEMA,
+    ...statements,
+  ].join(";\n");
+}
+
+/** The statement that creates all that is missing. Throws `invalid_argument` for invalid names. */
 export function schemaScript(names: TableNames, schema: string | null = null): string {
   return createStatement(tableDefinitions(names, schema), schema);
 }
@@ -111,25 +135,45 @@ export function createStatement(
 END IF`,
         ]),
     ...definitions.flatMap(({ statements }) => statements),
+    `created := ARRAY(SELECT unnest(${oids}) EXCEPT SELECT unnest(existing))`,
     `-- The log table will hold a private key: default privileges must not open the new tables.
-FOR granted IN SELECT DISTINCT c.oid::regclass AS relation, a.grantee FROM pg_class AS c, aclexplode(c.relacl) AS a
-  WHERE c.oid = ANY (${oids})
-    AND c.oid <> ALL (existing) AND a.grantee <> c.relowner
-LOOP
-  EXECUTE format('REVOKE ALL ON %s FROM %s', granted.relation,
-    CASE granted.grantee WHEN 0 THEN 'PUBLIC' ELSE granted.grantee::regrole::text END);
-END LOOP`,
+${revokeOthers("TABLE", "SELECT oid::regclass, relacl, relowner FROM pg_class WHERE oid = ANY (created)")}`,
+    ...definitions.flatMap(({ laterSteps = [] }) => laterSteps),
   ];
   return `DO $hedgerow$
 DECLARE
   existing oid[] := ${oids};
+  created oid[];
   granted record;
 BEGIN
-${steps.map((step) => `${step};`.replace(/^/gm, "  ")).join("\n")}
+${steps.map((step) => indent(`${step};`)).join("\n")}
 END
 $hedgerow$`;
 }
 
-export function quoteText(text: string): string {
-  return `'${text.replaceAll("'", "''")}'`;
+/**
+ * Steps of `createStatement` that give the log table its order. A build of the index within a transaction blocks writes,
+ * so a large table needs a statement of its own first.
+ */
+function orderSteps(tables: Tables): string[] {
+  const log = `${quoteText(tables.log)}::regclass`;
+  const build = createOrderIndex(tables, "CONCURRENTLY");
+  const warning = `${tables.logName} is too large to migrate in a transaction: run hedgerow schema apply, or the statement of the hint and then this one again`;
+  return [
+    `-- No node of a former release has used new tables.
+IF ${quoteText(tables.lock)}::regclass = ANY (created) AND ${log} = ANY (created) THEN
+  INSERT INTO ${tables.lock} (name, token, heartbeat, timeline, lease_ms, writer)
+    VALUES ('${settingRow(LOG_FORMAT_SETTING)}', 0, 0, '', 0, '${NEW_TABLES_FORMAT}') ON CONFLICT DO NOTHING;
+END IF`,
+    dropInvalidIndex(tables),
+    `IF pg_relation_size(${log}) <= ${MAX_BLOCKING_BYTES} THEN
+  ${createOrderIndex(tables, "BLOCKING")};
+END IF`,
+    `IF ${isIndexValid(tables)} IS NULL THEN
+  RAISE WARNING USING MESSAGE = ${quoteText(warning)},
+    HINT = $hint$${build}$hint$;
+ELSIF NOT ${hasOrderObjects(tables)} THEN
+${indent(createOrderObjects(tables))};
+END IF`,
+  ];
 }

@@ -1,11 +1,14 @@
 import { failed, failedBy, fine, type Finding } from "../../observe/finding.ts";
 import type { CheckOptions, StoreReport } from "../adapter.ts";
 import { shownAddress } from "./address.ts";
+import { NEEDS_ORDER } from "./background-migration.ts";
 import { type DatabaseCatalog, readCatalog } from "./catalog.ts";
 import { connectorOf, smallPool } from "./open.ts";
 import type { ConnectionPool } from "./pool.ts";
 import { findProblems, type SetupProblem } from "./schema.ts";
 import { lostPromises, type PrimaryServer } from "./server.ts";
+import { APPLY_AS_OWNER, type OrderState, readOrderState } from "./table-order.ts";
+import { qualifyTables } from "./tables.ts";
 import { findLongLocks, tryWrites } from "./trial.ts";
 
 const CALL = { timeoutMs: 5_000 };
@@ -25,7 +28,11 @@ export async function checkPostgres(url: string, options: CheckOptions): Promise
     if (problems.some(({ severity }) => severity === "fatal"))
       return { findings, writtenMs: null, leader };
     const notes = [...(await describeServer(pool)), ...refusedFunctions(connector.servers.current)];
-    findings.push(...(await findLongLocks(pool, catalog, CALL)));
+    const tables = qualifyTables(options, catalog.schema);
+    findings.push(...(await findLongLocks(pool, catalog, tables, CALL)));
+    if (catalog.missing.length === 0 && options.logTable !== "") {
+      notes.push(orderFinding(await readOrderState(pool, tables, CALL)));
+    }
     findings.push(...(await tryWrites(pool, catalog)));
     await pool.close();
     if (catalog.missing.length === 0) {
@@ -59,6 +66,19 @@ function otherSchemas({ isSchemaNamed, otherSchemas: others }: DatabaseCatalog):
       `warning: the tables are also in ${others.join(", ")}: nodes that use those form another cluster`,
     ),
   ];
+}
+
+/** Nodes run on a table without an order, so its lack is a warning. */
+function orderFinding({ isComplete, index, mayMigrate }: OrderState): Finding {
+  if (isComplete) return fine("migration", "the log table has its order");
+  const progress = {
+    missing: "is not migrated",
+    building: "is being migrated, its index is being built",
+    invalid: "is not migrated, the build of its index was interrupted",
+    valid: "has its index, but lacks the trigger or functions that this user may call",
+  }[index];
+  const fix = mayMigrate ? "start a node, or run hedgerow schema apply" : APPLY_AS_OWNER;
+  return fine("migration", `warning: the log table ${progress}, so ${NEEDS_ORDER} fail: ${fix}`);
 }
 
 function refusedFunctions(server: PrimaryServer): Finding[] {

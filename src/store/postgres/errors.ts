@@ -18,6 +18,7 @@ const SERIALIZATION = "40001";
 const DEADLOCK = "40P01";
 const NO_PRIVILEGE = "42501";
 const UNDEFINED_COLUMN = "42703";
+const UNDEFINED_FUNCTION = "42883";
 const UNDEFINED_TABLE = "42P01";
 const TOO_MANY_CONNECTIONS = "53300";
 const LOCK_TIMEOUT = "55P03";
@@ -91,6 +92,17 @@ export function isLockTimeout(error: unknown): boolean {
   return hasState(error, LOCK_TIMEOUT);
 }
 
+/** Whether that lock was the one of the table's order. */
+export function isTableLockTimeout(error: unknown): boolean {
+  const { where } = original(error) as SQL.PostgresError;
+  return isLockTimeout(error) && where?.includes("pg_advisory_xact_lock") === true;
+}
+
+/** Whether a call's statement names a table, a sequence or a function that does not exist. */
+export function isMissingObject(error: unknown): boolean {
+  return hasState(error, UNDEFINED_TABLE) || hasState(error, UNDEFINED_FUNCTION);
+}
+
 /** Whether a call's value has a character that the database's encoding lacks. */
 export function isUntranslatable(error: unknown): boolean {
   return hasState(error, UNTRANSLATABLE);
@@ -110,7 +122,7 @@ export function isRefusedAnyway(error: unknown): boolean {
 }
 
 export function isDenied(error: unknown): boolean {
-  return sqlState(error) === NO_PRIVILEGE;
+  return hasState(error, NO_PRIVILEGE);
 }
 
 /** Whether the server would fail a statement again: not for its connection, a conflict, its resources or a timeout. */
@@ -215,6 +227,7 @@ const FIXES: Readonly<Record<string, string>> = {
   [READ_ONLY]: "name the primary, and turn default_transaction_read_only off",
   [STARTING]: "wait until it accepts connections",
   [UNDEFINED_TABLE]: "run hedgerow schema apply",
+  [UNDEFINED_FUNCTION]: "run hedgerow schema apply",
   [UNDEFINED_COLUMN]: "run hedgerow schema apply",
   [UNTRANSLATABLE]: "use a database with ENCODING 'UTF8'",
   [CANCELED]: "look for a long lock in pg_locks, or raise statement_timeout for this user",

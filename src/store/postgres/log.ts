@@ -1,13 +1,12 @@
-import { UNPORTED_LOG } from "../unported-log.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { fenced, timeLeft, unknownOutcome } from "../calls.ts";
 import {
   checkAppend,
-  checkCommit,
   checkCount,
   checkKey,
   checkLookup,
+  checkPrefixRead,
   checkTrim,
   checkVersionId,
 } from "../limits.ts";
@@ -17,10 +16,8 @@ import {
   type LogStore,
   NO_APPEND_ID,
   type NewEntry,
-  type StoredEntry,
 } from "../ports.ts";
 import {
-  ENTRY_OVERHEAD_BYTES,
   type ConditionData,
   isConditional,
   LAST_MICROS,
@@ -33,20 +30,26 @@ import type { Row, Value } from "./connection.ts";
 import { isLockTimeout } from "./errors.ts";
 import { GuardedWriter, writeGuard } from "./guarded-writer.ts";
 import { lookUp } from "./look-up.ts";
-import { NewestReader, type Version } from "./newest-reader.ts";
+import { entryOf, NewestReader, type Version } from "./newest-reader.ts";
 import type { ConnectionPool } from "./pool.ts";
 import {
+  ENTRY_BYTES,
   fenceTable,
   fenceValues,
   keyHash,
+  keysAfter,
   MICROS,
+  NO_KEY,
   selectNewest,
   selectVersion,
+  sortKey,
   TIMELINE,
 } from "./sql.ts";
+import { PrefixReader } from "./prefix-reader.ts";
+import type { TableOrder } from "./table-order.ts";
 import type { Tables } from "./tables.ts";
+import { eraseStatement, trimStatement } from "./trim-statement.ts";
 
-const NO_KEY = "00000000-0000-0000-0000-000000000000";
 /** Maximum value for LIMIT. */
 const MAX_COUNT = Number.MAX_SAFE_INTEGER;
 /** Pause before a direct write tries a locked row again, and the time that it must have left, in milliseconds. */
@@ -115,11 +118,16 @@ export function plainAppendStatement(tables: Tables, isFenced: boolean): string 
       UNION ALL SELECT hash, NULL, there, same FROM input WHERE there IS NOT NULL`;
 }
 
-export function postgresLog({ reads, writes }: LogPools, tables: Tables): LogStore {
+export function postgresLog(
+  { reads, writes }: LogPools,
+  tables: Tables,
+  order: TableOrder,
+): LogStore {
   const table = tables.log;
   const { clock } = writes.runtime;
   const newestReader = new NewestReader(reads, tables);
-  const commits = new CommitWriter(writes, tables);
+  const commits = new CommitWriter(writes, tables, order);
+  const prefixReader = new PrefixReader(reads, tables);
   const appender = (isFenced: boolean) => ({
     writer: isFenced ? commits.leaders : new GuardedWriter(writes, tables),
     plain: plainAppendStatement(tables, isFenced),
@@ -158,23 +166,38 @@ export function postgresLog({ reads, writes }: LogPools, tables: Tables): LogSto
   }
 
   return {
-    ...UNPORTED_LOG,
+    abilities: (options = {}) => order.readAbilities(options),
+
     async time(options = {}) {
-      const [row] = await reads.read("time", options, `SELECT ${MICROS} AS micros`);
+      const [row] = await reads.read("time", options, `SELECT ${order.time} AS micros`);
       return Number(row?.micros);
     },
 
-    async commit(commit, fence, options = {}) {
-      checkCommit(commit, fence, { hasTableOrder: false, versionsPerKey: "one" });
-      return commits.commit(commit, fence, options);
-    },
+    commit: (commit, fence, options = {}) => commits.commit(commit, fence, options),
 
     /** Waits for abandoned commits, since the caller acts on the rows that it does not find. */
     async lookUp(lookup, options = {}) {
       checkLookup(lookup);
       const rest = timeLeft(clock, options);
       await commits.settle("look up", rest);
-      return lookUp(reads, tables, MICROS, lookup, rest());
+      return lookUp(reads, tables, order.time, lookup, rest());
+    },
+
+    end: (options = {}) => order.require("read the end", options, (rest) => prefixReader.end(rest)),
+
+    async changes(prefix, after, size, options = {}) {
+      checkPrefixRead(prefix, after, size);
+      return order.require("read changes", options, (rest) =>
+        prefixReader.changes(prefix, after, size, rest),
+      );
+    },
+
+    async newest(prefix, at, start, size, options = {}) {
+      checkPrefixRead(prefix, at, size);
+      if (start !== null) checkKey(start);
+      return order.require("list a prefix", options, (rest) =>
+        prefixReader.newest(prefix, at, start, size, rest),
+      );
     },
 
     async append(entries, fence, options = {}) {
@@ -223,8 +246,7 @@ export function postgresLog({ reads, writes }: LogPools, tables: Tables): LogSto
       // Versions that do not fit have no value.
       const text = `SELECT key, id, leader, timestamp, fits, CASE WHEN fits THEN value END AS value FROM (
           SELECT *, row_number() OVER newer = 1 OR row_number() OVER newer < $2::bigint
-              AND sum(octet_length(key) + octet_length(id) + octet_length(value) + octet_length(leader)
-                + ${ENTRY_OVERHEAD_BYTES}) OVER newer <= $4::bigint AS fits
+              AND sum(${ENTRY_BYTES}) OVER newer <= $4::bigint AS fits
             FROM (${selectVersions(tables, "DESC", "timestamp < $3::bigint")}) AS v
             WINDOW newer AS (ORDER BY timestamp DESC)) AS page ORDER BY timestamp DESC`;
       const values = [keyHash(key), count + 1, before?.timestamp ?? LAST_MICROS, Math.floor(bytes)];
@@ -252,12 +274,10 @@ export function postgresLog({ reads, writes }: LogPools, tables: Tables): LogSto
     async keys(start, limit, options = {}) {
       if (typeof start === "string") checkKey(start);
       checkCount(limit);
-      // Long keys are sorted by their first characters.
       const text = `SELECT k.key, first.timestamp AS oldest, last.timestamp AS newest, last.leader FROM ${tables.keys} AS k,
         LATERAL (SELECT timestamp FROM ${table} AS l WHERE l.hash = k.hash ORDER BY timestamp LIMIT 1) AS first,
         LATERAL (${selectNewest(tables, "k.hash")}) AS last
-        WHERE (left(k.key, 600) COLLATE "C", k.hash) > (left($1, 600) COLLATE "C", $2::uuid)
-        ORDER BY left(k.key, 600) COLLATE "C", k.hash LIMIT $3::bigint`;
+        WHERE ${keysAfter("$1", "$2::uuid")} ORDER BY ${sortKey("k.key")}, k.hash LIMIT $3::bigint`;
       const [from, hash] =
         typeof start === "string" ? [start, keyHash(start)] : [start?.from ?? "", NO_KEY];
       const rows = await reads.read("list keys", options, text, [from, hash, limit]);
@@ -271,19 +291,11 @@ export function postgresLog({ reads, writes }: LogPools, tables: Tables): LogSto
 
     async trim(keys, keep, limit, fence, options = {}) {
       checkTrim(keys, keep, limit, fence);
-      // Returns no row if the fence fails.
-      const text = `WITH ${fenceTable(tables, fence !== null, writeGuard(tables, 7))},
-        old AS MATERIALIZED (SELECT v.ctid FROM fence, unnest($3::uuid[], $4::bigint[]) AS t (hash, before),
-          LATERAL (SELECT min(timestamp) AS timestamp FROM (SELECT timestamp FROM ${table} AS l WHERE l.hash = t.hash
-            ORDER BY timestamp DESC LIMIT (SELECT $5::bigint)) AS newest) AS kept,
-          LATERAL (SELECT ctid FROM ${table} AS l WHERE l.hash = t.hash AND timestamp < least(kept.timestamp, t.before)
-            AND id <> '-' ORDER BY timestamp LIMIT (SELECT $6::bigint)) AS v LIMIT $6::bigint),
-        gone AS (DELETE FROM ${table} WHERE ctid = ANY (ARRAY(SELECT ctid FROM old)) RETURNING 1)
-        SELECT (SELECT count(*) FROM gone) AS removed FROM fence`;
+      const text = (keep === 0 ? eraseStatement : trimStatement)(tables, fence !== null);
       const hashes = keys.map(({ key }) => keyHash(key));
       const befores = keys.map(({ before }) => before);
-      const values = [...fenceValues(fence), hashes, befores, keep, limit];
-      const [row] = await leaders.writer.write("trim", options, text, values);
+      const values = [...fenceValues(fence), hashes, befores, limit, ...(keep === 0 ? [] : [keep])];
+      const [row] = await commits.leaders.write("trim", options, text, values);
       if (row === undefined) throw fenced(fence?.name ?? "");
       return Number(row.removed);
     },
@@ -344,8 +356,4 @@ function outcomeOf(
   if (there === null) return refusal(entry, found);
   const stored = { value: same === true ? entry.value : null, timestamp: Number(there) };
   return repeated(entry, stored, found);
-}
-
-function entryOf({ key, id, value, leader, timestamp }: Version): StoredEntry {
-  return { key, id, value, leader, timestamp: Number(timestamp) };
 }

@@ -14,8 +14,12 @@ export interface Version extends Omit<StoredEntry, "timestamp"> {
   readonly timestamp: string;
   /** Only in the newest versions of several keys. */
   readonly hash?: string;
-  /** Only in pages. */
+  /** Only in pages. A version that does not fit into its page has no value. */
   readonly fits?: boolean;
+}
+
+export function entryOf({ key, id, value, leader, timestamp }: Version): StoredEntry {
+  return { key, id, value, leader, timestamp: Number(timestamp) };
 }
 
 type Call = SharedCall<Version | null>;

@@ -1,15 +1,17 @@
 import { silentLogger } from "../../observe/logger.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { OpenOptions } from "../adapter.ts";
-import { databaseId } from "../calls.ts";
+import { databaseId, timeLeft } from "../calls.ts";
 import type { Store } from "../ports.ts";
 import { parseAddress } from "./address.ts";
+import { BackgroundMigration } from "./background-migration.ts";
 import { ConnectionSet } from "./connection-set.ts";
 import { Connector } from "./connector.ts";
 import { GuardedWriter } from "./guarded-writer.ts";
 import type { ConnectionLane } from "./lanes.ts";
 import { postgresLocks } from "./lock.ts";
 import { postgresLog } from "./log.ts";
+import { Migration } from "./migration.ts";
 import { adoptRows } from "./origin.ts";
 import { ConnectionPool } from "./pool.ts";
 import { createMissingTables, prepareTables } from "./schema.ts";
@@ -18,6 +20,8 @@ import { postgresSettings } from "./settings.ts";
 import { lostPromises, ServerReader } from "./server.ts";
 import { serverHistory } from "./server-history.ts";
 import { postgresShards } from "./shards.ts";
+import { TableOrder } from "./table-order.ts";
+import { qualifyTables, type Tables } from "./tables.ts";
 
 export interface PostgresOptions extends OpenOptions {
   /** `postgres://USER@HOST:PORT/DATABASE`. Missing parts come from the environment. */
@@ -30,14 +34,14 @@ export interface PostgresOptions extends OpenOptions {
  * calls.
  */
 export async function openPostgres(options: PostgresOptions): Promise<Store> {
-  const { logTable, signal } = options;
+  const { logTable } = options;
   const connector = connectorOf(options);
   const connections = new ConnectionSet(connector, connector.address.poolSize);
   const pool = (lane: ConnectionLane) => new ConnectionPool(connections, lane);
   const own = pool("own");
   const users = pool("users");
   const log = { reads: pool("reads"), writes: pool("writes") };
-  const tables = await prepareTables(own, connector.address, options, { signal }).catch(
+  const { tables, order } = await findTables(own, log.reads, connector, options).catch(
     async (error: unknown) => {
       await own.close();
       throw error;
@@ -45,12 +49,20 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
   );
   for (const { level, message } of lostPromises(connector.servers.current))
     connector.logger[level](message);
+  if (logTable !== "" && options.migrates === true) {
+    const { runtime, logger } = connector;
+    const openPool = () => smallPool(connector);
+    const { closed } = connections;
+    const migration = new BackgroundMigration({ order, tables, openPool, runtime, logger, closed });
+    order.onLost = () => migration.start();
+    migration.start();
+  }
   const ownWriter = new GuardedWriter(own, tables);
   const settings = postgresSettings(ownWriter, tables);
   return {
     lock: postgresLocks(ownWriter, new GuardedWriter(users, tables), tables),
     settings,
-    log: logTable === "" ? null : postgresLog(log, tables),
+    log: logTable === "" ? null : postgresLog(log, tables, order),
     semaphores: logTable === "" ? null : postgresSemaphores(log, tables),
     shards: (lockName) => postgresShards(ownWriter, tables, lockName),
     servers: serverHistory(connector, own),
@@ -77,16 +89,39 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
   };
 }
 
-/** Creates the missing tables. Returns what was added, as in `table locktable`. */
+/** Creates the missing tables, and reads whether the log table has its order. */
+async function findTables(
+  own: ConnectionPool,
+  reads: ConnectionPool,
+  { address }: Connector,
+  options: PostgresOptions,
+): Promise<{ readonly tables: Tables; readonly order: TableOrder }> {
+  const call = { signal: options.signal };
+  const tables = await prepareTables(own, address, options, call);
+  const order = new TableOrder(reads, tables);
+  if (options.logTable !== "") await order.readState(call);
+  return { tables, order };
+}
+
+/** Creates the missing tables, and migrates the others. Returns what was added, as in `table locktable`. */
 export async function applySchema(
   options: PostgresOptions,
   call: CallOptions = {},
 ): Promise<string[]> {
   const connector = connectorOf(options);
   const pool = smallPool(connector);
+  const rest = timeLeft(options.runtime.clock, call);
   try {
-    const { created } = await createMissingTables(pool, connector.address, options, call);
-    return created.map((table) => `table ${table}`);
+    const { catalog, created } = await createMissingTables(
+      pool,
+      connector.address,
+      options,
+      rest(),
+    );
+    const added = created.map((table) => `table ${table}`);
+    if (options.logTable === "") return added;
+    const migration = new Migration(pool, qualifyTables(options, catalog.schema));
+    return (await migration.run(rest())) ? [...added, `order of ${options.logTable}`] : added;
   } finally {
     await pool.close();
   }
@@ -104,7 +139,7 @@ export function connectorOf(options: PostgresOptions): Connector {
   );
 }
 
-/** Two connections for a command that opens no store. */
+/** Two connections for a command that opens no store, or for a migration. */
 export function smallPool(connector: Connector): ConnectionPool {
   return new ConnectionPool(new ConnectionSet(connector, 2), "own");
 }

@@ -94,6 +94,11 @@ export class ConnectionPool {
     return this.#run(what, options, "idempotent", [], (connection) => connection.runScript(script));
   }
 
+  /** Runs a write without values that may take hours, outside any transaction. */
+  runLong(what: string, options: CallOptions, statement: string): Promise<void> {
+    return this.#run(what, options, "write", [], (connection) => connection.runLong(statement));
+  }
+
   /** Waits for a statement that other calls share. `join` adds this call to the next one. */
   async share<Result>(
     kind: "read" | "write",

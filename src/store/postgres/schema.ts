@@ -12,7 +12,8 @@ import {
   setupError,
 } from "./catalog.ts";
 import type { ConnectionPool } from "./pool.ts";
-import { createStatement, LOCK_SCHEMA, quoteText } from "./ddl.ts";
+import { createStatement, schemaTransaction } from "./ddl.ts";
+import { quoteText } from "./sql.ts";
 import { qualifyTables, type Tables } from "./tables.ts";
 
 // Prepares a database for nodes. `serve` and `doctor` judge it by the same rules.
@@ -90,11 +91,10 @@ export function creationScript({ missing, schema, isSchemaNamed }: DatabaseCatal
         AND ARRAY[${columns.map(quoteText)}]::name[] <@ ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid))`,
   );
   const refuseTwins = `DO $hedgerow$ BEGIN IF ${twins.join(" OR ")} THEN RAISE duplicate_table; END IF; END $hedgerow$`;
-  // Only this level sees what was committed during the wait for the lock.
-  const steps = ["SET TRANSACTION ISOLATION LEVEL READ COMMITTED", LOCK_SCHEMA];
-  return [...steps, ...(isSchemaNamed ? [] : [refuseTwins]), createStatement(missing, schema)].join(
-    ";\n",
-  );
+  return schemaTransaction([
+    ...(isSchemaNamed ? [] : [refuseTwins]),
+    createStatement(missing, schema),
+  ]);
 }
 
 /** The error for tables that could not be created, with the server's reason. */

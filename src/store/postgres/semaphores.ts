@@ -23,6 +23,7 @@ import {
   MICROS,
   prefixRange,
   selectVersion,
+  sortKey,
   TIMELINE,
 } from "./sql.ts";
 import type { Tables } from "./tables.ts";
@@ -155,7 +156,7 @@ export function postgresSemaphores({ reads, writes }: LogPools, tables: Tables):
     /** Each new leader calls this method, which also deletes the rows of drained semaphores. */
     async namesOf(cluster, options = {}) {
       const sweep = `DELETE FROM ${tables.keys} AS k
-        WHERE ${writeGuard(tables, 1)} AND ${isSemaphore('left(key, 600) COLLATE "C"')} AND newest_id = ''
+        WHERE ${writeGuard(tables, 1)} AND ${isSemaphore(sortKey("key"))} AND newest_id = ''
           AND newest < ${MICROS} - ${DRAINED_MICROS} AND NOT EXISTS (SELECT FROM ${table} AS l WHERE l.hash = k.hash)`;
       await writer.write("remove drained semaphores", options, sweep);
       const text = `SELECT DISTINCT l.id FROM ${table} AS l

@@ -1,8 +1,7 @@
 import { HedgerowError } from "../../errors.ts";
 import type { TableNames } from "../adapter.ts";
-import { quoteText } from "./ddl.ts";
 import { isDenied, isUnsupported } from "./errors.ts";
-import { TIMELINE } from "./sql.ts";
+import { quoteText, TIMELINE } from "./sql.ts";
 import { qualifyTables, quoteName } from "./tables.ts";
 
 /** The timeline of a server that was never promoted. */

@@ -1,5 +1,7 @@
 import type { Fence } from "../ports.ts";
-import type { Tables } from "./tables.ts";
+import { CALLER_PREFIX, semaphoreKey } from "../semaphore-rows.ts";
+import { ENTRY_OVERHEAD_BYTES, LAST_MICROS } from "../store-rules.ts";
+import type { LogTables, Tables } from "./tables.ts";
 
 // Parts that several statements share. Each write is a single statement: DESIGN.md explains why.
 
@@ -47,14 +49,78 @@ export function prefixRange(text: string, prefix: string): string {
  * Selects the log's row with an id and a hash, by the primary key. With two equalities the planner may choose the index
  * by time, and read all versions of the key.
  */
-export function selectVersion(tables: Tables, id: string, hash: string, columns = "*"): string {
+export function selectVersion(tables: LogTables, id: string, hash: string, columns = "*"): string {
   return `SELECT * FROM (SELECT ${columns} FROM ${tables.log} AS next WHERE (next.id, next.hash) >= (${id}, ${hash})
     ORDER BY next.id, next.hash LIMIT 1) AS next WHERE next.id = ${id} AND next.hash = ${hash}`;
 }
 
 /** Selects the newest version of the key with this hash. */
-export function selectNewest(tables: Tables, hash: string): string {
+export function selectNewest(tables: LogTables, hash: string): string {
   return `SELECT * FROM ${tables.log} AS l WHERE l.hash = ${hash} ORDER BY l.timestamp DESC LIMIT 1`;
+}
+
+/** Whether a key's newest version has this id (empty: it has none) and this timestamp (null: any). */
+export function isNewest(tables: LogTables, hash: string, id: string, timestamp: string): string {
+  return `coalesce((SELECT v.id = ${id} AND v.timestamp = coalesce(${timestamp}, v.timestamp)
+    FROM (${selectNewest(tables, hash)}) AS v), ${id} = '')`;
+}
+
+/** Ends an INSERT of `-` rows. */
+export const REPLACE_ROW = `ON CONFLICT (id, hash) DO UPDATE
+  SET timestamp = excluded.timestamp, value = excluded.value, leader = excluded.leader`;
+
+/** `entryBytes` of a row of the log. */
+export const ENTRY_BYTES = `octet_length(key) + octet_length(id) + octet_length(value) + octet_length(leader) + ${ENTRY_OVERHEAD_BYTES}`;
+
+/** The rows in the table's order: all but those of semaphores, which take no part in the table's lock. */
+export const VERSION_ROWS = `NOT starts_with(key, '${semaphoreKey("")}') AND NOT starts_with(key, '${CALLER_PREFIX}')`;
+
+/** Key of the row of `logtable_keys` that has the greatest erased timestamp. It has no versions. */
+export const END_KEY = "__hedge/end";
+
+/** The greatest timestamp that a version has or had. Needs the index of the table's order. */
+export function tableEnd({ log, keys }: LogTables): string {
+  return `greatest(0, (SELECT newest FROM ${keys} WHERE hash = '${keyHash(END_KEY)}'),
+    (SELECT timestamp FROM ${log} WHERE ${VERSION_ROWS}
+      AND timestamp <= ${LAST_MICROS} ORDER BY timestamp DESC LIMIT 1))`;
+}
+
+/** The log's time on a table with an order. */
+export function logTime(tables: LogTables): string {
+  return `greatest(${MICROS}, ${tableEnd(tables)})`;
+}
+
+/** Keys are sorted by this many characters, then by their hashes. */
+export const SORTED_CHARACTERS = 600;
+/** The hash before all others. */
+export const NO_KEY = "00000000-0000-0000-0000-000000000000";
+
+/** The part of a key that the index of `logtable_keys` has. */
+export function sortKey(key: string): string {
+  return `left(${key}, ${SORTED_CHARACTERS}) COLLATE "C"`;
+}
+
+/** Whether the row `k` of `logtable_keys` comes after a text and a hash. */
+export function keysAfter(text: string, hash: string): string {
+  return `(${sortKey("k.key")}, k.hash) > (${sortKey(text)}, ${hash})`;
+}
+
+/**
+ * A PL/pgSQL loop that revokes the rights of all but the owner. `objects` selects their names, rights and owners. Needs
+ * the record `granted`.
+ */
+export function revokeOthers(kind: "TABLE" | "SEQUENCE" | "FUNCTION", objects: string): string {
+  return `FOR granted IN SELECT DISTINCT o.name::text, a.grantee
+  FROM (${objects}) AS o (name, rights, owned_by), aclexplode(o.rights) AS a
+  WHERE a.grantee <> o.owned_by
+LOOP
+  EXECUTE format('REVOKE ALL ON ${kind} %s FROM %s', granted.name,
+    CASE granted.grantee WHEN 0 THEN 'PUBLIC' ELSE granted.grantee::regrole::text END);
+END LOOP`;
+}
+
+export function quoteText(text: string): string {
+  return `'${text.replaceAll("'", "''")}'`;
 }
 
 /** Identifies a key in indexes, whose entries must be short: 128 bits of its SHA-256, as a uuid. */

@@ -3,10 +3,11 @@ import { failed, failedBy, type Finding } from "../../observe/finding.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { DatabaseCatalog, ExistingTable } from "./catalog.ts";
+import { selectLockHolder } from "./order-ddl.ts";
 import type { ConnectionPool } from "./pool.ts";
-import { quoteText } from "./ddl.ts";
 import { creationError, creationScript } from "./schema.ts";
-import { DURABLE } from "./sql.ts";
+import { DURABLE, quoteText } from "./sql.ts";
+import type { Tables } from "./tables.ts";
 
 // The checks of `doctor` that the catalog cannot answer: whether writes pass, and who blocks them.
 
@@ -93,13 +94,21 @@ function writeTrial({ sqlName, columns }: ExistingTable, name: string): string {
   END $hedgerow$`;
 }
 
-/** Other transactions that hold locks which can block writes to the tables $2 of schema $1, and wait for none. */
-const LOCK_HOLDERS = `SELECT DISTINCT l.virtualtransaction AS transaction, l.pid, c.relname::text AS "table"
-  FROM pg_locks AS l JOIN pg_class AS c ON c.oid = l.relation JOIN pg_namespace AS n ON n.oid = c.relnamespace
-    JOIN pg_database AS d ON d.oid = l.database LEFT JOIN pg_stat_activity AS a USING (pid)
-  WHERE d.datname = current_database() AND n.nspname = $1 AND c.relname = ANY ($2::text[]::name[]) AND l.granted
-    AND l.mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock', 'SIReadLock')
-    AND a.wait_event IS DISTINCT FROM 'SyncRep' AND coalesce(pg_blocking_pids(l.pid), '{}') = '{}' ORDER BY "table"`;
+/**
+ * Other transactions that hold locks which can block writes to the tables $2 of schema $1, and wait for none. The lock
+ * of the table's order counts as one on the log table, $3.
+ */
+function selectLockHolders(tables: Tables): string {
+  return `SELECT DISTINCT l.virtualtransaction AS transaction, l.pid, l."table" FROM (
+      SELECT l.virtualtransaction, l.pid, c.relname::text AS "table"
+        FROM pg_locks AS l JOIN pg_class AS c ON c.oid = l.relation JOIN pg_namespace AS n ON n.oid = c.relnamespace
+          JOIN pg_database AS d ON d.oid = l.database
+        WHERE d.datname = current_database() AND n.nspname = $1 AND c.relname = ANY ($2::text[]::name[]) AND l.granted
+          AND l.mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock', 'SIReadLock')
+      UNION ALL SELECT virtualtransaction, pid, $3::text FROM (${selectLockHolder(tables)}) AS holder) AS l
+    LEFT JOIN pg_stat_activity AS a USING (pid)
+    WHERE a.wait_event IS DISTINCT FROM 'SyncRep' AND coalesce(pg_blocking_pids(l.pid), '{}') = '{}' ORDER BY "table"`;
+}
 
 interface LockHolder {
   readonly transaction: string;
@@ -112,13 +121,15 @@ interface LockHolder {
 export async function findLongLocks(
   pool: ConnectionPool,
   { schema, existing }: DatabaseCatalog,
+  tables: Tables,
   call: CallOptions,
 ): Promise<Finding[]> {
   const { clock } = pool.runtime;
   const readHolders = () =>
-    pool.read<LockHolder>("look for locks", call, LOCK_HOLDERS, [
+    pool.read<LockHolder>("look for locks", call, selectLockHolders(tables), [
       schema,
       existing.map(({ name }) => name),
+      tables.logName,
     ]);
   let holders = await readHolders();
   const deadline = clock.now() + LONG_MS;

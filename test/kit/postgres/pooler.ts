@@ -12,6 +12,8 @@ export const hasPgBouncer = existsSync(BINARY);
 export interface PgBouncerOptions {
   /** Address to listen at. Default: 127.0.0.1. */
   readonly address?: string;
+  /** Name of the database. Default: postgres. */
+  readonly database?: string;
   /** Settings of the section `[pgbouncer]`. */
   readonly settings?: Settings;
 }
@@ -39,7 +41,7 @@ export class PgBouncer implements AsyncDisposable {
       ...options.settings,
     };
     const lines = [
-      `%include ${writeDatabases(folder, server)}`,
+      `%include ${writeDatabases(folder, server, options.database)}`,
       "[pgbouncer]",
       ...Object.entries(settings).map(([name, value]) => `${name} = ${value}`),
     ];
@@ -79,8 +81,8 @@ export class PgBouncer implements AsyncDisposable {
 }
 
 /** Writes the section `[databases]`. Returns the file's path. */
-function writeDatabases(folder: string, server: PostgresServer): string {
+function writeDatabases(folder: string, server: PostgresServer, name = "postgres"): string {
   const file = join(folder, "databases.ini");
-  writeFileSync(file, `[databases]\npostgres = host=127.0.0.1 port=${server.port} user=postgres\n`);
+  writeFileSync(file, `[databases]\n${name} = host=127.0.0.1 port=${server.port} user=postgres\n`);
   return file;
 }

@@ -1,11 +1,5 @@
 import { SQL } from "bun";
 import { expect, test } from "bun:test";
-import { systemRuntime } from "../../../../src/runtime/system.ts";
-import { ConnectionSet } from "../../../../src/store/postgres/connection-set.ts";
-import { postgresLog } from "../../../../src/store/postgres/log.ts";
-import { connectorOf } from "../../../../src/store/postgres/open.ts";
-import { ConnectionPool } from "../../../../src/store/postgres/pool.ts";
-import { qualifyTables } from "../../../../src/store/postgres/tables.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { expectCode } from "../../../kit/errors.ts";
@@ -77,34 +71,4 @@ describeWithPostgres("an append on PostgreSQL that fails half-way", () => {
     const append = log.append([entry("k", "2", "v")], null, { timeoutMs: 200 });
     await expectCode(append, "unavailable");
   });
-
-  test("a written part, whose rest cannot be sent, leaves the outcome unknown", async () => {
-    const server = await sharedPostgres();
-    const store = await openTables("part", server);
-    await store.log.append([entry("b", "1", "v")], null);
-    const names = { lockTable: "part_locks", logTable: "part_log" };
-    const pool = new OneAppend(
-      new ConnectionSet(connectorOf({ ...names, url: server.url, runtime: systemRuntime() }), 2),
-      "own",
-    );
-    const tables = qualifyTables(names, null);
-    const log = postgresLog({ reads: pool, writes: pool }, tables);
-    // While the append waits, another program changes the version that one entry requires.
-    const commit = await hold(server, "UPDATE part_log_keys SET newest_id = '2' WHERE key = 'b'");
-    const entries = [entry("a", "1", "v"), { ...entry("b", "3", "v"), ifVersion: "1" }];
-    const half = expectCode(log.append(entries, null), "outcome_unknown");
-    await blocked(server, "part_locks", 1);
-    await commit();
-    await half;
-    expect(await store.log.read("a", 0)).toMatchObject([{ id: "1" }]);
-  });
 });
-
-/** Connections that close after the first append, like those of a stopping node. */
-class OneAppend extends ConnectionPool {
-  override async write<R>(...given: Parameters<ConnectionPool["write"]>) {
-    const rows = await super.write<R>(...given);
-    if (given[0] === "append") await this.close();
-    return rows;
-  }
-}

@@ -1,0 +1,103 @@
+import { HedgerowError } from "../../errors.ts";
+import { sleep } from "../../runtime/operation.ts";
+import { backoffMs, type CallOptions } from "../../runtime/runtime.ts";
+import { timeLeft } from "../calls.ts";
+import { OWN_ROW_PREFIX } from "../limits.ts";
+import { setupError } from "./catalog.ts";
+import { schemaTransaction } from "./ddl.ts";
+import { isLockTimeout } from "./errors.ts";
+import {
+  createOrderIndex,
+  createOrderObjects,
+  dropInvalidIndex,
+  isIndexValid,
+} from "./order-ddl.ts";
+import type { ConnectionPool } from "./pool.ts";
+import { MICROS, quoteText } from "./sql.ts";
+import { APPLY_AS_OWNER, type OrderState, readOrderState } from "./table-order.ts";
+import type { Tables } from "./tables.ts";
+
+const WHAT = "migrate the log table";
+/** Pauses while another process builds the index or locks a table, in milliseconds. Each attempt may delay writes. */
+const PAUSE_MS = { first: 200, longest: 5_000 };
+/** Microseconds within which a process that has claimed the build must show it. */
+const CLAIM_MICROS = 2_000_000;
+
+/**
+ * Gives an existing log table its order, without blocking writes. Each step is found in the catalog, so any process
+ * continues where another one has ended.
+ */
+export class Migration {
+  /** The row of `locktable_last` with the time of the last claim. */
+  readonly #claimRow: string;
+
+  constructor(
+    private readonly pool: ConnectionPool,
+    private readonly tables: Tables,
+  ) {
+    this.#claimRow = `${OWN_ROW_PREFIX}migration/${tables.logName}`;
+  }
+
+  /** Returns whether the order was missing. Throws `store_failed` if this user may not migrate the table. */
+  async run(options: CallOptions): Promise<boolean> {
+    const { clock, random } = this.pool.runtime;
+    const rest = timeLeft(clock, options);
+    let pauses = 0;
+    for (let isFirst = true; ; isFirst = false) {
+      const state = await readOrderState(this.pool, this.tables, rest());
+      if (state.isComplete) return !isFirst;
+      if (!state.mayMigrate) {
+        const problem = `this user cannot migrate ${this.tables.logName}, since it does not own the tables or lacks CREATE on their schema`;
+        throw setupError(problem, APPLY_AS_OWNER);
+      }
+      const obstacle = await this.#advance(state, rest).then(
+        (hasAdvanced) => (hasAdvanced ? null : otherBuildError()),
+        (error: unknown) => {
+          if (isLockTimeout(error)) return error;
+          throw error;
+        },
+      );
+      if (obstacle === null) continue;
+      const pauseMs = backoffMs(random, pauses++, PAUSE_MS.first, PAUSE_MS.longest);
+      if (pauseMs >= rest().timeoutMs) throw obstacle;
+      await sleep(clock, pauseMs, options.signal);
+    }
+  }
+
+  /** Takes the next step. Returns false if another process is at work. */
+  async #advance({ index }: OrderState, rest: () => CallOptions): Promise<boolean> {
+    const { pool, tables } = this;
+    if (index === "building") return false;
+    if (index === "missing") return this.#buildIndex(rest);
+    const steps =
+      index === "invalid"
+        ? [dropInvalidIndex(tables)]
+        : [
+            `IF ${isIndexValid(tables)} THEN ${createOrderObjects(tables)}; END IF`,
+            `DELETE FROM ${tables.lastTokens} WHERE name = ${quoteText(this.#claimRow)}`,
+          ];
+    const block = `DO $hedgerow$ BEGIN ${steps.join(";\n")}; END $hedgerow$`;
+    await pool.runScript(WHAT, rest(), schemaTransaction([block]));
+    return true;
+  }
+
+  /** Claims the build first, since two builds on one table end in a deadlock. A pooler keeps no session's lock. */
+  async #buildIndex(rest: () => CallOptions): Promise<boolean> {
+    const { pool, tables } = this;
+    const claim = `INSERT INTO ${tables.lastTokens} AS claim (name, token) VALUES ($1, ${MICROS})
+      ON CONFLICT (name) DO UPDATE SET token = excluded.token WHERE abs(claim.token - excluded.token) > ${CLAIM_MICROS}
+      RETURNING name`;
+    if ((await pool.write(WHAT, rest(), claim, [this.#claimRow])).length === 0) return false;
+    await pool.runLong(WHAT, rest(), createOrderIndex(tables, "CONCURRENTLY"));
+    const { index } = await readOrderState(pool, tables, rest());
+    if (index === "valid" || index === "building") return true;
+    const fix = "run hedgerow schema apply without a pooler, and with that name free";
+    const problem = `${WHAT}: the index ${tables.orderIndex} was not built`;
+    throw new HedgerowError("store_failed", `${problem}: ${fix}`);
+  }
+}
+
+function otherBuildError(): HedgerowError {
+  const problem = `${WHAT}: another process still builds the index`;
+  return new HedgerowError("unavailable", `${problem}: see pg_stat_progress_create_index`);
+}

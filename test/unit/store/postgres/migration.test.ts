@@ -1,0 +1,233 @@
+import { describe, expect, test } from "bun:test";
+import type { Finding } from "../../../../src/observe/finding.ts";
+import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
+import { readFormatSetting } from "../../../../src/store/format-setting.ts";
+import { entry, type FullStore } from "../../../contract/world.ts";
+import { append } from "../../../kit/append.ts";
+import { cli } from "../../../kit/cli/cli-kit.ts";
+import { PROGRAM } from "../../../kit/cli/process-kit.ts";
+import { ANY_PORTS } from "../../../kit/cli/serve-kit.ts";
+import { atEnd } from "../../../kit/at-end.ts";
+import { expectCode } from "../../../kit/errors.ts";
+import { hasPgBouncer, PgBouncer } from "../../../kit/postgres/pooler.ts";
+import { releasedAppend } from "../../../kit/postgres/released-tables.ts";
+import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
+import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
+import { start } from "../../../kit/started.ts";
+import { until } from "../../../kit/wait.ts";
+import { ChangeReader, openAt, ReleasedDatabase, runLoops, untilOrdered } from "./released-kit.ts";
+
+const IS_LONG = process.env.HEDGEROW_LONG === "1";
+const ROWS = IS_LONG ? 1_000_000 : 5_000;
+const TIMEOUT_MS = IS_LONG ? 600_000 : 60_000;
+
+const BUILDS = "query LIKE '%CREATE INDEX CONCURRENTLY%' AND wait_event_type = 'Lock'";
+const LOCKS_TABLE = "query LIKE '%SET TRANSACTION%' AND wait_event = 'relation'";
+/** A build of an index waits for a transaction that has run this. */
+const OLD_SNAPSHOT = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT 1";
+
+const released = async (rows = 10) => ReleasedDatabase.create(await sharedPostgres(), rows);
+const apply = (url: string) => cli(["schema", "apply", "--store", url]);
+
+async function doctorSays(url: string): Promise<string | undefined> {
+  const { stdout } = await cli(["doctor", "--store", url, ...ANY_PORTS, "--json"]);
+  const findings: Finding[] = JSON.parse(stdout);
+  // No socket leads to the node of `startLoad`.
+  expect(findings.filter(({ ok, says }) => !ok && !says.includes("a:1"))).toEqual([]);
+  return findings.find(({ check }) => check === "migration")?.says;
+}
+
+/** Puts through a node that cannot migrate, and by the released statement. A failed put fails the loops. */
+async function startLoad(database: ReleasedDatabase) {
+  const store = database.url(database.user);
+  const node = await start({ store, network: memoryNetwork(), address: "a:1" });
+  const old = database.connect(database.user);
+  let [puts, longestMs] = [0, 0];
+  const loops = runLoops(9, async (loop, n) => {
+    const [key, id] = [`new/${loop}/${n % 50}`, `${n}`];
+    const startedAt = performance.now();
+    if (loop > 0) await node.put(key, "v", { id, directWrite: loop === 1 });
+    else await old.unsafe(releasedAppend("logtable"), [[key], [id], ["v"], [null]]);
+    longestMs = Math.max(longestMs, performance.now() - startedAt);
+    puts++;
+    await Bun.sleep(2);
+  });
+  await loops.untilMore(100);
+  return {
+    /** Follows the changes during further puts, and expects each acknowledged put among them. */
+    async check({ log }: FullStore) {
+      const reader = new ChangeReader(log, "new/");
+      const reading = runLoops(1, () => reader.read());
+      await reading.untilMore(1);
+      await loops.untilMore(300);
+      await Promise.all([loops.stop(), reading.stop()]);
+      expect(await reader.missed(database)).toEqual([]);
+      expect(reader.entries).toHaveLength(puts);
+      if (IS_LONG) console.log(`${puts} puts, the longest took ${longestMs.toFixed(0)} ms`);
+    },
+  };
+}
+
+describeWithPostgres("the migration of a released log table", () => {
+  test(
+    "by several nodes at once under load: no put fails, and the old rows are in the order",
+    async () => {
+      const database = await released(ROWS);
+      const load = await startLoad(database);
+      const warnings: string[] = [];
+      const options = { migrates: true, warnings };
+      const stores = await Promise.all(
+        [1, 2, 3].map(() => openAt(database.url(database.owner), options)),
+      );
+      const store = stores[0] as FullStore;
+      await untilOrdered(store, TIMEOUT_MS);
+      await load.check(store);
+      expect(warnings.filter((line) => line.includes("migrate"))).toEqual([]);
+      const { entries } = await store.log.changes("old/", ROWS - 2, { count: 10, bytes: 1e6 });
+      expect(entries.map(({ key }) => key)).toEqual([`old/${ROWS - 1}`, `old/${ROWS}`]);
+    },
+    TIMEOUT_MS,
+  );
+
+  test(
+    "killed at each step under load: no put fails, and a node completes it",
+    async () => {
+      const database = await released(ROWS);
+      const url = database.url(database.owner);
+      const load = await startLoad(database);
+      /** Kills `schema apply` and its backend while another transaction holds up a step. */
+      const killAt = async (step: string, blocker: string) => {
+        const release = await database.hold(blocker);
+        const child = Bun.spawn([...PROGRAM, "schema", "apply", "--store", url]);
+        atEnd(() => child.kill("SIGKILL"));
+        const pid = await database.backendThat(step);
+        child.kill("SIGKILL");
+        await child.exited;
+        await database.sql(`SELECT pg_terminate_backend(${pid}, 10000)`);
+        await release();
+        return doctorSays(url);
+      };
+      const beforeBuild = "LOCK logtable IN SHARE UPDATE EXCLUSIVE MODE";
+      expect(await killAt(BUILDS, beforeBuild)).toContain("is not migrated, so");
+      expect(await killAt(BUILDS, OLD_SNAPSHOT)).toContain("was interrupted");
+      expect(await killAt(LOCKS_TABLE, "TABLE logtable LIMIT 0")).toContain("was interrupted");
+      const beforeTrigger = "LOCK logtable_keys IN ROW EXCLUSIVE MODE";
+      expect(await killAt(LOCKS_TABLE, beforeTrigger)).toContain("lacks the trigger");
+      const store = await openAt(url, { migrates: true });
+      await untilOrdered(store, TIMEOUT_MS);
+      await load.check(store);
+      expect(await doctorSays(url)).toBe("the log table has its order");
+    },
+    TIMEOUT_MS,
+  );
+
+  test("without rights a node warns and writes on, and gains the order after schema apply", async () => {
+    const database = await released();
+    const url = database.url(database.user);
+    const warnings: string[] = [];
+    const { log, settings } = await openAt(url, { migrates: true, warnings });
+    await until("it warns", () => warnings.some((line) => line.includes("schema apply")));
+    await append(log, [entry("k", "1", "v")]);
+    expect((await expectCode(log.end(), "not_supported")).message).toContain("schema apply");
+    expect(await doctorSays(url)).toMatch(/^warning: .* as the tables' owner$/);
+    expect(await apply(url)).toMatchObject({ code: 1, stderr: expect.stringContaining("owner") });
+
+    expect(await apply(database.url())).toMatchObject({ stdout: "added order of logtable\n" });
+    expect((await apply(database.url())).stdout).toStartWith("nothing is missing");
+    const [first, second] = await append(log, [entry("k", "2", "v"), entry("k", "3", "v")]);
+    expect(second).toBe((first as number) + 1);
+    expect(await log.end()).toBe(second as number);
+    expect((await readFormatSetting(settings, {})).format).toBe(1);
+    const owners =
+      "SELECT DISTINCT proowner::regrole::text AS name FROM pg_proc WHERE proname ~ '^logtable_'";
+    expect([...(await database.sql(owners))]).toEqual([{ name: database.owner }]);
+  });
+
+  test("a user's short statement_timeout does not end the build", async () => {
+    const database = await released();
+    await database.sql(`ALTER ROLE ${database.owner} SET statement_timeout = 500`);
+    const release = await database.hold(OLD_SNAPSHOT);
+    const applied = apply(database.url(database.owner));
+    await database.backendThat(`${BUILDS} AND query_start < now() - interval '700 ms'`);
+    expect(await doctorSays(database.url(database.user))).toContain("is being migrated");
+    await release();
+    expect(await applied).toMatchObject({ code: 0 });
+  });
+
+  test("the printed statement migrates a small table, and names the build for a large one", async () => {
+    const [small, large] = [await released(), await released()];
+    const { stdout: printed } = await cli(["schema", "print", "--store", small.url()]);
+    await small.sql(`BEGIN; ${printed} COMMIT`, small.owner);
+    expect(await doctorSays(small.url())).toBe("the log table has its order");
+
+    await large.sql(`INSERT INTO logtable SELECT gen_random_uuid(), '1', n, 'k', repeat('v', 1800), ''
+      FROM generate_series(1, 10000) AS n`);
+    await large.sql(printed, large.owner);
+    expect(await doctorSays(large.url())).toContain("is not migrated");
+    await large.sql(/\$hint\$(.*)\$hint\$/.exec(printed)?.[1] as string, large.owner);
+    await large.sql(printed, large.owner);
+    expect(await doctorSays(large.url())).toBe("the log table has its order");
+  });
+
+  test("after its schema was renamed, a node repairs the functions", async () => {
+    const database = await released();
+    await apply(database.url());
+    await database.sql(`ALTER SCHEMA public RENAME TO "it's ours"`);
+    const url = `${database.url(database.owner)}?schema=it's%20ours`;
+    const store = await openAt(url, { migrates: true });
+    await untilOrdered(store);
+    await append(store.log, [entry("k", "1", "v")]);
+  });
+
+  describe.skipIf(!hasPgBouncer)("behind PgBouncer", () => {
+    test(
+      "under load no put fails",
+      async () => {
+        const database = await released(ROWS);
+        await using pooler = await PgBouncer.start(database.server, { database: database.name });
+        const load = await startLoad(database);
+        const store = await openAt(database.url("postgres", pooler), { migrates: true });
+        await untilOrdered(store, TIMEOUT_MS);
+        await load.check(store);
+      },
+      TIMEOUT_MS,
+    );
+  });
+
+  test("interrupted by a promotion, it goes on at the new primary", async () => {
+    await using primary = await PostgresServer.start();
+    const database = await ReleasedDatabase.create(primary, 10);
+    await using replica = await PostgresServer.replica(primary);
+    await database.hold(OLD_SNAPSHOT);
+    const store = await openAt(database.url(database.owner, primary, replica), { migrates: true });
+    await database.backendThat(BUILDS);
+    await primary.stop("SIGINT");
+    await replica.promote();
+    await untilOrdered(store);
+    const [timestamp] = await append(store.log, [entry("k", "1", "v")]);
+    expect(await store.log.end()).toBe(timestamp as number);
+  });
+
+  test("lost in a promotion, nodes write on, and one with rights repeats it", async () => {
+    await using primary = await PostgresServer.start();
+    const database = await ReleasedDatabase.create(primary, 10);
+    await using replica = await PostgresServer.replica(primary);
+    await replica.stop("SIGINT");
+    const owner = await openAt(database.url(database.owner, primary, replica), { migrates: true });
+    const user = await openAt(database.url(database.user, primary, replica));
+    await untilOrdered(user);
+    await untilOrdered(owner);
+    await primary.stop();
+    await replica.restart();
+    await replica.promote();
+    await user.ping();
+    await append(user.log, [entry("k", "1", "v")]);
+    await expectCode(user.log.end(), "not_supported");
+    await owner.ping();
+    await append(owner.log, [entry("k", "2", "v")]);
+    await untilOrdered(user);
+    const reader = new ChangeReader(user.log, "k");
+    await reader.read();
+    expect(reader.entries).toMatchObject([{ id: "1" }, { id: "2" }]);
+  });
+});

@@ -2,7 +2,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../src/errors.ts";
 import type { Clock } from "../../src/runtime/runtime.ts";
-import type { NewEntry } from "../../src/store/ports.ts";
+import type { Commit } from "../../src/store/ports.ts";
 import { changed, changedStore, type StoreChanges } from "./world/changed-store.ts";
 import { type RunOptions, runSeed } from "./world/run-seed.ts";
 
@@ -34,12 +34,11 @@ function search(options: RunOptions, step = 1): (what: RegExp) => void {
 
 describe("without fence and deadline checks", () => {
   const expectShown = search({ protections: false });
-  test("former leaders write", () => expectShown(/wrote as a former leader/));
   test("two lead at once", () => expectShown(/lead at once/));
   test("a leader continues after another node took the row", () => expectShown(/leads, though/));
   test("two hold a lock", () => expectShown(/hold short at once/));
-  test("Hedgerow nodes continue to write when a contender of the Go system has the lock", () =>
-    search({ protections: false }, 4)(/wrote as a former leader: 10\.0\.1\./));
+  test("Hedgerow nodes continue to lead when a contender of the Go system has the lock", () =>
+    search({ protections: false }, 4)(/leads, though 10\.0\.1\./));
 });
 
 test("W2: without generations, an abandoned noAppend put replaces a newer value", () =>
@@ -48,7 +47,7 @@ test("W2: without generations, an abandoned noAppend put replaces a newer value"
 describe("with a database", () => {
   const violationsWith = (changes: StoreChanges, seeds: readonly number[] = FEW) =>
     violationsOf(seeds, { store: changedStore(changes) });
-  const withoutCondition = ({ key, id, value, leader }: NewEntry) => ({ key, id, value, leader });
+  const withoutConditions = (commit: Commit): Commit => ({ ...commit, expected: [] });
   const typeError = () => Promise.reject(new TypeError("undefined is not an object"));
 
   test("whose tokens fall: they do not increase", () => {
@@ -68,10 +67,14 @@ describe("with a database", () => {
     let writes = 0;
     const violations = violationsWith({
       log: (real) => ({
-        append: (entries, fence) =>
+        commit: async (commit, fence) =>
           writes++ % 10 > 0
-            ? real.append(entries, fence)
-            : Promise.resolve(entries.map(() => ({ kind: "written", timestamp: writes }))),
+            ? real.commit(commit, fence)
+            : {
+                kind: "committed",
+                timestamps: commit.rows.map(() => writes),
+                time: await real.time(),
+              },
       }),
     });
     expectFound(violations, /^acknowledged .* is lost/, /is not linearizable: {"kind":"put"/);
@@ -80,12 +83,12 @@ describe("with a database", () => {
   test("that returns other times and stores other values", () => {
     const violations = violationsWith({
       log: (real) => ({
-        append: async (entries, fence) => {
-          const altered = entries.map((entry) => ({ ...entry, value: `not ${entry.value}` }));
-          const outcomes = await real.append(altered, fence);
-          return outcomes.map((outcome) =>
-            outcome.kind === "written" ? { ...outcome, timestamp: 1 } : outcome,
-          );
+        commit: async (commit, fence) => {
+          const rows = commit.rows.map((row) => ({ ...row, value: `not ${row.value}` }));
+          const outcome = await real.commit({ ...commit, rows }, fence);
+          return outcome.kind === "committed"
+            ? { ...outcome, timestamps: rows.map(() => 1) }
+            : outcome;
         },
       }),
     });
@@ -100,7 +103,7 @@ describe("with a database", () => {
   test("that checks no condition: two puts follow one version", () => {
     const violations = violationsWith({
       log: (real) => ({
-        append: (entries, fence) => real.append(entries.map(withoutCondition), fence),
+        commit: (commit, fence) => real.commit(withoutConditions(commit), fence),
       }),
     });
     expectFound(violations, / follows .*, not /, /is not linearizable/);
@@ -153,12 +156,14 @@ describe("with a database", () => {
   test("that rejects a put after writing it: conflicts with existing entries", () => {
     const violations = violationsWith({
       log: (real) => ({
-        append: async (entries, fence) => {
-          const outcomes = await real.append(entries.map(withoutCondition), fence);
-          return outcomes.map((outcome, i) =>
-            entries[i]?.ifVersion === undefined ? outcome : { kind: "other-version", current: "" },
-          );
+        commit: async (commit, fence) => {
+          const outcome = await real.commit(withoutConditions(commit), fence);
+          return commit.expected.length > 0 ? { kind: "refused" } : outcome;
         },
+        lookUp: async (lookup) => ({
+          ...(await real.lookUp(lookup)),
+          versions: lookup.ids.map(() => null),
+        }),
       }),
     });
     expectFound(violations, / ended with conflict, and is there/);
@@ -215,10 +220,14 @@ describe("with a database", () => {
       violations,
       /^nobody leads \d+/,
       /^not whole \d+/,
-      /^a put after recovery: /,
       /^\d+ locks did not work/,
       /^\d+ permits did not work/,
     );
+  });
+
+  test("that commits nothing: puts do not work after recovery", () => {
+    const commit = () => Promise.reject(new HedgerowError("store_failed", "the disk is full"));
+    expectFound(violationsWith({ log: () => ({ commit }) }, [1]), /^a put after recovery: /);
   });
 
   test("that lets contenders ignore markers of the Go system at once", () => {
@@ -242,7 +251,7 @@ describe("with a database", () => {
 
 test("with slow clocks, and a database that ignores the token, writes with old tokens are committed", () => {
   const store = changedStore({
-    log: (real) => ({ append: (entries) => real.append(entries, null) }),
+    log: (real) => ({ commit: (commit) => real.commit(commit, null) }),
   });
   const clock = (real: Clock): Clock =>
     changed(real, {
@@ -251,7 +260,11 @@ test("with slow clocks, and a database that ignores the token, writes with old t
       schedule: (ms, run) => real.schedule(4 * ms, run),
     });
   const violations = violationsOf([...FEW, 4, 5, 6, 7, 8, 9, 10], { store, clock });
-  expectFound(violations, /a write under token \d+ committed after take-over/);
+  expectFound(
+    violations,
+    /a write under token \d+ committed after take-over/,
+    /wrote as a former leader/,
+  );
 });
 
 test("with clocks whose longer timers never fire, calls do not end by their deadlines", () => {

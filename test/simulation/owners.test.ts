@@ -27,10 +27,10 @@ test("W1, control: if a key's turn ends when its sender leaves, handlers overlap
 test("control: if the database drops acknowledged updates, they are missing", () => {
   const store = changedStore({
     log: (real) => ({
-      append: (entries, fence) =>
-        entries.some(({ id }) => id.startsWith("update-"))
-          ? Promise.resolve(entries.map(() => ({ kind: "written", timestamp: 1 })))
-          : real.append(entries, fence),
+      commit: async (commit, fence) =>
+        commit.rows.some(({ id }) => id.startsWith("update-"))
+          ? { kind: "committed", timestamps: commit.rows.map(() => 1), time: await real.time() }
+          : real.commit(commit, fence),
     }),
   });
   expect(runSeed(5, { store }).violations).toContainEqual(

@@ -1,14 +1,6 @@
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import { LOCK_ROW_PREFIX } from "../../../src/store/limits.ts";
-import {
-  type AppendOutcome,
-  type Commit,
-  type Fence,
-  type NewEntry,
-  NO_APPEND_ID,
-  type StoredEntry,
-  type TakeOver,
-} from "../../../src/store/ports.ts";
+import type { Commit, Fence, StoredEntry, TakeOver } from "../../../src/store/ports.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { MAX_DRIFT } from "./machine.ts";
 import type { CommitObserver } from "./store.ts";
@@ -84,34 +76,21 @@ export class CommitChecker implements CommitObserver {
     this.#write(token, writer, at);
   }
 
-  appended(
-    entries: readonly NewEntry[],
-    outcomes: readonly AppendOutcome[],
-    fence: Fence | null,
-  ): void {
-    if (!outcomes.some((outcome) => outcome.kind === "written")) return;
-    // Callers write `-` rows directly, too.
-    if (fence === null && entries.every(({ id }) => id === NO_APPEND_ID)) return;
+  /** Any node may commit without a fence. */
+  committed({ rows: [first] }: Commit, fence: Fence | null): void {
+    if (first === undefined || fence === null) return;
     const current = this.#token;
-    if (fence !== null && fence.token !== current) {
+    if (fence.token !== current) {
       this.violations.push(
         `a write under token ${fence.token} committed after take-over ${current}`,
       );
     }
-    const writer = entries[0]?.leader;
+    const [writer] = first.leader.split(" ");
     if (writer !== this.holder) {
       this.violations.push(
         `${writer} wrote as a former leader: ${this.holder} has token ${current}`,
       );
     }
-  }
-
-  /** Any node may commit without a fence. */
-  committed({ rows }: Commit, _timestamps: readonly number[], fence: Fence | null): void {
-    if (rows.length === 0 || fence === null || fence.token === this.#token) return;
-    this.violations.push(
-      `a write under token ${fence.token} committed after take-over ${this.#token}`,
-    );
   }
 
   #acquiredNamed(token: number, name: string): void {

@@ -97,7 +97,7 @@ const badStore: Fault = {
 const lateCalls: Fault = {
   begin({ cluster: { storeFaults }, prng }) {
     // Each connection loses its own packets, so often only one kind of call is late.
-    const hit = prng.pick(["append", "commit", "change permits", "acquire", null]);
+    const hit = prng.pick(["commit", "commit", "change permits", "acquire", null]);
     const share = prng.between(0, hit === null ? 0.3 : 1);
     storeFaults.lateCall = (what) => (hit === null || what === hit ? share : 0);
     storeFaults.deliversLate = true;

@@ -135,7 +135,8 @@ export class Network {
             });
           deliver(false);
           // A `noAppend` put has no id by which the leader could recognize a copy. TLS lets no proxy make one.
-          const isUnique = (init as { id?: unknown }).id === NO_APPEND_ID;
+          const { writes = [] } = init as { writes?: readonly { id?: string }[] };
+          const isUnique = writes.some(({ id }) => id === NO_APPEND_ID);
           if (this.prng.chance(this.faults.duplication) && !isUnique) deliver(true);
         });
       },

@@ -3,13 +3,11 @@ import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import { timeLeft } from "../../../src/store/calls.ts";
 import { isUsersRow } from "../../../src/store/limits.ts";
 import type {
-  AppendOutcome,
   Commit,
   CommitOutcome,
   Fence,
   LogAbilities,
   LogStore,
-  NewEntry,
   StoredEntry,
   Store,
   TakeOver,
@@ -25,6 +23,8 @@ import type { Trace } from "./trace.ts";
 const DEFAULT_TIMEOUT_MS = 10_000;
 /** Minimum and maximum delay of a late call in milliseconds. */
 const LATE_MS = [2_000, 5_000] as const;
+/** Share of late calls that arrive after a purge has erased ids, and their delay in milliseconds. */
+const VERY_LATE = { share: 0.2, ms: [60_000, 120_000] } as const;
 
 /** The database's current faults. */
 export interface StoreFaults {
@@ -39,25 +39,20 @@ export interface StoreFaults {
   lostReply: number;
   /** Additional delay of a call or its response in milliseconds, as in "take shards answer". */
   lateMs(address: string, what: string): number;
-  /** Probability that a call, such as "append", arrives seconds later, when its caller has abandoned it. */
+  /** Probability that a call, such as "commit", arrives seconds later, when its caller has abandoned it. */
   lateCall(what: string): number;
   /** Whether such calls still arrive. */
   deliversLate: boolean;
   /** Probability that a call fails at once without effect. */
   refusal: number;
-  /** Code of the error with which every append fails without effect. */
+  /** Code of the error with which every commit fails without effect. */
   appendError: ErrorCode | null;
 }
 
 /** Called at each commit, in the order of the commits. */
 export interface CommitObserver {
   acquired(token: number, takeOver: TakeOver, at: number): void;
-  appended(
-    entries: readonly NewEntry[],
-    outcomes: readonly AppendOutcome[],
-    fence: Fence | null,
-  ): void;
-  committed(commit: Commit, timestamps: readonly number[], fence: Fence | null): void;
+  committed(commit: Commit, fence: Fence | null): void;
   /** A replica became the primary. `lost`: versions that an asynchronous replica lacked; null for a synchronous one. */
   promoted(lost: readonly StoredEntry[] | null, at: number): void;
   /** A Go contender inserted the marker for an expired token. */
@@ -165,17 +160,7 @@ export class StoreLink {
       shards: (lockName) => this.#shards(this.database.shards(lockName)),
       log: {
         abilities: (options) => this.#abilities(log, options),
-        commit: (commit, fence, options) =>
-          this.#write(
-            "log",
-            "commit",
-            options,
-            () => this.#commit(log, commit, fence),
-            (outcome) => {
-              if (outcome.kind === "committed")
-                observer.committed(commit, outcome.timestamps, fence);
-            },
-          ),
+        commit: (commit, fence, options) => this.#commit(log, commit, fence, options),
         lookUp: (lookup, options) => this.#call("look up", options, () => log.lookUp(lookup)),
         end: (options) => this.#call("end", options, () => log.end()),
         changes: (prefix, after, size, options) =>
@@ -183,20 +168,13 @@ export class StoreLink {
         newest: (prefix, at, start, size, options) =>
           this.#call("newest", options, () => log.newest(prefix, at, start, size)),
         time: (options) => this.#call("time", options, () => log.time()),
-        append: (entries, fence, options) =>
-          this.#write(
-            "log",
-            "append",
-            options,
-            () => this.#append(log, entries, fence),
-            (outcomes) => observer.appended(entries, outcomes, fence),
-          ),
+        append: log.append,
         read: (key, limit, options) => this.#call("get", options, () => log.read(key, limit)),
         readPage: (key, before, size, options) =>
           this.#call("read a page", options, () => log.readPage(key, before, size)),
         readAfter: (key, after, limit, options) =>
           this.#call("read on", options, () => log.readAfter(key, after, limit)),
-        locate: (key, id, options) => this.#call("locate", options, () => log.locate(key, id)),
+        locate: log.locate,
         keys: (after, limit, options) => this.#call("keys", options, () => log.keys(after, limit)),
         trim: (keys, keep, limit, fence, options) =>
           this.#write("log", "trim", options, () => log.trim(keys, keep, limit, fence)),
@@ -225,16 +203,24 @@ export class StoreLink {
     return isComplete ? known : this.#call("abilities", options, () => log.abilities());
   }
 
-  async #commit(log: LogStore, commit: Commit, fence: Fence | null): Promise<CommitOutcome> {
-    const { appendError } = this.faults;
-    if (appendError !== null) throw new HedgerowError(appendError, "store: commit refused");
-    return await log.commit(commit, fence);
-  }
-
-  async #append(log: LogStore, entries: readonly NewEntry[], fence: Fence | null) {
-    const { appendError } = this.faults;
-    if (appendError !== null) throw new HedgerowError(appendError, "store: append refused");
-    return await log.append(entries, fence);
+  /** Only a commit with a fence is ordered by generations. The port promises no more. */
+  #commit(
+    log: LogStore,
+    commit: Commit,
+    fence: Fence | null,
+    options?: CallOptions,
+  ): Promise<CommitOutcome> {
+    const apply = async () => {
+      const { appendError } = this.faults;
+      if (appendError !== null) throw new HedgerowError(appendError, "store: commit refused");
+      return await log.commit(commit, fence);
+    };
+    const observe = ({ kind }: CommitOutcome) => {
+      if (kind === "committed") this.observer.committed(commit, fence);
+    };
+    return fence === null
+      ? this.#call("commit", options, apply, observe)
+      : this.#write("log", "commit", options, apply, observe);
   }
 
   #write<T>(
@@ -321,7 +307,8 @@ export class StoreLink {
         );
       const lateCall = faults.lateCall(what);
       if (lateCall === 0 || !prng.chance(lateCall)) return send();
-      this.scheduler.after(prng.between(...LATE_MS), () => faults.deliversLate && send());
+      const [minMs, maxMs] = prng.chance(VERY_LATE.share) ? VERY_LATE.ms : LATE_MS;
+      this.scheduler.after(prng.between(minMs, maxMs), () => faults.deliversLate && send());
     });
   }
 

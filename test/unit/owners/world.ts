@@ -201,7 +201,7 @@ export class OwnersWorld {
       this.prng.fork(),
       this.faults,
       new Trace(false),
-      { acquired() {}, appended() {}, committed() {} } as never,
+      { acquired() {}, committed() {} } as never,
     ).store();
   }
 

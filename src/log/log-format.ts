@@ -1,28 +1,120 @@
 import { HedgerowError } from "../errors.ts";
+import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import type { LogAbilities, LogStore } from "../store/ports.ts";
+import {
+  type FormatSetting,
+  MARKS_FORMAT,
+  NOT_MIGRATED,
+  readFormatSetting,
+} from "../store/format-setting.ts";
+import type { LogAbilities } from "../store/ports.ts";
+import { FormatUpgrade } from "./format-upgrade.ts";
+import type { StoredLogOptions } from "./options.ts";
 
-/** Tells what this node may write into the log table. */
+/** Minimum milliseconds between two reads that no call waits for. */
+const REFRESH_EVERY_MS = 5_000;
+/** Maximum milliseconds that a node's status waits for the store. */
+const CURRENT_TIMEOUT_MS = 250;
+
+/**
+ * Tells what this node may write into the log table. That depends on the store's abilities, and on the setting
+ * `log-format`, which the `FormatUpgrade` or an operator raises. Both only grow, so the node reads them only while
+ * something is missing: when it finds a leader, when a call needs more, and now and then while it commits.
+ */
 export class LogFormat {
-  #abilities: LogAbilities | null = null;
+  readonly #upgrade: FormatUpgrade;
+  #abilities: LogAbilities = { hasTableOrder: false, versionsPerKey: "one" };
+  #setting: FormatSetting = { format: 1, noGoReaders: false };
+  #nextRefreshAt = Number.NEGATIVE_INFINITY;
+  /** Concurrent calls share one search. */
+  #obstacle: Promise<string | null> | null = null;
 
-  constructor(private readonly store: LogStore) {}
+  constructor(private readonly options: StoredLogOptions) {
+    this.#upgrade = new FormatUpgrade(options, (setting) => this.#learn(setting));
+    options.directory.onChange(() => this.#onLeaderChange());
+  }
 
   /** Rows of one key that a commit may have. Asked before each commit, and never waits. */
   get versionsPerKey(): LogAbilities["versionsPerKey"] {
-    return this.#abilities?.versionsPerKey === "any" ? "any" : "one";
+    const { hasTableOrder, versionsPerKey } = this.#abilities;
+    const isWithheld = this.#needsGoOrder;
+    if (!hasTableOrder || isWithheld) this.#refreshSoon();
+    return isWithheld ? "one" : versionsPerKey;
   }
 
-  /** Reads the store's abilities. */
-  async refresh(options?: CallOptions): Promise<void> {
-    this.#abilities = await this.store.abilities(options);
+  /** The format that this node writes. If the store does not respond in time, the last known one. */
+  async current(): Promise<number> {
+    if (!this.#allowsMarks) await this.#refresh({ timeoutMs: CURRENT_TIMEOUT_MS }).catch(() => {});
+    return this.#allowsMarks ? MARKS_FORMAT : 1;
   }
 
-  /** Throws `not_supported` unless the table may have marks and transactions. `what` names the call. */
+  /**
+   * Throws `not_supported` with the fix, unless the table may have marks and transactions. Upgrades the format if
+   * nothing prevents that. `what` names the call.
+   */
   async requireMarks(what: string, options: CallOptions): Promise<void> {
-    if (this.#abilities?.hasTableOrder !== true) await this.refresh(options);
-    if (this.#abilities?.hasTableOrder === true) return;
-    const message = `${what}: the tables are not migrated: run \`hedgerow schema apply\``;
-    throw new HedgerowError("not_supported", message);
+    if (this.#allowsMarks) return;
+    const { runtime, putTimeoutMs, shutdown } = this.options;
+    using operation = new Operation(runtime.clock, what, options, putTimeoutMs, shutdown);
+    operation.check();
+    this.#obstacle ??= this.#findObstacle(what).finally(() => {
+      this.#obstacle = null;
+    });
+    const obstacle = await operation.race(this.#obstacle);
+    if (obstacle !== null) throw new HedgerowError("not_supported", `${what}: ${obstacle}`);
+  }
+
+  memberJoined(address: string): void {
+    if (this.#setting.format >= MARKS_FORMAT) void this.#upgrade.warnIfOld(address);
+  }
+
+  get #allowsMarks(): boolean {
+    return this.#abilities.hasTableOrder && this.#setting.format >= MARKS_FORMAT;
+  }
+
+  /** Go's `Get` returns the wrong one of several versions with the same timestamp. */
+  get #needsGoOrder(): boolean {
+    return this.options.mayHaveGoReaders && !this.#setting.noGoReaders;
+  }
+
+  #onLeaderChange(): void {
+    if (!this.#allowsMarks || this.#needsGoOrder) this.#refreshSoon();
+    this.#upgrade.onLeaderChange(() => this.#setting.format >= MARKS_FORMAT);
+  }
+
+  /** Starts a read of abilities and setting, unless one started recently. */
+  #refreshSoon(): void {
+    const now = this.options.runtime.clock.now();
+    if (now < this.#nextRefreshAt) return;
+    this.#nextRefreshAt = now + REFRESH_EVERY_MS;
+    // The node logs outages of its store. The known state stays valid, and a later commit reads again.
+    this.#refresh({ signal: this.options.shutdown }).catch(() => {});
+  }
+
+  async #findObstacle(what: string): Promise<string | null> {
+    const { runtime, putTimeoutMs, shutdown } = this.options;
+    using operation = new Operation(runtime.clock, what, {}, putTimeoutMs, shutdown);
+    await this.#refresh({ signal: operation.signal });
+    if (!this.#abilities.hasTableOrder) return NOT_MIGRATED;
+    return this.#allowsMarks ? null : await this.#upgrade.attempt(operation.signal);
+  }
+
+  async #refresh(options: CallOptions): Promise<void> {
+    const { store, settings } = this.options;
+    const needsSetting = this.#setting.format < MARKS_FORMAT || this.#needsGoOrder;
+    const [abilities, setting] = await Promise.all([
+      store.abilities(options),
+      needsSetting ? readFormatSetting(settings, options) : this.#setting,
+    ]);
+    if (!this.#abilities.hasTableOrder) this.#abilities = abilities;
+    this.#learn(setting);
+  }
+
+  /** Responses may arrive out of order. */
+  #learn({ format, noGoReaders }: FormatSetting): void {
+    this.#setting = {
+      format: Math.max(format, this.#setting.format),
+      noGoReaders: noGoReaders || this.#setting.noGoReaders,
+    };
   }
 }

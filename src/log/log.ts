@@ -14,6 +14,7 @@ import type { LogOptions, StoredLogOptions } from "./options.ts";
 
 /** The parts of a log that has a table. */
 interface LogParts {
+  readonly format: LogFormat;
   readonly writer: LogWriter;
   readonly reader: LogReader;
   readonly server: CommitServer;
@@ -71,6 +72,15 @@ export class Log {
     return { watching: reader?.watching ?? 0, waiting };
   }
 
+  /** See LogFormat.current. 0 without a log table. */
+  async format(): Promise<number> {
+    return (await this.#parts?.format.current()) ?? 0;
+  }
+
+  memberJoined(address: string): void {
+    this.#parts?.format.memberJoined(address);
+  }
+
   #open(): LogParts {
     if (this.#parts !== null) return this.#parts;
     const message = "not supported: no log table is configured (--log-table)";
@@ -79,9 +89,9 @@ export class Log {
 }
 
 function openParts(options: StoredLogOptions): LogParts {
-  const { store, leadership, runtime, directory, self, retention } = options;
+  const { leadership, runtime, directory, self, retention } = options;
   const { clock } = runtime;
-  const format = new LogFormat(store);
+  const format = new LogFormat(options);
   const logClock = new LogClock(clock, () => directory.newest?.token ?? 0);
   const reader = new LogReader(options);
   const compactor = retention && new Compactor(options, retention);
@@ -109,6 +119,7 @@ function openParts(options: StoredLogOptions): LogParts {
   });
   const sender = new WriteSender({ ...options, logClock, fenced, direct });
   return {
+    format,
     reader,
     writer: new LogWriter({ ...options, format, sender }),
     server: new CommitServer({ ...options, format, logClock, committer: fenced }),

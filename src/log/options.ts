@@ -1,5 +1,5 @@
 import type { LeaderAccess } from "../leader/call-leader.ts";
-import type { Fence, LogStore } from "../store/ports.ts";
+import type { Fence, LogStore, SettingStore } from "../store/ports.ts";
 
 /** Versions to keep of each key: the newest ones, and those younger than an age. */
 export interface Retention {
@@ -12,6 +12,9 @@ export interface Retention {
 export interface LogOptions extends LeaderAccess {
   /** null: no log table is configured. */
   readonly store: LogStore | null;
+  readonly settings: SettingStore;
+  /** Whether programs of the Go system can use this kind of store. */
+  readonly mayHaveGoReaders: boolean;
   /** Called when the database rejected a put because its lock has another token now. */
   readonly onFenced: (fence: Fence) => void;
   /** Default timeout of a put, in milliseconds. */
@@ -20,6 +23,8 @@ export interface LogOptions extends LeaderAccess {
   readonly pollMs: number;
   /** Whether a member may reach the store, but not this node. It would then commit by itself. */
   readonly hasCutOffMember: () => boolean;
+  /** Addresses of all members. */
+  readonly members: () => readonly string[];
   /** Names of other clusters' locks that use the same log table. If there are any, no version is deleted. */
   readonly otherLocks: () => Promise<readonly string[]>;
   /** null: keep all versions. */

@@ -22,6 +22,7 @@ import type { ScratchFiles } from "../runtime/scratch.ts";
 import { Owners } from "../owners/owners.ts";
 import { Semaphores } from "../semaphore/semaphores.ts";
 import { Spill } from "../spill/spill.ts";
+import { mayHaveGoReaders } from "../store/format-setting.ts";
 import type { Store } from "../store/ports.ts";
 import { NodeTasks } from "../tasks/node-tasks.ts";
 import { Schedules } from "../tasks/schedules.ts";
@@ -66,7 +67,7 @@ interface NodePart {
 /** The parts that the client API uses beside the library's methods. */
 export interface ClientParts extends Pick<
   Core,
-  "claims" | "holds" | "locks" | "owners" | "schedules" | "semaphores"
+  "claims" | "holds" | "locks" | "logFormat" | "owners" | "schedules" | "semaphores"
 > {
   readonly reporter: Pick<ClusterReporter, "report">;
 }
@@ -167,6 +168,8 @@ export class Core {
             new Log({
               ...shared,
               store: store.log,
+              settings: store.settings,
+              mayHaveGoReaders: mayHaveGoReaders(store),
               onFenced: (fence) => this.locks.invalidate(fence),
               putTimeoutMs: leaderTimeoutMs,
               pollMs: config.gossip.syncIntervalMs,
@@ -307,6 +310,11 @@ export class Core {
   /** Whether this stopping node still waits for its tasks, or hands over its keys. That work may call the node. */
   get isHandingOver(): boolean {
     return this.#awaitsTasks || this.#owners?.isHandingOver === true;
+  }
+
+  /** The format in which this node writes the log; 0 without a log. */
+  async logFormat(): Promise<number> {
+    return this.dependencies.store === null ? 0 : this.log.format();
   }
 
   members(): api.MemberInfo[] {

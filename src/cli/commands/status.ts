@@ -8,9 +8,16 @@ export default command({
   flags: CLIENT_FLAGS,
   async run(context, config) {
     const status = await withClient(context, config, (client) => client.status({}));
-    const { node, leader, isLeader, token } = status;
+    const { node, leader, isLeader, token, logFormat } = status;
     if (config.json) {
-      printJson(context.stdout, { node, leader, isLeader, token, members: membersJson(status) });
+      printJson(context.stdout, {
+        node,
+        leader,
+        isLeader,
+        token,
+        logFormat,
+        members: membersJson(status),
+      });
       return;
     }
     context.stdout.write(
@@ -18,6 +25,7 @@ export default command({
         ["node", node],
         ["leader", leader === "" ? "none known" : isLeader ? `${leader} (this node)` : leader],
         ["token", token === "" ? "-" : token],
+        ...(logFormat === 0 ? [] : [["log", `format ${logFormat}`]]),
       ]),
     );
     context.stdout.write(`\n${table(memberRows(status))}`);

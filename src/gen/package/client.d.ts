@@ -73,6 +73,13 @@ type StatusResponse = Message<"hedgerow.v1.StatusResponse"> & {
      * @generated from field: hedgerow.v1.ClusterReport cluster = 7;
      */
     cluster?: ClusterReport | undefined;
+    /**
+     * Format in which the node writes the log: 2 has deletes, expiry and transactions, 1 has not. 0 without a log, and on
+     * nodes that have only format 1.
+     *
+     * @generated from field: uint32 log_format = 8;
+     */
+    logFormat: number;
 };
 /**
  * Describes the message hedgerow.v1.StatusResponse.

@@ -89,9 +89,11 @@ export function createClientApi(
   const maxBytes = apiBytesFor(limits.maxMessage ?? MAX_MESSAGE_BYTES);
   const defaultTimeoutMs = leaderCallTimeoutMs(node.status().leaseMs);
   const routes = [
-    serve(status, async ({ askMembers }) =>
-      statusResponse(node, settings, askMembers ? await parts.reporter.report() : undefined),
-    ),
+    serve(status, async ({ askMembers }) => {
+      const logFormat = await parts.logFormat();
+      const cluster = askMembers ? await parts.reporter.report() : undefined;
+      return { ...statusResponse(node, settings, cluster), logFormat };
+    }),
     serve(put, async ({ key, value, noAppend, directWrite, id, ifVersion, fence }, call) => {
       const options = { noAppend, directWrite, ifVersion, fence, ...(id !== "" && { id }) };
       const { timeoutMs, signal } = call;

@@ -18,6 +18,7 @@ export function loneParts(clock: Clock): ClientParts {
     holds: loneHolds(clock),
     claims: missingPart("a list of locks"),
     locks: missingPart("a lock"),
+    logFormat: async () => 0,
     owners: missingPart("an owner of keys"),
     schedules: missingPart("a schedule"),
     semaphores: missingPart("a semaphore"),

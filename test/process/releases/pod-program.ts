@@ -68,6 +68,11 @@ const actions = {
   put: (key: string, value: string, options?: library.PutOptions) => node.put(key, value, options),
   history: (key: string) => node.get(key, { limit: -1 }),
   keys: () => node.keys(),
+  get: (key: string) => node.get(key),
+  list: (prefix: string) => node.list({ prefix }),
+  delete: (key: string) => node.delete(key),
+  purge: (key: string) => node.purge(key),
+  transaction: (transaction: library.Transaction) => node.transaction(transaction),
 
   async sendToOwner(key: string, line: string) {
     const reply = new TextDecoder().decode(

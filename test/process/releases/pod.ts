@@ -88,10 +88,13 @@ export async function podsOn(kind: StoreKind): Promise<StartPod> {
   return podStarter(store.env);
 }
 
-/** Returns a function that starts pods with these environment variables. */
-export async function podStarter(env: ClusterStore["env"]): Promise<StartPod> {
+/** Returns a function that starts pods with these environment variables. Released pods run `release`. */
+export async function podStarter(
+  env: ClusterStore["env"],
+  release = LAST_RELEASE,
+): Promise<StartPod> {
   const folder = await temporaryFolder();
-  const released = join(dirname(await LAST_RELEASE.extract(join(folder, "released"))), "index.ts");
+  const released = join(dirname(await release.extract(join(folder, "released"))), "index.ts");
   return async (version, options) => {
     const library = version === "released" ? released : CURRENT_LIBRARY;
     const command = [process.execPath, PROGRAM, library, JSON.stringify(options)];

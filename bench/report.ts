@@ -61,6 +61,7 @@ export function table(result: CaseResult): string {
 }
 
 function show(value: number, { digits }: Metric): string {
+  if (Number.isNaN(value)) return "";
   return value.toLocaleString("en-US", {
     minimumFractionDigits: digits,
     maximumFractionDigits: digits,

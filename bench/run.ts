@@ -1,4 +1,4 @@
-// `bun run bench NAME... [--store sqlite|postgres|spanner] [--rounds 3] [--seconds 2] [--json]`. Without a name, lists
+// `bun run bench NAME... [--store sqlite|postgres|spanner] [--case TEXT] [--rounds 3] [--seconds 2] [--json]`. Without a name, lists
 // all benchmarks.
 import { parseArgs } from "node:util";
 import { type Benchmark, type CaseResult, runCase } from "./harness.ts";
@@ -15,7 +15,7 @@ const BENCHMARKS: Benchmarks = {
   broadcast: () => import("./broadcast.ts"),
   stream: () => import("./stream.ts"),
   lock: () => import("./lock.ts"),
-  failover: () => import("./failover.ts"),
+  failover: () => import("./failover/failover.ts"),
   owners: () => import("./owners.ts"),
   "write-lock": () => import("./write-lock.ts"),
   "sqlite-log": () => import("./sqlite-log.ts"),
@@ -32,12 +32,14 @@ const BENCHMARKS: Benchmarks = {
 const ON_SPANNER: Benchmarks = {
   put: () => import("./spanner/put.ts"),
   get: () => import("./spanner/get.ts"),
+  failover: () => import("./spanner/failover.ts"),
 };
 
 /** For `--store postgres`. These benchmarks start servers. */
 const ON_POSTGRES: Benchmarks = {
   put: () => import("./postgres/put.ts"),
   get: () => import("./postgres/get.ts"),
+  failover: () => import("./postgres/failover.ts"),
   history: () => import("./postgres/history.ts"),
   lock: () => import("./postgres/lock.ts"),
   semaphore: () => import("./postgres/semaphore.ts"),
@@ -52,7 +54,7 @@ const STORES: Readonly<Record<string, Benchmarks>> = {
 
 async function list(): Promise<void> {
   console.log(
-    "bun run bench NAME... [--store sqlite|postgres|spanner] [--rounds 3] [--seconds 2] [--json]\n",
+    "bun run bench NAME... [--store sqlite|postgres|spanner] [--case TEXT] [--rounds 3] [--seconds 2] [--json]\n",
   );
   for (const [name, load] of Object.entries(BENCHMARKS)) {
     const others = ["postgres", "spanner"].filter((store) =>
@@ -90,6 +92,7 @@ async function main(): Promise<void> {
     allowPositionals: true,
     options: {
       store: { type: "string", default: "sqlite" },
+      case: { type: "string", default: "" },
       rounds: { type: "string", default: "3" },
       seconds: { type: "string", default: "2" },
       json: { type: "boolean", default: false },
@@ -110,7 +113,13 @@ async function main(): Promise<void> {
     const { benchmark } = await load();
     print(`\n${name}: ${benchmark.summary}`);
     const cases: CaseResult[] = [];
-    for (const subject of benchmark.cases) {
+    const wanted = benchmark.cases.filter(({ title }) => title.includes(flags.case));
+    if (wanted.length === 0) {
+      throw new Error(
+        `--case ${flags.case}: there are ${benchmark.cases.map(({ title }) => title).join("; ")}`,
+      );
+    }
+    for (const subject of wanted) {
       const result = await runCase(subject, options);
       cases.push(result);
       print(`\n${table(result)}`);

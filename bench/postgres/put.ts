@@ -11,6 +11,8 @@ const script = (file: string) => join(import.meta.dir, "../contenders", file);
 
 const LIMIT = "bare client, same statement";
 const OURS = "ours, on the leader";
+const FOLLOWER = "ours, from a follower";
+const HOT = "ours, from a follower, one hot key";
 const setting = { callers: 64, options: { keys: 10_000, call: "put" } };
 
 export const benchmark: Benchmark = {
@@ -36,9 +38,17 @@ export const benchmark: Benchmark = {
         }),
         pair({
           ...setting,
-          name: "ours, from a follower",
+          name: FOLLOWER,
           role: "ours",
           client: script("node.ts"),
+          server: () => onPostgres((store) => startNodes(1, undefined, store)),
+        }),
+        pair({
+          ...setting,
+          name: HOT,
+          role: "ours",
+          client: script("node.ts"),
+          options: { keys: 1, call: "put" },
           server: () => onPostgres((store) => startNodes(1, undefined, store)),
         }),
         pair({
@@ -51,7 +61,11 @@ export const benchmark: Benchmark = {
         }),
         pgbench({ call: "put", keys: 10_000, callers: 64 }),
       ],
-      targets: [atLeastOf(OURS, 0.9, LIMIT)],
+      targets: [
+        atLeastOf(OURS, 0.9, LIMIT),
+        atLeastOf(FOLLOWER, 1, "etcd"),
+        atLeastOf(HOT, 0.9, FOLLOWER),
+      ],
     },
   ],
 };

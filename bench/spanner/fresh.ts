@@ -52,6 +52,14 @@ export function onFreshEmulator(options: SpannerPair): Contender {
   };
 }
 
+/** Starts an emulator with one database, which ends with `stack`. */
+export async function startFreshStore(stack: AsyncDisposableStack): Promise<NodeStore> {
+  const found = findBinary();
+  if ("missing" in found) throw new NotHere(found.missing);
+  const { host } = stack.use(await startEmulator());
+  return { store: `spanner:${await createDatabase(host, NAME, STATEMENTS)}`, emulator: host };
+}
+
 async function measureOnce(options: SpannerPair, seconds: number): Promise<Sample> {
   await using emulator = await startEmulator();
   const path = await createDatabase(emulator.host, NAME, STATEMENTS);

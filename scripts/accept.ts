@@ -10,6 +10,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     "test/unit/spill/memory.test.ts",
     "test/unit/owners",
     "test/repo/package",
+    "test/simulation/schedules",
     "test/unit/router/connections.test.ts",
   ],
   calls: ["test/process/many-calls.test.ts", "test/unit/cli/spare-descriptors.test.ts"],
@@ -22,6 +23,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     "test/process/drill.test.ts",
   ],
   package: ["test/repo/package"],
+  schedules: ["test/simulation/schedules"],
   spill: ["test/process/spill.test.ts", "test/unit/spill/memory.test.ts"],
   streams: ["test/process/streams.test.ts", "test/process/unread.test.ts"],
 };

@@ -2,7 +2,7 @@ import { HedgerowError, messageOf } from "../errors.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import type { ScheduledJob } from "./api.ts";
+import type { ScheduledJob, ScheduledRun } from "./api.ts";
 import { endRun, LINGER_MS, type RunEnd, timedOutEnd } from "./run-end.ts";
 import type { ScheduleDefinition } from "./schedule-definition.ts";
 import { type BegunRun, type ScheduleParts, wallMs } from "./schedule-worker.ts";
@@ -84,9 +84,18 @@ async function callJob(
     after(timeoutMs, () => abort(new HedgerowError("timeout", `scheduled job: ${end.error}`), end));
   }
   const settle = (end: RunEnd) => resolve(signal.aborted ? abortedAs : end);
-  const { name, token } = held;
-  const call = async () =>
-    job({ time: new Date(run.time), attempt: run.attempt, signal, name, token });
+  const scheduled: ScheduledRun = {
+    time: new Date(run.time),
+    attempt: run.attempt,
+    name: held.name,
+    token: held.token,
+    // Compares the clock, so the signal is correct after a pause, before any timer has run.
+    get signal() {
+      if (held.signal.aborted) onLost();
+      return signal;
+    },
+  };
+  const call = async () => job(scheduled);
   call().then(
     () => settle({ outcome: "ok" }),
     (error: unknown) => settle({ outcome: "failed", error: messageOf(error) }),

@@ -196,13 +196,13 @@ export class SchedulePlan {
   #declare(): void {
     if (!this.isOverruled) return;
     const { definition, address, isNew, isMember } = this.contender;
-    const { declaredBy, progress } = this.state;
+    const { declaredBy } = this.state;
     if (!isNew && (declaredBy === "" || isMember(declaredBy))) return;
     const { timetable } = definition;
     // A process that slept until its own time has not missed that time.
     const changedAt = isNew ? this.#declaredAt : this.now - MISSED_AFTER_MS;
     const since = Math.max(changedAt, this.state.since);
-    if (progress.done) this.#skipUntil(since, "the expression or the time zone has changed");
+    this.#skipUntil(since, "the expression or the time zone has changed");
     const fields = { from: String(this.timetable), to: String(timetable) };
     const zoneChanged = "the time zone of a schedule has changed: give all processes one timeZone";
     if (timetable.hasZoneOf(this.timetable))
@@ -261,7 +261,7 @@ export class SchedulePlan {
         isRange ? { ...skipped, time: first, error: range } : { ...skipped, time, error },
       );
     }
-    this.#set({ progress: { time: last, attempt: 0, done: true } });
+    if (this.state.progress.done) this.#set({ progress: { time: last, attempt: 0, done: true } });
     // Times before the process started are no fault of it.
     const level = last > this.contender.declaredAt && !this.contender.isNew ? "warn" : "info";
     const fields = { from: new Date(first).toISOString(), to: new Date(last).toISOString(), error };

@@ -33,7 +33,10 @@ export class ScheduleStory extends Story {
     const lines: ScheduleStory["lines"] = [];
     const note = (message: string, fields: LogFields = {}) => void lines.push({ message, fields });
     const logger = { debug() {}, info() {}, warn: note, error: note };
-    super({ configure: () => ({ logger }), ...options }, seed);
+    super(
+      { ...options, configure: (address) => ({ logger, ...options.configure?.(address) }) },
+      seed,
+    );
     this.lines = lines;
     this.settledLeader();
   }
@@ -114,7 +117,11 @@ export function takes(ms: number): (call: JobCall) => Promise<void> {
 }
 
 /** A job that ends when its signal aborts. */
-export function untilAborted({ run }: JobCall): Promise<unknown> {
+export function untilAborted({
+  run,
+}: {
+  readonly run: Pick<ScheduledRun, "signal">;
+}): Promise<unknown> {
   return new Promise((resolve) => run.signal.addEventListener("abort", resolve));
 }
 

@@ -277,6 +277,17 @@ describe("the stored state", () => {
     expect(story.history()).toEqual(["02:30 #1 ok", "02:30 #1 ok"]);
   });
 
+  test("if the expression changes while a run is unfinished, the times missed before the change are recorded", () => {
+    const story = new ScheduleStory();
+    const end = story.declare({ job: untilAborted });
+    story.untilCalls(1);
+    end();
+    story.pass(70_000);
+    story.declare({ cron: "0 4 * * *" });
+    story.pass(5_000);
+    expect(story.history()).toEqual(["22:14 #1 interrupted", "22:15 #0 skipped", "22:14 #2 ok"]);
+  });
+
   test("J3: pods with different zones run the job once a night, and warn", () => {
     const { story, fresh, passNight } = afterOneNight();
     story.declare({ cron: "30 2 * * *", timeZone: "Europe/Berlin" }, [fresh]);

@@ -70,6 +70,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lost the keys that it owned."
           description: The node stalled, or the database responded too late. Check the CPU limit and the latency of the database.
+      - alert: HedgerowScheduleFails
+        expr: |
+          max by (namespace, job, schedule) (hedgerow_schedule_last_failure_timestamp_seconds)
+            > max by (namespace, job, schedule) (hedgerow_schedule_last_success_timestamp_seconds)
+        labels:
+          severity: warning
+        annotations:
+          summary: The last run of the schedule {{ $labels.schedule }} of {{ $labels.job }} has failed.
+          description: '"hedgerow schedules runs NAME" shows the error, and "hedgerow schedules run NAME" runs the job again.'
+      - alert: HedgerowTaskFails
+        expr: sum by (namespace, job, kind) (increase(hedgerow_task_failures_total[15m])) > 3
+        labels:
+          severity: warning
+        annotations:
+          summary: A task of the {{ $labels.kind }} in {{ $labels.job }} keeps failing.
+          description: A function of whileLeader or whileOwner throws. The pod's log has the error, in the lines "task failed".
       - alert: HedgerowSpillNearlyFull
         expr: |
           sum by (namespace, job, medium) (hedgerow_spill_used_bytes)

@@ -40,6 +40,22 @@ tests:
         }
       - { series: 'hedgerow_shard_sessions_lost_total{job="h", instance="a"}', values: "2x61" }
       - {
+          series: 'hedgerow_schedule_last_failure_timestamp_seconds{job="h", instance="a", schedule="report"}',
+          values: "200x61",
+        }
+      - {
+          series: 'hedgerow_schedule_last_success_timestamp_seconds{job="h", instance="a", schedule="report"}',
+          values: "100x61",
+        }
+      - {
+          series: 'hedgerow_schedule_last_success_timestamp_seconds{job="h", instance="b", schedule="report"}',
+          values: "300x61",
+        }
+      - {
+          series: 'hedgerow_task_failures_total{job="h", instance="a", kind="leader"}',
+          values: "0x55 1x5",
+        }
+      - {
           series: 'hedgerow_spill_used_bytes{job="h", instance="a", medium="disk"}',
           values: "80x61",
         }
@@ -92,6 +108,18 @@ tests:
         }
       - { series: 'hedgerow_shard_sessions_lost_total{job="h", instance="a"}', values: "0x55 1x5" }
       - {
+          series: 'hedgerow_schedule_last_failure_timestamp_seconds{job="h", instance="a", schedule="report"}',
+          values: "0x55 200x5",
+        }
+      - {
+          series: 'hedgerow_schedule_last_success_timestamp_seconds{job="h", instance="a", schedule="report"}',
+          values: "0x61",
+        }
+      - {
+          series: 'hedgerow_task_failures_total{job="h", instance="a", kind="leader"}',
+          values: "0+1x61",
+        }
+      - {
           series: 'hedgerow_spill_used_bytes{job="h", instance="a", medium="disk"}',
           values: "95x61",
         }
@@ -120,3 +148,5 @@ tests:
           - { labels: '{alertname="HedgerowNodeStalls", job="h"}', value: 1 }
           - { labels: '{alertname="HedgerowShardSessionsLost", job="h"}', value: 1 }
           - { labels: '{alertname="HedgerowSpillNearlyFull", job="h"}', value: 1 }
+          - { labels: '{alertname="HedgerowScheduleFails", job="h"}', value: 1 }
+          - { labels: '{alertname="HedgerowTaskFails", job="h"}', value: 1 }

@@ -57,8 +57,9 @@ export class Hedgerow implements api.HedgerowNode {
     try {
       const checked = checkOptions(options);
       const settings = { ...checked, isDefaultStore: options.store === undefined };
-      const logger = startLog(settings, options.logger && passwords.maskLogger(checked.logger));
-      return await startNode({ ...checked, logger }, call, (parts) => new Hedgerow(parts));
+      const logger = startLog(settings, passwords.maskLogger(checked.logger));
+      const isQuiet = options.logger === undefined;
+      return await startNode({ ...checked, logger, isQuiet }, call, (parts) => new Hedgerow(parts));
     } catch (error) {
       throw passwords.maskError(error);
     }

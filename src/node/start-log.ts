@@ -1,5 +1,4 @@
-import { oneLine } from "../observe/format.ts";
-import { type Logger, silentLogger } from "../observe/logger.ts";
+import type { Logger } from "../observe/logger.ts";
 import { environmentVariable } from "../runtime/system.ts";
 import { findAdapter, SHARED_FORMS, shownStore } from "../store/open.ts";
 
@@ -18,14 +17,12 @@ interface StartSettings {
  * Returns the logger of a node, whose first line names the store. The line is written with the next one, so a start that
  * is refused at once prints only its error.
  *
- * Also warns of valid settings that put a node into another cluster than the user probably meant. Without a logger these
- * warnings go to stderr, since nothing else shows the mistake.
+ * Also warns of valid settings that put a node into another cluster than the user probably meant.
  */
-export function startLog(settings: StartSettings, given: Logger | undefined): Logger {
+export function startLog(settings: StartSettings, given: Logger): Logger {
   const store = (findAdapter(settings.store)?.absolute ?? shownStore)(settings.store);
-  const logger = given && withFirstLine(given, () => given.info("starting", { store }));
-  const warn = (message: string) =>
-    logger === undefined ? console.warn(`hedgerow: ${oneLine(message)}`) : logger.warn(message);
+  const logger = withFirstLine(given, () => given.info("starting", { store }));
+  const warn = (message: string) => logger.warn(message);
 
   if (settings.isDefaultStore && environmentVariable("KUBERNETES_SERVICE_HOST") !== null) {
     const fix = `set the store to ${SHARED_FORMS}, or to sqlite:PATH for a single pod`;
@@ -36,7 +33,7 @@ export function startLog(settings: StartSettings, given: Logger | undefined): Lo
   if (hasQuotes(lockName)) warn(`the lock name ${lockName} includes its quotes, ${split}`);
   if (hasQuotes(label)) warn(`the label ${label} includes its quotes, ${split}`);
   if (hasQuotes(name)) warn(`the node's name ${name} includes its quotes: remove them`);
-  return logger ?? silentLogger;
+  return logger;
 }
 
 function withFirstLine(logger: Logger, writeFirstLine: () => void): Logger {

@@ -41,6 +41,11 @@ export interface NodeParts {
   readonly opened: AsyncDisposableStack;
 }
 
+interface StartOptions extends CheckedOptions {
+  /** Whether to leave out advice on settings that work, since a healthy start prints nothing. Default false. */
+  readonly isQuiet?: boolean;
+}
+
 declare const HEDGEROW_UNPROTECTED: boolean | undefined;
 /** false only in the tests' control binary: see scripts/build.ts. */
 const PROTECTIONS = !(typeof HEDGEROW_UNPROTECTED !== "undefined" && HEDGEROW_UNPROTECTED);
@@ -50,7 +55,7 @@ const PROTECTIONS = !(typeof HEDGEROW_UNPROTECTED !== "undefined" && HEDGEROW_UN
  * `Hedgerow.start`.
  */
 export async function startNode<N extends { stop(): Promise<void> }>(
-  checked: CheckedOptions,
+  checked: StartOptions,
   call: CallOptions,
   make: (parts: NodeParts) => N,
   isolation?: Isolation,
@@ -67,7 +72,7 @@ export async function startNode<N extends { stop(): Promise<void> }>(
   const { address } = peerAddress;
   const incarnation = Math.floor(runtime.clock.wallMicros() / 1e3);
   await checkSpillDir(checked.spillDir);
-  await warnOfMemory(checked.spill, logger);
+  if (!checked.isQuiet) await warnOfMemory(checked.spill, logger);
   const known = { ...checked, address, incarnation, runtime, signal };
   const tracer = await openTracer({ ...known, instance: address }, opening);
   const counts = new NodeCounts(runtime.clock, tracer);
@@ -140,7 +145,7 @@ export async function startNode<N extends { stop(): Promise<void> }>(
     outsideTraces(() => nodeRoute.start());
   }
   if (!PROTECTIONS) logger.error("control binary: fence and deadline checks are off");
-  if (checked.tls === "none" && network === undefined)
+  if (checked.tls === "none" && network === undefined && !checked.isQuiet)
     logger.warn("peers speak plain text: use --tls none only in a network that you trust");
   await starting.race(outsideTraces(() => core.start()));
   logger.info("started", { address, name: config.name, label: config.label });

@@ -18,7 +18,11 @@ export interface LogLine {
 /** One line without its line end: `2025-01-02T03:04:05.123Z INFO  joined  leader=10.0.0.1:8080`. */
 export function formatPretty({ timeMs, level, message, fields }: LogLine): string {
   const time = new Date(timeMs).toISOString();
-  const head = `${time} ${level.toUpperCase().padEnd(5)} ${oneLine(message)}`;
+  return `${time} ${level.toUpperCase().padEnd(5)} ${withFields(message, fields)}`;
+}
+
+function withFields(message: string, fields: LogFields): string {
+  const head = oneLine(message);
   const texts = Object.entries(fields)
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `${name}=${quoted(String(value))}`);
@@ -95,6 +99,14 @@ export function createLogger({ clock, level: least, format, write }: LoggerOptio
     error: logAt("error"),
   };
 }
+
+/** The library's default logger: warnings and errors on stderr, as `hedgerow: task failed  task=whileLeader`. */
+export const stderrLogger: Logger = {
+  debug() {},
+  info() {},
+  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
+  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`),
+};
 
 /** A text output, such as stderr. */
 export interface TextOutput {

@@ -9,7 +9,7 @@ export interface Logger {
   error(message: string, fields?: LogFields): void;
 }
 
-/** Logs nothing: the library's default. */
+/** Logs nothing, not even errors. */
 export const silentLogger: Logger = {
   debug() {},
   info() {},

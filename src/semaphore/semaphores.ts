@@ -248,7 +248,7 @@ export class Semaphores {
   #onLost(local: LocalPermit): void {
     const { runtime, timing, logger, shutdown } = this.#options;
     const { semaphore, owner } = local.request;
-    logger.warn("permit lost", { semaphore, owner });
+    if (!this.#closing.signal.aborted) logger.warn("permit lost", { semaphore, owner });
     const forget = () => {
       if (local.leaving === null) this.#permits.delete(local);
     };

@@ -134,7 +134,7 @@ interface Logger {
     warn(message: string, fields?: LogFields): void;
     error(message: string, fields?: LogFields): void;
 }
-/** Logs nothing: the library's default. */
+/** Logs nothing, not even errors. */
 declare const silentLogger: Logger;
 
 type ListOptions = KeysOptions;
@@ -1636,6 +1636,7 @@ interface HedgerowOptions {
      * program's own OpenTelemetry SDK, or else the URL in OTEL_EXPORTER_OTLP_ENDPOINT. Without any, nothing is traced.
      */
     readonly otlpEndpoint?: string | undefined;
+    /** Gets all log lines; `silentLogger` drops them. Default: warnings and errors go to stderr. */
     readonly logger?: Logger | undefined;
     /** Handles messages of `send` while this node leads. */
     readonly onSend?: MessageHandler | undefined;

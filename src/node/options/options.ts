@@ -4,7 +4,8 @@ import en from "zod/v4/locales/en.js";
 import { messageOf, usageError } from "../../errors.ts";
 import type { Retention } from "../../log/options.ts";
 import { GOSSIP_PROFILES, type GossipTiming } from "../../members/timing.ts";
-import { type Logger, silentLogger } from "../../observe/logger.ts";
+import { stderrLogger } from "../../observe/format.ts";
+import type { Logger } from "../../observe/logger.ts";
 import type { KeyHandler } from "../../owners/key-messages.ts";
 import { checkShards, type PlacementName, type Sharding } from "../../owners/sharding.ts";
 import { type MemoryNetwork, ProcessNetwork } from "../../peers/memory-network.ts";
@@ -173,6 +174,7 @@ export interface HedgerowOptions {
    * program's own OpenTelemetry SDK, or else the URL in OTEL_EXPORTER_OTLP_ENDPOINT. Without any, nothing is traced.
    */
   readonly otlpEndpoint?: string | undefined;
+  /** Gets all log lines; `silentLogger` drops them. Default: warnings and errors go to stderr. */
   readonly logger?: Logger | undefined;
   /** Handles messages of `send` while this node leads. */
   readonly onSend?: MessageHandler | undefined;
@@ -376,7 +378,7 @@ const schema = z.strictObject({
   route: z.optional(routeSchema),
   sharder: z.optional(sharderSchema),
   tls: z.optional(tlsSchema),
-  logger: z._default(loggerSchema, silentLogger),
+  logger: z._default(loggerSchema, stderrLogger),
   onSend: handler<"onSend">(),
   onBroadcast: handler<"onBroadcast">(),
   onKey: handler<"onKey">(),

@@ -295,7 +295,8 @@ export class PermitAllocator {
   }
 
   #warn(why: string, revoked: readonly Permit[]): void {
-    for (const { owner, holder } of revoked) {
+    for (const { owner, holder, grant } of revoked) {
+      if (this.term.isReleased(grant)) continue; // released before this term had read the permit
       this.options.logger.warn("permit revoked", { semaphore: this.name, owner, holder, why });
     }
   }

@@ -15,10 +15,30 @@ type MethodExamples = {
   status: Methods["status"];
   /**
    * @example
-   * const { id } = await client.put({ key: "greeting", value: "hello" });
-   * await client.put({ key: "greeting", value: "hello again", ifVersion: id });
+   * const { version } = await client.put({ key: "greeting", value: "hello" });
+   * await client.put({ key: "greeting", value: "hello again", ifVersion: version });
    */
   put: Methods["put"];
+  /**
+   * @example
+   * await client.transact({
+   *   conditions: [{ key: "sessions/7", version: "" }],
+   *   puts: [{ key: "sessions/7", value: "open", ttl: { seconds: 30n } }],
+   *   deletes: ["invitations/7"],
+   * });
+   */
+  transact: Methods["transact"];
+  /**
+   * @example
+   * await client.delete({ target: { case: "key", value: "greeting" } });
+   * const { count } = await client.delete({ target: { case: "prefix", value: "sessions/" } });
+   */
+  delete: Methods["delete"];
+  /**
+   * @example
+   * const { count } = await client.purge({ target: { case: "prefix", value: "customers/7/" } });
+   */
+  purge: Methods["purge"];
   /**
    * @example
    * const { entries } = await client.get({ key: "greeting", limit: 10n });
@@ -29,6 +49,11 @@ type MethodExamples = {
    * const { keys, nextPageToken } = await client.keys({ prefix: "orders/" });
    */
   keys: Methods["keys"];
+  /**
+   * @example
+   * const { entries, cursor, nextPageToken } = await client.list({ prefix: "flags/" });
+   */
+  list: Methods["list"];
   /**
    * @example
    * const reply = await client.send({ data: new TextEncoder().encode("hello") });
@@ -76,6 +101,13 @@ type MethodExamples = {
    * for await (const { entry } of client.watchLog({ key: "settings", fromId: "" })) console.log(entry?.value);
    */
   watchLog: Methods["watchLog"];
+  /**
+   * @example
+   * for await (const { entries } of client.watchPrefix({ prefix: "flags/" })) {
+   *   for (const { key, value, deleted } of entries) console.log(key, deleted ? "is gone" : value);
+   * }
+   */
+  watchPrefix: Methods["watchPrefix"];
   /**
    * @example
    * for await (const { token } of client.holdLock({ name: "nightly", wait: { seconds: 5n } })) {

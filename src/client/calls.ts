@@ -1,5 +1,4 @@
 import {
-  clone,
   create,
   type DescMessage,
   type DescMethodStreaming,
@@ -17,7 +16,6 @@ import {
   AcquireSemaphoreRequestSchema,
   GetRequestSchema,
   HedgerowService,
-  PutRequestSchema,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkAcknowledgement } from "../rpc/acknowledgement.ts";
 import { CallLimiter } from "../flow/call-limiter.ts";
@@ -25,9 +23,17 @@ import { MAX_STREAM_TIMEOUT_MS } from "../rpc/limits.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../runtime/runtime.ts";
 import { connectionTo, failureOf } from "./connection.ts";
+import { fillVersions } from "./fill-versions.ts";
 import type { CheckedClientOptions } from "./options.ts";
 import { needsPages, wholeHistory } from "./pages.ts";
-import { finalError, type Idempotency, idempotencyOf, isVague, mayRepeat } from "./retry.ts";
+import {
+  finalError,
+  type Idempotency,
+  idempotencyOf,
+  isVague,
+  lacksId,
+  mayRepeat,
+} from "./retry.ts";
 
 /** Pauses between attempts, in milliseconds: doubled from the first to the longest. */
 const PAUSE = { first: 50, longest: 1_000 };
@@ -46,8 +52,12 @@ const LOCATE_TIMEOUT_MS = 1_000;
  */
 const LIMITED: ReadonlySet<DescMethodUnary> = new Set([
   HedgerowService.method.put,
+  HedgerowService.method.transact,
+  HedgerowService.method.delete,
+  HedgerowService.method.purge,
   HedgerowService.method.get,
   HedgerowService.method.keys,
+  HedgerowService.method.list,
   HedgerowService.method.send,
   HedgerowService.method.sendToOwner,
 ]);
@@ -77,7 +87,7 @@ export class Calls {
     given: MessageInitShape<I>,
     options: CallOptions,
   ): Promise<MessageShape<O>> {
-    const request = this.#withId(method.input, create(method.input, given));
+    const request = this.#withId(method, create(method.input, given));
     return this.#call(method, options, (ask) => ask(request));
   }
 
@@ -135,6 +145,7 @@ export class Calls {
       const opened = await this.#attempts(idempotency, operation, open, retries);
       options.onHeader?.(opened.header);
       for (let next = opened.first; !next.done; next = await opened.messages.next()) {
+        fillVersions(next.value);
         yield next.value;
       }
       options.onTrailer?.(opened.trailer);
@@ -161,6 +172,7 @@ export class Calls {
       // The node is about to stop: a call that comes too late would fail, and perhaps not be safe to repeat.
       if (answer.header.get("connection") === "close") this.#addresses.leave(url);
       checkAcknowledgement(answer.message);
+      fillVersions(answer.message);
       return answer;
     };
     const retries = this.#retriesOf(operation);
@@ -264,13 +276,9 @@ export class Calls {
     return new Operation(this.runtime.clock, what, { timeoutMs, signal }, defaultMs);
   }
 
-  /** Adds an id to a put, which makes the put safe to retry. */
-  #withId<I extends DescMessage>(schema: I, request: MessageShape<I>): MessageShape<I> {
-    if (!isMessage(request, PutRequestSchema) || request.id !== "" || request.noAppend) {
-      return request;
-    }
-    const named = clone(schema, request);
-    return Object.assign(named, { id: this.runtime.random.id() });
+  /** Adds an id to a write, which makes the write safe to retry. */
+  #withId<T extends Message>(method: DescMethodUnary, request: T): T {
+    return lacksId(method, request) ? { ...request, id: this.runtime.random.id() } : request;
   }
 }
 

@@ -7,6 +7,7 @@ import { webRuntime } from "../runtime/web.ts";
 import type { HedgerowClient } from "./api.ts";
 import { Calls } from "./calls.ts";
 import { watchLog } from "./watch-log.ts";
+import { watchPrefix } from "./watch-prefix.ts";
 import { checkClientOptions, type ClientOptions } from "./options.ts";
 
 export type { HedgerowClient };
@@ -32,6 +33,8 @@ function functionOf(calls: Calls, clock: Clock, method: DescMethod) {
   return (request: any, options: CallOptions = {}) => {
     if (method === HedgerowService.method.get) return calls.get(request, options);
     if (method === HedgerowService.method.watchLog) return watchLog(calls, clock, request, options);
+    if (method === HedgerowService.method.watchPrefix)
+      return watchPrefix(calls, clock, request, options);
     switch (method.methodKind) {
       case "unary":
         return calls.unary(method as never, request, options);

@@ -1,7 +1,7 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { ConnectError } from "@connectrpc/connect";
 import { HedgerowError, mayHaveTakenEffect } from "../errors.ts";
-import { HedgerowService, type PutRequest } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 
 /**
  * Effect of repeating a call. "none": the call only reads. "same": the result is that of one call. "twice": the call
@@ -11,12 +11,19 @@ export type Idempotency = "none" | "same" | "twice";
 
 type Method = keyof typeof HedgerowService.method;
 
-const IDEMPOTENCY: Readonly<Record<Exclude<Method, "put">, Idempotency>> = {
+/** "by id": "same" if the request has an id, since the database inserts a version with an id only once. */
+const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   status: "none",
+  put: "by id",
+  transact: "by id",
+  delete: "by id",
+  purge: "by id",
   get: "none",
   keys: "none",
+  list: "none",
   owner: "none",
   watchLog: "none",
+  watchPrefix: "none",
   watchMembers: "none",
   spillRead: "none",
   spillStats: "none",
@@ -49,9 +56,28 @@ const IDEMPOTENCY: Readonly<Record<Exclude<Method, "put">, Idempotency>> = {
 /** `request` must be a request of `method`. */
 export function idempotencyOf({ parent, localName }: DescMethod, request: unknown): Idempotency {
   if (parent !== HedgerowService) return "twice";
-  if (localName !== "put") return IDEMPOTENCY[localName as Exclude<Method, "put">];
-  const { noAppend, id } = request as PutRequest;
-  return !noAppend && id !== "" ? "same" : "twice"; // an entry with an id is inserted only once
+  const idempotency = IDEMPOTENCY[localName as Method];
+  if (idempotency !== "by id") return idempotency;
+  const write = request as WriteRequest;
+  return allowsId(write) && write.id !== "" ? "same" : "twice";
+}
+
+/** Whether the request is a write that has no id, and is safe to repeat with one. */
+export function lacksId({ parent, localName }: DescMethod, request: unknown): boolean {
+  if (parent !== HedgerowService || IDEMPOTENCY[localName as Method] !== "by id") return false;
+  const write = request as WriteRequest;
+  return allowsId(write) && write.id === "";
+}
+
+/** The fields that Put, Transact, Delete and Purge have for their id. */
+interface WriteRequest {
+  readonly id: string;
+  readonly noAppend?: boolean;
+  readonly target?: { readonly case: string | undefined };
+}
+
+function allowsId({ noAppend, target }: WriteRequest): boolean {
+  return noAppend !== true && target?.case !== "prefix";
 }
 
 /** Whether the client may retry a failed call: nothing was done, or a repetition changes nothing. */

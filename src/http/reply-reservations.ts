@@ -1,12 +1,12 @@
 import { HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
-import type { GetRequest } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { GetRequest, ListRequest } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { PeerRoute } from "../rpc/port.ts";
 import { ReplyReservation, type UnsentReplies } from "../rpc/unsent-replies.ts";
 import type { IdleControl } from "../rpc/server.ts";
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../store/limits.ts";
 import { MAX_API_BYTES } from "./limits.ts";
 
-const { get, send, sendToOwner } = HedgerowService.method;
+const { get, list, send, sendToOwner } = HedgerowService.method;
 /** Seconds without data after which a closing connection is ended. */
 const QUIET_SECONDS = 1;
 /** Maximum bytes of an entry with its id, timestamp and leader. */
@@ -21,12 +21,12 @@ export function maxReplyBytesFor(limit: bigint | number): number {
 
 /** Reserves memory for large replies before their calls begin. */
 export function withReservation(route: PeerRoute): PeerRoute {
-  if (route.method === get) {
+  if (route.method === get || route.method === list) {
     return {
       ...route,
       async handle(request, call) {
         const { signal, timeoutMs, roomWithinMs = 0.9 * timeoutMs } = call;
-        const { limit, pageToken } = request as GetRequest;
+        const { limit, pageToken } = request as GetRequest | ListRequest;
         const bytes = pageToken === undefined ? maxReplyBytesFor(limit) : MOST_ENTRY_BYTES;
         await call.reply?.reserve(bytes, { signal, timeoutMs: roomWithinMs });
         return await route.handle(request, call);

@@ -6,6 +6,8 @@ const FIELDS: Readonly<Record<string, string>> = {
   "hedgerow.v1.AppendResponse": "timestamp",
   "hedgerow.v1.AcquirePermitResponse": "outcome",
   "hedgerow.v1.PutResponse": "timestamp",
+  "hedgerow.v1.TransactResponse": "timestamp",
+  "hedgerow.v1.ListResponse": "cursor",
   "hedgerow.v1.AcquireSemaphoreResponse": "owner",
   "hedgerow.v1.StatusResponse": "node",
 };

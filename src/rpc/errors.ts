@@ -95,11 +95,12 @@ export function abortCause(error: unknown, signal: AbortSignal): unknown {
 
 /** Uses Connect's code, and adds a detail with the rest of the HedgerowError. */
 export function toConnectError(error: HedgerowError): ConnectError {
-  const { code, message, leader, retryDelayMs, current, lost } = error;
+  const { code, message, leader, retryDelayMs, current, key = "", lost } = error;
   const detail = {
     ...(current !== undefined && { current }),
     ...(lost !== undefined && { lost: lostToWire(lost) }),
     code,
+    key,
     leader: leader?.address ?? "",
     token: BigInt(leader?.token ?? 0),
     released: leader?.released ?? false,
@@ -135,6 +136,7 @@ function detailOf(error: ConnectError): HedgerowError | null {
       leader: hintFromWire(hint) ?? undefined,
       retryDelayMs: retryDelayFromWire(detail.retryDelayMs),
       current: detail.current,
+      ...(detail.key !== "" && { key: detail.key }),
       ...(detail.lost && { lost: lostFromWire(detail.lost) }),
     });
   }

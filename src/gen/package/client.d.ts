@@ -399,8 +399,8 @@ type PutRequest = Message<"hedgerow.v1.PutRequest"> & {
      */
     id: string;
     /**
-     * Id that the key's newest version must have. Empty: the key must have no version. Unset: any newest version. If the
-     * condition is not met, the call fails with `conflict`, and `ErrorDetail.current` is the id of the newest version.
+     * The `version` that the key's newest entry must have. Empty: the key must be absent or deleted. Unset: no condition.
+     * If the condition is not met, the call fails with `conflict`, and `ErrorDetail.current` is the newest version.
      *
      * If a version with the same `id` and `value` exists already, the call succeeds without this check, since it repeats
      * an earlier call.
@@ -461,12 +461,323 @@ type PutResponse = Message<"hedgerow.v1.PutResponse"> & {
      * @generated from field: google.protobuf.Timestamp timestamp = 2;
      */
     timestamp?: Timestamp | undefined;
+    /**
+     * The new version, as in Entry.
+     *
+     * @generated from field: string version = 3;
+     */
+    version: string;
 };
 /**
  * Describes the message hedgerow.v1.PutResponse.
  * Use `create(PutResponseSchema)` to create a new message.
  */
 declare const PutResponseSchema: GenMessage<PutResponse>;
+/**
+ * @generated from message hedgerow.v1.TransactRequest
+ */
+type TransactRequest = Message<"hedgerow.v1.TransactRequest"> & {
+    /**
+     * Conditions that must all hold, at most one for each key. If the transaction's `id` exists with the same values, the
+     * call succeeds without this check, since it repeats an earlier call.
+     *
+     * @generated from field: repeated hedgerow.v1.KeyCondition conditions = 1;
+     */
+    conditions: KeyCondition[];
+    /**
+     * New values. `puts` and `deletes` together need at least one key, and may name each key once.
+     *
+     * @generated from field: repeated hedgerow.v1.KeyPut puts = 2;
+     */
+    puts: KeyPut[];
+    /**
+     * Keys to delete.
+     *
+     * @generated from field: repeated string deletes = 3;
+     */
+    deletes: string[];
+    /**
+     * Your id for all new versions, as in PutRequest.
+     *
+     * @generated from field: string id = 4;
+     */
+    id: string;
+    /**
+     * Writes only if the lock has this token, as in PutRequest. The lock also owns the `ephemeral` keys.
+     *
+     * @generated from field: hedgerow.v1.Fence fence = 5;
+     */
+    fence?: Fence | undefined;
+    /**
+     * As in PutRequest.
+     *
+     * @generated from field: bool direct_write = 6;
+     */
+    directWrite: boolean;
+    /**
+     * As in PutRequest. Only for one put, with no `deletes` and no condition on another key.
+     *
+     * @generated from field: bool no_append = 7;
+     */
+    noAppend: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.TransactRequest.
+ * Use `create(TransactRequestSchema)` to create a new message.
+ */
+declare const TransactRequestSchema: GenMessage<TransactRequest>;
+/**
+ * @generated from message hedgerow.v1.KeyCondition
+ */
+type KeyCondition = Message<"hedgerow.v1.KeyCondition"> & {
+    /**
+     * @generated from field: string key = 1;
+     */
+    key: string;
+    /**
+     * The `version` that the key's newest entry must have. Empty: the key must be absent or deleted.
+     *
+     * @generated from field: string version = 2;
+     */
+    version: string;
+};
+/**
+ * Describes the message hedgerow.v1.KeyCondition.
+ * Use `create(KeyConditionSchema)` to create a new message.
+ */
+declare const KeyConditionSchema: GenMessage<KeyCondition>;
+/**
+ * @generated from message hedgerow.v1.KeyPut
+ */
+type KeyPut = Message<"hedgerow.v1.KeyPut"> & {
+    /**
+     * As in PutRequest.
+     *
+     * @generated from field: string key = 1;
+     */
+    key: string;
+    /**
+     * Maximum 2 MiB.
+     *
+     * @generated from field: string value = 2;
+     */
+    value: string;
+    /**
+     * Time after which the key is purged, 1 second to 3,650 days. A later put replaces the time, or ends it if it has
+     * none. Unset: the key stays.
+     *
+     * @generated from field: google.protobuf.Duration ttl = 3;
+     */
+    ttl?: Duration | undefined;
+    /**
+     * Purges the key when the lock in `TransactRequest.fence` is released or lost. Excludes `ttl`.
+     *
+     * Without a fence the key belongs to the called node, not to you. It then outlives your process, and is purged when
+     * that node stops or loses its lease. To tie a key to your process, hold a lock and name it in `fence`.
+     *
+     * @generated from field: bool ephemeral = 4;
+     */
+    ephemeral: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.KeyPut.
+ * Use `create(KeyPutSchema)` to create a new message.
+ */
+declare const KeyPutSchema: GenMessage<KeyPut>;
+/**
+ * @generated from message hedgerow.v1.TransactResponse
+ */
+type TransactResponse = Message<"hedgerow.v1.TransactResponse"> & {
+    /**
+     * Id of all new versions. `-` after `no_append`.
+     *
+     * @generated from field: string id = 1;
+     */
+    id: string;
+    /**
+     * Time of the commit, exact to the microsecond.
+     *
+     * @generated from field: google.protobuf.Timestamp timestamp = 2;
+     */
+    timestamp?: Timestamp | undefined;
+    /**
+     * The new version of each written key, as in Entry.
+     *
+     * @generated from field: string version = 3;
+     */
+    version: string;
+};
+/**
+ * Describes the message hedgerow.v1.TransactResponse.
+ * Use `create(TransactResponseSchema)` to create a new message.
+ */
+declare const TransactResponseSchema: GenMessage<TransactResponse>;
+/**
+ * @generated from message hedgerow.v1.DeleteRequest
+ */
+type DeleteRequest = Message<"hedgerow.v1.DeleteRequest"> & {
+    /**
+     * Required.
+     *
+     * @generated from oneof hedgerow.v1.DeleteRequest.target
+     */
+    target: {
+        /**
+         * @generated from field: string key = 1;
+         */
+        value: string;
+        case: "key";
+    } | {
+        /**
+         * All keys that begin with this prefix, which must not be empty. Excludes `id` and `if_version`.
+         *
+         * @generated from field: string prefix = 2;
+         */
+        value: string;
+        case: "prefix";
+    } | {
+        case: undefined;
+        value?: undefined;
+    };
+    /**
+     * Your id for the deletion, as in PutRequest. A repeated call with the same id does not delete a newer value.
+     *
+     * @generated from field: string id = 3;
+     */
+    id: string;
+    /**
+     * As in PutRequest.
+     *
+     * @generated from field: optional string if_version = 4;
+     */
+    ifVersion?: string | undefined;
+    /**
+     * As in PutRequest.
+     *
+     * @generated from field: hedgerow.v1.Fence fence = 5;
+     */
+    fence?: Fence | undefined;
+    /**
+     * As in PutRequest.
+     *
+     * @generated from field: bool direct_write = 6;
+     */
+    directWrite: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.DeleteRequest.
+ * Use `create(DeleteRequestSchema)` to create a new message.
+ */
+declare const DeleteRequestSchema: GenMessage<DeleteRequest>;
+/**
+ * @generated from message hedgerow.v1.DeleteResponse
+ */
+type DeleteResponse = Message<"hedgerow.v1.DeleteResponse"> & {
+    /**
+     * Id of the deletion. Empty for a prefix.
+     *
+     * @generated from field: string id = 1;
+     */
+    id: string;
+    /**
+     * Time of the commit, exact to the microsecond. Absent for a prefix.
+     *
+     * @generated from field: google.protobuf.Timestamp timestamp = 2;
+     */
+    timestamp?: Timestamp | undefined;
+    /**
+     * Version of the deletion, as in Entry. Empty for a prefix.
+     *
+     * @generated from field: string version = 3;
+     */
+    version: string;
+    /**
+     * Number of keys that this call deleted by prefix. Absent for a key.
+     *
+     * @generated from field: optional uint32 count = 4;
+     */
+    count?: number | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.DeleteResponse.
+ * Use `create(DeleteResponseSchema)` to create a new message.
+ */
+declare const DeleteResponseSchema: GenMessage<DeleteResponse>;
+/**
+ * The fields are those of DeleteRequest.
+ *
+ * @generated from message hedgerow.v1.PurgeRequest
+ */
+type PurgeRequest = Message<"hedgerow.v1.PurgeRequest"> & {
+    /**
+     * @generated from oneof hedgerow.v1.PurgeRequest.target
+     */
+    target: {
+        /**
+         * @generated from field: string key = 1;
+         */
+        value: string;
+        case: "key";
+    } | {
+        /**
+         * @generated from field: string prefix = 2;
+         */
+        value: string;
+        case: "prefix";
+    } | {
+        case: undefined;
+        value?: undefined;
+    };
+    /**
+     * @generated from field: string id = 3;
+     */
+    id: string;
+    /**
+     * @generated from field: optional string if_version = 4;
+     */
+    ifVersion?: string | undefined;
+    /**
+     * @generated from field: hedgerow.v1.Fence fence = 5;
+     */
+    fence?: Fence | undefined;
+    /**
+     * @generated from field: bool direct_write = 6;
+     */
+    directWrite: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.PurgeRequest.
+ * Use `create(PurgeRequestSchema)` to create a new message.
+ */
+declare const PurgeRequestSchema: GenMessage<PurgeRequest>;
+/**
+ * The fields are those of DeleteResponse. `count` includes deleted keys that still had a history.
+ *
+ * @generated from message hedgerow.v1.PurgeResponse
+ */
+type PurgeResponse = Message<"hedgerow.v1.PurgeResponse"> & {
+    /**
+     * @generated from field: string id = 1;
+     */
+    id: string;
+    /**
+     * @generated from field: google.protobuf.Timestamp timestamp = 2;
+     */
+    timestamp?: Timestamp | undefined;
+    /**
+     * @generated from field: string version = 3;
+     */
+    version: string;
+    /**
+     * @generated from field: optional uint32 count = 4;
+     */
+    count?: number | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.PurgeResponse.
+ * Use `create(PurgeResponseSchema)` to create a new message.
+ */
+declare const PurgeResponseSchema: GenMessage<PurgeResponse>;
 /**
  * @generated from message hedgerow.v1.GetRequest
  */
@@ -476,8 +787,8 @@ type GetRequest = Message<"hedgerow.v1.GetRequest"> & {
      */
     key: string;
     /**
-     * 0: the newest version. N > 0: the newest N versions. -1: all versions. -2: the oldest version. Any other value: the
-     * newest version.
+     * 0: the newest version, or none if the key is deleted. N > 0: the newest N versions. -1: all versions. -2: the oldest
+     * version. Any other value: as 0. With N and -1, deletions count as versions and have `deleted`.
      *
      * @generated from field: int64 limit = 2;
      */
@@ -552,12 +863,93 @@ type Entry = Message<"hedgerow.v1.Entry"> & {
      * @generated from field: string leader = 5;
      */
     leader: string;
+    /**
+     * The text for conditions such as `if_version`. It differs for each write of a key, also with `no_append`. Nodes of
+     * earlier releases leave it empty: use `id` then.
+     *
+     * @generated from field: string version = 6;
+     */
+    version: string;
+    /**
+     * Whether this version says that the key was deleted or purged, or has expired. The value is then empty.
+     *
+     * @generated from field: bool deleted = 7;
+     */
+    deleted: boolean;
+    /**
+     * Time from `timestamp` until the key expires. Absent if the version has no ttl.
+     *
+     * @generated from field: google.protobuf.Duration ttl = 8;
+     */
+    ttl?: Duration | undefined;
+    /**
+     * Whether the key ends with its lock or node.
+     *
+     * @generated from field: bool ephemeral = 9;
+     */
+    ephemeral: boolean;
 };
 /**
  * Describes the message hedgerow.v1.Entry.
  * Use `create(EntrySchema)` to create a new message.
  */
 declare const EntrySchema: GenMessage<Entry>;
+/**
+ * @generated from message hedgerow.v1.ListRequest
+ */
+type ListRequest = Message<"hedgerow.v1.ListRequest"> & {
+    /**
+     * Returns only keys that begin with this prefix. Empty: all keys.
+     *
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * Maximum entries in the response, 1 to 1,000. 0: 1,000.
+     *
+     * @generated from field: uint32 limit = 2;
+     */
+    limit: number;
+    /**
+     * Empty for the first page. Then `next_page_token` of the last response, with the same `prefix`.
+     *
+     * @generated from field: string page_token = 3;
+     */
+    pageToken: string;
+};
+/**
+ * Describes the message hedgerow.v1.ListRequest.
+ * Use `create(ListRequestSchema)` to create a new message.
+ */
+declare const ListRequestSchema: GenMessage<ListRequest>;
+/**
+ * @generated from message hedgerow.v1.ListResponse
+ */
+type ListResponse = Message<"hedgerow.v1.ListResponse"> & {
+    /**
+     * One version of each key, in the database's own order. Any page may have fewer entries than `limit`, or none.
+     *
+     * @generated from field: repeated hedgerow.v1.Entry entries = 1;
+     */
+    entries: Entry[];
+    /**
+     * The moment that all pages show. WatchPrefix with this cursor sends all later changes.
+     *
+     * @generated from field: string cursor = 2;
+     */
+    cursor: string;
+    /**
+     * Token for the next page. Empty after the last page.
+     *
+     * @generated from field: string next_page_token = 3;
+     */
+    nextPageToken: string;
+};
+/**
+ * Describes the message hedgerow.v1.ListResponse.
+ * Use `create(ListResponseSchema)` to create a new message.
+ */
+declare const ListResponseSchema: GenMessage<ListResponse>;
 /**
  * @generated from message hedgerow.v1.KeysRequest
  */
@@ -1067,6 +1459,78 @@ type WatchLogResponse = Message<"hedgerow.v1.WatchLogResponse"> & {
  * Use `create(WatchLogResponseSchema)` to create a new message.
  */
 declare const WatchLogResponseSchema: GenMessage<WatchLogResponse>;
+/**
+ * @generated from message hedgerow.v1.WatchPrefixRequest
+ */
+type WatchPrefixRequest = Message<"hedgerow.v1.WatchPrefixRequest"> & {
+    /**
+     * Sends only keys that begin with this prefix. Empty: all keys.
+     *
+     * @generated from field: string prefix = 1;
+     */
+    prefix: string;
+    /**
+     * Continues after the response or List with this cursor. Empty: first sends the keys that exist.
+     *
+     * @generated from field: string cursor = 2;
+     */
+    cursor: string;
+    /**
+     * Repeats the last response without its entries after 8 quiet seconds. Set this behind a proxy, which may end quiet
+     * streams.
+     *
+     * @generated from field: bool heartbeats = 3;
+     */
+    heartbeats: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.WatchPrefixRequest.
+ * Use `create(WatchPrefixRequestSchema)` to create a new message.
+ */
+declare const WatchPrefixRequestSchema: GenMessage<WatchPrefixRequest>;
+/**
+ * A batch of versions. It has all of a transaction's versions within the prefix, or none.
+ *
+ * @generated from message hedgerow.v1.WatchPrefixResponse
+ */
+type WatchPrefixResponse = Message<"hedgerow.v1.WatchPrefixResponse"> & {
+    /**
+     * Keys that exist, then changes in the order of their commits. May be empty. Maximum 1 MiB, or one entry.
+     *
+     * @generated from field: repeated hedgerow.v1.Entry entries = 1;
+     */
+    entries: Entry[];
+    /**
+     * Position after the last complete batch, for a new stream with the same prefix.
+     *
+     * @generated from field: string cursor = 2;
+     */
+    cursor: string;
+    /**
+     * Whether the watch has reached the end of the log. The entries so far then add up to the state of one moment.
+     *
+     * @generated from field: bool synced = 3;
+     */
+    synced: boolean;
+    /**
+     * Whether the batch exceeds 1 MiB and continues in the next response. Collect the entries until a response is not
+     * `partial`.
+     *
+     * @generated from field: bool partial = 4;
+     */
+    partial: boolean;
+    /**
+     * Present while the node cannot read the database. The stream stays open, and continues by itself.
+     *
+     * @generated from field: hedgerow.v1.StreamFailure outage = 5;
+     */
+    outage?: StreamFailure | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.WatchPrefixResponse.
+ * Use `create(WatchPrefixResponseSchema)` to create a new message.
+ */
+declare const WatchPrefixResponseSchema: GenMessage<WatchPrefixResponse>;
 /**
  * @generated from message hedgerow.v1.HoldLockRequest
  */
@@ -2299,7 +2763,7 @@ type ErrorDetail = Message<"hedgerow.v1.ErrorDetail"> & {
      */
     released: boolean;
     /**
-     * For `conflict`: id of the key's newest version. Empty if the key has no version. Absent if the `id` of the Put
+     * For `conflict`: the key's newest `version`. Empty if the key is absent or deleted. Absent if the `id` of the write
      * exists with another value.
      *
      * @generated from field: optional string current = 6;
@@ -2311,6 +2775,12 @@ type ErrorDetail = Message<"hedgerow.v1.ErrorDetail"> & {
      * @generated from field: hedgerow.v1.LostRecords lost = 7;
      */
     lost?: LostRecords | undefined;
+    /**
+     * For `conflict`, and if the database cannot write one key: that key. Empty for other errors.
+     *
+     * @generated from field: string key = 8;
+     */
+    key: string;
 };
 /**
  * Describes the message hedgerow.v1.ErrorDetail.
@@ -2391,6 +2861,44 @@ declare const HedgerowService: GenService<{
         output: typeof PutResponseSchema;
     };
     /**
+     * Checks conditions, puts keys and deletes keys, all or nothing. Use it also for one put with `ttl` or `ephemeral`.
+     * The errors are those of Put, and `ErrorDetail.key` names the key of a `conflict`.
+     *
+     * - `too_large`: the transaction has more than 100 different keys or 4 MiB. Nothing was written. Split it.
+     * - `not_supported`: the node is of an earlier release, or the log has its first format. See docs/KEYS.md.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.Transact
+     */
+    transact: {
+        methodKind: "unary";
+        input: typeof TransactRequestSchema;
+        output: typeof TransactResponseSchema;
+    };
+    /**
+     * Deletes a key, or all keys with a prefix. A deletion is a version with `deleted`, and the history stays. Deleting
+     * an unknown key succeeds. The errors are those of Transact.
+     *
+     * A prefix is deleted in steps of 100 keys. After any error some of its keys may be deleted: repeat the call.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.Delete
+     */
+    delete: {
+        methodKind: "unary";
+        input: typeof DeleteRequestSchema;
+        output: typeof DeleteResponseSchema;
+    };
+    /**
+     * Works like Delete, and also removes the history. Reads no longer return it, and the leader erases it from the
+     * database after a minute.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.Purge
+     */
+    purge: {
+        methodKind: "unary";
+        input: typeof PurgeRequestSchema;
+        output: typeof PurgeResponseSchema;
+    };
+    /**
      * Returns versions of a key, newest first. Returns no entries for an unknown key.
      *
      * - `too_large`: the response would exceed 12 MiB. Set `page_token` to read in pages.
@@ -2403,7 +2911,7 @@ declare const HedgerowService: GenService<{
         output: typeof GetResponseSchema;
     };
     /**
-     * Lists keys by prefix, in pages. The pages may miss a key that is written while you read them.
+     * Lists keys by prefix, in pages, without deleted keys. The pages may miss a key that is written while you read them.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.Keys
      */
@@ -2411,6 +2919,19 @@ declare const HedgerowService: GenService<{
         methodKind: "unary";
         input: typeof KeysRequestSchema;
         output: typeof KeysResponseSchema;
+    };
+    /**
+     * Returns the keys with a prefix and their values, in pages of at most 1 MiB, or one entry. All pages show the moment
+     * of the first page. Any node takes the request for the next page.
+     *
+     * - `expired`: the versions of that moment may have been deleted. Start at the first page.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.List
+     */
+    list: {
+        methodKind: "unary";
+        input: typeof ListRequestSchema;
+        output: typeof ListResponseSchema;
     };
     /**
      * Sends a message to the leader's handler, and returns the handler's reply. Waits while the cluster has no leader.
@@ -2511,6 +3032,21 @@ declare const HedgerowService: GenService<{
         methodKind: "server_streaming";
         input: typeof WatchLogRequestSchema;
         output: typeof WatchLogResponseSchema;
+    };
+    /**
+     * Sends the keys with a prefix as List does, then each change in the order of the commits.
+     *
+     * If the stream breaks, drop the `partial` responses at its end, and open a new stream at any node. Set `cursor` to
+     * that of the last response. The new stream skips and repeats nothing.
+     *
+     * - `expired`: deletions after the cursor may have been erased. Drop your copy, and start again without `cursor`.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.WatchPrefix
+     */
+    watchPrefix: {
+        methodKind: "server_streaming";
+        input: typeof WatchPrefixRequestSchema;
+        output: typeof WatchPrefixResponseSchema;
     };
     /**
      * Acquires a lock, and holds it until the stream ends. The first message says that you hold the lock. End the stream
@@ -2786,10 +3322,30 @@ type MethodExamples = {
     status: Methods["status"];
     /**
      * @example
-     * const { id } = await client.put({ key: "greeting", value: "hello" });
-     * await client.put({ key: "greeting", value: "hello again", ifVersion: id });
+     * const { version } = await client.put({ key: "greeting", value: "hello" });
+     * await client.put({ key: "greeting", value: "hello again", ifVersion: version });
      */
     put: Methods["put"];
+    /**
+     * @example
+     * await client.transact({
+     *   conditions: [{ key: "sessions/7", version: "" }],
+     *   puts: [{ key: "sessions/7", value: "open", ttl: { seconds: 30n } }],
+     *   deletes: ["invitations/7"],
+     * });
+     */
+    transact: Methods["transact"];
+    /**
+     * @example
+     * await client.delete({ target: { case: "key", value: "greeting" } });
+     * const { count } = await client.delete({ target: { case: "prefix", value: "sessions/" } });
+     */
+    delete: Methods["delete"];
+    /**
+     * @example
+     * const { count } = await client.purge({ target: { case: "prefix", value: "customers/7/" } });
+     */
+    purge: Methods["purge"];
     /**
      * @example
      * const { entries } = await client.get({ key: "greeting", limit: 10n });
@@ -2800,6 +3356,11 @@ type MethodExamples = {
      * const { keys, nextPageToken } = await client.keys({ prefix: "orders/" });
      */
     keys: Methods["keys"];
+    /**
+     * @example
+     * const { entries, cursor, nextPageToken } = await client.list({ prefix: "flags/" });
+     */
+    list: Methods["list"];
     /**
      * @example
      * const reply = await client.send({ data: new TextEncoder().encode("hello") });
@@ -2847,6 +3408,13 @@ type MethodExamples = {
      * for await (const { entry } of client.watchLog({ key: "settings", fromId: "" })) console.log(entry?.value);
      */
     watchLog: Methods["watchLog"];
+    /**
+     * @example
+     * for await (const { entries } of client.watchPrefix({ prefix: "flags/" })) {
+     *   for (const { key, value, deleted } of entries) console.log(key, deleted ? "is gone" : value);
+     * }
+     */
+    watchPrefix: Methods["watchPrefix"];
     /**
      * @example
      * for await (const { token } of client.holdLock({ name: "nightly", wait: { seconds: 5n } })) {
@@ -3009,5 +3577,5 @@ interface ClientOptions {
  */
 declare function createClient(options: ClientOptions): HedgerowClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BroadcastRequestSchema, BroadcastResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyInfoSchema, KeysRequestSchema, KeysResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, createClient, file_hedgerow_v1_hedgerow };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BroadcastRequest, BroadcastResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, Entry, ErrorDetail, Fence, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyInfo, KeysRequest, KeysResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BroadcastRequestSchema, BroadcastResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, createClient, file_hedgerow_v1_hedgerow };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BroadcastRequest, BroadcastResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, DeleteRequest, DeleteResponse, Entry, ErrorDetail, Fence, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };

@@ -8,7 +8,6 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { ConnectRouter, HandlerContext, MethodImpl, ServiceImpl } from "@connectrpc/connect";
 import { messageOf } from "../../errors.ts";
 import {
-  type PutRequest,
   type BroadcastRequest,
   type BroadcastResponseSchema,
   type ClusterReportSchema,
@@ -23,7 +22,7 @@ import type { ClientParts } from "../../node/core.ts";
 import { DEFAULT_LIMITS } from "../../node/config.ts";
 import { withCallersHeader } from "../../owners/callers.ts";
 import type { KeyOwner } from "../../owners/owners.ts";
-import { type Admission, CallGate, IS_ADMITTED, type Load } from "../../flow/call-gate.ts";
+import { CallGate } from "../../flow/call-gate.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { replyReservationOf, UnsentReplies } from "../../rpc/unsent-replies.ts";
 import type { Clock } from "../../runtime/runtime.ts";
@@ -37,16 +36,16 @@ import {
 } from "../access/client-address.ts";
 import { claimRoutes, holdLock, holdSemaphore } from "./hold.ts";
 import { apiBytesFor } from "../limits.ts";
-import { getVersions, listKeys } from "./log-reads.ts";
+import { getVersions, listEntries, listKeys } from "./log-reads.ts";
+import { loadOf, writeRoutes } from "./log-writes.ts";
 import { withReservation } from "../reply-reservations.ts";
 import { scheduleRoutes } from "./schedules.ts";
 import { spillRead, spillStats, spillWrite } from "./spill.ts";
 import { streamBroadcast, streamToLeader } from "./streams.ts";
-import { timestampOf } from "./timestamp.ts";
-import { memberToWire, watchLog, watchMembers } from "./watches.ts";
+import { memberToWire, watchLog, watchMembers, watchPrefix } from "./watches.ts";
 
 const { method: methods } = HedgerowService;
-const { status, put, get, keys, send, owner, sendToOwner, keepHold, spillClose } = methods;
+const { status, get, keys, list, send, owner, sendToOwner, keepHold, spillClose } = methods;
 
 /** The client API of a node. All listeners share one instance, so they also share the holds of their clients. */
 export interface ClientApi {
@@ -67,14 +66,17 @@ export interface ClientApi {
 export type ToldSettings = Pick<NodeSettings, "store" | "lockTable" | "lockName" | "logTable">;
 
 /** Methods with a limit on concurrent calls. Renewals, releases and status calls have no limit. */
-const GATED: ReadonlySet<DescMethod> = new Set([put, get, keys, send, sendToOwner]);
-
-/** The gate alone limits the writes of clients. */
-const ADMITTED: Admission = { [IS_ADMITTED]: true };
-
-function loadOf(method: DescMethod, request: unknown): Load | undefined {
-  return method === put ? { calls: 1, bytes: (request as PutRequest).value.length } : undefined;
-}
+const GATED: ReadonlySet<DescMethod> = new Set([
+  methods.put,
+  methods.transact,
+  methods.delete,
+  methods.purge,
+  get,
+  keys,
+  list,
+  send,
+  sendToOwner,
+]);
 
 export function createClientApi(
   node: HedgerowNode,
@@ -94,14 +96,10 @@ export function createClientApi(
       const cluster = askMembers ? await parts.reporter.report() : undefined;
       return { ...statusResponse(node, settings, cluster), logFormat };
     }),
-    serve(put, async ({ key, value, noAppend, directWrite, id, ifVersion, fence }, call) => {
-      const options = { noAppend, directWrite, ifVersion, fence, ...(id !== "" && { id }) };
-      const { timeoutMs, signal } = call;
-      const written = await node.put(key, value, { ...options, timeoutMs, signal, ...ADMITTED });
-      return { id: written.id, timestamp: timestampOf(written.timestamp) };
-    }),
+    ...writeRoutes(node),
     serve(get, (request, call) => getVersions(node, clock, maxBytes, request, call)),
     serve(keys, (request, call) => listKeys(node, request, call)),
+    serve(list, (request, call) => listEntries(node, request, call)),
     serve(send, async ({ data }, { timeoutMs, signal }) => ({
       data: await node.send(data, { timeoutMs, signal }),
     })),
@@ -134,6 +132,7 @@ export function createClientApi(
     streamBroadcast: (requests, context) => streamBroadcast(node, requests, context),
     watchMembers: (request, context) => watchMembers(node, clock, request, context),
     watchLog: (request, context) => watchLog(node, clock, request, context),
+    watchPrefix: (request, context) => watchPrefix(node, clock, request, context),
     holdLock: (request, context) => holdLock(node, clock, holds, request, context),
     holdSemaphore: (request, context) => holdSemaphore(node, clock, holds, request, context),
     spillRead: (request, context) => spillRead(node, request, context),

@@ -1,17 +1,21 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import { HedgerowError } from "../../errors.ts";
 import {
+  type Entry,
   EntrySchema,
   type GetRequest,
   type GetResponseSchema,
   type KeysRequest,
   type KeysResponseSchema,
+  type ListRequest,
+  type ListResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { LogEntry } from "../../log/entry.ts";
 import type { HedgerowNode } from "../../node/api.ts";
 import type { ServedCall } from "../../rpc/port.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { entryBytes } from "../../store/store-rules.ts";
-import type { StoredEntry } from "../../store/ports.ts";
 import { timestampOf } from "./timestamp.ts";
 
 /**
@@ -25,7 +29,7 @@ export async function getVersions(
   { timeoutMs, signal }: ServedCall,
 ): Promise<MessageInitShape<typeof GetResponseSchema>> {
   const deadline = clock.now() + timeoutMs;
-  const entries: StoredEntry[] = [];
+  const entries: LogEntry[] = [];
   let left = maxBytes;
   for (let next = pageToken ?? ""; ;) {
     const call = { timeoutMs: deadline - clock.now(), signal };
@@ -60,6 +64,23 @@ export async function listKeys(
   return { keys, nextPageToken: page.nextPageToken ?? "" };
 }
 
-export function entryToWire({ key, value, timestamp, id, leader }: StoredEntry) {
-  return create(EntrySchema, { key, value, timestamp: timestampOf(timestamp), id, leader });
+/** Handles List. */
+export async function listEntries(
+  node: HedgerowNode,
+  { prefix, limit, pageToken }: ListRequest,
+  { timeoutMs, signal }: ServedCall,
+): Promise<MessageInitShape<typeof ListResponseSchema>> {
+  const paging = limit === 0 ? { pageToken } : { pageToken, limit };
+  const { entries, cursor, nextPageToken } = await node.list({
+    prefix,
+    ...paging,
+    timeoutMs,
+    signal,
+  });
+  return { entries: entries.map(entryToWire), cursor, nextPageToken: nextPageToken ?? "" };
+}
+
+export function entryToWire({ timestamp, ttlMs, ...fields }: LogEntry): Entry {
+  const ttl = ttlMs === undefined ? undefined : durationFromMs(ttlMs);
+  return create(EntrySchema, { ...fields, timestamp: timestampOf(timestamp), ttl });
 }

@@ -5,10 +5,14 @@ import type {
   WatchLogResponseSchema,
   WatchMembersRequest,
   WatchMembersResponseSchema,
+  WatchPrefixRequest,
+  WatchPrefixResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { PAGE_SIZE } from "../../log/page.ts";
 import type { HedgerowNode, MemberInfo } from "../../node/api.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import { entryBytes, fillPage } from "../../store/store-rules.ts";
 import { entryToWire } from "./log-reads.ts";
 import { throwIfEnded } from "../stream-terminator.ts";
 
@@ -29,6 +33,35 @@ export function watchLog(
     throwIfEnded(signal);
   }
   return heartbeats ? withHeartbeats(clock, versions(), () => ({})) : versions();
+}
+
+/** Yields the batches of a prefix watch. Splits a batch that exceeds a page, since clients limit a message's size. */
+export function watchPrefix(
+  node: HedgerowNode,
+  clock: Clock,
+  { prefix, cursor: from, heartbeats }: WatchPrefixRequest,
+  { signal }: HandlerContext,
+): AsyncIterable<MessageInitShape<typeof WatchPrefixResponseSchema>> {
+  /** The last complete batch without its entries. */
+  let last: MessageInitShape<typeof WatchPrefixResponseSchema> & { cursor: string } = {
+    cursor: from,
+  };
+  async function* batches() {
+    const watch = node.watch({ prefix, cursor: from === "" ? undefined : from, signal });
+    for await (const { entries, cursor, synced, error } of watch) {
+      let rest = entries;
+      for (;;) {
+        const { taken, more } = fillPage(rest, entryBytes, { ...PAGE_SIZE, count: Infinity });
+        if (!more) break;
+        yield { entries: taken.map(entryToWire), cursor: last.cursor, partial: true };
+        rest = rest.slice(taken.length);
+      }
+      last = { cursor, synced, outage: error && { code: error.code, message: error.message } };
+      yield { ...last, entries: rest.map(entryToWire) };
+    }
+    throwIfEnded(signal);
+  }
+  return heartbeats ? withHeartbeats(clock, batches(), () => last) : batches();
 }
 
 /** Yields the list of members, and a new list after each change. A slow reader skips intermediate lists. */

@@ -2,7 +2,6 @@ import { HedgerowError, usageError } from "../errors.ts";
 import { type Admission, IS_ADMITTED } from "../flow/call-gate.ts";
 import { CallLimiter } from "../flow/call-limiter.ts";
 import { fenceRowName, parseToken } from "../lease/row-name.ts";
-import { parseDuration } from "../runtime/duration.ts";
 import { Operation } from "../runtime/operation.ts";
 import { checkEntryId, checkUserKey } from "../store/limits.ts";
 import { type Fence, NO_APPEND_ID } from "../store/ports.ts";
@@ -19,6 +18,7 @@ import type { WriteSender } from "./commit/write-sender.ts";
 import type { LogFormat } from "./log-format.ts";
 import { type Mark, markOf, versionOf } from "./marks.ts";
 import type { StoredLogOptions } from "./options.ts";
+import { requireTtl } from "./ttl.ts";
 import {
   type Change,
   type Condition,
@@ -28,9 +28,6 @@ import {
   type Write,
   writeBytes,
 } from "./write.ts";
-
-/** Limits of a time to live, in milliseconds: one second and ten years. */
-const TTL_MS = { min: 1_000, max: 3_650 * 86_400_000 } as const;
 
 /** Size of the pages in which keys with a prefix are deleted. */
 const PREFIX_PAGE = { count: MAX_WRITE_KEYS, bytes: 4 * 1024 * 1024 } as const;
@@ -171,8 +168,5 @@ function markFor(what: string, { ttl, ephemeral }: Lifetime): Mark {
   if (ttl === undefined) return ephemeral === true ? "ephemeral" : "";
   if (ephemeral === true)
     throw usageError(`${what}: ttl and ephemeral exclude each other: drop one`);
-  const ms = typeof ttl === "string" ? parseDuration(ttl) : ttl;
-  if (ms !== null && ms >= TTL_MS.min && ms <= TTL_MS.max) return `ttl=${Math.ceil(ms)}`;
-  const fix = 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds';
-  throw usageError(`${what}: ttl ${JSON.stringify(`${ttl}`.slice(0, 40))} is not valid: ${fix}`);
+  return `ttl=${requireTtl(what, ttl)}`;
 }

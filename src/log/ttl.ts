@@ -1,0 +1,19 @@
+import { usageError } from "../errors.ts";
+import { parseDuration } from "../runtime/duration.ts";
+
+/** Limits of a time to live, in milliseconds: one second and ten years. */
+const TTL_MS = { min: 1_000, max: 3_650 * 86_400_000 } as const;
+
+/** Whole milliseconds of a time to live, given as a text or in milliseconds; null if it is not valid. */
+export function parseTtl(ttl: string | number): number | null {
+  const ms = typeof ttl === "string" ? parseDuration(ttl) : ttl;
+  return ms !== null && ms >= TTL_MS.min && ms <= TTL_MS.max ? Math.ceil(ms) : null;
+}
+
+/** Like `parseTtl`, but throws `invalid_argument`. `what` is the call. */
+export function requireTtl(what: string, ttl: string | number): number {
+  const ms = parseTtl(ttl);
+  if (ms !== null) return ms;
+  const fix = 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds';
+  throw usageError(`${what}: ttl ${JSON.stringify(`${ttl}`.slice(0, 40))} is not valid: ${fix}`);
+}

@@ -45,6 +45,7 @@ describe("requests as curl sends them", () => {
         node: self,
         leader: self,
         isLeader: true,
+        logFormat: 0,
         token: "1735787045123456",
         members: [
           { address: self, name: self, state: "participant", incarnation, release: "0.2.0" },
@@ -56,13 +57,14 @@ describe("requests as curl sends them", () => {
 
   test("Put and Get, newest first, timestamps exact to the microsecond", async () => {
     const kit = appKit();
-    const first = { id: "id-0", timestamp: "2025-01-02T03:04:05.123456Z" };
+    const first = { id: "id-0", version: "id-0", timestamp: "2025-01-02T03:04:05.123456Z" };
     expect((await kit.call("Put", { key: "k", value: "a" })).body).toEqual(first);
     await kit.call("Put", { key: "k", value: "b", id: "mine" });
-    const leader = "10.0.0.1:8080";
+    const second = { id: "mine", version: "mine", timestamp: "2025-01-02T03:04:05.123457Z" };
+    const shared = { key: "k", leader: "10.0.0.1:8080", deleted: false, ephemeral: false };
     expect((await kit.call("Get", { key: "k", limit: -1 })).body.entries).toEqual([
-      { key: "k", value: "b", id: "mine", timestamp: "2025-01-02T03:04:05.123457Z", leader },
-      { key: "k", value: "a", ...first, leader },
+      { value: "b", ...second, ...shared },
+      { value: "a", ...first, ...shared },
     ]);
   });
 
@@ -70,7 +72,7 @@ describe("requests as curl sends them", () => {
     const unknown = { node: "n", isLeader: false, members: [] };
     const status = () => ({ ...fakeNode().status(), ...unknown, leader: null, token: null });
     const { body } = await appKit({ status }).call("Status", {});
-    expect(body).toEqual({ ...unknown, leader: "", token: "" });
+    expect(body).toEqual({ ...unknown, leader: "", token: "", logFormat: 0 });
     expect((await appKit().call("Get", { key: "nobody" })).body).toEqual({ entries: [] });
   });
 

@@ -7,6 +7,7 @@ import { keysContract } from "./keys.ts";
 import { lockContract } from "./lock.ts";
 import { logContract } from "./log.ts";
 import { lookUpContract } from "./look-up.ts";
+import { readerContract } from "./reader.ts";
 import { semaphoresContract } from "./semaphores.ts";
 import { settingsContract } from "./settings.ts";
 import { shardsContract } from "./shards.ts";
@@ -23,6 +24,7 @@ export function contract(name: string, makeWorld: MakeWorld): void {
     tableOrderContract(makeWorld);
     historyContract(makeWorld);
     keysContract(makeWorld);
+    readerContract(makeWorld);
     semaphoresContract(makeWorld);
     settingsContract(makeWorld);
     shardsContract(makeWorld);

@@ -94,6 +94,27 @@ test("the commits of a member that is cut off from the others reach their watche
   expect(leader.core.members()).toHaveLength(2);
 });
 
+test("the commits of a member that reaches all but the leader reach the watchers once it asks the leader to yield", () => {
+  const [leader, cutOff, node] = start();
+  const seen = watchBothWays(node);
+  story.cluster.network.cut(cutOff.address, leader.address);
+  story.until("the leader is asked", 20_000, () => leader.core.election?.isAskedToYield === true);
+  story.pass(500);
+  expect(longestDelayMs(40_000, seen, putThrough(cutOff))).toBeLessThan(250);
+  expect(leader.core.isLeader).toBe(true);
+});
+
+test("an idle cluster without watches calls the store at most a tenth more often than the last release", () => {
+  /** Calls of three nodes of that release in the same two minutes. */
+  const releasedCalls = 193;
+  story = new Story({ leaseMs: 5_000 });
+  story.settledLeader();
+  story.pass(10_000);
+  story.recordTrace();
+  story.pass(120_000);
+  expect(story.count(/ store .* answer$/)).toBeWithin(releasedCalls / 2, releasedCalls * 1.1);
+});
+
 test("a leader with a dead member scans only for open feeds, and not for long", () => {
   const [, dead, node] = start();
   story.recordTrace();

@@ -28,6 +28,6 @@ export function entryOf(row: StoredEntry): LogEntry {
 }
 
 /** Whether the row is a tombstone. */
-export function isDeleted({ leader = "" }: { readonly leader?: string }): boolean {
+export function isDeleted({ leader }: Pick<StoredEntry, "leader">): boolean {
   return isTombstone(markOf(leader));
 }

@@ -1,7 +1,6 @@
 import type { TableNames } from "../adapter.ts";
-import { checkAppend, checkCommit, checkKey, checkTrim, checkVersionId } from "../limits.ts";
+import { checkCommit, checkTrim } from "../limits.ts";
 import {
-  type AppendOutcome,
   type Commit,
   type CommitOutcome,
   type ExpectedVersion,
@@ -9,10 +8,10 @@ import {
   type LogCursor,
   type LogStore,
   NO_APPEND_ID,
-  type NewEntry,
   type Trim,
 } from "../ports.ts";
-import { isAlreadyStored, isConditional, refusal, repeated, rising } from "../store-rules.ts";
+import { RETIRED_CALLS } from "../retired-calls.ts";
+import { rising } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
 import { changeReads, keyListReads, keyReads } from "./log-reads.ts";
 import { HAS_VALID_TIME, type LogRows } from "./log-rows.ts";
@@ -61,30 +60,8 @@ export function sqliteLog(connection: Connection, rows: LogRows, tables: TableNa
     return removeBefore.run(key, Math.min(oldestKept, before), NO_APPEND_ID, limit).changes;
   }
 
-  const find = connection.prepare<{ timestamp: number; value: string }, [string, string]>(
-    `SELECT timestamp, value FROM "${logTable}" WHERE id = ? AND key = ?`,
-  );
-  const found = {
-    token: rows.token,
-    newestId: (key: string) => findNthNewest.get(key, 0)?.id ?? "",
-  };
-
-  /** The outcome of an entry that is stored already; null if it is not. */
-  function there(entry: NewEntry): AppendOutcome | null {
-    const stored = find.get(entry.id, entry.key);
-    return stored !== null && isAlreadyStored(entry, stored)
-      ? repeated(entry, stored, found)
-      : null;
-  }
-
-  function appendOne(timestamp: number, entry: NewEntry): AppendOutcome {
-    const refused = isConditional(entry) ? (there(entry) ?? refusal(entry, found)) : null;
-    if (refused !== null) return refused;
-    if (rows.put(timestamp, entry)) return { kind: "written", timestamp };
-    return there(entry) as AppendOutcome;
-  }
-
   return {
+    ...RETIRED_CALLS,
     ...keyReads(connection, tables),
     ...keyListReads(connection, logTable),
     ...changeReads(connection, logTable),
@@ -96,26 +73,6 @@ export function sqliteLog(connection: Connection, rows: LogRows, tables: TableNa
         rows.checkFence(fence);
         return applyCommit(commit);
       });
-    },
-
-    async append(entries, fence, options = {}) {
-      checkAppend(entries, fence);
-      return connection.write("append", options, () => {
-        rows.checkFence(fence);
-        let timestamp = rows.nextTimestamp();
-        return entries.map((entry) => {
-          const outcome = appendOne(timestamp, entry);
-          if (outcome.kind === "written" && outcome.timestamp === timestamp) timestamp++;
-          return outcome;
-        });
-      });
-    },
-
-    async locate(key, id, options = {}) {
-      checkKey(key);
-      checkVersionId(id);
-      const stored = await connection.read("find a version", options, () => find.get(id, key));
-      return stored?.timestamp ?? null;
     },
 
     async trim(keys, keep, limit, fence, options = {}) {

@@ -4,7 +4,7 @@ import { settingRow } from "../../../src/store/limits.ts";
 import type { LogAbilities, Store, StoredEntry } from "../../../src/store/ports.ts";
 import type { LockTable } from "./lock-table.ts";
 import { memoryStore } from "./store.ts";
-import { MemoryTables } from "./tables.ts";
+import { type LogObserver, MemoryTables } from "./tables.ts";
 
 /**
  * A database in memory for simulations and tests, shared by all stores that `connect` returns. Each call is
@@ -40,6 +40,10 @@ export class MemoryDatabase {
    */
   setAbilities(abilities: LogAbilities): void {
     this.#tables.abilities = abilities;
+  }
+
+  observe(observer: LogObserver): void {
+    this.#tables.observer = observer;
   }
 
   /** All rows of the log table, oldest first. */

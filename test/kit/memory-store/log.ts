@@ -1,19 +1,16 @@
 import { HedgerowError } from "../../../src/errors.ts";
 import {
-  checkAppend,
   checkCommit,
   checkCount,
   checkKey,
   checkLookup,
   checkPrefixRead,
   checkTrim,
-  checkVersionId,
   firstKeyFrom,
   invalid,
   matchesPrefix,
 } from "../../../src/store/limits.ts";
 import {
-  type AppendOutcome,
   type ChangePage,
   type Commit,
   type CommitOutcome,
@@ -21,21 +18,12 @@ import {
   type LogCursor,
   type LogStore,
   NO_APPEND_ID,
-  type NewEntry,
   type PageSize,
   type StoredEntry,
   type VersionHead,
 } from "../../../src/store/ports.ts";
-import {
-  type ConditionData,
-  entryBytes,
-  fillPage,
-  isAlreadyStored,
-  pageOf,
-  readRange,
-  refusal,
-  repeated,
-} from "../../../src/store/store-rules.ts";
+import { entryBytes, fillPage, pageOf, readRange } from "../../../src/store/store-rules.ts";
+import { RETIRED_CALLS } from "../../../src/store/retired-calls.ts";
 import { checkFenceToken, type Run } from "./store.ts";
 import type { MemoryTables } from "./tables.ts";
 
@@ -44,6 +32,7 @@ const MAX_SCANNED_ROWS = 200;
 
 export function memoryLog(run: Run): LogStore {
   return {
+    ...RETIRED_CALLS,
     abilities: (options = {}) => run("abilities", options, ({ abilities }) => abilities),
     time: (options = {}) => run("time", options, timeOf),
     commit: (commit, fence, options = {}) =>
@@ -88,12 +77,6 @@ export function memoryLog(run: Run): LogStore {
         const entries = taken.flatMap(({ version }) => version ?? []);
         return { entries, next: more ? (taken.at(-1)?.key ?? null) : null };
       }),
-    append: (entries, fence, options = {}) =>
-      run("append", options, (tables) => {
-        checkAppend(entries, fence);
-        checkFenceToken(tables, fence);
-        return entries.map((entry) => appendOne(tables, entry));
-      }),
     read: (key, limit, options = {}) =>
       run("read", options, (tables) => {
         checkKey(key);
@@ -115,12 +98,6 @@ export function memoryLog(run: Run): LogStore {
         checkCount(limit);
         const later = tables.versions(key).filter((row) => !after || compare(row, after) > 0);
         return later.slice(0, limit);
-      }),
-    locate: (key, id, options = {}) =>
-      run("find a version", options, (tables) => {
-        checkKey(key);
-        checkVersionId(id);
-        return tables.find(key, id)?.timestamp ?? null;
       }),
     keys: (start, limit, options = {}) =>
       run("list keys", options, (tables) => {
@@ -152,7 +129,10 @@ export function memoryLog(run: Run): LogStore {
             ),
         );
         const removed = old.slice(0, limit);
-        for (const { key, id } of removed) tables.remove(key, id);
+        for (const row of removed) {
+          tables.remove(row.key, row.id);
+          tables.observer?.erased(row);
+        }
         return removed.length;
       }),
   };
@@ -192,6 +172,7 @@ function insertRows(tables: MemoryTables, { rows }: Commit): CommitOutcome {
   const first = tables.nextTimestamp();
   const step = tables.abilities.versionsPerKey === "any" ? 1 : 0;
   const timestamps = rows.map((row, n) => tables.insert(row, first + n * step));
+  tables.observer?.inserted(rows.map((row, n) => ({ ...row, timestamp: first + n * step })));
   return { kind: "committed", timestamps, time: Math.max(timeOf(tables), ...timestamps) };
 }
 
@@ -228,16 +209,4 @@ function compare(a: LogCursor, b: LogCursor): number {
 
 function compareTexts(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
-}
-
-function appendOne(tables: MemoryTables, entry: NewEntry): AppendOutcome {
-  const { key, id } = entry;
-  const stored = tables.find(key, id);
-  const found: ConditionData = {
-    newestId: () => tables.versions(key).at(-1)?.id ?? "",
-    token: (lockRow) => tables.locks.token(lockRow),
-  };
-  if (stored !== undefined && isAlreadyStored(entry, stored)) return repeated(entry, stored, found);
-  const refused = refusal(entry, found);
-  return refused ?? { kind: "written", timestamp: tables.insert(entry) };
 }

@@ -3,12 +3,19 @@ import { rising } from "../../../src/store/store-rules.ts";
 import type { Entry, LogAbilities, StoredEntry } from "../../../src/store/ports.ts";
 import { LockTable } from "./lock-table.ts";
 
+/** Called for the rows of each commit, and for each row that `trim` deletes. */
+export interface LogObserver {
+  inserted(rows: readonly StoredEntry[]): void;
+  erased(row: StoredEntry): void;
+}
+
 /** The tables of a database in memory with their basic operations, all synchronous. */
 export class MemoryTables {
   /** Versions by key and id. Those of one key are in order of their timestamps, which is the order of insertion. */
   readonly #versions = new Map<string, Map<string, StoredEntry>>();
   /** All rows in the order of their insertion, including those that were removed or replaced. */
   readonly #inserted: StoredEntry[] = [];
+  observer: LogObserver | null = null;
   abilities: LogAbilities = { hasTableOrder: true, versionsPerKey: "any" };
 
   constructor(

@@ -1,7 +1,7 @@
 import { HedgerowError } from "../errors.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
-import type { LockStore } from "../store/ports.ts";
+import type { Fence, LockStore } from "../store/ports.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import { acquireWithin } from "../lease/held-claim.ts";
 import { namedRowName, parseToken } from "../lease/row-name.ts";
@@ -45,6 +45,8 @@ export interface LocksOptions extends LeaderAccess {
   readonly store: LockStore;
   /** false only in the control binary: no deadlines, and the database checks no token. */
   readonly protections: boolean;
+  /** Called on the leader when a holder reports a release. */
+  readonly onReleased?: (fence: Fence) => void;
 }
 
 /**

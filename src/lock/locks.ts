@@ -55,7 +55,11 @@ export class Locks {
   readonly routes: readonly PeerRoute[] = [
     serve(awaitLock, async (request) => this.queues.serveAwait(request)),
     serve(leaveLock, async (request) => this.queues.serveLeave(request)),
-    serve(lockReleased, async (request) => this.queues.serveReleased(request)),
+    serve(lockReleased, async (request) => {
+      const response = this.queues.serveReleased(request);
+      this.options.onReleased?.({ name: namedRowName(request.name), token: Number(request.token) });
+      return response;
+    }),
     serve(lockNext, async (request) => this.#serveNext(request)),
     serve(lockTurn, async (request) => this.#serveTurn(request)),
   ];

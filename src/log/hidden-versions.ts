@@ -1,7 +1,7 @@
 import type { CallOptions } from "../runtime/runtime.ts";
 import { MAX_BATCH_ENTRIES } from "../store/limits.ts";
 import { type LogStore, NO_APPEND_ID, type StoredEntry, type VersionHead } from "../store/ports.ts";
-import { MIN_KEEP_MS } from "./compactor.ts";
+import { MIN_KEEP_MS } from "./expiry/timeline.ts";
 import { cursorExpiredError } from "./cursor.ts";
 import { dueKey, type DueVersion, isSameVersion, parseDueRow } from "./expiry/due-rows.ts";
 import { floorOf, readFloorRow } from "./expiry/floor.ts";

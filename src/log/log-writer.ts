@@ -24,6 +24,7 @@ import {
   type Condition,
   checkWrite,
   isPlainPut,
+  lacksFence,
   MAX_WRITE_KEYS,
   type Write,
   writeBytes,
@@ -114,15 +115,16 @@ export class LogWriter {
     options: PutOptions & Admission,
   ): Promise<PutResult> {
     const { runtime, shutdown, putTimeoutMs, sender, format, onFenced } = this.options;
-    const write: Write = { id: this.#idFor(options), changes, conditions, fence: fenceOf(options) };
+    let write: Write = { id: this.#idFor(options), changes, conditions, fence: fenceOf(options) };
     checkWrite(write);
     if (conditions.some(({ version }) => version === NO_APPEND_ID)) this.#warnOfAnyVersion();
     const operation = new Operation(runtime.clock, what, options, putTimeoutMs, shutdown);
     if (!isPlainPut(write)) {
-      await format.requireMarks(what, {
-        timeoutMs: operation.remainingMs(),
-        signal: options.signal,
-      });
+      const limits = () => ({ timeoutMs: operation.remainingMs(), signal: options.signal });
+      await format.requireMarks(what, limits());
+      if (lacksFence(write)) {
+        write = { ...write, fence: await this.options.ephemeralFence(what, limits()) };
+      }
     }
     const isDirect = options.directWrite === true;
     const bytes = writeBytes(write);

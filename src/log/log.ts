@@ -1,12 +1,13 @@
 import { errorFields, HedgerowError } from "../errors.ts";
+import { LogService } from "../gen/hedgerow/v1/log_pb.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
-import type { PeerRoute } from "../rpc/port.ts";
+import { type PeerRoute, serve } from "../rpc/port.ts";
 import type { GetOptions, PutOptions, PutResult, WatchOptions } from "./api.ts";
 import { commitRoutes, CommitServer } from "./commit/commit-calls.ts";
 import { Committer, type CommitterOptions } from "./commit/committer.ts";
 import { LogClock } from "./commit/log-clock.ts";
 import { WriteSender } from "./commit/write-sender.ts";
-import { Compactor } from "./compactor.ts";
+import { Expiry } from "./expiry/expiry.ts";
 import { LogFormat } from "./log-format.ts";
 import { LogReader } from "./log-reader.ts";
 import { LogWriter } from "./log-writer.ts";
@@ -18,6 +19,7 @@ interface LogParts {
   readonly writer: LogWriter;
   readonly reader: LogReader;
   readonly server: CommitServer;
+  readonly expiry: Expiry;
   readonly committers: readonly Committer[];
 }
 
@@ -26,12 +28,16 @@ interface LogParts {
  *
  * `LogWriter` turns a call into a `Write`, and `WriteSender` brings it to a `Committer`: the leader's, through its
  * `CommitServer`, or this node's own without a fence. Each commit is reported to the `LogReader`, which serves reads
- * and watches, and to the `Compactor`, which deletes old versions.
+ * and watches, and to `Expiry`, which deletes expired keys and old versions.
  */
 export class Log {
   /** Handlers for requests from other nodes. */
   readonly routes: readonly PeerRoute[] = [
     ...commitRoutes(() => this.#open().server),
+    serve(LogService.method.reportDueRows, async () => {
+      this.expiry?.dueRowsWritten();
+      return {};
+    }),
     ...LogReader.routes(() => this.reader),
   ];
   readonly #parts: LogParts | null;
@@ -48,6 +54,11 @@ export class Log {
   /** Throws `not_supported` without a log table. */
   get reader(): LogReader {
     return this.#open().reader;
+  }
+
+  /** null without a log table. */
+  get expiry(): Expiry | null {
+    return this.#parts?.expiry ?? null;
   }
 
   /** See LogWriter.put. */
@@ -89,12 +100,12 @@ export class Log {
 }
 
 function openParts(options: StoredLogOptions): LogParts {
-  const { leadership, runtime, directory, self, retention } = options;
+  const { runtime, directory, self } = options;
   const { clock } = runtime;
   const format = new LogFormat(options);
   const logClock = new LogClock(clock, () => directory.newest?.token ?? 0);
   const reader = new LogReader(options);
-  const compactor = retention && new Compactor(options, retention);
+  const expiry = new Expiry({ ...options, write: (write) => fenced.write(write) });
   const warner = new RateLimitedWarner(clock, options.logger);
   const shared: CommitterOptions = {
     ...options,
@@ -106,21 +117,20 @@ function openParts(options: StoredLogOptions): LogParts {
         token,
         rows.map(({ key }) => key),
       );
-      if (token !== null && timestamps !== null) compactor?.written(rows, timestamps);
+      expiry.committed(rows, timestamps);
     },
     onKeyFailure: (error) => warner.warn(error.code, "cannot write a key", errorFields(error)),
   };
   const fenced = new Committer(shared);
   const direct = new Committer({ ...shared, leadership: null });
   directory.onChange(() => {
-    const claim = leadership.heldLease();
-    if (claim !== null) compactor?.lead(claim.token);
     if (directory.leader !== null && directory.leader.address !== self) fenced.leaderChanged();
   });
   const sender = new WriteSender({ ...options, logClock, fenced, direct });
   return {
     format,
     reader,
+    expiry,
     writer: new LogWriter({ ...options, format, sender }),
     server: new CommitServer({ ...options, format, logClock, committer: fenced }),
     committers: [fenced, direct],

@@ -1,5 +1,6 @@
 import type { LeaderAccess } from "../leader/call-leader.ts";
-import type { Fence, LogStore, SettingStore } from "../store/ports.ts";
+import type { CallOptions } from "../runtime/runtime.ts";
+import type { Fence, LockStore, LogStore, SettingStore } from "../store/ports.ts";
 
 /** Versions to keep of each key: the newest ones, and those younger than an age. */
 export interface Retention {
@@ -15,6 +16,11 @@ export interface LogOptions extends LeaderAccess {
   readonly settings: SettingStore;
   /** Whether programs of the Go system can use this kind of store. */
   readonly mayHaveGoReaders: boolean;
+  readonly locks: LockStore;
+  /** The leader's lease in milliseconds. */
+  readonly leaseMs: number;
+  /** The fence of this node's own ephemeral keys. `what` names the call. */
+  readonly ephemeralFence: (what: string, options: CallOptions) => Promise<Fence>;
   /** Called when the database rejected a put because its lock has another token now. */
   readonly onFenced: (fence: Fence) => void;
   /** Default timeout of a put, in milliseconds. */

@@ -75,7 +75,6 @@ export function checkWrite(write: Write): void {
   for (const { key, value, mark } of changes) {
     checkUserKey(key);
     checkValue(value);
-    if (mark === "ephemeral" && fence === null) throw usageError("an ephemeral key needs a fence");
     if (isTombstone(mark) && value !== "") throw usageError("a deleted key has no value");
   }
   for (const { key, version } of conditions) {
@@ -118,4 +117,9 @@ export function unconfirmedError(write: Write, cause?: HedgerowError): HedgerowE
   const why = cause === undefined ? "" : ` (${cause.message})`;
   const message = `${callOf(write)}: the commit was not confirmed${why}: check with get`;
   return new HedgerowError("outcome_unknown", message, { cause });
+}
+
+/** Whether the write has ephemeral keys without a lock to belong to. */
+export function lacksFence({ changes, fence }: Write): boolean {
+  return fence === null && changes.some(({ mark }) => mark === "ephemeral");
 }

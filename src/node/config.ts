@@ -61,6 +61,7 @@ export interface NodeConfig extends Handlers {
   readonly onKey?: KeyHandler | undefined;
   readonly route?: Route | undefined;
   readonly onLeaderChange?: ((isLeader: boolean) => unknown) | undefined;
+  readonly onEphemeralLost?: (() => unknown) | undefined;
   readonly onMembersChanged?: ((change: MembersChange) => unknown) | undefined;
   /** Called when the node has stopped because its settings differ from the cluster's. */
   readonly onFatal?: ((error: Error) => unknown) | undefined;

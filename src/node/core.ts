@@ -5,6 +5,7 @@ import { Election } from "../leader/election.ts";
 import { otherLocks } from "../lease/row-name.ts";
 import { leaderCallTimeoutMs, leaseTiming, withoutDeadline } from "../lease/timing.ts";
 import { Locks } from "../lock/locks.ts";
+import { EphemeralLock } from "../log/expiry/ephemeral-lock.ts";
 import { Log } from "../log/log.ts";
 import { Gossip } from "../members/gossip.ts";
 import { joinThroughLockRow } from "../members/join-through-lock-row.ts";
@@ -168,6 +169,9 @@ export class Core {
             new Log({
               ...shared,
               store: store.log,
+              locks: store.lock,
+              leaseMs,
+              ephemeralFence: (what, options) => ephemeralLock.fence(what, options),
               settings: store.settings,
               mayHaveGoReaders: mayHaveGoReaders(store),
               onFenced: (fence) => this.locks.invalidate(fence),
@@ -182,7 +186,19 @@ export class Core {
     this.locks =
       store === null
         ? missingPart("a lock")
-        : this.#add(new Locks({ ...shared, store: store.lock }));
+        : this.#add(
+            new Locks({
+              ...shared,
+              store: store.lock,
+              onReleased: (fence) => this.log.expiry?.lockReleased(fence),
+            }),
+          );
+    const ephemeralLock = new EphemeralLock({
+      ...access,
+      acquire: (name) => this.locks.lock(name, { leaseMs }).tryAcquire(),
+      isStopping: () => !this.#running,
+      onLost: config.onEphemeralLost,
+    });
     this.semaphores =
       store === null
         ? missingPart("a semaphore")

@@ -1,6 +1,7 @@
 import { version } from "../../package.json";
 import type { LeaderHint } from "../errors.ts";
 import type { Lease } from "../lease/lease.ts";
+import { NO_EXPIRY } from "../log/expiry/expiry.ts";
 import type { Log } from "../log/log.ts";
 import type { Locks } from "../lock/locks.ts";
 import type { Gossip } from "../members/gossip.ts";
@@ -115,6 +116,8 @@ export function storeMetrics(measured: MeasuredStore): Family[] {
   const isLeader = lease.heldLease() !== null;
   const [lock, permit] = [locks.stats, semaphores.stats];
   const { gains, losses, renewals, failures, iterations } = lease.stats;
+  const { expiredKeys, erasedKeys, deletedVersions, backlogSeconds } =
+    log.expiry?.stats ?? NO_EXPIRY;
   const renewedAt = lease.renewedAtMicros;
   const { held = 0, gained = 0, lost = 0, sessionsLost = 0 } = shards;
   return metrics`
@@ -138,6 +141,14 @@ export function storeMetrics(measured: MeasuredStore): Family[] {
     gauge hedgerow_watches ${log.stats.watching} Callers of this node that watch a key.
     gauge hedgerow_log_waiting_puts ${log.stats.waiting}
       Puts that this node, as the leader, has not written yet.
+    counter hedgerow_log_expired_keys_total ${by("cause", expiredKeys)}
+      Keys that this node purged as the leader, since their ttl had passed or their lock had ended (ephemeral).
+    counter hedgerow_log_erased_keys_total ${erasedKeys}
+      Deleted keys whose last rows this node erased as the leader.
+    counter hedgerow_log_deleted_versions_total ${deletedVersions}
+      Versions that this node deleted as the leader, after a purge or by keepVersions and keepAge.
+    gauge hedgerow_log_backlog_seconds ${by("work", backlogSeconds)}
+      How long the leader's oldest unfinished expiry, erasure or cleaning has been due; 0 on other nodes.
     gauge hedgerow_shards_held ${held} Shards whose keys this node owns.
     counter hedgerow_shard_transitions_total ${by("to", { gained, lost })}
       How often this node got a shard (gained) and gave one up (lost).

@@ -37,6 +37,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "http/access/trusted-proxies.ts": "flags.test.ts",
   "http/connect/web-text.ts": "client-api.test.ts",
   "lease/row-name.ts": "rows-cluster.test.ts",
+  "log/expiry/due-rows.ts": "rows-due.test.ts",
   "log/page.ts": "client-api.test.ts",
   "node/node-store.ts": "decodes what the former program of this process left in its environment",
   "node/options/": "flags.test.ts",

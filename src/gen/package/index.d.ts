@@ -1655,6 +1655,11 @@ interface HedgerowOptions {
     readonly onLeaderChange?: ((isLeader: boolean) => unknown) | undefined;
     readonly onMembersChanged?: ((change: MembersChange) => unknown) | undefined;
     /**
+     * Called when this node has lost the lock of its ephemeral keys, as after a long pause or an outage of the database.
+     * The leader deletes those keys, so put them again here. If the call throws or rejects, it is repeated.
+     */
+    readonly onEphemeralLost?: (() => unknown) | undefined;
+    /**
      * Called when this node's settings differ from the cluster's, or another PostgreSQL database has taken the address of
      * its store. The node has been stopped.
      */

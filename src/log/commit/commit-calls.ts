@@ -18,6 +18,7 @@ import {
   callOf,
   checkWrite,
   isPlainPut,
+  lacksFence,
   unconfirmedError,
   type Write,
 } from "../write.ts";
@@ -240,6 +241,7 @@ function fromWire(wire: LogWrite): Write {
   });
   const write = { id: wire.id, changes, conditions: wire.conditions, fence: fenceFromWire(wire) };
   checkWrite(write);
+  if (lacksFence(write)) throw usageError("an ephemeral key needs a fence");
   return write;
 }
 

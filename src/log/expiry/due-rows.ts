@@ -6,7 +6,8 @@ import type { Change, Write } from "../write.ts";
 // A due row tells the leader that a version needs work later. A key has at most one row of each kind, so a put with a
 // ttl never replaces the record of a pending purge.
 
-export type DueKind = "ttl" | "ephemeral" | "purge";
+export const DUE_KINDS = ["ttl", "ephemeral", "purge"] as const;
+export type DueKind = (typeof DUE_KINDS)[number];
 
 /** The version for which a due row was written. */
 export interface DueVersion {
@@ -52,15 +53,12 @@ function kindOf(mark: Mark): DueKind | null {
 /** null for a row that this release does not understand. */
 export function parseDueRow({ key: rowKey, value, timestamp }: StoredEntry): DueRow | null {
   const { key, id, ttlMs, fence } = parseFields(value);
-  if (typeof key !== "string" || typeof id !== "string") return null;
-  if (rowKey.startsWith(duePrefix("purge"))) return { kind: "purge", key, id, timestamp };
-  if (rowKey.startsWith(duePrefix("ttl")) && typeof ttlMs === "number") {
-    return { kind: "ttl", key, id, timestamp, ttlMs };
-  }
-  if (rowKey.startsWith(duePrefix("ephemeral")) && isFence(fence)) {
-    return { kind: "ephemeral", key, id, timestamp, fence };
-  }
-  return null;
+  if (typeof key !== "string" || typeof id !== "string" || id === "") return null;
+  const kind = DUE_KINDS.find((each) => rowKey.startsWith(duePrefix(each)));
+  if (kind === undefined || rowKey !== dueKey(kind, key)) return null;
+  if (kind === "ttl") return typeof ttlMs === "number" ? { kind, key, id, timestamp, ttlMs } : null;
+  if (kind === "ephemeral") return isFence(fence) ? { kind, key, id, timestamp, fence } : null;
+  return { kind, key, id, timestamp };
 }
 
 function parseFields(json: string): Record<string, unknown> {

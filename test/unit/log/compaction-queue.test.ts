@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { CompactionQueue } from "../../../src/log/compactor.ts";
+import { CompactionQueue } from "../../../src/log/expiry/compaction-queue.ts";
 
 test("a key is due exactly after the delay since its newest version was known", () => {
   const due = new CompactionQueue(100, 10);
@@ -32,8 +32,6 @@ test("a key that does not fit is reported; a known key needs no space", () => {
   expect(due.note("a", 2, 0)).toBe(true);
   expect(due.room).toBe(0);
   expect(due.take(100, 1)).toEqual([{ key: "a", before: 1 }]);
-  due.clear();
-  expect([due.room, due.take(500, 10)]).toEqual([2, []]);
 });
 
 test("no key is due early, and all are due in the end", () => {

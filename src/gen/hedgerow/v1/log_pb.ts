@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/log.proto.
  */
 export const file_hedgerow_v1_log: GenFile = /*@__PURE__*/
-  fileDesc("ChVoZWRnZXJvdy92MS9sb2cucHJvdG8SC2hlZGdlcm93LnYxIjYKDUNvbW1pdFJlcXVlc3QSJQoGd3JpdGVzGAEgAygLMhUuaGVkZ2Vyb3cudjEuTG9nV3JpdGUiwAEKCExvZ1dyaXRlEgoKAmlkGAEgASgJEicKB2NoYW5nZXMYAiADKAsyFi5oZWRnZXJvdy52MS5Mb2dDaGFuZ2USLQoKY29uZGl0aW9ucxgDIAMoCzIZLmhlZGdlcm93LnYxLkxvZ0NvbmRpdGlvbhISCgpmZW5jZV9uYW1lGAQgASgJEhMKC2ZlbmNlX3Rva2VuGAUgASgEEhIKCnRpbWVvdXRfbXMYBiABKA0SEwoLdmFsaWRfdW50aWwYByABKAEiNQoJTG9nQ2hhbmdlEgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIMCgRtYXJrGAMgASgJIiwKDExvZ0NvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJdCg5Db21taXRSZXNwb25zZRISCgp0aW1lc3RhbXBzGAEgAygBEikKCGZhaWx1cmVzGAIgAygLMhcuaGVkZ2Vyb3cudjEuTG9nRmFpbHVyZRIMCgR0aW1lGAMgASgBIl0KCkxvZ0ZhaWx1cmUSDQoFaW5kZXgYASABKA0SJgoFZXJyb3IYAiABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEhAKA2tleRgDIAEoCUgAiAEBQgYKBF9rZXkyTwoKTG9nU2VydmljZRJBCgZDb21taXQSGi5oZWRnZXJvdy52MS5Db21taXRSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQ29tbWl0UmVzcG9uc2ViBnByb3RvMw", [file_hedgerow_v1_peer]);
+  fileDesc("ChVoZWRnZXJvdy92MS9sb2cucHJvdG8SC2hlZGdlcm93LnYxIjYKDUNvbW1pdFJlcXVlc3QSJQoGd3JpdGVzGAEgAygLMhUuaGVkZ2Vyb3cudjEuTG9nV3JpdGUiwAEKCExvZ1dyaXRlEgoKAmlkGAEgASgJEicKB2NoYW5nZXMYAiADKAsyFi5oZWRnZXJvdy52MS5Mb2dDaGFuZ2USLQoKY29uZGl0aW9ucxgDIAMoCzIZLmhlZGdlcm93LnYxLkxvZ0NvbmRpdGlvbhISCgpmZW5jZV9uYW1lGAQgASgJEhMKC2ZlbmNlX3Rva2VuGAUgASgEEhIKCnRpbWVvdXRfbXMYBiABKA0SEwoLdmFsaWRfdW50aWwYByABKAEiNQoJTG9nQ2hhbmdlEgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRIMCgRtYXJrGAMgASgJIiwKDExvZ0NvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJdCg5Db21taXRSZXNwb25zZRISCgp0aW1lc3RhbXBzGAEgAygBEikKCGZhaWx1cmVzGAIgAygLMhcuaGVkZ2Vyb3cudjEuTG9nRmFpbHVyZRIMCgR0aW1lGAMgASgBIl0KCkxvZ0ZhaWx1cmUSDQoFaW5kZXgYASABKA0SJgoFZXJyb3IYAiABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEhAKA2tleRgDIAEoCUgAiAEBQgYKBF9rZXkiFgoUUmVwb3J0RHVlUm93c1JlcXVlc3QiFwoVUmVwb3J0RHVlUm93c1Jlc3BvbnNlMqcBCgpMb2dTZXJ2aWNlEkEKBkNvbW1pdBIaLmhlZGdlcm93LnYxLkNvbW1pdFJlcXVlc3QaGy5oZWRnZXJvdy52MS5Db21taXRSZXNwb25zZRJWCg1SZXBvcnREdWVSb3dzEiEuaGVkZ2Vyb3cudjEuUmVwb3J0RHVlUm93c1JlcXVlc3QaIi5oZWRnZXJvdy52MS5SZXBvcnREdWVSb3dzUmVzcG9uc2ViBnByb3RvMw", [file_hedgerow_v1_peer]);
 
 /**
  * @generated from message hedgerow.v1.CommitRequest
@@ -208,6 +208,32 @@ export const LogFailureSchema: GenMessage<LogFailure> = /*@__PURE__*/
   messageDesc(file_hedgerow_v1_log, 5);
 
 /**
+ * @generated from message hedgerow.v1.ReportDueRowsRequest
+ */
+export type ReportDueRowsRequest = Message<"hedgerow.v1.ReportDueRowsRequest"> & {
+};
+
+/**
+ * Describes the message hedgerow.v1.ReportDueRowsRequest.
+ * Use `create(ReportDueRowsRequestSchema)` to create a new message.
+ */
+export const ReportDueRowsRequestSchema: GenMessage<ReportDueRowsRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_log, 6);
+
+/**
+ * @generated from message hedgerow.v1.ReportDueRowsResponse
+ */
+export type ReportDueRowsResponse = Message<"hedgerow.v1.ReportDueRowsResponse"> & {
+};
+
+/**
+ * Describes the message hedgerow.v1.ReportDueRowsResponse.
+ * Use `create(ReportDueRowsResponseSchema)` to create a new message.
+ */
+export const ReportDueRowsResponseSchema: GenMessage<ReportDueRowsResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_log, 7);
+
+/**
  * @generated from service hedgerow.v1.LogService
  */
 export const LogService: GenService<{
@@ -220,6 +246,16 @@ export const LogService: GenService<{
     methodKind: "unary";
     input: typeof CommitRequestSchema;
     output: typeof CommitResponseSchema;
+  },
+  /**
+   * Tells the leader that the sender has committed a ttl, an ephemeral key or a purge by itself.
+   *
+   * @generated from rpc hedgerow.v1.LogService.ReportDueRows
+   */
+  reportDueRows: {
+    methodKind: "unary";
+    input: typeof ReportDueRowsRequestSchema;
+    output: typeof ReportDueRowsResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_hedgerow_v1_log, 0);

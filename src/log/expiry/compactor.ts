@@ -1,0 +1,105 @@
+import type { ListedKey } from "../../store/ports.ts";
+import { markOf } from "../marks.ts";
+import type { Retention } from "../options.ts";
+import { DelayedReader } from "./delayed-reader.ts";
+import { deleteDueRows, eraseKeys, tombstoneKeepMs } from "./erase-keys.ts";
+import type { Job } from "./job.ts";
+import { KeySweep } from "./key-sweep.ts";
+import { RetentionRule } from "./retention-rule.ts";
+import type { Term } from "./term.ts";
+import { MIN_KEEP_MS, type Timeline } from "./timeline.ts";
+
+/** Milliseconds for which the first tombstone that can be erased waits for others. Each erasure needs a sweep. */
+const COLLECT_TOMBSTONES_MS = 600_000;
+
+interface Version {
+  readonly key: string;
+  readonly timestamp: number;
+  readonly isDeletion: boolean;
+}
+
+/**
+ * Applies `keepVersions` and `keepAge` to a table with one order. A cursor follows the writes at a minute's distance.
+ * A sweep finds what no write reveals: inherited versions, versions that have reached `keepAge`, and deleted keys.
+ */
+export class Compactor {
+  readonly #rule: RetentionRule;
+  readonly #cursor: DelayedReader<Version>;
+  readonly #sweep: KeySweep;
+  /** The cursor knows the table up to this timestamp. */
+  #position: number;
+
+  constructor(
+    private readonly term: Term,
+    private readonly timeline: Timeline,
+    retention: Retention,
+  ) {
+    const { at, time } = timeline.start;
+    this.#rule = new RetentionRule(term, retention, (ageMs, time) =>
+      timeline.agedUpTo(ageMs, term.clock.now(), time),
+    );
+    this.#cursor = new DelayedReader<Version>(term, timeline, {
+      what: "delete old versions",
+      prefix: "",
+      ageMs: MIN_KEEP_MS,
+      itemOf: ({ key, timestamp, leader }) => ({ key, timestamp, isDeletion: isDeletion(leader) }),
+      handle: (versions, time) => this.#trimBefore(versions, time),
+    });
+    this.#sweep = new KeySweep(term, retention, (keys) => this.#visit(keys), at + MIN_KEEP_MS);
+    // The first sweep may be too early for the versions of the last minute.
+    this.#position = Math.min(timeline.position, Math.max(0, time - MIN_KEEP_MS * 1e3));
+    this.advance();
+  }
+
+  get job(): Job {
+    return this.#cursor.job;
+  }
+
+  /** Called when the timeline may have a new position. */
+  advance(): void {
+    this.#cursor.include(this.#position, this.timeline.position);
+    this.#position = this.timeline.position;
+  }
+
+  async #trimBefore(versions: readonly Version[], time: number): Promise<boolean> {
+    if (!(await this.#rule.mayDelete())) return false;
+    const lastOfKey = new Map(versions.map(({ key, timestamp }) => [key, timestamp]));
+    await this.#rule.trim(
+      Array.from(lastOfKey, ([key, before]) => ({ key, before })),
+      time,
+    );
+    for (const { timestamp, isDeletion } of versions) if (isDeletion) this.#eraseLater(timestamp);
+    return true;
+  }
+
+  async #visit(keys: readonly ListedKey[]): Promise<boolean> {
+    const { term, timeline } = this;
+    const deleted = keys.filter(({ leader = "" }) => isDeletion(leader));
+    if (deleted.length === 0 && keys.every(({ oldest, newest }) => oldest === newest)) return true;
+    const time = await term.store.time();
+    const agedUpTo = (ageMs: number) => timeline.agedUpTo(ageMs, term.clock.now(), time);
+    const [settled, erasable] = [agedUpTo(MIN_KEEP_MS), agedUpTo(tombstoneKeepMs(term))];
+    // The cursor has yet to reach the keys with a younger version.
+    const toTrim = keys
+      .filter((key) => key.newest <= settled && this.#rule.mayHaveOldVersions(key, time))
+      .map(({ key, newest }) => ({ key, before: newest }));
+    const toErase = deleted.filter(({ newest }) => newest <= erasable);
+    for (const { newest } of deleted) if (newest > erasable) this.#eraseLater(newest);
+    if (toTrim.length + toErase.length === 0) return true;
+    if (!(await this.#rule.mayDelete())) return false;
+    await this.#rule.trim(toTrim, time);
+    const tombstones = toErase.map(({ key, newest }) => ({ key, timestamp: newest }));
+    await eraseKeys(term, tombstones);
+    await deleteDueRows(term, tombstones);
+    return true;
+  }
+
+  #eraseLater(timestamp: number): void {
+    const erasableAt = this.timeline.agedAt(timestamp, tombstoneKeepMs(this.term));
+    this.#sweep.sweepBy(Math.max(erasableAt, this.term.clock.now()) + COLLECT_TOMBSTONES_MS);
+  }
+}
+
+function isDeletion(leader: string): boolean {
+  return markOf(leader) === "deleted";
+}

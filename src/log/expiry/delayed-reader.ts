@@ -1,0 +1,105 @@
+import type { StoredEntry } from "../../store/ports.ts";
+import { PAGE } from "./due-feed.ts";
+import { Job } from "./job.ts";
+import { type Term, TRIM_KEYS } from "./term.ts";
+import type { Timeline } from "./timeline.ts";
+
+/** Maximum items that wait in memory. Reading ahead catches a `-` row before the next one replaces it. */
+const READ_AHEAD = 10_000;
+/** Minimum milliseconds between steps with less than a full page or batch. */
+const COLLECT_MS = 5_000;
+/** Pause after a step as a multiple of its duration: a tenth of the time for work, or most of it with a backlog. */
+export const REST = { usual: 9, behind: 0.25 } as const;
+const BEHIND_MS = 2 * COLLECT_MS;
+
+export interface DelayedReaderOptions<Item> {
+  /** Names the job in log lines. */
+  readonly what: string;
+  readonly prefix: string;
+  /** Milliseconds; minimum MIN_KEEP_MS. */
+  readonly ageMs: number;
+  /** The part of a row that `handle` needs; null skips the row. */
+  readonly itemOf: (entry: StoredEntry) => Item | null;
+  /** Resolves to false if the items must wait. `time` is the log's time. */
+  readonly handle: (items: readonly Item[], time: number) => Promise<boolean>;
+}
+
+/** A cursor in the table's order. Handles the rows of a prefix when they have an age by both clocks. */
+export class DelayedReader<Item extends { readonly timestamp: number }> {
+  readonly job: Job;
+  /** The timestamps that remain to be read: greater than `after`, up to `last`. */
+  #unread: { after: number; last: number } | null = null;
+  readonly #items: Item[] = [];
+  /** Whether `handle` has declined the first items. That is no backlog. */
+  #isDeclined = false;
+
+  constructor(
+    private readonly term: Term,
+    private readonly timeline: Timeline,
+    private readonly options: DelayedReaderOptions<Item>,
+  ) {
+    this.job = new Job(term, {
+      what: options.what,
+      step: () => this.#step(),
+      rest: () => (this.job.backlogMs > BEHIND_MS ? REST.behind : REST.usual),
+      dueSince: () => (this.#isDeclined ? Infinity : this.#firstDueAt),
+    });
+  }
+
+  /** Has the rows in this range of timestamps read. Ranges must come in order, and the timeline must know them. */
+  include(after: number, last: number): void {
+    if (last <= after) return;
+    this.#unread ??= { after, last };
+    this.#unread.last = last;
+    if (this.#mayRead) this.job.runBy(this.term.clock.now() + COLLECT_MS);
+  }
+
+  get #mayRead(): boolean {
+    return this.#unread !== null && this.#items.length < READ_AHEAD;
+  }
+
+  get #firstDueAt(): number {
+    const first = this.#items[0];
+    return first === undefined
+      ? Infinity
+      : this.timeline.agedAt(first.timestamp, this.options.ageMs);
+  }
+
+  async #step(): Promise<number> {
+    const { clock } = this.term;
+    const hasMoreRows = this.#mayRead && (await this.#readPage());
+    const hasMoreItems = this.#firstDueAt <= clock.now() && (await this.#handleBatch());
+    if (hasMoreRows || hasMoreItems) return clock.now();
+    return Math.max(clock.now() + COLLECT_MS, this.#mayRead ? 0 : this.#firstDueAt);
+  }
+
+  /** Returns whether more rows can be read now. */
+  async #readPage(): Promise<boolean> {
+    const unread = this.#unread;
+    if (unread === null) return false;
+    const { prefix, itemOf } = this.options;
+    const { after, last } = unread;
+    const { entries, position, more } = await this.term.store.changes(prefix, after, PAGE);
+    for (const entry of entries) {
+      const item = entry.timestamp <= last ? itemOf(entry) : null;
+      if (item !== null) this.#items.push(item);
+    }
+    unread.after = more ? Math.min(position, last) : last;
+    if (unread.after >= unread.last) this.#unread = null;
+    return unread.after < last;
+  }
+
+  /** Returns whether the batch was full. */
+  async #handleBatch(): Promise<boolean> {
+    const { term, timeline } = this;
+    const { ageMs, handle } = this.options;
+    const time = await term.store.time();
+    const bound = timeline.agedUpTo(ageMs, term.clock.now(), time);
+    const batch = this.#items.slice(0, TRIM_KEYS).filter(({ timestamp }) => timestamp <= bound);
+    if (batch.length === 0) return false;
+    this.#isDeclined = !(await handle(batch, time));
+    if (this.#isDeclined) return false;
+    this.#items.splice(0, batch.length);
+    return batch.length === TRIM_KEYS;
+  }
+}

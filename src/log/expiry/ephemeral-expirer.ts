@@ -1,0 +1,157 @@
+import { contendFrom, type Contending, decideTakeOver } from "../../lease/lease-state.ts";
+import { FIRST_RELEASE_LEASE_MS, leaseTiming } from "../../lease/timing.ts";
+import { isUsersRow } from "../../store/limits.ts";
+import type { Fence } from "../../store/ports.ts";
+import { DueScan } from "./due-feed.ts";
+import { expireVersions, lookUpNewest } from "./expire-versions.ts";
+import { Job, RETRY_MS } from "./job.ts";
+import type { Term } from "./term.ts";
+import type { Timeline } from "./timeline.ts";
+
+/** The leader's lease on a lock that it takes over only to release it. The holder's own lease decides when it may. */
+const TAKE_OVER = leaseTiming(1_000, FIRST_RELEASE_LEASE_MS);
+/** Maximum milliseconds between two reads of a lock, for releases that nobody reports. */
+const READ_EVERY_MS = 5_000;
+/** Maximum locks that one step reads. */
+const BATCH_LOCKS = 16;
+/** Minimum milliseconds between steps with less than a full batch. */
+const COLLECT_MS = 20;
+
+/** A lock with ephemeral keys. */
+interface MonitoredLock {
+  readonly fence: Fence;
+  contender: Contending;
+  readAt: number;
+}
+
+/**
+ * Purges ephemeral keys when their lock's token has ended. One job monitors the locks, and takes over those that have
+ * expired. The other scans the due rows for the keys of ended tokens. So only locks take memory, and keys do not.
+ */
+export class EphemeralExpirer {
+  readonly job: Job;
+  readonly #monitor: Job;
+  /** By `idOf` their fences. */
+  readonly #locks = new Map<string, MonitoredLock>();
+  /** Tokens that have ended since the start of the last scan, by `idOf`, with the moments. */
+  #ended = new Map<string, number>();
+  #scan: { readonly rows: DueScan<"ephemeral">; readonly ended: Map<string, number> } | null;
+
+  constructor(
+    private readonly term: Term,
+    private readonly timeline: Timeline,
+  ) {
+    this.#scan = this.#startScan();
+    this.#monitor = new Job(term, {
+      what: "check the locks of ephemeral keys",
+      step: () => this.#checkLocks(),
+    });
+    this.job = new Job(term, {
+      what: "delete ephemeral keys",
+      step: () => this.#expirePage(),
+      dueSince: () =>
+        Math.min(earliest(this.#ended.values()), earliest(this.#scan?.ended.values())),
+    });
+    this.job.runBy(term.clock.now());
+  }
+
+  /** Monitors the lock until it no longer has this token. */
+  add(fence: Fence): void {
+    if (this.#locks.has(idOf(fence))) return;
+    const readAt = this.term.clock.now();
+    this.#locks.set(idOf(fence), { fence, contender: contendFrom(readAt), readAt });
+    this.#monitor.runBy(readAt);
+  }
+
+  /** Called when a holder reports a release. */
+  lockReleased(fence: Fence): void {
+    const lock = this.#locks.get(idOf(fence));
+    if (lock === undefined) return;
+    lock.readAt = this.term.clock.now();
+    this.#monitor.runBy(lock.readAt);
+  }
+
+  async #checkLocks(): Promise<number> {
+    const { clock } = this.term;
+    const now = clock.now();
+    const due = this.#locks.values().filter(({ readAt }) => readAt <= now);
+    const batch = due.take(BATCH_LOCKS).toArray();
+    await Promise.all(batch.map((lock) => this.#check(lock)));
+    if (batch.length === BATCH_LOCKS) return now;
+    const nextAt = earliest(this.#locks.values().map(({ readAt }) => readAt));
+    return Math.max(nextAt, now + COLLECT_MS);
+  }
+
+  async #check(lock: MonitoredLock): Promise<void> {
+    const { clock } = this.term;
+    lock.readAt = clock.now() + READ_EVERY_MS;
+    try {
+      if (!(await this.#hasEnded(lock))) return;
+    } catch (error) {
+      lock.readAt = clock.now() + RETRY_MS;
+      return this.#monitor.reportFailure(error);
+    }
+    this.#locks.delete(idOf(lock.fence));
+    this.#ended.set(idOf(lock.fence), clock.now());
+    this.job.runBy(clock.now());
+  }
+
+  async #hasEnded(lock: MonitoredLock): Promise<boolean> {
+    const { store, clock, options } = this.term;
+    const { name, token } = lock.fence;
+    // Leaders' locks and shards have contenders of their own.
+    if (!isUsersRow(name)) {
+      return (await store.lookUp({ keys: [], ids: [], locks: [name] })).tokens[0] !== token;
+    }
+    const row = await options.locks.read(name);
+    if (row?.token !== token || row.ageMs === Infinity) return true;
+    const { state, attempt } = decideTakeOver(lock.contender, row, clock.now(), TAKE_OVER);
+    lock.contender = state;
+    lock.readAt = Math.min(
+      lock.readAt,
+      attempt === null ? state.attemptAt : clock.now() + RETRY_MS,
+    );
+    if (attempt === null) return false;
+    // Without the take-over a late renewal could keep the lock, whose keys would be gone.
+    const takeOver = { name, writer: options.self, leaseMs: TAKE_OVER.leaseMs, ...attempt };
+    const result = await options.locks.acquire(takeOver);
+    if (result.kind === "refused") return result.row?.token !== token;
+    await options.locks.release(name, result.token);
+    return true;
+  }
+
+  #startScan() {
+    const ended = this.#ended;
+    this.#ended = new Map();
+    return { rows: new DueScan(this.term.store, "ephemeral", this.timeline.position), ended };
+  }
+
+  async #expirePage(): Promise<number> {
+    if (this.#scan === null && this.#ended.size === 0) return Infinity;
+    this.#scan ??= this.#startScan();
+    const { rows, ended } = this.#scan;
+    const page = await rows.nextPage();
+    const due = page.filter(({ fence }) => ended.has(idOf(fence)));
+    for (const { fence } of page) if (!ended.has(idOf(fence))) this.add(fence);
+    if (rows.isComplete) this.#scan = null;
+    if (due.length === 0) return 0;
+    const failures = await lookUpNewest(this.term, due)
+      .then(({ newest }) => expireVersions(this.term, "ephemeral", due, newest))
+      .catch((error: unknown) => due.map((version) => ({ version, error })));
+    for (const { version, error } of failures) {
+      this.job.reportFailure(error);
+      // The next scan tries again.
+      const id = idOf(version.fence);
+      this.#ended.set(id, ended.get(id) as number);
+    }
+    return failures.length === 0 ? 0 : this.term.clock.now() + RETRY_MS;
+  }
+}
+
+function idOf({ name, token }: Fence): string {
+  return `${token} ${name}`;
+}
+
+function earliest(moments: IteratorObject<number> | undefined): number {
+  return moments?.reduce((a, b) => Math.min(a, b), Infinity) ?? Infinity;
+}

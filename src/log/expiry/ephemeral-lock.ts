@@ -1,0 +1,85 @@
+import { errorFields } from "../../errors.ts";
+import { namedRowName } from "../../lease/row-name.ts";
+import type { Logger } from "../../observe/logger.ts";
+import { Operation, sleep } from "../../runtime/operation.ts";
+import { backoffMs, type CallOptions, type Runtime } from "../../runtime/runtime.ts";
+import type { Fence } from "../../store/ports.ts";
+
+/** Pauses between the calls of a failing `onLost`, in milliseconds. */
+const RETRY_MS = { first: 200, longest: 5_000 } as const;
+
+/** The part of a held lock that ephemeral keys need. */
+interface HeldLock {
+  readonly name: string;
+  readonly token: string;
+  readonly signal: AbortSignal;
+}
+
+export interface EphemeralLockOptions {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  /** This node's address. */
+  readonly self: string;
+  /** Acquires a lock that nobody has used. */
+  readonly acquire: (name: string) => Promise<HeldLock>;
+  /** Called when the lock is lost, and again until a call succeeds. */
+  readonly onLost: (() => unknown) | undefined;
+  /** Whether the node has begun to stop. It then releases its locks. */
+  readonly isStopping: () => boolean;
+  readonly shutdown: AbortSignal;
+}
+
+/** The lock of this node's ephemeral keys without a fence. The first such key acquires it, also after a loss. */
+export class EphemeralLock {
+  #held: HeldLock | null = null;
+  #acquiring: Promise<HeldLock> | null = null;
+  /** Losses that no successful call of `onLost` has followed. */
+  #unreportedLosses = 0;
+
+  constructor(private readonly options: EphemeralLockOptions) {}
+
+  /** The fence for a write with ephemeral keys. `what` names the call. */
+  async fence(what: string, call: CallOptions): Promise<Fence> {
+    let held = this.#held;
+    if (held === null || held.signal.aborted) {
+      using operation = new Operation(this.options.runtime.clock, what, call, Infinity);
+      this.#acquiring ??= this.#acquire().finally(() => (this.#acquiring = null));
+      held = await operation.race(this.#acquiring);
+    }
+    return { name: namedRowName(held.name), token: Number(held.token) };
+  }
+
+  /** Each lock has a new name, so neither a restarted node nor this one waits for a former lock's lease. */
+  async #acquire(): Promise<HeldLock> {
+    const { runtime, self, acquire } = this.options;
+    const held = await acquire(`hedgerow/ephemeral/${self}/${runtime.random.id()}`);
+    held.signal.addEventListener("abort", () => this.#onLoss(held), { once: true });
+    this.#held = held;
+    return held;
+  }
+
+  #onLoss({ signal }: HeldLock): void {
+    const { logger, isStopping } = this.options;
+    if (isStopping()) return;
+    const message =
+      "the leader deletes this node's ephemeral keys: put them again in onEphemeralLost";
+    logger.warn(message, errorFields(signal.reason));
+    if (++this.#unreportedLosses === 1) void this.#report();
+  }
+
+  async #report(): Promise<void> {
+    const { runtime, logger, onLost, isStopping, shutdown } = this.options;
+    for (let failures = 0, pauseMs = 0; this.#unreportedLosses > 0;) {
+      await sleep(runtime.clock, pauseMs, shutdown).catch(() => {}); // the next line handles a stop
+      if (isStopping()) return;
+      const losses = this.#unreportedLosses;
+      try {
+        await onLost?.();
+        this.#unreportedLosses -= losses;
+      } catch (error) {
+        logger.warn("onEphemeralLost failed: calling it again", errorFields(error));
+        pauseMs = backoffMs(runtime.random, failures++, RETRY_MS.first, RETRY_MS.longest);
+      }
+    }
+  }
+}

@@ -1,0 +1,92 @@
+import { errorFields } from "../../errors.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import type { Timer } from "../../runtime/runtime.ts";
+import type { Term } from "./term.ts";
+
+/** Pause after a failure, in milliseconds. */
+export const RETRY_MS = 1_000;
+/** A job is late if its oldest work has been due for this many milliseconds. */
+const LATE_MS = 60_000;
+/** Milliseconds between two warnings that a job is late. */
+const WARN_EVERY_MS = 600_000;
+
+export interface JobOptions {
+  /** Names the job in log lines, as in "expire keys". */
+  readonly what: string;
+  /** Does a bounded piece of work. Resolves to the moment of the next step; Infinity: when `runBy` asks for one. */
+  readonly step: () => Promise<number>;
+  /** Minimum pause after a step, as a multiple of the step's duration. Default 0. */
+  readonly rest?: () => number;
+  /** The moment at which the oldest unfinished work became due; Infinity without work. */
+  readonly dueSince?: () => number;
+}
+
+/** Runs the steps of one background task of the leader, one at a time and with one timer, until the term ends. */
+export class Job {
+  #nextAt = Infinity;
+  #restsUntil = -Infinity;
+  #warnedAt = -Infinity;
+  #isRunning = false;
+  #timer: Timer | null = null;
+
+  constructor(
+    private readonly term: Term,
+    private readonly options: JobOptions,
+  ) {
+    onAbort(term.signal, () => this.#timer?.cancel());
+  }
+
+  /** Milliseconds for which the oldest unfinished work has been due. */
+  get backlogMs(): number {
+    return Math.max(0, this.term.clock.now() - (this.options.dueSince?.() ?? Infinity));
+  }
+
+  /** Runs a step at this moment at the latest, unless the job rests then. */
+  runBy(moment: number): void {
+    const at = Math.max(moment, this.#restsUntil);
+    if (at >= this.#nextAt || this.term.signal.aborted) return;
+    this.#nextAt = at;
+    if (this.#isRunning) return;
+    const { clock } = this.term;
+    this.#timer?.cancel();
+    this.#timer = clock.schedule(Math.max(0, at - clock.now()), () => void this.#run());
+  }
+
+  async #run(): Promise<void> {
+    if (this.term.isOver) return;
+    const { clock } = this.term;
+    const startedAt = clock.now();
+    this.#nextAt = Infinity;
+    this.#isRunning = true;
+    let nextAt = startedAt;
+    try {
+      nextAt = await this.options.step();
+      this.#restsUntil = clock.now() + (this.options.rest?.() ?? 0) * (clock.now() - startedAt);
+    } catch (error) {
+      this.#restsUntil = clock.now() + RETRY_MS;
+      this.reportFailure(error);
+    }
+    this.#warnIfLate();
+    nextAt = Math.min(nextAt, this.#nextAt);
+    this.#nextAt = Infinity;
+    this.#isRunning = false;
+    this.runBy(nextAt);
+  }
+
+  /** Logs a failure. If the database has rejected the leader's token, the term ends instead. */
+  reportFailure(error: unknown): void {
+    const { term } = this;
+    const { what } = this.options;
+    const fields = errorFields(error);
+    if (fields.code === "fenced") term.options.leadership.invalidate(term.lease.token);
+    else if (!term.isOver) term.warner.warn(what, `cannot ${what}: retrying`, fields);
+  }
+
+  #warnIfLate(): void {
+    const now = this.term.clock.now();
+    if (this.backlogMs < LATE_MS || now - this.#warnedAt < WARN_EVERY_MS) return;
+    this.#warnedAt = now;
+    const message = `cannot ${this.options.what} in time: write less, or check the database's speed and clock`;
+    this.term.options.logger.warn(message, { lateSeconds: Math.round(this.backlogMs / 1e3) });
+  }
+}

@@ -1,0 +1,59 @@
+import { isReservedKey, pastReserved } from "../../store/limits.ts";
+import type { KeyStart, ListedKey } from "../../store/ports.ts";
+import type { Retention } from "../options.ts";
+import { REST } from "./delayed-reader.ts";
+import { Job } from "./job.ts";
+import { type Term, TRIM_KEYS } from "./term.ts";
+import { MIN_KEEP_MS } from "./timeline.ts";
+
+/** Maximum milliseconds between two sweeps. */
+const MAX_INTERVAL_MS = 3_600_000;
+/** Pauses in milliseconds: between pages, and after a page that must wait. */
+const PAUSE_MS = { page: 20, declined: 10_000 } as const;
+
+/** Visits all users' keys in pages: every hour, or every quarter of `keepAge` if that is shorter. */
+export class KeySweep {
+  readonly job: Job;
+  readonly #intervalMs: number;
+  /** Start of the next page; null between sweeps. */
+  #next: KeyStart = null;
+
+  /** `visit` resolves to false if the page must wait. */
+  constructor(
+    private readonly term: Term,
+    { keepAgeMs }: Retention,
+    private readonly visit: (keys: readonly ListedKey[]) => Promise<boolean>,
+    private nextSweepAt: number,
+  ) {
+    const quarterMs = (keepAgeMs ?? Infinity) / 4;
+    this.#intervalMs = Math.max(MIN_KEEP_MS, Math.min(MAX_INTERVAL_MS, quarterMs));
+    this.job = new Job(term, {
+      what: "find old versions",
+      step: () => this.#step(),
+      rest: () => REST.usual,
+    });
+    this.job.runBy(nextSweepAt);
+  }
+
+  /** Starts a sweep at this moment at the latest, or after the current one. */
+  sweepBy(moment: number): void {
+    this.nextSweepAt = Math.min(this.nextSweepAt, moment);
+    if (this.#next === null) this.job.runBy(moment);
+  }
+
+  async #step(): Promise<number> {
+    const { store, clock } = this.term;
+    if (this.#next === null) {
+      if (clock.now() < this.nextSweepAt) return this.nextSweepAt;
+      this.nextSweepAt = clock.now() + this.#intervalMs;
+      this.#next = { from: "" };
+    }
+    const page = await store.keys(this.#next, TRIM_KEYS);
+    const isVisited = await this.visit(page.filter(({ key }) => !isReservedKey(key)));
+    if (!isVisited) return clock.now() + PAUSE_MS.declined;
+    const last = page[TRIM_KEYS - 1]?.key;
+    const from = last === undefined ? null : pastReserved(last);
+    this.#next = from === null ? (last ?? null) : { from };
+    return this.#next === null ? this.nextSweepAt : clock.now() + PAUSE_MS.page;
+  }
+}

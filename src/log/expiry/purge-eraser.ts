@@ -1,0 +1,111 @@
+import { DelayedReader } from "./delayed-reader.ts";
+import { DueScan } from "./due-feed.ts";
+import { duePrefix, type DueVersion, isSameVersion, parseDueRow } from "./due-rows.ts";
+import { deleteDueRows, eraseKeys, tombstoneKeepMs } from "./erase-keys.ts";
+import { lookUpNewest } from "./expire-versions.ts";
+import { Job } from "./job.ts";
+import type { Term } from "./term.ts";
+import { MIN_KEEP_MS, type Timeline } from "./timeline.ts";
+
+/** Milliseconds within which a reader that has read hidden versions looks for their purge's due row. */
+const READ_MS = 15_000;
+
+/** Erases what a purge has hidden after a minute, and its tombstone and due row after an hour. */
+export class PurgeEraser {
+  readonly #readers: readonly DelayedReader<DueVersion>[];
+  /** Finds the oldest inherited purge. null once the readers have started. */
+  #scan: DueScan<"purge"> | null;
+  /** Timestamps of the purges that were found until then. */
+  readonly #found = { first: Infinity, last: 0 };
+  /** The hidden versions of all purges up to this timestamp have been gone for READ_MS. */
+  #settledUpTo = 0;
+  /** The erasures since then. */
+  readonly #recent: { readonly upTo: number; readonly at: number }[] = [];
+
+  constructor(
+    private readonly term: Term,
+    timeline: Timeline,
+  ) {
+    const rows = { prefix: duePrefix("purge"), itemOf: parseDueRow };
+    this.#readers = [
+      new DelayedReader<DueVersion>(term, timeline, {
+        ...rows,
+        what: "erase purged versions",
+        ageMs: MIN_KEEP_MS,
+        handle: (purges) => this.#eraseHidden(purges),
+      }),
+      new DelayedReader<DueVersion>(term, timeline, {
+        ...rows,
+        what: "erase purged keys",
+        ageMs: tombstoneKeepMs(term),
+        handle: (purges) => this.#eraseRest(purges),
+      }),
+    ];
+    this.#scan = new DueScan(term.store, "purge", timeline.position);
+    new Job(term, { what: "find purged keys", step: () => this.#scanPage() }).runBy(0);
+  }
+
+  get jobs(): Job[] {
+    return this.#readers.map(({ job }) => job);
+  }
+
+  /** Called with the timestamp of each purge's due row. */
+  add(timestamp: number): void {
+    if (this.#scan === null) {
+      for (const reader of this.#readers) reader.include(timestamp - 1, timestamp);
+    } else {
+      this.#found.first = Math.min(this.#found.first, timestamp);
+      this.#found.last = Math.max(this.#found.last, timestamp);
+    }
+  }
+
+  async #scanPage(): Promise<number> {
+    if (this.#scan === null) return Infinity;
+    for (const { timestamp } of await this.#scan.nextPage()) this.add(timestamp);
+    if (!this.#scan.isComplete) return 0;
+    this.#scan = null;
+    for (const reader of this.#readers) reader.include(this.#found.first - 1, this.#found.last);
+    return Infinity;
+  }
+
+  async #eraseHidden(purges: readonly DueVersion[]): Promise<boolean> {
+    const { term } = this;
+    const { versions } = await term.store.lookUp({ keys: [], ids: purges, locks: [] });
+    const keys = purges.map((purge, i) => {
+      const tombstone = versions[i] ?? null;
+      const isPresent = tombstone !== null && isSameVersion(purge, tombstone);
+      return { key: purge.key, before: isPresent ? tombstone.timestamp : purge.timestamp };
+    });
+    const deleted = await term.trim(keys, 0);
+    term.counts.deletedVersions += deleted;
+    this.#recent.push({ upTo: lastOf(purges), at: term.clock.now() });
+    this.#settle();
+    return true;
+  }
+
+  #settle(): void {
+    const settledAt = this.term.clock.now() - READ_MS;
+    while ((this.#recent[0]?.at ?? Infinity) <= settledAt) {
+      this.#settledUpTo = this.#recent.shift()?.upTo as number;
+    }
+  }
+
+  /** The due rows go last: they hide versions from readers, and tell the next leader what remains to be done. */
+  async #eraseRest(purges: readonly DueVersion[]): Promise<boolean> {
+    const { term } = this;
+    this.#settle();
+    if (lastOf(purges) > this.#settledUpTo) return false;
+    const { newest } = await lookUpNewest(term, purges);
+    const tombstones = purges.flatMap((purge) => {
+      const head = newest.get(purge.key);
+      return head !== undefined && isSameVersion(purge, head) ? [head] : [];
+    });
+    await eraseKeys(term, tombstones);
+    await deleteDueRows(term, purges);
+    return true;
+  }
+}
+
+function lastOf(purges: readonly DueVersion[]): number {
+  return purges.at(-1)?.timestamp ?? 0;
+}

@@ -1,0 +1,48 @@
+import type { KeyHistory, Trim } from "../../store/ports.ts";
+import type { Retention } from "../options.ts";
+import type { Term } from "./term.ts";
+
+/** Applies `keepVersions` and `keepAge` to keys. */
+export class RetentionRule {
+  /** The other cluster that was already logged. */
+  #loggedCluster: string | undefined;
+
+  /** `agedUpTo` returns the greatest timestamp that has an age, given the log's time. */
+  constructor(
+    private readonly term: Term,
+    readonly retention: Retention,
+    private readonly agedUpTo: (ageMs: number, time: number) => number,
+  ) {}
+
+  /** Whether no other cluster uses the log table. Such a cluster may need versions that this one would delete. */
+  async mayDelete(): Promise<boolean> {
+    const { otherLocks, logger } = this.term.options;
+    const [other] = await otherLocks();
+    if (other !== undefined && other !== this.#loggedCluster) {
+      const message = "no version is deleted, since another cluster uses the same log table";
+      logger.warn(message, { lock: other });
+    }
+    this.#loggedCluster = other;
+    return other === undefined;
+  }
+
+  /** Whether the key may have versions to delete, now or within `aheadMs`. `time` is the log's time. */
+  mayHaveOldVersions({ oldest, newest }: KeyHistory, time: number, aheadMs = 0): boolean {
+    return oldest < Math.min(newest, this.#ageBound(time) + aheadMs * 1e3);
+  }
+
+  /** Deletes the versions that the rule does not keep, among those before each key's given timestamp. */
+  async trim(keys: readonly Trim[], time: number): Promise<void> {
+    const bound = this.#ageBound(time);
+    const bounded = keys.map(({ key, before }) => ({ key, before: Math.min(before, bound) }));
+    const deleted = await this.term.trim(bounded, this.retention.keepVersions);
+    this.term.counts.deletedVersions += deleted;
+  }
+
+  /** Versions before this timestamp exceed the age limit. */
+  #ageBound(time: number): number {
+    const { keepAgeMs } = this.retention;
+    if (keepAgeMs === null) return Infinity;
+    return this.agedUpTo(keepAgeMs, time) + 1;
+  }
+}

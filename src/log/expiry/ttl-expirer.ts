@@ -1,0 +1,111 @@
+import { DueScan } from "./due-feed.ts";
+import { expireVersions, lookUpNewest } from "./expire-versions.ts";
+import { Job, RETRY_MS } from "./job.ts";
+import type { Term } from "./term.ts";
+import type { Timeline } from "./timeline.ts";
+import { TtlSchedule, type TtlVersion } from "./ttl-schedule.ts";
+
+/** Memory for the schedule: about 110,000 short keys. */
+const SCHEDULE_BYTES = 32 * 1024 * 1024;
+/** Maximum keys that one step expires. */
+const BATCH_KEYS = 600;
+/** Minimum milliseconds between steps with less than a full batch. */
+const COLLECT_MS = 50;
+/** Milliseconds before the schedule's horizon at which the forgotten versions are read again. */
+const REFILL_AHEAD_MS = 30_000;
+/** After this multiple of a ttl the monotonic clock decides alone. That clock may be 5 % fast. */
+const CERTAIN_TTLS = 1.06;
+
+type Unscheduled = Omit<TtlVersion, "checkAt">;
+
+/** Purges keys whose ttl has passed by both the monotonic clock and the log's time, or certainly by the first. */
+export class TtlExpirer {
+  readonly job: Job;
+  readonly #schedule = new TtlSchedule(SCHEDULE_BYTES);
+  /** Fills the schedule: at the start of the term, and before its horizon. */
+  #scan: DueScan<"ttl"> | null;
+  /** While purges fail: when the first of them was due, and when the last is repeated. */
+  #failing: { readonly since: number; readonly retryAt: number } | null = null;
+
+  constructor(
+    private readonly term: Term,
+    private readonly timeline: Timeline,
+  ) {
+    this.#scan = new DueScan(term.store, "ttl", timeline.position);
+    this.job = new Job(term, {
+      what: "expire keys",
+      step: () => this.#step(),
+      dueSince: () => Math.max(timeline.start.at, this.#failing?.since ?? this.#schedule.nextAt),
+    });
+    this.job.runBy(term.clock.now());
+  }
+
+  add(version: Unscheduled): void {
+    this.#schedule.add(version, this.#endOf(version));
+    this.job.runBy(this.#nextStepAt(COLLECT_MS));
+  }
+
+  async #step(): Promise<number> {
+    await this.#refill();
+    const now = this.term.clock.now();
+    const due = this.#schedule.take(now, BATCH_KEYS);
+    if (due.length > 0) await this.#expire(due);
+    if (this.#failing !== null && this.#failing.retryAt <= now) this.#failing = null;
+    return this.#scan === null ? this.#nextStepAt(due.length < BATCH_KEYS ? COLLECT_MS : 0) : 0;
+  }
+
+  #nextStepAt(minPauseMs: number): number {
+    const at = Math.min(this.#schedule.nextAt, this.#refillAt);
+    return Math.max(at, this.term.clock.now() + minPauseMs);
+  }
+
+  get #refillAt(): number {
+    const { horizon, isLow } = this.#schedule;
+    return isLow ? horizon - REFILL_AHEAD_MS : Infinity;
+  }
+
+  async #refill(): Promise<void> {
+    if (this.#scan === null) {
+      if (this.term.clock.now() < this.#refillAt) return;
+      this.#schedule.horizon = Infinity;
+      this.#scan = new DueScan(this.term.store, "ttl", this.timeline.position);
+    }
+    for (const row of await this.#scan.nextPage()) this.#schedule.add(row, this.#endOf(row));
+    if (this.#scan.isComplete) this.#scan = null;
+  }
+
+  async #expire(versions: readonly TtlVersion[]): Promise<void> {
+    const { term } = this;
+    try {
+      const { newest, time } = await lookUpNewest(term, versions);
+      const now = term.clock.now();
+      const due = versions.filter((version) => {
+        const dueAt = this.#dueAt(version, now, time);
+        if (dueAt > now) this.#schedule.add(version, dueAt);
+        return dueAt <= now;
+      });
+      for (const { version, error } of await expireVersions(term, "ttl", due, newest)) {
+        this.job.reportFailure(error);
+        const retryAt = term.clock.now() + RETRY_MS;
+        this.#failing = { since: this.#failing?.since ?? version.checkAt, retryAt };
+        this.#schedule.add(version, retryAt);
+      }
+    } catch (error) {
+      for (const version of versions) this.#schedule.add(version, version.checkAt);
+      throw error;
+    }
+  }
+
+  /** The moment at which the ttl ends by the monotonic clock. */
+  #endOf({ timestamp, ttlMs }: Unscheduled): number {
+    return this.timeline.writtenAt(timestamp) + ttlMs;
+  }
+
+  /** For a version whose ttl has ended by the monotonic clock: when the log's time agrees, or no longer counts. */
+  #dueAt(version: TtlVersion, now: number, time: number): number {
+    const { timestamp, ttlMs } = version;
+    const knownAt = this.timeline.knownAt(timestamp);
+    const certainAt = knownAt + CERTAIN_TTLS * Math.max(0, this.#endOf(version) - knownAt);
+    return Math.min(certainAt, now + (timestamp - time) / 1e3 + ttlMs);
+  }
+}

@@ -15,7 +15,7 @@ const SLOW = [
   "test/{fuzz,process/releases,repo/docs,repo/package}/**",
   "test/**/{postgres,emulator}/**",
   "test/**/*postgres*",
-  "test/contract/spanner.test.ts",
+  "test/contract/{erasure,spanner}.test.ts",
   "test/unit/node/{database-outage,released}.test.ts",
   "test/unit/{cli/doctor-cluster,lease/row-name,members/swarm,router/processes}.test.ts",
   "test/simulation/{controls,even-seeds,odd-seeds,scenarios/{rolling-restart,schedules},schedules/schedules}.test.ts",

@@ -1,0 +1,158 @@
+// Keys that live as long as a lock's token.
+import { expect, test } from "bun:test";
+import { lockRowName } from "../../../src/lease/row-name.ts";
+import { leaseTiming } from "../../../src/lease/timing.ts";
+import type { NodeConfig } from "../../../src/node/config.ts";
+import { DUE_PREFIX } from "../../../src/store/limits.ts";
+import type { ClusterOptions } from "../world/cluster.ts";
+import { LifetimeStory, MINUTE_MS, statsOf } from "./lifetime-kit.ts";
+import { EXPIRY_MS, lockOf } from "./lock-kit.ts";
+import { LEASE_MS } from "./world.ts";
+
+const ephemeral = { ephemeral: true };
+const { takeOverAgeMs } = leaseTiming(LEASE_MS);
+/** Maximum time from a release to the tombstones. */
+const AT_ONCE_MS = 200;
+
+let story: LifetimeStory;
+
+function start(config?: Partial<NodeConfig>, options?: Partial<ClusterOptions>) {
+  story = new LifetimeStory(config, options);
+  return story.leaderFirst();
+}
+
+const heldLocks = () => story.value(story.cluster.database.connect().lock.listHeld(10));
+
+test("a node's keys share one lock, stay while it runs, and go at once when it stops", () => {
+  const [leader, pod, other] = start({ onEphemeralLost: () => story.violations.push("called") });
+  story.value(Promise.all(["key", "second"].map((key) => pod.core.log.put(key, "up", ephemeral))));
+  expect(heldLocks()).toHaveLength(1);
+  story.put(other, "other", "up", ephemeral);
+  story.pass(5 * MINUTE_MS);
+  expect(story.marked("purged")).toBe(0);
+  story.cluster.stop(pod);
+  story.untilPurged(AT_ONCE_MS);
+  story.pass(AT_ONCE_MS);
+  expect([story.history("second"), story.history("other")]).toEqual([["up", "purged"], ["up"]]);
+  expect(story.rows.filter(({ key }) => key.startsWith(`${DUE_PREFIX}ephemeral/`))).toHaveLength(1);
+  expect(statsOf(leader).expiredKeys).toEqual({ ttl: 0, ephemeral: 2 });
+  expect([...story.wrong, ...story.warnings]).toEqual([]);
+});
+
+test("the keys of a leader that stops are purged by its successor at once", () => {
+  const [leader] = start();
+  story.put(leader, "key", "up", ephemeral);
+  story.cluster.stop(leader);
+  story.untilAnotherLeads(leader, LEASE_MS);
+  story.untilPurged(AT_ONCE_MS);
+});
+
+test.each([false, true])(
+  "a crashed node's keys go when its lease has expired, and its lock is released (PostgreSQL: %p)",
+  (postgres) => {
+    const [, pod] = start({}, { postgres });
+    story.put(pod, "key", "up", ephemeral);
+    story.pass(10_000);
+    story.cluster.crash(pod);
+    // On PostgreSQL a heartbeat's age counts from the leader's first read of it.
+    const tookMs = story.untilPurged((postgres ? 2 : 1) * takeOverAgeMs + AT_ONCE_MS);
+    expect(tookMs).toBeGreaterThan(LEASE_MS * 0.66);
+    expect(heldLocks()).toEqual([]);
+  },
+);
+
+test("a fail-over leaves the keys of living nodes, and purges those of the crashed leader", () => {
+  const [leader, pod] = start();
+  story.put(leader, "key", "up", ephemeral);
+  story.put(pod, "pod", "up", ephemeral);
+  story.failOver();
+  story.untilPurged(takeOverAgeMs);
+  story.pass(MINUTE_MS / 2);
+  expect(story.history("pod")).toEqual(["up"]);
+});
+
+test.each([false, true])(
+  "a key that another write has replaced outlives its former lock (noAppend: %p)",
+  (noAppend) => {
+    const [, pod, successor] = start();
+    for (const key of ["moved", "plain"]) story.put(pod, key, "a", { ...ephemeral, noAppend });
+    story.put(successor, "moved", "b", { ...ephemeral, noAppend });
+    story.put(successor, "plain", "b", { noAppend });
+    story.cluster.stop(pod);
+    story.pass(10_000);
+    expect(story.marked("purged")).toBe(0);
+    story.cluster.stop(successor);
+    story.untilPurged(AT_ONCE_MS, "moved");
+    expect(story.history("plain").at(-1)).toBe("b");
+  },
+);
+
+test("keys with a fence go when their lock is released, even those that are put after the release", () => {
+  const [, pod] = start();
+  const fence = story.value(lockOf(pod, "order_42").acquire());
+  story.put(pod, "key", "a", { ...ephemeral, fence });
+  expect(heldLocks()).toHaveLength(1);
+  story.pass(MINUTE_MS);
+  story.value(fence.release());
+  story.untilPurged(AT_ONCE_MS);
+  story.put(pod, "late", "a", { ...ephemeral, fence });
+  story.untilPurged(AT_ONCE_MS, "late");
+});
+
+test("a paused holder's keys go only after its signal has aborted, and its token is rejected afterwards", () => {
+  const [, pod, other] = start();
+  const fence = story.value(lockOf(pod).acquire());
+  story.put(pod, "key", "a", { ...ephemeral, fence });
+  story.cluster.pause(pod);
+  story.untilPurged(EXPIRY_MS);
+  expect(fence.signal.aborted).toBe(true);
+  expect(story.outcome(other.core.log.put("key", "b", { fence })).error?.code).toBe("fenced");
+  story.value(lockOf(other).tryAcquire());
+});
+
+test("keys with the leader lock as their fence end with the term, and the leader never takes that lock", () => {
+  const [leader] = start();
+  const fence = { name: lockRowName("simulated"), token: leader.core.token as string };
+  story.put(leader, "key", "a", { ...ephemeral, fence });
+  story.pass(MINUTE_MS / 2);
+  expect([story.history(), leader.core.token]).toEqual([["a"], fence.token]);
+  story.failOver();
+  story.untilPurged(AT_ONCE_MS);
+});
+
+test("a node that lives on after a long pause is told, and its keys do not return by themselves", () => {
+  let calls = 0;
+  const [, pod] = start({ onEphemeralLost: () => calls++ });
+  story.put(pod, "key", "up", ephemeral);
+  story.cluster.pause(pod);
+  story.untilPurged(takeOverAgeMs + AT_ONCE_MS);
+  story.cluster.resume(pod);
+  story.pass(20_000);
+  expect([calls, story.history()]).toEqual([1, ["up", "purged"]]);
+  expect(story.warnings.filter((line) => line.includes("onEphemeralLost"))).toHaveLength(1);
+});
+
+test("after an outage of the database the callback's put is repeated until the key is back, and the key stays", () => {
+  const register = () => pod.core.log.put("key", "up", ephemeral);
+  const [, pod] = start({ onEphemeralLost: (): unknown => register() });
+  story.value(register());
+  story.cluster.storeFaults.down = true;
+  story.pass(MINUTE_MS);
+  story.cluster.storeFaults.down = false;
+  story.pass(MINUTE_MS);
+  expect(story.warnings).toContain("onEphemeralLost failed: calling it again");
+  expect(story.history().at(-1)).toBe("up");
+  story.cluster.stop(pod);
+  story.untilPurged(LEASE_MS);
+});
+
+test("a failed purge of ephemeral keys is logged and repeated", () => {
+  const [, pod] = start();
+  story.put(pod, "key", "up", ephemeral);
+  story.cluster.storeFaults.appendError = "store_failed";
+  story.cluster.stop(pod);
+  story.pass(10_000);
+  expect(story.warnings).toContain("cannot delete ephemeral keys: retrying");
+  story.cluster.storeFaults.appendError = null;
+  story.untilPurged(1_000 + AT_ONCE_MS);
+});

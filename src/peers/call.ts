@@ -1,15 +1,13 @@
-import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
-import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+import type { DescMessage, DescMethodUnary, Message } from "@bufbuild/protobuf";
 import { HedgerowError } from "../errors.ts";
-import type { Deadlines, Expiring } from "../flow/deadlines.ts";
+import type { Expiring } from "../flow/deadlines.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
-import { checkAcknowledgement } from "../rpc/acknowledgement.ts";
-import { decode, encode } from "../rpc/codec.ts";
 import type { Address } from "../rpc/port.ts";
 import type { MethodTraffic } from "../rpc/traffic.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { type CallMessage, LENT_BYTES, NO_BYTES } from "./link/frames.ts";
+import { decodeCallMessage } from "./call-codec.ts";
+import type { CallMessage } from "./link/frames.ts";
 
 /** A method, with data that all its calls share. */
 export interface CallTarget {
@@ -25,12 +23,11 @@ export interface CallTarget {
 export interface Callee {
   readonly address: Address;
   readonly clock: Clock;
-  readonly deadlines: Deadlines;
   /** Time of the last successful reply. Errors do not count, since another program may have the address now. */
   answeredAt: number;
 }
 
-/** The link or request that has a call. */
+/** The link or request that has a call. It also expires the call at its deadline. */
 export interface CallTracker {
   /** Called when the call ends without a reply. */
   abandoned(call: Call): void;
@@ -60,7 +57,6 @@ export class Call implements Expiring {
     private readonly reject: (error: HedgerowError) => void,
   ) {
     this.deadline = callee.clock.now() + timeoutMs;
-    callee.deadlines.add(this);
     target.traffic.begun++;
     target.traffic.requestBytes += request.length;
     this.#unfollow = signal && onAbort(signal, () => this.#end(canceledError(this.#what, signal)));
@@ -75,11 +71,13 @@ export class Call implements Expiring {
     return this.callee.clock.now() - (this.deadline - this.timeoutMs);
   }
 
-  succeed(reply: Uint8Array): void {
+  /** `check` may throw for the decoded reply. */
+  succeed(reply: Uint8Array, check?: (message: Message) => void): void {
     if (this.#settled) return;
     const output: DescMessage = this.target.desc.output;
     try {
-      const message = checkAcknowledgement(decode(output, reply));
+      const message = decodeCallMessage(output, reply);
+      check?.(message);
       this.#settle();
       this.target.traffic.succeeded(reply.length);
       this.callee.answeredAt = this.callee.clock.now();
@@ -113,33 +111,12 @@ export class Call implements Expiring {
   #settle(): void {
     this.#settled = true;
     this.tracker = null;
-    this.callee.deadlines.delete(this);
     this.#unfollow?.();
   }
 
   get #what(): string {
     return `${this.target.desc.name} to ${this.callee.address}`;
   }
-}
-
-/** Encodes a request or reply. A large field `data` is not copied, and must not change until the call has ended. */
-export function encodeCallMessage<T extends DescMessage>(
-  schema: T,
-  given: MessageInitShape<T>,
-): CallMessage {
-  const { data } = given as { readonly data?: unknown };
-  const isLarge = data instanceof Uint8Array && data.length >= LENT_BYTES;
-  const field = isLarge ? schema.field.data : undefined;
-  if (!isLarge || field === undefined) {
-    const body = encode(schema, given);
-    return { prefix: NO_BYTES, body, length: body.length };
-  }
-  const prefix = new BinaryWriter()
-    .raw(encode(schema, { ...given, data: NO_BYTES }))
-    .tag(field.number, WireType.LengthDelimited)
-    .uint32(data.length)
-    .finish();
-  return { prefix, body: data, length: prefix.length + data.length };
 }
 
 /** Returns the signal's own reason if it is a HedgerowError, such as `stopped`. */

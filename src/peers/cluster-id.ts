@@ -26,6 +26,8 @@ const MAX_FOREIGN = 256;
 /** Minimum milliseconds between two reads of the database's identity. */
 const REREAD_MS = 1_000;
 
+type HeaderValues = Pick<Headers, "get">;
+
 /** The cluster's lock, and the database that contains it. */
 interface LockSource {
   /** See `Store.identity`. */
@@ -97,7 +99,7 @@ export class ClusterId {
   }
 
   /** Returns the error for a request from another cluster, before anything is done, or null. */
-  refusal({ headers }: Request): HedgerowError | null {
+  refusal({ headers }: { readonly headers: HeaderValues }): HedgerowError | null {
     if (this.label !== undefined && headers.get(LABEL_HEADER) !== this.#headers[LABEL_HEADER]) {
       const message = `this is a node of ${this.label}, and the caller is not`;
       return new HedgerowError("other_cluster", message);
@@ -134,7 +136,7 @@ export class ClusterId {
   }
 
   /** Nodes of the first release, and nodes without a store, send no id. Then only the labels are compared. */
-  #isOther(headers: Headers): boolean {
+  #isOther(headers: HeaderValues): boolean {
     if (this.#differs(headers, ID_HEADER) ?? this.#differs(headers, BASIC_ID_HEADER)) {
       this.#readAgain();
       return true;
@@ -144,7 +146,7 @@ export class ClusterId {
   }
 
   /** null unless both nodes have this header. */
-  #differs(headers: Headers, name: string): boolean | null {
+  #differs(headers: HeaderValues, name: string): boolean | null {
     const own = this.#headers[name];
     const theirs = own === undefined ? null : headers.get(name);
     return theirs === null ? null : theirs !== own;

@@ -1,5 +1,5 @@
 import { HedgerowError, messageOf } from "../errors.ts";
-import { BodyReader } from "../rpc/body-reader.ts";
+import { BodyReader, CR, LF } from "../rpc/body-reader.ts";
 import { errorFromFetch } from "../rpc/errors.ts";
 import type { Address } from "../rpc/port.ts";
 import { freeBufferPart } from "../runtime/free-buffer.ts";
@@ -36,6 +36,7 @@ export type BodySink = (bytes: Uint8Array) => boolean;
 
 const NEW_LINE = "\r\n";
 const LENGTH_DIGITS = 8;
+const HEX_DIGITS = "0123456789abcdef";
 /** Free bytes before each piece of the body, for the chunk's head: a new line, the length and a new line. */
 export const CHUNK_ROOM = NEW_LINE.length + LENGTH_DIGITS + NEW_LINE.length;
 const LAST_CHUNK = "0\r\n\r\n";
@@ -155,14 +156,14 @@ export class Http1Connection implements ConnectionSink {
     if (isWhole) return socket.write(Buffer.concat([head, body]));
     await socket.write(head);
     await body.ready;
-    let before = "";
+    let isFirst = true;
     for (let piece = await body.next(); piece !== null; piece = await body.next()) {
-      await socket.write(chunkHead(piece, before));
+      await socket.write(chunkHead(piece, isFirst));
       if (piece.body !== null && piece.isPaced) await this.#writePaced(socket, piece.body);
       else if (piece.body !== null) await socket.write(piece.body);
-      before = NEW_LINE;
+      isFirst = false;
     }
-    await socket.write(utf8.encode(before + LAST_CHUNK));
+    await socket.write(utf8.encode(isFirst ? LAST_CHUNK : NEW_LINE + LAST_CHUNK));
   }
 
   async #writePaced(socket: SocketConnection, bytes: Uint8Array): Promise<void> {
@@ -174,12 +175,15 @@ export class Http1Connection implements ConnectionSink {
 }
 
 /** Writes the chunk's head into the free bytes, so both are sent together. */
-function chunkHead({ head, body }: Outgoing, before: string): Uint8Array<ArrayBuffer> {
+function chunkHead({ head, body }: Outgoing, isFirst: boolean): Uint8Array<ArrayBuffer> {
   const length = head.length - CHUNK_ROOM + (body?.length ?? 0);
-  const line = `${before}${length.toString(16).padStart(LENGTH_DIGITS, "0")}${NEW_LINE}`;
-  const start = CHUNK_ROOM - line.length;
-  for (let i = 0; i < line.length; i++) head[start + i] = line.charCodeAt(i);
-  return start === 0 ? head : head.subarray(start);
+  for (let i = 0; i < LENGTH_DIGITS; i++) {
+    const digit = (length >>> (4 * (LENGTH_DIGITS - 1 - i))) & 0xf;
+    head[NEW_LINE.length + i] = HEX_DIGITS.charCodeAt(digit);
+  }
+  head[0] = head[CHUNK_ROOM - 2] = CR;
+  head[1] = head[CHUNK_ROOM - 1] = LF;
+  return isFirst ? head.subarray(NEW_LINE.length) : head; // the first new line ends the previous chunk
 }
 
 function closedError(address: Address): HedgerowError {
@@ -333,7 +337,7 @@ export class Http1ResponseParser {
     const body = this.#body;
     if (body === null || body.isDone) return;
     try {
-      body.read(bytes.subarray(at));
+      body.read(at === 0 ? bytes : bytes.subarray(at));
     } catch (error) {
       throw error instanceof HedgerowError ? error : malformed(messageOf(error));
     }

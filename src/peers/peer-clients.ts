@@ -22,7 +22,8 @@ import { Traffic } from "../rpc/traffic.ts";
 import { sleep } from "../runtime/operation.ts";
 import type { CallOptions, Clock } from "../runtime/runtime.ts";
 import type { TlsMaterial } from "../tls/tls.ts";
-import { Call, type Callee, type CallTarget, canceledError, encodeCallMessage } from "./call.ts";
+import { Call, type Callee, type CallTarget, canceledError } from "./call.ts";
+import { encodeCallMessage } from "./call-codec.ts";
 import { ClusterId } from "./cluster-id.ts";
 import { IdleConnections } from "./idle-connections.ts";
 import type { Isolation } from "./isolation.ts";
@@ -194,9 +195,7 @@ export class PeerClients implements Peers {
 }
 
 /** Data that all peers of a node share. */
-interface PeerContext extends SessionContext, LinkContext {
-  readonly deadlines: Deadlines;
-}
+type PeerContext = SessionContext & LinkContext;
 
 /** `calls` takes small requests. `bulk` takes streams and large requests. `carry` takes the streams to a node without links. */
 type LinkPurpose = "calls" | "bulk" | "carry";
@@ -211,7 +210,6 @@ interface CurrentLink {
 /** One other node. Each of its links is opened when it is needed. */
 class Peer implements Callee, LinkOwner {
   readonly clock: Clock;
-  readonly deadlines: Deadlines;
   answeredAt = Number.NEGATIVE_INFINITY;
   readonly #unary: UnaryCalls;
   /** The links for new calls and streams. `#links` also has the retired ones. */
@@ -232,7 +230,6 @@ class Peer implements Callee, LinkOwner {
     private readonly context: PeerContext,
   ) {
     this.clock = context.clock;
-    this.deadlines = context.deadlines;
     this.#unary = new UnaryCalls(address, session, context);
   }
 

@@ -1,4 +1,6 @@
 import { HedgerowError } from "../errors.ts";
+import type { Deadlines } from "../flow/deadlines.ts";
+import { checkAcknowledgement } from "../rpc/acknowledgement.ts";
 import { errorFromFetch } from "../rpc/errors.ts";
 import type { Address } from "../rpc/port.ts";
 import type { Clock } from "../runtime/runtime.ts";
@@ -16,6 +18,7 @@ export const MAX_REQUESTS = 64;
 export interface UnaryContext {
   readonly clock: Clock;
   readonly cluster: ClusterId;
+  readonly deadlines: Deadlines;
   /** Maximum bytes of a request, and of a reply. */
   readonly maxCallBytes: number;
 }
@@ -67,6 +70,7 @@ export class UnaryCalls implements CallTracker {
     }
     this.#waitingBytes = bytes;
     method.waiting.add(call);
+    this.context.deadlines.add(call);
   }
 
   abandoned(call: Call): void {
@@ -96,14 +100,17 @@ export class UnaryCalls implements CallTracker {
   #stopWaiting(call: Call): void {
     if (this.#methods.get(call.target)?.waiting.delete(call)) {
       this.#waitingBytes -= call.request.length;
+      this.context.deadlines.delete(call);
     }
   }
 
   #start(call: Call, method: MethodCalls): void {
     method.running++;
+    this.context.deadlines.add(call);
     const abort = new AbortController();
     const ended = this.#run(call, abort.signal).then(() => {
       this.#running.delete(call);
+      this.context.deadlines.delete(call);
       method.running--;
       const [next] = method.waiting;
       if (next === undefined) return;
@@ -122,7 +129,7 @@ export class UnaryCalls implements CallTracker {
       const response = await this.#request(call, signal);
       await cluster.verify(response.headers);
       const error = replyError(cluster, MESSAGE_TYPE, response);
-      if (error === null) call.succeed(response.body);
+      if (error === null) call.succeed(response.body, checkAcknowledgement);
       else call.fail(error);
     } catch (error) {
       if (signal.aborted) this.session.closeIfSilent(sentAt);

@@ -81,7 +81,7 @@ export function serve<I extends DescMessage, O extends DescMessage>(
   method: DescMethodUnary<I, O>,
   handler: PeerHandler<I, O>,
 ): PeerRoute {
-  return { method, handle: (request, call) => handler(request as MessageShape<I>, call) };
+  return { method, handle: handler as PeerRoute["handle"] };
 }
 
 /** The purpose of a stream between nodes, and the type of its opening message. All later messages are bytes. */

@@ -3,20 +3,14 @@ import { HedgerowError } from "../../errors.ts";
 import type { Deadlines, Expiring } from "../../flow/deadlines.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { type TraceHeaders, traceHeaders } from "../../observe/trace-context.ts";
-import { decode } from "../../rpc/codec.ts";
 import { fromBatchError, handlerError, toBatchError } from "../../rpc/errors.ts";
 import { MAX_TIMEOUT_MS } from "../../rpc/limits.ts";
 import type { PeerRoute, ServedCall } from "../../rpc/port.ts";
 import { pathOf, replyTooLarge } from "../../rpc/server.ts";
 import type { MethodTraffic } from "../../rpc/traffic.ts";
-import type { Clock } from "../../runtime/runtime.ts";
-import {
-  type Call,
-  type CallTarget,
-  type CallTracker,
-  encodeCallMessage,
-  tooManyCallsError,
-} from "../call.ts";
+import type { Clock, Timer } from "../../runtime/runtime.ts";
+import { type Call, type CallTarget, type CallTracker, tooManyCallsError } from "../call.ts";
+import { decodeCallMessage, encodeCallMessage } from "../call-codec.ts";
 import { type CallMessage, LENT_BYTES, NO_BYTES, type ReceivedCallFrame } from "./frames.ts";
 import {
   MAX_CALLS,
@@ -37,6 +31,8 @@ const PART_BYTES = LENT_BYTES;
 const PARTS_WINDOW_BYTES = 512 * 1024;
 /** Extra time for a handler to report its own timeout, before the call is ended. */
 const LATE_MS = 50;
+/** Milliseconds for which one scan of all calls finds the deadlines. */
+const NEAR_MS = 50;
 /** Maximum methods of one link. A node has about 30. */
 const MAX_METHODS = 1_024;
 
@@ -44,6 +40,8 @@ interface OutgoingCallsOptions {
   /** The other side, for errors. */
   readonly peer: string;
   readonly maxCallBytes: number;
+  readonly clock: Clock;
+  readonly deadlines: Deadlines;
   /** Takes a call that was not sent, since the server has asked for another link. */
   readonly redirect: (call: Call) => void;
 }
@@ -63,6 +61,7 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
   readonly #partial = new Map<number, PartialReply>();
   readonly #methods = new Map<CallTarget, number>();
   readonly #maxBytes: number;
+  readonly #deadlines: DeferredDeadlines;
   /** Bytes of all requests. */
   #bytes = 0;
   #lastId = 0;
@@ -73,6 +72,8 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
     private readonly options: OutgoingCallsOptions,
   ) {
     this.#maxBytes = maxPendingBytes(options.maxCallBytes);
+    const calls = () => [...this.#waiting, ...this.#sent.values()];
+    this.#deadlines = new DeferredDeadlines(options, calls);
     link.attach(this);
   }
 
@@ -88,6 +89,7 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
     }
     this.#bytes += call.request.length;
     call.tracker = this;
+    this.#deadlines.add(call);
     this.link.onBegun();
     if (this.#isAccepted && this.#waiting.size === 0 && this.link.writable) this.#send(call);
     else this.#waiting.add(call);
@@ -117,7 +119,7 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
     if (totalBytes) this.link.sendCallNotice({ credit: message.length });
     const call = this.#sent.get(frame.id);
     if (call === undefined) return; // the caller has left
-    const reply = totalBytes ? this.#addPart(call.id, message, totalBytes) : ownBytes(message);
+    const reply = totalBytes ? this.#addPart(call.id, message, totalBytes) : message;
     if (reply === null) return;
     this.#remove(call);
     if (error === undefined) call.succeed(reply);
@@ -143,6 +145,7 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
   }
 
   cut(error: HedgerowError): void {
+    this.#deadlines.stop();
     const { code, message, cause } = error;
     const isUnknown = code === "outcome_unknown";
     const unsent = isUnknown ? new HedgerowError("unavailable", message, { cause }) : error;
@@ -230,6 +233,7 @@ export class IncomingCalls implements LinkCalls {
   /** Paths by the caller's numbers. */
   readonly #methods = new Map<number, string>();
   readonly #maxBytes: number;
+  readonly #deadlines: DeferredDeadlines;
   #requestBytes = 0;
   #replyBytes = 0;
   /** Bytes of parts that may still be sent. */
@@ -241,6 +245,7 @@ export class IncomingCalls implements LinkCalls {
     private readonly service: CallService,
   ) {
     this.#maxBytes = maxPendingBytes(service.maxCallBytes);
+    this.#deadlines = new DeferredDeadlines(service, () => this.#calls.values());
     link.attach(this);
   }
 
@@ -279,6 +284,7 @@ export class IncomingCalls implements LinkCalls {
   }
 
   cut(): void {
+    this.#deadlines.stop();
     for (const call of this.#calls.values()) this.#abort(call, callerLeftError());
   }
 
@@ -310,7 +316,7 @@ export class IncomingCalls implements LinkCalls {
     }
     this.#lastId = id;
     if (name) this.#methods.set(method, name.slice(0, 256));
-    const { routes, clock, deadlines } = this.service;
+    const { routes, clock } = this.service;
     const path = this.#methods.get(method) ?? "";
     const route = routes.get(path);
     if (route === undefined) {
@@ -331,10 +337,10 @@ export class IncomingCalls implements LinkCalls {
       this.fail(call, refusal);
       return;
     }
-    deadlines.add(call);
+    this.#deadlines.add(call);
     this.link.onBegun();
     try {
-      route.handle(decode(route.method.input, ownBytes(message)), call).then(
+      route.handle(decodeCallMessage(route.method.input, message), call).then(
         (reply) => this.#succeed(call, reply as Message),
         (error: unknown) => this.fail(call, error),
       );
@@ -405,7 +411,6 @@ export class IncomingCalls implements LinkCalls {
   #remove(call: IncomingCall): void {
     this.#calls.delete(call.id);
     this.#requestBytes -= call.requestBytes;
-    this.service.deadlines.delete(call);
     if (call.unsentReply === null) return;
     this.#replyBytes -= call.unsentReply.length;
     this.#small.delete(call);
@@ -447,13 +452,41 @@ class IncomingCall implements ServedCall, Expiring {
   }
 }
 
-/** Returns a copy, unless the message has its memory almost alone. Users keep views of it, and may transfer them. */
-function ownBytes(message: Uint8Array): Uint8Array {
-  const { length } = message;
-  const isAlone = length >= LENT_BYTES && message.buffer.byteLength - length < 1024;
-  return isAlone
-    ? new Uint8Array(message.buffer, message.byteOffset, length)
-    : new Uint8Array(message);
+/**
+ * Passes the calls of a link to `Deadlines` only when their deadline is near. Most calls end long before, and then cost
+ * one comparison. A call that has ended ignores its deadline.
+ */
+class DeferredDeadlines {
+  #timer: Timer | null = null;
+  #firesAt = Number.POSITIVE_INFINITY;
+  /** Deadlines up to this time have been passed on. */
+  #passedUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly context: { readonly clock: Clock; readonly deadlines: Deadlines },
+    private readonly calls: () => Iterable<Expiring>,
+  ) {}
+
+  add(call: Expiring): void {
+    if (call.deadline <= this.#passedUntil) this.context.deadlines.add(call);
+    else if (call.deadline < this.#firesAt) this.#arm(call.deadline);
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#firesAt = Number.POSITIVE_INFINITY;
+  }
+
+  #arm(at: number): void {
+    const { clock } = this.context;
+    this.#timer?.cancel();
+    this.#firesAt = at;
+    this.#timer = clock.schedule(at - clock.now(), () => {
+      this.stop();
+      this.#passedUntil = clock.now() + NEAR_MS;
+      for (const call of this.calls()) this.add(call);
+    });
+  }
 }
 
 function uninitialized(length: number): Uint8Array {

@@ -1,4 +1,5 @@
 import { HedgerowError } from "../../errors.ts";
+import type { Deadlines } from "../../flow/deadlines.ts";
 import { silentLogger } from "../../observe/logger.ts";
 import { errorFromFetch } from "../../rpc/errors.ts";
 import type { Address } from "../../rpc/port.ts";
@@ -29,6 +30,7 @@ export interface LinkContext {
   /** Maximum bytes of a request, and of a reply. */
   readonly maxCallBytes: number;
   readonly traffic: Traffic;
+  readonly deadlines: Deadlines;
   readonly idleLinks: IdleConnections;
 }
 
@@ -65,7 +67,7 @@ export class ClientLink {
     private readonly context: LinkContext,
     private readonly owner: LinkOwner | null,
   ) {
-    const { clock, streamLimits: limits, traffic, maxCallBytes, idleLinks } = context;
+    const { clock, streamLimits: limits, traffic, maxCallBytes, deadlines, idleLinks } = context;
     const closeIdle = () => this.link.retire();
     this.link = new StreamLink({
       clock,
@@ -83,7 +85,9 @@ export class ClientLink {
       },
     });
     const redirect = (call: Call) => owner?.send(call);
-    this.calls = owner && new OutgoingCalls(this.link, { peer: address, maxCallBytes, redirect });
+    this.calls =
+      owner &&
+      new OutgoingCalls(this.link, { peer: address, clock, maxCallBytes, deadlines, redirect });
     this.ended = this.#run(session);
   }
 

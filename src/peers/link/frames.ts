@@ -73,6 +73,8 @@ const OVERHEAD = FRAME_HEADER + 2 * (1 + NUMBER_BYTES);
 /** The same for a call, with its three numbers and its message's length. */
 const CALL_OVERHEAD = FRAME_HEADER + 4 * (1 + NUMBER_BYTES);
 const LEAST_BYTES = 512;
+/** Short envelopes share a buffer of this size, since a new buffer costs more than a short call. */
+const SHARED_BYTES = 8 * 1024;
 const NO_BUFFER = Buffer.alloc(0);
 
 /**
@@ -272,7 +274,7 @@ export class FrameWriter {
     if (Math.min(this.#used, bytes) >= ENVELOPE_BYTES / 4) this.#seal();
     const needed = this.#used + bytes;
     const larger = Buffer.allocUnsafeSlow(Math.max(needed, this.#expected, 2 * this.#used));
-    larger.set(this.#bytes.subarray(0, this.#used));
+    if (this.#used > this.#start) larger.set(this.#bytes.subarray(0, this.#used));
     this.#bytes = larger;
   }
 
@@ -284,9 +286,12 @@ export class FrameWriter {
     this.#fullBytes += this.#used + more;
     this.#lentBytes += more;
     if (lent === null) {
-      this.#expected = Math.max(LEAST_BYTES, Math.min(ENVELOPE_BYTES, this.#used));
+      this.#expected = Math.max(SHARED_BYTES, Math.min(ENVELOPE_BYTES, this.#used));
     }
-    this.#bytes = NO_BUFFER;
+    const left = this.#bytes.length - this.#used;
+    const isShared =
+      this.#bytes.length <= SHARED_BYTES && left >= Math.max(LEAST_BYTES, this.#used);
+    this.#bytes = isShared ? this.#bytes.subarray(this.#used) : NO_BUFFER;
     this.#used = this.#start;
   }
 }
@@ -312,18 +317,64 @@ export interface FrameSink {
 export type ReceivedCallFrame = Partial<CallFrame> &
   Pick<CallFrame, "id" | "method" | "timeoutMs" | "message">;
 
+/** Reads protobuf's numbers and fields. Protobuf's own reader costs more to create than a short envelope to read. */
+export class WireReader {
+  pos = 0;
+
+  constructor(private readonly bytes: Uint8Array) {}
+
+  /** Reads a number of up to 32 bits in up to five bytes. Returns null, and reads nothing, for other data. */
+  numberOrNull(): number | null {
+    let value = 0;
+    for (let at = this.pos, shift = 0; at < this.bytes.length && shift <= 28; shift += 7) {
+      const byte = this.bytes[at++] as number;
+      if (shift === 28 && byte > 0x0f) return null;
+      value |= (byte & 0x7f) << shift;
+      if (byte > 0x7f) continue;
+      this.pos = at;
+      return value >>> 0;
+    }
+    return null;
+  }
+
+  /** Reads a number in any form. Throws for malformed data, like the methods below. */
+  number(): number {
+    return this.numberOrNull() ?? this.#readRare((reader) => reader.uint32());
+  }
+
+  /** Reads a length, and returns a view of that many bytes. */
+  field(): Uint8Array {
+    const length = this.number();
+    this.pos += length;
+    if (this.pos > this.bytes.length) throw new RangeError("lengths do not agree");
+    return this.bytes.subarray(this.pos - length, this.pos);
+  }
+
+  skip(tag: number): void {
+    this.#readRare((reader) => reader.skip(tag & 7, tag >>> 3));
+  }
+
+  #readRare<T>(read: (reader: BinaryReader) => T): T {
+    const reader = new BinaryReader(this.bytes);
+    reader.pos = this.pos;
+    const result = read(reader);
+    this.pos = reader.pos;
+    return result;
+  }
+}
+
 /** Decodes the message of one envelope. Throws `invalid_argument`. */
 export function readFrames(bytes: Uint8Array, sink: FrameSink): void {
-  const reader = new BinaryReader(bytes);
+  const reader = new WireReader(bytes);
   try {
-    while (reader.pos < reader.len) {
-      const tag = reader.uint32();
+    while (reader.pos < bytes.length) {
+      const tag = reader.number();
       if (tag !== FRAMES && tag !== CALLS) {
-        reader.skip(tag & 7, tag >>> 3);
+        reader.skip(tag);
         continue;
       }
-      const end = reader.uint32() + reader.pos;
-      if (end > reader.len) throw new RangeError("lengths do not agree");
+      const end = reader.number() + reader.pos;
+      if (end > bytes.length) throw new RangeError("lengths do not agree");
       if (tag === FRAMES) readFrame(reader, bytes, end, sink);
       else sink.onCall?.(readCall(reader, bytes, end));
       reader.pos = end;
@@ -344,12 +395,12 @@ export function readHead(
   first: Uint8Array,
   envelopeBytes: number,
 ): { readonly stream: number; readonly at: number } | null {
-  const reader = new BinaryReader(first);
+  const reader = new WireReader(first);
   try {
-    if (reader.uint32() !== FRAMES || reader.uint32() + reader.pos !== envelopeBytes) return null;
-    if (reader.uint32() !== STREAM) return null;
-    const stream = reader.uint32();
-    if (reader.uint32() !== MESSAGES || reader.uint32() + reader.pos !== envelopeBytes) return null;
+    if (reader.number() !== FRAMES || reader.number() + reader.pos !== envelopeBytes) return null;
+    if (reader.number() !== STREAM) return null;
+    const stream = reader.number();
+    if (reader.number() !== MESSAGES || reader.number() + reader.pos !== envelopeBytes) return null;
     return { stream, at: reader.pos };
   } catch {
     return null; // incomplete or malformed: the complete envelope is checked later
@@ -357,13 +408,13 @@ export function readHead(
 }
 
 /** Most frames only contain messages of one stream. They are decoded without creating other objects. */
-function readFrame(reader: BinaryReader, bytes: Uint8Array, end: number, sink: FrameSink): void {
+function readFrame(reader: WireReader, bytes: Uint8Array, end: number, sink: FrameSink): void {
   const start = reader.pos;
   let read = 0;
-  if (reader.pos < end && reader.uint32() === STREAM) {
-    const stream = reader.uint32();
-    while (reader.pos < end && reader.uint32() === MESSAGES) {
-      const length = reader.uint32();
+  if (reader.pos < end && reader.number() === STREAM) {
+    const stream = reader.number();
+    while (reader.pos < end && reader.number() === MESSAGES) {
+      const length = reader.number();
       const from = reader.pos;
       reader.pos = from + length;
       if (reader.pos > end) throw new RangeError("lengths do not agree");
@@ -377,15 +428,15 @@ function readFrame(reader: BinaryReader, bytes: Uint8Array, end: number, sink: F
   sink.onFrame(frame);
 }
 
-function readCall(reader: BinaryReader, bytes: Uint8Array, end: number): ReceivedCallFrame {
+function readCall(reader: WireReader, bytes: Uint8Array, end: number): ReceivedCallFrame {
   const start = reader.pos;
   const frame = { id: 0, method: 0, timeoutMs: 0, message: NO_BYTES };
   while (reader.pos < end) {
-    const tag = reader.uint32();
-    if (tag === ID) frame.id = reader.uint32();
-    else if (tag === METHOD) frame.method = reader.uint32();
-    else if (tag === TIMEOUT_MS) frame.timeoutMs = reader.uint32();
-    else if (tag === MESSAGE) frame.message = reader.bytes();
+    const tag = reader.number();
+    if (tag === ID) frame.id = reader.number();
+    else if (tag === METHOD) frame.method = reader.number();
+    else if (tag === TIMEOUT_MS) frame.timeoutMs = reader.number();
+    else if (tag === MESSAGE) frame.message = reader.field();
     else return fromBinary(CallFrameSchema, bytes.subarray(start, end));
   }
   if (reader.pos > end) throw new RangeError("lengths do not agree");

@@ -109,6 +109,8 @@ export class StreamLink implements StreamTransport, LinkSink {
   #lastId = 0;
   /** Unread bytes of all streams. */
   #waiting = 0;
+  /** Frames of calls in the last received data. */
+  #receivedCalls = 0;
   #receipts = 0;
   /** `#receipts` at the last heartbeat. */
   #receiptsBefore = 0;
@@ -235,7 +237,7 @@ export class StreamLink implements StreamTransport, LinkSink {
         this.#wake = resolve;
       });
     }
-    await this.#gather();
+    if (!this.#isAlone) await this.#gather();
     if (this.#calls === null || this.hasStreams) await this.budget.over();
     const next = this.#writer.take();
     this.#calls?.flush();
@@ -251,6 +253,7 @@ export class StreamLink implements StreamTransport, LinkSink {
   receive(bytes: Uint8Array): boolean {
     if (this.#end !== null) return true;
     this.#receipts++;
+    this.#receivedCalls = 0;
     try {
       const isFree = this.#reader.push(bytes);
       if (this.#isQuiet && !this.#reader.isBetweenEnvelopes) this.onBegun();
@@ -306,9 +309,8 @@ export class StreamLink implements StreamTransport, LinkSink {
   /** Called when a call or stream begins. Starts the heartbeats of a quiet link. */
   onBegun(): void {
     if (!this.#isQuiet || this.#end !== null) return;
-    this.#isQuiet = false;
     this.#scheduleHeartbeat(this.#firstHeartbeatMs);
-    this.options.onQuiet?.(false);
+    this.#setQuiet(false);
   }
 
   /** Called when a call or stream has ended. Closes a retired link after the last one. */
@@ -318,6 +320,7 @@ export class StreamLink implements StreamTransport, LinkSink {
   }
 
   onCall(frame: ReceivedCallFrame): void {
+    this.#receivedCalls++;
     if (this.#end === null) this.#calls?.receive(frame);
   }
 
@@ -422,6 +425,13 @@ export class StreamLink implements StreamTransport, LinkSink {
     return this.#streams.size - this.#exempt.size < this.limits.maxStreams;
   }
 
+  /** Whether the link carries one call at a time, so no other message is almost ready. */
+  get #isAlone(): boolean {
+    return (
+      this.#calls !== null && !this.hasStreams && this.#calls.size <= 1 && this.#receivedCalls <= 1
+    );
+  }
+
   /** Waits for messages that are almost ready, up to a full envelope. This only awaits promises, and takes no time. */
   async #gather(): Promise<void> {
     let before = 0;
@@ -497,6 +507,11 @@ export class StreamLink implements StreamTransport, LinkSink {
     wake?.();
   }
 
+  #setQuiet(isQuiet: boolean): void {
+    this.#isQuiet = isQuiet;
+    this.options.onQuiet?.(isQuiet);
+  }
+
   #scheduleHeartbeat(ms: number): void {
     this.#heartbeat = this.options.clock.schedule(ms, () => this.#onHeartbeat());
   }
@@ -510,8 +525,7 @@ export class StreamLink implements StreamTransport, LinkSink {
     // A silent caller may only be paused. A server that has not responded to any call for so long is unreachable.
     const mayRest = this.idle && this.#reader.isBetweenEnvelopes && !(isSilent && this.#opens);
     if (this.#calls !== null && mayRest) {
-      this.#isQuiet = true;
-      this.options.onQuiet?.(true);
+      this.#setQuiet(true);
       return;
     }
     if (isSilent) this.#onSilence();

@@ -147,11 +147,13 @@ export class LinkServer {
   /** Runs until the body or the link ends. */
   async #receiveAll(request: Request, link: StreamLink, isGuest: boolean): Promise<void> {
     const hasCalls = this.#links.get(link) !== null;
+    const values = new Map(request.headers); // faster to read than Headers
+    const opening = { headers: { get: (name: string) => values.get(name) ?? null } };
     let received = 0;
     for await (const bytes of request.body as ReadableStream<Uint8Array>) {
       if (link.ended) return;
       // This node may have learned since that the caller uses another database. The next link gets that error.
-      const foreign = hasCalls ? this.options.cluster.refusal(request) : null;
+      const foreign = hasCalls ? this.options.cluster.refusal(opening) : null;
       if (foreign !== null) link.drain(new HedgerowError("unavailable", foreign.message));
       received += bytes.length;
       if (link.receive(bytes)) freeBufferPart(bytes);

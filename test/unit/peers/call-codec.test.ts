@@ -1,0 +1,72 @@
+import { expect, test } from "bun:test";
+import type { DescMessage } from "@bufbuild/protobuf";
+import fc from "fast-check";
+import { HedgerowError } from "../../../src/errors.ts";
+import {
+  AppendRequestSchema,
+  BatchReplySchema,
+  DeliverRequestSchema,
+} from "../../../src/gen/hedgerow/v1/peer_pb.ts";
+import { decodeCallMessage, encodeCallMessage } from "../../../src/peers/call-codec.ts";
+import { decode, encode } from "../../../src/rpc/codec.ts";
+
+const text = fc.oneof(fc.string(), fc.string({ unit: "binary" }), fc.constant("x".repeat(1_020)));
+const data = fc.oneof(
+  fc.uint8Array(),
+  fc.uint8Array({ minLength: 120, maxLength: 1_100, size: "max" }),
+);
+const number = fc.oneof(fc.nat(300), fc.integer({ min: 0, max: 2 ** 32 - 1 }));
+const some = (fields: Record<string, fc.Arbitrary<unknown>>) =>
+  fc.record(fields, { requiredKeys: [] });
+
+const MESSAGES: [DescMessage, fc.Arbitrary<Record<string, unknown>>][] = [
+  [DeliverRequestSchema, some({ data, id: text, attempt: number, from: text })],
+  [AppendRequestSchema, some({ key: text, ifVersion: text, fenceToken: fc.bigInt(0n, 9n) })],
+  [BatchReplySchema, some({ outcome: fc.record({ case: fc.constant("message"), value: data }) })],
+];
+
+/** The result of `run`, or the code of its error. */
+function outcomeOf(run: () => unknown): unknown {
+  try {
+    return run();
+  } catch (error) {
+    return HedgerowError.from(error).code;
+  }
+}
+
+test.each(MESSAGES)(
+  "a message of type %# has the same bytes and fields as with protobuf's own codec",
+  (schema, fields) => {
+    fc.assert(
+      fc.property(fields, (given) => {
+        const expected = encode(schema, given);
+        expect(encodeCallMessage(schema, given).body).toEqual(expected);
+        expect(decodeCallMessage(schema, expected)).toEqual(decode(schema, expected));
+      }),
+      { numRuns: 300 },
+    );
+  },
+);
+
+test.each(MESSAGES)(
+  "a damaged message of type %# has the same outcome as with protobuf's own codec",
+  (schema, fields) => {
+    fc.assert(
+      fc.property(fields, fc.nat(), fc.nat(255), fc.nat(3), (given, at, byte, cut) => {
+        const whole = encode(schema, given);
+        whole[at % Math.min(whole.length, 24)] = byte;
+        const bytes = whole.subarray(0, Math.max(0, whole.length - cut));
+        const expected = outcomeOf(() => decode(schema, bytes));
+        expect(outcomeOf(() => decodeCallMessage(schema, bytes))).toEqual(expected);
+      }),
+      { numRuns: 1_000 },
+    );
+  },
+);
+
+test.each([{ attempt: -1 }, { attempt: 1.5 }, { attempt: 2 ** 32 }, { data: 5 }])(
+  "a value that does not fit its field is refused: %j",
+  (given) => {
+    expect(() => encodeCallMessage(DeliverRequestSchema as DescMessage, given)).toThrow();
+  },
+);

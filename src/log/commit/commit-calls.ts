@@ -25,6 +25,7 @@ import {
 import type { LogFormat } from "../log-format.ts";
 import type { Committer, WriteLimits } from "./committer.ts";
 import type { LogClock } from "./log-clock.ts";
+import { RefusedRequests } from "./refused-requests.ts";
 
 // Both ends of the calls that carry writes to the leader: `Commit`, and `Append` for nodes of former releases.
 
@@ -78,6 +79,7 @@ export class CommitClient {
     const { peers, runtime } = this.access;
     const now = runtime.clock.now();
     const request = {
+      id: runtime.random.next(),
       writes: writes.map((timed) => toWire(timed, Math.min(timeoutMs, timed.deadline - now))),
     };
     const response = await peers.unary(address, LogService.method.commit, request, { timeoutMs });
@@ -147,12 +149,18 @@ export function loadOfWrites(method: DescMethod, request: unknown): Load | undef
 
 /** The leader's end. */
 export class CommitServer {
+  readonly #refused = new RefusedRequests();
+
   constructor(private readonly options: CommitServerOptions) {}
 
   async serveCommit({
+    id,
     writes,
   }: CommitRequest): Promise<MessageInitShape<typeof CommitResponseSchema>> {
     const { runtime, leadership, logClock } = this.options;
+    if (!this.#refused.admit(id)) {
+      throw new HedgerowError("outcome_unknown", "the leader got the request twice: send it again");
+    }
     if (leadership.heldLease() === null) {
       throw notLeaderError("put: this node does not lead", this.options);
     }
@@ -174,6 +182,7 @@ export class CommitServer {
       const error = this.#withLeaderHint(result.reason);
       return { index, error: toBatchError(error), key: error.key };
     });
+    if (failures.length === 0) this.#refused.markCommitted(id);
     return { timestamps, failures, time: logClock.reading };
   }
 

@@ -105,6 +105,8 @@ export class PrefixWatch {
     const read = { what: "watch", prefix: this.prefix, limit: PAGE_SIZE.count, from } as const;
     const { rows, cursor } = await readSnapshot(this.options, read, READ_LIMITS);
     if (cursor.snapshot !== null) return { rows, cursor, changed: null };
+    // The snapshot may have `-` rows that are newer than the read in progress.
+    this.target.closeRead();
     const changes = await this.#readChanges(cursor.at);
     return { ...changes, rows: sinceLastPurges([...rows, ...changes.rows]) };
   }

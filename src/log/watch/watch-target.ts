@@ -40,9 +40,14 @@ export class WatchTarget<Position, Page> {
     this.#pollLater();
   }
 
-  /** Adds a watcher. It shares no read that began earlier, and so may lack a write that its caller knows. */
+  /** Adds a watcher. Its caller may know a write that the read in progress lacks. */
   enter(): void {
     this.#watchers++;
+    this.closeRead();
+  }
+
+  /** Lets no more watchers join the read in progress. */
+  closeRead(): void {
     this.#reading = null;
   }
 

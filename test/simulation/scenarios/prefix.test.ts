@@ -102,6 +102,22 @@ test("watchers of a prefix that started at different positions share one read fo
     expect(changes).toEqual([0, 1, 2, 3, 4].map((i) => `p/a=${i}`));
 });
 
+test("a snapshot with a later `-` row is not synced by another watcher's read from before that row", () => {
+  const [leader, node] = start();
+  untilSynced(new PrefixWatcher(node, "p/"));
+  story.pass(100);
+  const lateMs: Record<string, number> = { newest: 100, "changes answer": 200 };
+  story.cluster.storeFaults.lateMs = (_, what) => lateMs[what] ?? 0;
+  const watcher = new PrefixWatcher(node, "p/");
+  story.pass(20);
+  node.core.log.reader.committed(null, ["p/"]); // starts the other watcher's read
+  story.pass(20);
+  put(leader, "p/first");
+  story.value(leader.core.log.put("p/second", "v", { noAppend: true }));
+  untilSynced(watcher);
+  expect(watcher.changes).toContainValues(["p/first=v", "p/second=v"]);
+});
+
 test("a consumer that stops makes its watch read nothing, delays no other, and misses nothing", () => {
   const [leader, node] = start();
   const stop = gate();

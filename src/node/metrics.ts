@@ -138,7 +138,7 @@ export function storeMetrics(measured: MeasuredStore): Family[] {
       Locks and permits that callers of this node hold.
     gauge hedgerow_claims_awaited ${by("kind", { lock: lock.waiting, permit: permit.waiting })}
       Locks and permits that callers of this node wait for.
-    gauge hedgerow_watches ${log.stats.watching} Callers of this node that watch a key.
+    gauge hedgerow_watches ${log.stats.watching} Callers of this node that watch a key or prefix.
     gauge hedgerow_log_waiting_puts ${log.stats.waiting}
       Puts that this node, as the leader, has not written yet.
     counter hedgerow_log_expired_keys_total ${by("cause", expiredKeys)}

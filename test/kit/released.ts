@@ -35,7 +35,9 @@ export class Release {
 export const FIRST_RELEASE = new Release("the first release", "3ca1cb9");
 /** Its nodes report the version 0.1.0. */
 export const LAST_RELEASE = new Release("the last release", "104a0bd9");
-export const RELEASES = [FIRST_RELEASE, LAST_RELEASE];
+/** The last one without deletes, expiry and transactions. Its nodes report the version 0.2.0. */
+export const THIRD_RELEASE = new Release("the third release", "11ad47b6");
+export const RELEASES = [FIRST_RELEASE, LAST_RELEASE, THIRD_RELEASE];
 
 function git(...words: string[]): Buffer {
   const { success, stdout, stderr } = Bun.spawnSync(["git", "-C", ROOT, ...words]);

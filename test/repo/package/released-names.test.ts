@@ -6,7 +6,7 @@ import { sourcesOf } from "../house/sources.ts";
 import { RELEASES } from "../../kit/released.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
-/** Files that have another path today than in the releases. */
+/** Files that have another path today than in some releases. */
 const MOVED: Readonly<Record<string, string>> = {
   "src/node/options.ts": "src/node/options/options.ts",
   "test/cli/__snapshots__/program.test.ts.snap": "test/unit/cli/__snapshots__/program.test.ts.snap",
@@ -45,9 +45,10 @@ describe.each(RELEASES)("$name", (release) => {
     ["HTTP endpoints", "src/http/demo.ts", (text: string) => text.match(/"\/\w+"/g) ?? [], 6],
     ["metrics and labels", "docs/METRICS.md", metricsOf, 60],
   ] as const)("all %s still exist", async (_, path, namesOf, least) => {
-    const released = namesOf(release.text(path));
+    const moved = MOVED[path] ?? path;
+    const released = namesOf(release.text(release.files(moved).includes(moved) ? moved : path));
     expect(released.length).toBeGreaterThan(least);
-    const today = new Set<string>(namesOf(await Bun.file(join(ROOT, MOVED[path] ?? path)).text()));
+    const today = new Set<string>(namesOf(await Bun.file(join(ROOT, moved)).text()));
     expect(released.filter((name) => !today.has(name))).toEqual([]);
   });
 

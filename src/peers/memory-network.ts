@@ -1,4 +1,5 @@
 import { HedgerowError } from "../errors.ts";
+import { captureAsyncContext } from "../runtime/async-context.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { PEER_BASE } from "../rpc/base-route.ts";
 import type { PeerEndpoint } from "./endpoint.ts";
@@ -28,7 +29,8 @@ export function memoryNetwork(): MemoryNetwork {
 }
 
 interface Listening {
-  readonly endpoint: PeerEndpoint;
+  /** Runs in the async context of the node's start. Otherwise all calls of a link would inherit that of its first caller. */
+  readonly serve: (request: Request) => Promise<Response>;
   /** Aborts when the node stops listening, with the error for its callers. */
   readonly closed: AbortController;
 }
@@ -54,7 +56,9 @@ export class ProcessNetwork implements MemoryNetwork {
       throw new HedgerowError("unavailable", `${address} is in use in this network: ${fix}`);
     }
     const closed = new AbortController();
-    this.#listening.set(address, { endpoint, closed });
+    const inContext = captureAsyncContext();
+    const serve = (request: Request) => inContext(() => endpoint.fetchUnlimited(request));
+    this.#listening.set(address, { serve, closed });
     return () => {
       if (closed.signal.aborted) return;
       this.#listening.delete(address);
@@ -94,7 +98,7 @@ class MemorySession implements RequestSender {
     const init = { method: "POST", headers, body: sent, duplex: "half", signal } as const;
     const request = new Request(`http://${this.address}${PEER_BASE}${path}`, init);
     using operation = new Operation(clock, "a request", { signal }, Infinity, there.closed.signal);
-    const response = await operation.race(there.endpoint.fetchUnlimited(request));
+    const response = await operation.race(there.serve(request));
     await sleep(clock, 0);
     const receive = answered(response.status, response.headers);
     if (body instanceof Uint8Array) receive(await response.bytes());

@@ -18,6 +18,11 @@ export class AsyncContext<T> {
   }
 }
 
+/** Returns a function that runs work in the present async context. Loads node:async_hooks. */
+export function captureAsyncContext(): <R>(work: () => R) => R {
+  return process.getBuiltinModule("node:async_hooks").AsyncLocalStorage.snapshot();
+}
+
 /**
  * Whether an async function with this name awaits the caller. Reads the async stack trace, which follows `await` and
  * `Promise.all`, but not `then`. So true is certain, and false is not.

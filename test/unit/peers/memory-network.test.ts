@@ -1,10 +1,12 @@
 import { expect, test } from "bun:test";
+import { AsyncLocalStorage } from "node:async_hooks";
 import { HedgerowError } from "../../../src/errors.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { type EndpointOptions, PeerEndpoint } from "../../../src/peers/endpoint.ts";
 import { ProcessNetwork } from "../../../src/peers/memory-network.ts";
 import { connectPeers } from "../../../src/peers/peer-clients.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
+import { deliver, deliverRoute } from "../../kit/rpc/nodes.ts";
 import { echoStream, KIND, streamRoute, texts, textsOf } from "../../kit/rpc/streams.ts";
 import { failureOf, until } from "../../kit/wait.ts";
 
@@ -79,5 +81,30 @@ test("a caller in a tight loop does not block timers", async () => {
   })();
   await until("the timer fires", () => fired);
   expect(await asking).not.toBeNull();
+  await clients.close();
+});
+
+test("a handler does not run in the async context of the caller that opened the link", async () => {
+  const storage = new AsyncLocalStorage<string>();
+  const seen: unknown[] = [];
+  const route = deliverRoute(async () => {
+    seen.push(storage.getStore());
+    return {};
+  });
+  const { clients } = network({ routes: [route] });
+  await storage.run("first", () => clients.unary(ADDRESS, deliver, {}));
+  await clients.unary(ADDRESS, deliver, {});
+  expect(seen).toEqual([undefined, undefined]);
+  await clients.close();
+});
+
+test("when a node leaves the network, the outcome of its calls in progress is unknown", async () => {
+  let isRunning = false;
+  const route = deliverRoute(() => new Promise(() => (isRunning = true)));
+  const { clients, close } = network({ routes: [route] });
+  const call = failureOf(clients.unary(ADDRESS, deliver, {}));
+  await until("the handler runs", () => isRunning);
+  close();
+  expect(await call).toMatchObject({ code: "outcome_unknown" });
   await clients.close();
 });

@@ -3,7 +3,7 @@ import { HedgerowError } from "../../src/errors.ts";
 import { type Received, type PeerStreamInput, serveStream } from "../../src/rpc/port.ts";
 import { copyOf, LENT_BYTES, type Outgoing } from "../../src/peers/link/frames.ts";
 import { DEFAULT_STREAM_LIMITS } from "../../src/peers/link/limits.ts";
-import { StreamLink } from "../../src/peers/link/link.ts";
+import { Link } from "../../src/peers/link/link.ts";
 import { ManualClock } from "../kit/manual-clock.ts";
 import { RecordingLogger } from "../kit/rpc/nodes.ts";
 import { KIND } from "../kit/rpc/streams.ts";
@@ -104,7 +104,7 @@ class Carrier {
 
   constructor(private readonly prng: Prng) {}
 
-  async carry(from: StreamLink, to: StreamLink): Promise<void> {
+  async carry(from: Link, to: Link): Promise<void> {
     for (let next = await from.next(); next !== null; next = await from.next()) {
       this.held = next.body;
       for (const bytes of this.#pieces(next)) {
@@ -134,8 +134,8 @@ function sizesOf(prng: Prng): number[] {
 }
 
 interface World {
-  readonly opener: StreamLink;
-  readonly taker: StreamLink;
+  readonly opener: Link;
+  readonly taker: Link;
   readonly carriers: readonly Carrier[];
   readonly sources: readonly Source[];
   readonly reads: readonly Promise<void>[];
@@ -199,8 +199,8 @@ function world(prng: Prng, streams: number, stops: boolean): World {
     }),
   );
   const shared = { clock: new ManualClock(), logger: new RecordingLogger(), peer: "other" };
-  const opener = new StreamLink(shared);
-  const taker = new StreamLink({
+  const opener = new Link(shared);
+  const taker = new Link({
     ...shared,
     routes: new Map(routes.map((route) => [route.kind.name, route])),
   });
@@ -247,9 +247,9 @@ test("messages sent without a copy arrive unchanged, and their sources are close
 function echoed() {
   const shared = { clock: new ManualClock(), logger: new RecordingLogger(), peer: "other" };
   const route = serveStream(KIND, (_, input) => input);
-  const opener = new StreamLink(shared);
-  const taker = new StreamLink({ ...shared, routes: new Map([[KIND.name, route]]) });
-  const carry = async (from: StreamLink, to: StreamLink) => {
+  const opener = new Link(shared);
+  const taker = new Link({ ...shared, routes: new Map([[KIND.name, route]]) });
+  const carry = async (from: Link, to: Link) => {
     for (let next = await from.next(); next !== null; next = await from.next()) {
       to.receive(copyOf(next));
       await turn();

@@ -11,7 +11,7 @@ import { EnvelopeReader, envelope } from "../../src/rpc/envelopes.ts";
 import { type Replies, type PeerStreamInput, serveStream } from "../../src/rpc/port.ts";
 import { copyOf, readFrames } from "../../src/peers/link/frames.ts";
 import { DEFAULT_STREAM_LIMITS } from "../../src/peers/link/limits.ts";
-import { StreamLink } from "../../src/peers/link/link.ts";
+import { Link } from "../../src/peers/link/link.ts";
 import { ManualClock } from "../kit/manual-clock.ts";
 import { RecordingLogger } from "../kit/rpc/nodes.ts";
 import { KIND } from "../kit/rpc/streams.ts";
@@ -55,12 +55,12 @@ async function* flood(): AsyncGenerator<Uint8Array> {
 }
 
 const clientEnd = () =>
-  new StreamLink({ clock: new ManualClock(), logger: new RecordingLogger(), peer: "a liar" });
+  new Link({ clock: new ManualClock(), logger: new RecordingLogger(), peer: "a liar" });
 
 /** The serving end of a connection. It counts the handlers in progress. */
 class ServingEnd {
   readonly logger = new RecordingLogger();
-  readonly link: StreamLink;
+  readonly link: Link;
   running = 0;
 
   constructor() {
@@ -83,7 +83,7 @@ class ServingEnd {
         return handlers[name]?.(input, signal) ?? [];
       }),
     );
-    this.link = new StreamLink({
+    this.link = new Link({
       clock: new ManualClock(),
       logger: this.logger,
       peer: "a liar",
@@ -135,7 +135,7 @@ class Liar {
   }
 }
 
-function tell(prng: Prng, link: StreamLink, bytes: Uint8Array): void {
+function tell(prng: Prng, link: Link, bytes: Uint8Array): void {
   for (const chunk of prng.chance(0.2) ? chunksOf(prng, bytes) : [bytes]) link.receive(chunk);
 }
 
@@ -145,7 +145,7 @@ function turn(): Promise<null> {
 }
 
 /** Returns up to `envelopes` envelopes that the link sends now. */
-async function sentBy(link: StreamLink, envelopes: number): Promise<Uint8Array[]> {
+async function sentBy(link: Link, envelopes: number): Promise<Uint8Array[]> {
   const sent: Uint8Array[] = [];
   while (sent.length < envelopes) {
     const next = await Promise.race([link.next(), turn()]);

@@ -19,7 +19,7 @@ import {
   SILENCE_MS,
   SMALL_CALL_BYTES,
 } from "./limits.ts";
-import type { LinkCalls, StreamLink } from "./link.ts";
+import type { LinkCalls, Link } from "./link.ts";
 
 // Both sides of the calls on a link. CallFrame in peer.proto describes their frames.
 
@@ -68,7 +68,7 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
   #isAccepted = false;
 
   constructor(
-    private readonly link: StreamLink,
+    private readonly link: Link,
     private readonly options: OutgoingCallsOptions,
   ) {
     this.#maxBytes = maxPendingBytes(options.maxCallBytes);
@@ -173,7 +173,7 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
       const message = `${this.options.peer} closed the link before the request arrived`;
       const error = new HedgerowError("unavailable", message);
       this.#failSent(error);
-      this.link.cutOpenings(error);
+      this.link.streams.cutOpenings(error);
     }
     this.link.retire();
     for (const call of waiting) this.options.redirect(call);
@@ -241,7 +241,7 @@ export class IncomingCalls implements LinkCalls {
   #lastId = 0;
 
   constructor(
-    private readonly link: StreamLink,
+    private readonly link: Link,
     private readonly service: CallService,
   ) {
     this.#maxBytes = maxPendingBytes(service.maxCallBytes);

@@ -14,7 +14,7 @@ import { isUnknownRoute, type PeerResponse, replyError } from "../reply-error.ts
 import { OutgoingCalls } from "./calls.ts";
 import { linkClosedError } from "./frames.ts";
 import type { StreamLimits } from "./limits.ts";
-import { StreamLink } from "./link.ts";
+import { Link } from "./link.ts";
 import { CARRY_PATH, LINK_PATH, STREAM_TYPE } from "./server.ts";
 
 /** Milliseconds for sending the reason, after a link was closed. */
@@ -47,7 +47,7 @@ export interface LinkOwner {
  * request, so the calls of a link that fails to open were not executed.
  */
 export class ClientLink {
-  readonly link: StreamLink;
+  readonly link: Link;
   /** null for a link of Carry. */
   readonly calls: OutgoingCalls | null;
   /** Resolves at the end of the request. */
@@ -69,7 +69,7 @@ export class ClientLink {
   ) {
     const { clock, streamLimits: limits, traffic, maxCallBytes, deadlines, idleLinks } = context;
     const closeIdle = () => this.link.retire();
-    this.link = new StreamLink({
+    this.link = new Link({
       clock,
       logger: silentLogger,
       peer: address,

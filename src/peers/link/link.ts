@@ -1,21 +1,8 @@
-import { create, type DescMessage, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { HedgerowError, messageOf } from "../../errors.ts";
-import type { StreamFrame, StreamFrameSchema, StreamOpen } from "../../gen/hedgerow/v1/peer_pb.ts";
-import type { Logger } from "../../observe/logger.ts";
-import { currentTraceHeaders, inPresentTrace, traceHeaders } from "../../observe/trace-context.ts";
-import type { Clock, Timer } from "../../runtime/runtime.ts";
-import { canceledError } from "../call.ts";
-import { decode } from "../../rpc/codec.ts";
-import { publicError } from "../../rpc/errors.ts";
-import { DEFAULT_TIMEOUT_MS } from "../../rpc/limits.ts";
-import type {
-  Received,
-  StreamCallOptions,
-  PeerStreamInput,
-  StreamKind,
-  StreamRoute,
-  StreamRules,
-} from "../../rpc/port.ts";
+import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
+import { HedgerowError } from "../../errors.ts";
+import type { StreamFrame, StreamFrameSchema } from "../../gen/hedgerow/v1/peer_pb.ts";
+import type { PeerStreamInput, Received, StreamCallOptions, StreamKind } from "../../rpc/port.ts";
+import type { Timer } from "../../runtime/runtime.ts";
 import {
   type CallFrameFields,
   type CallMessage,
@@ -33,19 +20,12 @@ import {
   IDLE_HEARTBEATS,
   MAX_UNREAD_BYTES,
   MAX_UNSENT_BYTES,
-  maxWaitingBytes,
   MISSED_HEARTBEATS,
-  type StreamLimits,
-  windowBytes,
 } from "./limits.ts";
-import { StreamTraffic } from "../../rpc/traffic.ts";
-import { EventLoopBudget } from "../../flow/event-loop-budget.ts";
-import { MultiplexedStream, type StreamTransport } from "./stream.ts";
+import { LinkStreams, type LinkStreamsOptions, type StreamsHost } from "./link-streams.ts";
 
 /** Number of promises to await for the producer's next message, if the producer itself waits for nothing. */
 const GATHERING_TURNS = 32;
-/** Maximum shown characters of a kind's name. */
-const MAX_KIND = 64;
 const UNUSED = new HedgerowError("unavailable", "the link was closed while it was idle");
 
 /** The calls of a link: those of this node, or those of the other one. */
@@ -61,16 +41,7 @@ export interface LinkCalls {
   cut(error: HedgerowError): void;
 }
 
-interface LinkOptions {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  /** The other side, for errors. */
-  readonly peer: string;
-  /** Streams that the other side may open, by kind. Absent on the side that opens streams. */
-  readonly routes?: ReadonlyMap<string, StreamRoute>;
-  readonly limits?: StreamLimits | undefined;
-  /** Counts the streams. Default: not counted. */
-  readonly traffic?: StreamTraffic | undefined;
+interface LinkOptions extends LinkStreamsOptions {
   /** Free bytes that the transport needs before each result of `next`. Default 0. */
   readonly room?: number | undefined;
   /** Disables heartbeats, for two ends in one process. Default false. */
@@ -89,26 +60,15 @@ interface LinkOptions {
  * I/O. A transport passes the results of `next`, in order, to `receive` of the other side. The transport is HTTP between
  * processes, and a simulated network in the simulation.
  *
- * Each stream is a `MultiplexedStream`, and `LinkCalls` has the calls. Both write to one `FrameWriter`, and wait while
+ * `LinkStreams` has the streams, and `LinkCalls` the calls. Both write to one `FrameWriter`, and wait while
  * it is full. A link without `LinkCalls` is one of the method Carry, whose heartbeats never stop.
  */
-export class StreamLink implements StreamTransport, LinkSink {
-  readonly limits: StreamLimits;
-  readonly budget: EventLoopBudget;
-  readonly #traffic: StreamTraffic;
-  readonly #streams = new Map<number, MultiplexedStream>();
-  /** Ids of the streams that do not count against `maxStreams`. */
-  readonly #exempt = new Set<number>();
-  /** Streams that wait to send, in FIFO order. */
-  readonly #queue = new Set<MultiplexedStream>();
-  /** Streams that the other side has not accepted, and what to call when it does. */
-  readonly #opening = new Map<number, () => void>();
+export class Link implements StreamsHost, LinkSink {
   readonly #writer: FrameWriter;
   readonly #reader: LinkReader;
+  /** null until the first stream, since most links only have calls. */
+  #streams: LinkStreams | null = null;
   #calls: LinkCalls | null = null;
-  #lastId = 0;
-  /** Unread bytes of all streams. */
-  #waiting = 0;
   /** Frames of calls in the last received data. */
   #receivedCalls = 0;
   #receipts = 0;
@@ -124,9 +84,6 @@ export class StreamLink implements StreamTransport, LinkSink {
   #end: HedgerowError | null = null;
 
   constructor(private readonly options: LinkOptions) {
-    this.limits = options.limits ?? DEFAULT_STREAM_LIMITS;
-    this.budget = EventLoopBudget.of(options.clock);
-    this.#traffic = options.traffic ?? new StreamTraffic();
     this.#reader = new LinkReader(options.peer, this);
     this.#writer = new FrameWriter(options.room);
     if (options.isSilent !== true) this.#scheduleHeartbeat(this.#firstHeartbeatMs);
@@ -152,8 +109,18 @@ export class StreamLink implements StreamTransport, LinkSink {
     return this.#receipts;
   }
 
+  get streams(): LinkStreams {
+    this.#streams ??= new LinkStreams(this, this.options);
+    return this.#streams;
+  }
+
   get hasStreams(): boolean {
-    return this.#streams.size > 0;
+    return this.#streams !== null && this.#streams.size > 0;
+  }
+
+  /** The reason for which the link was closed or cut, or null. */
+  get endError(): HedgerowError | null {
+    return this.#end;
   }
 
   /** Whether the link has been closed or cut. */
@@ -176,7 +143,7 @@ export class StreamLink implements StreamTransport, LinkSink {
   }
 
   get idle(): boolean {
-    return this.#streams.size === 0 && (this.#calls?.size ?? 0) === 0;
+    return !this.hasStreams && (this.#calls?.size ?? 0) === 0;
   }
 
   get writable(): boolean {
@@ -188,44 +155,9 @@ export class StreamLink implements StreamTransport, LinkSink {
     kind: StreamKind<H>,
     opening: MessageInitShape<H>,
     input: PeerStreamInput,
-    { signal, timeoutMs = DEFAULT_TIMEOUT_MS, onEnd }: StreamCallOptions = {},
+    options?: StreamCallOptions,
   ): Promise<Received> {
-    const { peer, clock } = this.options;
-    const what = `${kind.name} to ${peer}`;
-    if (signal?.aborted) return Promise.reject(canceledError(what, signal));
-    if (this.#end !== null) return Promise.reject(this.#end);
-    if (!this.#allows(kind)) return Promise.reject(tooMany(this.limits));
-    const stream = new MultiplexedStream(++this.#lastId, "client", this, { isBytes: kind.isBytes });
-    this.#streams.set(stream.id, stream);
-    if (kind.isExempt) this.#exempt.add(stream.id);
-    this.#traffic.opened++;
-    this.onBegun();
-    const bytes = toBinary(kind.opening, create(kind.opening, opening));
-    const open = { kind: kind.name, opening: bytes, ...currentTraceHeaders() };
-    this.sendFrame({ stream: stream.id, open });
-    const send = inPresentTrace(() => stream.send(input)); // another stream's trace may have opened the link
-    stream.grant();
-    return new Promise((resolve, reject) => {
-      const abort = () => stream.fail(canceledError(what, signal as AbortSignal));
-      const late = () =>
-        stream.fail(
-          new HedgerowError("timeout", `${what}: not accepted within ${Math.round(timeoutMs)} ms`),
-        );
-      const timer = clock.schedule(timeoutMs, late);
-      signal?.addEventListener("abort", abort, { once: true });
-      this.#opening.set(stream.id, () => {
-        timer.cancel();
-        this.#opening.delete(stream.id);
-        if (onEnd !== undefined) stream.atEnd(() => onEnd(stream.reason));
-        resolve(stream.messages);
-        send();
-      });
-      stream.atEnd(() => {
-        timer.cancel();
-        signal?.removeEventListener("abort", abort);
-        if (this.#opening.delete(stream.id)) reject(stream.reason ?? endedUntaken(what));
-      });
-    });
+    return this.streams.open(kind, opening, input, options);
   }
 
   /** Returns the next bytes for the other side; null at the end. The previous bytes have been sent. */
@@ -238,14 +170,10 @@ export class StreamLink implements StreamTransport, LinkSink {
       });
     }
     if (!this.#isAlone) await this.#gather();
-    if (this.#calls === null || this.hasStreams) await this.budget.over();
+    if (this.#calls === null || this.hasStreams) await this.streams.budget.over();
     const next = this.#writer.take();
     this.#calls?.flush();
-    for (const stream of this.#queue) {
-      if (!this.writable) break;
-      this.#queue.delete(stream);
-      stream.flush();
-    }
+    this.#streams?.flush();
     return next;
   }
 
@@ -281,7 +209,7 @@ export class StreamLink implements StreamTransport, LinkSink {
 
   /** Ends all streams with `error`, which the other side receives. */
   failStreams(error: HedgerowError): void {
-    for (const stream of [...this.#streams.values()]) stream.fail(error);
+    this.#streams?.fail(error);
   }
 
   /** Ends all streams and calls with `error`, and then the link. The other side receives all that was sent. */
@@ -293,17 +221,12 @@ export class StreamLink implements StreamTransport, LinkSink {
     this.#calls?.cut(error);
   }
 
-  /** Ends the streams that the other side has not accepted. */
-  cutOpenings(error: HedgerowError): void {
-    for (const id of [...this.#opening.keys()]) this.#streams.get(id)?.cut(error);
-  }
-
   /** Ends all streams and calls, since the connection is broken. */
   cut(error: HedgerowError): void {
     this.#stop(error, true);
     this.#writer.end();
     this.#calls?.cut(error);
-    for (const stream of [...this.#streams.values()]) stream.cut(error);
+    this.#streams?.cut(error);
   }
 
   /** Called when a call or stream begins. Starts the heartbeats of a quiet link. */
@@ -349,43 +272,31 @@ export class StreamLink implements StreamTransport, LinkSink {
   }
 
   onMessage(id: number, data: Uint8Array): void {
-    this.#traffic.rx.messages++;
-    this.#traffic.rx.bytes += data.length;
-    this.#streams.get(id)?.receiveMessage(data);
+    this.streams.onMessage(id, data);
   }
 
   beginsParts(id: number, bytes: number): boolean {
-    const stream = this.#streams.get(id);
-    if (stream?.isBytes !== true) return false;
-    this.#traffic.rx.messages++;
-    stream.beginMessage(bytes);
-    return true;
+    return this.streams.beginsParts(id, bytes);
   }
 
   passesOn(id: number): boolean {
-    return this.#streams.get(id)?.passesOn !== false;
+    return this.streams.passesOn(id);
   }
 
   onPart(id: number, data: Uint8Array): void {
-    this.#traffic.rx.bytes += data.length;
-    this.#streams.get(id)?.receivePart(data);
+    this.streams.onPart(id, data);
+  }
+
+  onFrame(frame: StreamFrame): void {
+    this.#checkRead();
+    this.streams.onFrame(frame);
   }
 
   onEnvelope(): void {
     this.#checkRead();
   }
 
-  onFrame(frame: StreamFrame): void {
-    const { stream: id, open, taken } = frame;
-    this.#checkRead();
-    if (open !== undefined && this.#end === null) this.#take(id, open);
-    if (taken) this.#opening.get(id)?.();
-    this.#streams.get(id)?.receiveFrame(frame);
-  }
-
   sendMessage(stream: number, data: Uint8Array): Promise<void> | undefined {
-    this.#traffic.tx.messages++;
-    this.#traffic.tx.bytes += data.length;
     const lent = this.#writer.addMessage(stream, data);
     this.#ready();
     return lent;
@@ -394,35 +305,6 @@ export class StreamLink implements StreamTransport, LinkSink {
   sendFrame(frame: MessageInitShape<typeof StreamFrameSchema>): void {
     this.#writer.addFrame(frame);
     this.#ready();
-  }
-
-  queue(stream: MultiplexedStream): void {
-    this.#queue.add(stream);
-  }
-
-  window(): number {
-    return windowBytes(this.limits, this.#streams.size);
-  }
-
-  keep(bytes: number): void {
-    this.#waiting += bytes;
-  }
-
-  hasRoom(bytes: number): boolean {
-    return this.#waiting + bytes <= maxWaitingBytes(this.limits);
-  }
-
-  remove(stream: MultiplexedStream): void {
-    if (this.#streams.delete(stream.id)) this.#traffic.ended++;
-    this.#exempt.delete(stream.id);
-    this.#queue.delete(stream);
-    this.onEnded();
-  }
-
-  /** Whether one more stream of this kind may be open. */
-  #allows(kind: StreamKind | undefined): boolean {
-    if (kind?.isExempt) return true;
-    return this.#streams.size - this.#exempt.size < this.limits.maxStreams;
   }
 
   /** Whether the link carries one call at a time, so no other message is almost ready. */
@@ -443,62 +325,9 @@ export class StreamLink implements StreamTransport, LinkSink {
 
   /** Throws if the other side has sent much, and has read nothing. */
   #checkRead(): void {
-    if (this.#writer.copied <= this.limits.maxMessageBytes + MAX_UNREAD_BYTES) return;
+    const { maxMessageBytes } = this.options.limits ?? DEFAULT_STREAM_LIMITS;
+    if (this.#writer.copied <= maxMessageBytes + MAX_UNREAD_BYTES) return;
     throw new HedgerowError("overloaded", "the other side does not read its responses");
-  }
-
-  /** Serves a stream that the other side has opened. */
-  #take(id: number, { kind, opening, traceparent, tracestate }: StreamOpen): void {
-    if (this.#opens) {
-      throw new HedgerowError("invalid_argument", "streams are opened by the other side");
-    }
-    if (id <= this.#lastId) {
-      throw new HedgerowError("invalid_argument", "a stream was opened twice");
-    }
-    this.#lastId = id;
-    const route = this.options.routes?.get(kind);
-    const failure = (error: unknown) => this.#publicFailure(kind, route, error);
-    const stream = new MultiplexedStream(id, "server", this, {
-      ...route,
-      isBytes: route?.kind.isBytes,
-      trace: traceHeaders(traceparent, tracestate),
-      failure,
-    });
-    const isAllowed = this.#allows(route?.kind);
-    this.#streams.set(id, stream);
-    if (route?.kind.isExempt) this.#exempt.add(id);
-    this.#traffic.taken++;
-    this.onBegun();
-    if (this.#refusal !== null) stream.fail(this.#refusal);
-    else if (!isAllowed) stream.fail(tooMany(this.limits));
-    else if (route === undefined) stream.fail(noSuchKind(kind));
-    else this.#serve(stream, route, opening);
-  }
-
-  #serve(stream: MultiplexedStream, route: StreamRoute, opening: Uint8Array): void {
-    const taken = (async () => {
-      route.check?.();
-      return route.handle(decode(route.kind.opening, opening), stream.messages, stream);
-    })();
-    taken.then(
-      (replies) => {
-        if (!stream.over) {
-          this.sendFrame({ stream: stream.id, taken: true });
-          stream.grant();
-        }
-        stream.send(replies);
-      },
-      (error: unknown) => stream.fail(this.#publicFailure(route.kind.name, undefined, error)),
-    );
-  }
-
-  /** Returns the error that the other side may see. Logs defects. */
-  #publicFailure(kind: string, rules: StreamRules | undefined, error: unknown): HedgerowError {
-    const seen = (rules?.failure ?? publicError)(error);
-    if (seen.code === "internal") {
-      this.options.logger.error("stream failed", { kind, error: messageOf(error) });
-    }
-    return seen;
   }
 
   #ready(): void {
@@ -539,7 +368,7 @@ export class StreamLink implements StreamTransport, LinkSink {
 
   /** Streams end. Calls wait for their deadlines, since a paused process responds when it resumes. */
   #onSilence(): void {
-    const error = silent(this.options.peer);
+    const error = silenceError(this.options.peer);
     const calls = this.#calls;
     if (calls === null || calls.size === 0 || calls.isBacklogged) {
       this.cut(error);
@@ -558,20 +387,7 @@ export class StreamLink implements StreamTransport, LinkSink {
   }
 }
 
-function tooMany({ maxStreams }: StreamLimits): HedgerowError {
-  return new HedgerowError("overloaded", `${maxStreams} streams are open to this node already`);
-}
-
-function noSuchKind(kind: string): HedgerowError {
-  const shown = kind.slice(0, MAX_KIND);
-  return new HedgerowError("not_supported", `no streams of the kind ${shown} here`);
-}
-
-function endedUntaken(what: string): HedgerowError {
-  return new HedgerowError("outcome_unknown", `${what}: ended before the other node accepted it`);
-}
-
-function silent(peer: string): HedgerowError {
+function silenceError(peer: string): HedgerowError {
   const ms = HEARTBEAT_MS * MISSED_HEARTBEATS;
   return new HedgerowError("outcome_unknown", `no data from ${peer} for ${ms} ms`);
 }

@@ -12,7 +12,7 @@ import type {
 } from "../../rpc/port.ts";
 import { copyOf } from "./frames.ts";
 import type { StreamLimits } from "./limits.ts";
-import { StreamLink } from "./link.ts";
+import { Link } from "./link.ts";
 
 interface LoopbackOptions {
   readonly clock: Clock;
@@ -31,8 +31,8 @@ export function openLoopback<H extends DescMessage>(
   options: StreamCallOptions = {},
 ): Promise<Received> {
   const shared = { clock, logger, peer, limits, isSilent: true };
-  const client = new StreamLink(shared);
-  const server = new StreamLink({
+  const client = new Link(shared);
+  const server = new Link({
     ...shared,
     routes: new Map(routes.map((route) => [route.kind.name, route])),
   });
@@ -49,7 +49,7 @@ export function openLoopback<H extends DescMessage>(
   });
 }
 
-async function carry(clock: Clock, from: StreamLink, to: StreamLink): Promise<void> {
+async function carry(clock: Clock, from: Link, to: Link): Promise<void> {
   for (let next = await from.next(); next !== null; next = await from.next()) {
     to.receive(copyOf(next));
     await sleep(clock, 0); // gives the event loop a turn, since both ends may be busy

@@ -15,7 +15,7 @@ import type { ClusterId } from "../cluster-id.ts";
 import { type CallService, IncomingCalls } from "./calls.ts";
 import { linkClosedError } from "./frames.ts";
 import { IDLE_MS, type StreamLimits } from "./limits.ts";
-import { StreamLink } from "./link.ts";
+import { Link } from "./link.ts";
 
 export const LINK_PATH = pathOf(PeerService.method.link);
 export const CARRY_PATH = pathOf(PeerService.method.carry);
@@ -50,7 +50,7 @@ interface LinkServerOptions {
 /** Serves the links of other nodes. Each link is one request, whose body and response last as long as the link. */
 export class LinkServer {
   /** The links and their calls. A link of Carry has no calls. */
-  readonly #links = new Map<StreamLink, IncomingCalls | null>();
+  readonly #links = new Map<Link, IncomingCalls | null>();
   readonly #streamRoutes: ReadonlyMap<string, StreamRoute>;
   readonly #service: CallService;
   #stopped: HedgerowError | null = null;
@@ -115,12 +115,12 @@ export class LinkServer {
     return new HedgerowError("invalid_argument", `POST ${STREAM_TYPE} to ${path}`);
   }
 
-  #open(request: Request, server: IdleControl, hasCalls: boolean): StreamLink {
+  #open(request: Request, server: IdleControl, hasCalls: boolean): Link {
     const { clock, logger, limits, traffic, isolation } = this.options;
     let unfollow: (() => void) | undefined;
     let idleTimer: Timer | null = null;
     const closeIdle = () => link.drain(new HedgerowError("unavailable", "the link was idle"));
-    const link: StreamLink = new StreamLink({
+    const link: Link = new Link({
       clock,
       logger,
       peer: CALLER,
@@ -145,7 +145,7 @@ export class LinkServer {
   }
 
   /** Runs until the body or the link ends. */
-  async #receiveAll(request: Request, link: StreamLink, isGuest: boolean): Promise<void> {
+  async #receiveAll(request: Request, link: Link, isGuest: boolean): Promise<void> {
     const hasCalls = this.#links.get(link) !== null;
     const values = new Map(request.headers); // faster to read than Headers
     const opening = { headers: { get: (name: string) => values.get(name) ?? null } };
@@ -165,7 +165,7 @@ export class LinkServer {
 }
 
 /** Returns the link's data as the body of a response. Reads the link only when the connection accepts more data. */
-export function responseBody(link: StreamLink, onCancel: () => void): ReadableStream<Uint8Array> {
+export function responseBody(link: Link, onCancel: () => void): ReadableStream<Uint8Array> {
   let rest: Uint8Array = new Uint8Array();
   return new ReadableStream<Uint8Array>(
     {

@@ -2,7 +2,7 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import type { Address, StreamRoute } from "../../../src/rpc/port.ts";
 import { copyOf } from "../../../src/peers/link/frames.ts";
-import { StreamLink } from "../../../src/peers/link/link.ts";
+import { Link } from "../../../src/peers/link/link.ts";
 import type { Machine } from "./machine.ts";
 
 /** Pause before lost data is sent again, as by TCP. */
@@ -26,15 +26,15 @@ export interface Wire {
 
 /** A simulated TCP connection between two real stream links. All data arrives in order, until the connection breaks. */
 export class StreamConnection {
-  readonly link: StreamLink;
-  #server: { readonly end: StreamEnd; readonly link: StreamLink } | null = null;
+  readonly link: Link;
+  #server: { readonly end: StreamEnd; readonly link: Link } | null = null;
 
   constructor(
     private readonly wire: Wire,
     self: Pick<StreamEnd, "address" | "machine">,
     private readonly to: Address,
   ) {
-    this.link = new StreamLink({ clock: self.machine, logger: silentLogger, peer: to });
+    this.link = new Link({ clock: self.machine, logger: silentLogger, peer: to });
     const refuse = (error: HedgerowError) =>
       this.#arrive(to, self.address, self.machine, () => this.link.cut(error));
     void this.#carry(this.link, self.machine, self.address, to, (bytes) => {
@@ -55,10 +55,10 @@ export class StreamConnection {
     });
   }
 
-  #serve(end: StreamEnd, self: Pick<StreamEnd, "address" | "machine">): StreamLink {
+  #serve(end: StreamEnd, self: Pick<StreamEnd, "address" | "machine">): Link {
     const { machine, streamRoutes: routes } = end;
     const peer = self.address;
-    const link = new StreamLink({ clock: machine, logger: silentLogger, peer, routes });
+    const link = new Link({ clock: machine, logger: silentLogger, peer, routes });
     void this.#carry(link, machine, this.to, self.address, (bytes) =>
       self.machine.arrive(() => {
         if (bytes === null)
@@ -71,7 +71,7 @@ export class StreamConnection {
 
   /** Delivers the link's data to the other side until the link ends. */
   async #carry(
-    link: StreamLink,
+    link: Link,
     machine: Machine,
     from: Address,
     to: Address,

@@ -12,7 +12,7 @@ import { PeerEndpoint } from "../../../../src/peers/endpoint.ts";
 import { IncomingCalls } from "../../../../src/peers/link/calls.ts";
 import { copyOf, type ReceivedCallFrame, readFrames } from "../../../../src/peers/link/frames.ts";
 import { MAX_CALLS } from "../../../../src/peers/link/limits.ts";
-import { StreamLink } from "../../../../src/peers/link/link.ts";
+import { Link } from "../../../../src/peers/link/link.ts";
 import { decode, encode } from "../../../../src/rpc/codec.ts";
 import { envelope, HEADER_BYTES } from "../../../../src/rpc/envelopes.ts";
 import { MAX_CALL_BYTES } from "../../../../src/rpc/limits.ts";
@@ -158,13 +158,13 @@ type Frame = MessageInitShape<typeof CallFrameSchema>;
 /** The serving side of a link. The test sends its frames, and decides when to read. */
 class Server {
   readonly clock = new ManualClock();
-  readonly link: StreamLink;
+  readonly link: Link;
   readonly received: ReceivedCallFrame[] = [];
   #lastId = 0;
 
   constructor(route: PeerRoute) {
     const shared = { clock: this.clock, logger: silentLogger };
-    this.link = new StreamLink({ ...shared, peer: "the test", routes: new Map() });
+    this.link = new Link({ ...shared, peer: "the test", routes: new Map() });
     new IncomingCalls(this.link, {
       ...shared,
       routes: new Map([[pathOf(deliver), { ...route, traffic: new MethodTraffic() }]]),

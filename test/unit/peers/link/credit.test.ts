@@ -19,7 +19,7 @@ import {
   MESSAGE_COST_BYTES,
   windowBytes,
 } from "../../../../src/peers/link/limits.ts";
-import { StreamLink } from "../../../../src/peers/link/link.ts";
+import { Link } from "../../../../src/peers/link/link.ts";
 import { ManualClock } from "../../../kit/manual-clock.ts";
 import { RecordingLogger } from "../../../kit/rpc/nodes.ts";
 import { KIND } from "../../../kit/rpc/streams.ts";
@@ -35,7 +35,7 @@ const NAMES = KINDS.map(({ name }) => name);
 const WINDOW = windowBytes(DEFAULT_STREAM_LIMITS, 1);
 const OPENING = toBinary(StreamOpeningSchema, create(StreamOpeningSchema));
 
-const open: StreamLink[] = [];
+const open: Link[] = [];
 
 afterEach(() => {
   for (const link of open.splice(0)) link.cut(new HedgerowError("canceled", "the test is over"));
@@ -49,7 +49,7 @@ class Sender {
   readonly served = new Map<number, ServedStream>();
   readonly credit = new Map<number, number>();
   readonly failed = new Map<number, string>();
-  readonly #link: StreamLink;
+  readonly #link: Link;
   readonly #heard = new EnvelopeReader(64 * MB);
 
   constructor(limits = DEFAULT_STREAM_LIMITS) {
@@ -66,7 +66,7 @@ class Sender {
     );
     const [clock, logger] = [new ManualClock(), new RecordingLogger()];
     const named = new Map(routes.map((route) => [route.kind.name, route]));
-    this.#link = new StreamLink({ clock, logger, limits, peer: "a sender", routes: named });
+    this.#link = new Link({ clock, logger, limits, peer: "a sender", routes: named });
     open.push(this.#link);
     void this.#hear();
   }
@@ -74,7 +74,7 @@ class Sender {
   /** Whether exactly this many bytes are unread. */
   waits(bytes: number, limits = DEFAULT_STREAM_LIMITS): boolean {
     const room = maxWaitingBytes(limits) - bytes;
-    return this.#link.hasRoom(room) && !this.#link.hasRoom(room + 1);
+    return this.#link.streams.hasRoom(room) && !this.#link.streams.hasRoom(room + 1);
   }
 
   async open(name: string): Promise<number> {

@@ -13,7 +13,7 @@ import { connectPeers } from "../../../../src/peers/peer-clients.ts";
 import type { Replies, PeerStreamInput, StreamRoute } from "../../../../src/rpc/port.ts";
 import { responseBody } from "../../../../src/peers/link/server.ts";
 import { DEFAULT_STREAM_LIMITS } from "../../../../src/peers/link/limits.ts";
-import { StreamLink } from "../../../../src/peers/link/link.ts";
+import { Link } from "../../../../src/peers/link/link.ts";
 import { openLoopback } from "../../../../src/peers/link/loopback.ts";
 import { STREAM_TYPE } from "../../../../src/peers/link/server.ts";
 import { ManualClock } from "../../../kit/manual-clock.ts";
@@ -114,7 +114,7 @@ test("input and replies are closed when their connection is silent during a mess
 
 test("after its connection breaks within a message, a reply's buffer is not read again", async () => {
   const { state, source } = reusing();
-  const link = new StreamLink({
+  const link = new Link({
     clock: new ManualClock(),
     logger: silentLogger,
     peer: "a reader",

@@ -1,0 +1,292 @@
+import { create, type DescMessage, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { HedgerowError, messageOf } from "../../errors.ts";
+import { EventLoopBudget } from "../../flow/event-loop-budget.ts";
+import type { StreamFrame, StreamFrameSchema, StreamOpen } from "../../gen/hedgerow/v1/peer_pb.ts";
+import type { Logger } from "../../observe/logger.ts";
+import { currentTraceHeaders, inPresentTrace, traceHeaders } from "../../observe/trace-context.ts";
+import { decode } from "../../rpc/codec.ts";
+import { publicError } from "../../rpc/errors.ts";
+import { DEFAULT_TIMEOUT_MS } from "../../rpc/limits.ts";
+import type {
+  Received,
+  StreamCallOptions,
+  PeerStreamInput,
+  StreamKind,
+  StreamRoute,
+  StreamRules,
+} from "../../rpc/port.ts";
+import { StreamTraffic } from "../../rpc/traffic.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import { canceledError } from "../call.ts";
+import {
+  DEFAULT_STREAM_LIMITS,
+  maxWaitingBytes,
+  type StreamLimits,
+  windowBytes,
+} from "./limits.ts";
+import { MultiplexedStream, type StreamTransport } from "./stream.ts";
+
+/** Maximum shown characters of a kind's name. */
+const MAX_KIND = 64;
+
+export interface LinkStreamsOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The other side, for errors. */
+  readonly peer: string;
+  /** Streams that the other side may open, by kind. Absent on the side that opens streams. */
+  readonly routes?: ReadonlyMap<string, StreamRoute>;
+  readonly limits?: StreamLimits | undefined;
+  /** Counts the streams. Default: not counted. */
+  readonly traffic?: StreamTraffic | undefined;
+}
+
+/** The part of a link that its streams need. */
+export interface StreamsHost extends Pick<
+  StreamTransport,
+  "writable" | "sendMessage" | "sendFrame"
+> {
+  readonly endError: HedgerowError | null;
+  readonly refusal: HedgerowError | null;
+  onBegun(): void;
+  onEnded(): void;
+}
+
+/** The streams of one link: opens or serves them, passes each frame to its stream, and shares the credit among them. */
+export class LinkStreams implements StreamTransport {
+  readonly limits: StreamLimits;
+  readonly budget: EventLoopBudget;
+  readonly #traffic: StreamTraffic;
+  readonly #streams = new Map<number, MultiplexedStream>();
+  /** Ids of the streams that do not count against `maxStreams`. */
+  readonly #exempt = new Set<number>();
+  /** Streams that wait to send, in FIFO order. */
+  readonly #queue = new Set<MultiplexedStream>();
+  /** Streams that the other side has not accepted, and what to call when it does. */
+  readonly #opening = new Map<number, () => void>();
+  #lastId = 0;
+  /** Unread bytes of all streams. */
+  #waiting = 0;
+
+  constructor(
+    private readonly link: StreamsHost,
+    private readonly options: LinkStreamsOptions,
+  ) {
+    this.limits = options.limits ?? DEFAULT_STREAM_LIMITS;
+    this.budget = EventLoopBudget.of(options.clock);
+    this.#traffic = options.traffic ?? new StreamTraffic();
+  }
+
+  get size(): number {
+    return this.#streams.size;
+  }
+
+  get writable(): boolean {
+    return this.link.writable;
+  }
+
+  /** See `Peers.stream`. */
+  open<H extends DescMessage>(
+    kind: StreamKind<H>,
+    opening: MessageInitShape<H>,
+    input: PeerStreamInput,
+    { signal, timeoutMs = DEFAULT_TIMEOUT_MS, onEnd }: StreamCallOptions = {},
+  ): Promise<Received> {
+    const { peer, clock } = this.options;
+    const what = `${kind.name} to ${peer}`;
+    if (signal?.aborted) return Promise.reject(canceledError(what, signal));
+    if (this.link.endError !== null) return Promise.reject(this.link.endError);
+    if (!this.#allows(kind)) return Promise.reject(tooManyStreamsError(this.limits));
+    const stream = new MultiplexedStream(++this.#lastId, "client", this, { isBytes: kind.isBytes });
+    this.#streams.set(stream.id, stream);
+    if (kind.isExempt) this.#exempt.add(stream.id);
+    this.#traffic.opened++;
+    this.link.onBegun();
+    const bytes = toBinary(kind.opening, create(kind.opening, opening));
+    const open = { kind: kind.name, opening: bytes, ...currentTraceHeaders() };
+    this.sendFrame({ stream: stream.id, open });
+    const send = inPresentTrace(() => stream.send(input)); // another stream's trace may have opened the link
+    stream.grant();
+    return new Promise((resolve, reject) => {
+      const abort = () => stream.fail(canceledError(what, signal as AbortSignal));
+      const late = () =>
+        stream.fail(
+          new HedgerowError("timeout", `${what}: not accepted within ${Math.round(timeoutMs)} ms`),
+        );
+      const timer = clock.schedule(timeoutMs, late);
+      signal?.addEventListener("abort", abort, { once: true });
+      this.#opening.set(stream.id, () => {
+        timer.cancel();
+        this.#opening.delete(stream.id);
+        if (onEnd !== undefined) stream.atEnd(() => onEnd(stream.reason));
+        resolve(stream.messages);
+        send();
+      });
+      stream.atEnd(() => {
+        timer.cancel();
+        signal?.removeEventListener("abort", abort);
+        if (this.#opening.delete(stream.id)) reject(stream.reason ?? endedEarlyError(what));
+      });
+    });
+  }
+
+  /** Ends all streams with `error`, which the other side receives. */
+  fail(error: HedgerowError): void {
+    for (const stream of [...this.#streams.values()]) stream.fail(error);
+  }
+
+  /** Ends all streams, since the connection is broken. */
+  cut(error: HedgerowError): void {
+    for (const stream of [...this.#streams.values()]) stream.cut(error);
+  }
+
+  /** Ends the streams that the other side has not accepted. */
+  cutOpenings(error: HedgerowError): void {
+    for (const id of [...this.#opening.keys()]) this.#streams.get(id)?.cut(error);
+  }
+
+  /** Lets waiting streams send while the link is writable. */
+  flush(): void {
+    for (const stream of this.#queue) {
+      if (!this.writable) return;
+      this.#queue.delete(stream);
+      stream.flush();
+    }
+  }
+
+  onMessage(id: number, data: Uint8Array): void {
+    this.#traffic.rx.messages++;
+    this.#traffic.rx.bytes += data.length;
+    this.#streams.get(id)?.receiveMessage(data);
+  }
+
+  beginsParts(id: number, bytes: number): boolean {
+    const stream = this.#streams.get(id);
+    if (stream?.isBytes !== true) return false;
+    this.#traffic.rx.messages++;
+    stream.beginMessage(bytes);
+    return true;
+  }
+
+  passesOn(id: number): boolean {
+    return this.#streams.get(id)?.passesOn !== false;
+  }
+
+  onPart(id: number, data: Uint8Array): void {
+    this.#traffic.rx.bytes += data.length;
+    this.#streams.get(id)?.receivePart(data);
+  }
+
+  onFrame(frame: StreamFrame): void {
+    const { stream: id, open, taken } = frame;
+    if (open !== undefined && this.link.endError === null) this.#take(id, open);
+    if (taken) this.#opening.get(id)?.();
+    this.#streams.get(id)?.receiveFrame(frame);
+  }
+
+  sendMessage(stream: number, data: Uint8Array): Promise<void> | undefined {
+    this.#traffic.tx.messages++;
+    this.#traffic.tx.bytes += data.length;
+    return this.link.sendMessage(stream, data);
+  }
+
+  sendFrame(frame: MessageInitShape<typeof StreamFrameSchema>): void {
+    this.link.sendFrame(frame);
+  }
+
+  queue(stream: MultiplexedStream): void {
+    this.#queue.add(stream);
+  }
+
+  window(): number {
+    return windowBytes(this.limits, this.#streams.size);
+  }
+
+  keep(bytes: number): void {
+    this.#waiting += bytes;
+  }
+
+  hasRoom(bytes: number): boolean {
+    return this.#waiting + bytes <= maxWaitingBytes(this.limits);
+  }
+
+  remove(stream: MultiplexedStream): void {
+    if (this.#streams.delete(stream.id)) this.#traffic.ended++;
+    this.#exempt.delete(stream.id);
+    this.#queue.delete(stream);
+    this.link.onEnded();
+  }
+
+  /** Whether one more stream of this kind may be open. */
+  #allows(kind: StreamKind | undefined): boolean {
+    if (kind?.isExempt) return true;
+    return this.#streams.size - this.#exempt.size < this.limits.maxStreams;
+  }
+
+  /** Serves a stream that the other side has opened. */
+  #take(id: number, { kind, opening, traceparent, tracestate }: StreamOpen): void {
+    if (this.options.routes === undefined) {
+      throw new HedgerowError("invalid_argument", "streams are opened by the other side");
+    }
+    if (id <= this.#lastId) {
+      throw new HedgerowError("invalid_argument", "a stream was opened twice");
+    }
+    this.#lastId = id;
+    const route = this.options.routes?.get(kind);
+    const failure = (error: unknown) => this.#publicFailure(kind, route, error);
+    const stream = new MultiplexedStream(id, "server", this, {
+      ...route,
+      isBytes: route?.kind.isBytes,
+      trace: traceHeaders(traceparent, tracestate),
+      failure,
+    });
+    const isAllowed = this.#allows(route?.kind);
+    this.#streams.set(id, stream);
+    if (route?.kind.isExempt) this.#exempt.add(id);
+    this.#traffic.taken++;
+    this.link.onBegun();
+    if (this.link.refusal !== null) stream.fail(this.link.refusal);
+    else if (!isAllowed) stream.fail(tooManyStreamsError(this.limits));
+    else if (route === undefined) stream.fail(noSuchKindError(kind));
+    else this.#serve(stream, route, opening);
+  }
+
+  #serve(stream: MultiplexedStream, route: StreamRoute, opening: Uint8Array): void {
+    const taken = (async () => {
+      route.check?.();
+      return route.handle(decode(route.kind.opening, opening), stream.messages, stream);
+    })();
+    taken.then(
+      (replies) => {
+        if (!stream.over) {
+          this.sendFrame({ stream: stream.id, taken: true });
+          stream.grant();
+        }
+        stream.send(replies);
+      },
+      (error: unknown) => stream.fail(this.#publicFailure(route.kind.name, undefined, error)),
+    );
+  }
+
+  /** Returns the error that the other side may see. Logs defects. */
+  #publicFailure(kind: string, rules: StreamRules | undefined, error: unknown): HedgerowError {
+    const seen = (rules?.failure ?? publicError)(error);
+    if (seen.code === "internal") {
+      this.options.logger.error("stream failed", { kind, error: messageOf(error) });
+    }
+    return seen;
+  }
+}
+
+function tooManyStreamsError({ maxStreams }: StreamLimits): HedgerowError {
+  return new HedgerowError("overloaded", `${maxStreams} streams are open to this node already`);
+}
+
+function noSuchKindError(kind: string): HedgerowError {
+  const shown = kind.slice(0, MAX_KIND);
+  return new HedgerowError("not_supported", `no streams of the kind ${shown} here`);
+}
+
+function endedEarlyError(what: string): HedgerowError {
+  return new HedgerowError("outcome_unknown", `${what}: ended before the other node accepted it`);
+}

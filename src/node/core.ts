@@ -437,13 +437,14 @@ export class Core {
     this.#running = false;
     const { election } = this;
     if (election === null) return;
-    const tasksEnded = [this.tasks.stop(), this.schedules.stop()].filter((ended) => ended !== null);
+    // A leader's tasks continue while it waits for its jobs, since no other node can run them meanwhile.
+    const tasksEnded = this.schedules.stop()?.then(() => this.tasks.stop()) ?? this.tasks.stop();
     const withdrawn = election.stopMonitoring();
     const handedOver = this.#owners?.stop();
     // The node keeps its lease and locks until its tasks have ended.
-    if (tasksEnded.length > 0) {
+    if (tasksEnded !== null) {
       this.#awaitsTasks = true;
-      await Promise.all(tasksEnded);
+      await tasksEnded;
       this.#awaitsTasks = false;
     }
     const unlocked = this.locks.stop();

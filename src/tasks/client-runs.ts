@@ -88,6 +88,7 @@ export class ClientRuns {
       if (worker.failure !== null) throw worker.failure;
       return { ...known, leased: null };
     }
+    worker.wake(); // another node may record the end
     const { run, held } = begun;
     const { name: lock, token, heldForMs } = held;
     held.lease.invalidate(Number(token)); // the client renews the lock

@@ -20,17 +20,17 @@ export interface LocalSchedule {
   readonly shutdown: AbortSignal;
 }
 
-/** Calls the job of a begun attempt, records its end, and releases the schedule's lock. */
+/** Calls the job of a begun attempt, records its end, and releases the schedule's lock. Returns whether the run is recorded as done. */
 export async function runJob(
   parts: ScheduleParts,
   schedule: LocalSchedule,
   begun: BegunRun,
-): Promise<void> {
+): Promise<boolean> {
   const { runtime, rows, monitor } = parts;
   const { name } = schedule.definition;
   await using held = begun.held;
   const end = await callJob(runtime.clock, schedule, begun);
-  if (end === null) return;
+  if (end === null) return false;
   const ended = endRun(begun.state, end, wallMs(runtime.clock));
   monitor.onRunEnded(name, ended);
   // Each repetition writes the same values, so a late put is harmless. The token is valid until the next take-over, so
@@ -39,13 +39,15 @@ export async function runJob(
   while (!schedule.shutdown.aborted) {
     try {
       const state = await rows.archive(name, ended, write);
-      return await rows.write(name, state, begun.state.progress, write);
+      await rows.write(name, state, begun.state.progress, write);
+      return state.progress.done;
     } catch (error) {
-      if (HedgerowError.is(error, "fenced", "stopped")) return;
+      if (HedgerowError.is(error, "fenced", "stopped")) return false;
       monitor.onCallFailed(name, error);
     }
     await sleep(runtime.clock, WRITE_AGAIN_MS, schedule.shutdown).catch(() => {}); // the loop checks the signal
   }
+  return false;
 }
 
 /**
@@ -98,7 +100,13 @@ async function callJob(
   const call = async () => job(scheduled);
   call().then(
     () => settle({ outcome: "ok" }),
-    (error: unknown) => settle({ outcome: "failed", error: messageOf(error) }),
+    (error: unknown) => settle({ outcome: "failed", error: thrownText(error) }),
   );
   return await ended;
+}
+
+/** A job may throw any value. */
+function thrownText(thrown: unknown): string {
+  const text: unknown = thrown instanceof Error ? messageOf(thrown) : thrown;
+  return typeof text === "string" ? text : Bun.inspect(text, { compact: true });
 }

@@ -21,8 +21,8 @@ export const SCHEDULE_LEASE_MS = 9_000;
 const CHECK_EVERY_MS = 60_000;
 /** Pauses while another process holds the lock or a call fails, in milliseconds: with a run at stake, and without. */
 const PAUSE_MS = { first: 250, longest: 2_000, longestIdle: 30_000 };
-/** Maximum random delay after a due time in milliseconds. Nodes then take up many due schedules in different orders. */
-const SPREAD_MS = 20;
+/** Delay after a due time for each node that is ahead of this one, in milliseconds, and its maximum. */
+const RANK_DELAY_MS = { each: 40, longest: 120 };
 /** Maximum tokens of failed beginnings to remember. */
 const MAX_UNBEGUN = 100;
 
@@ -35,6 +35,8 @@ export interface ScheduleParts {
   /** Limits the schedules that are read and begun at once. */
   readonly looks: CallLimiter;
   readonly isMember: (address: string) => boolean;
+  /** This node's place among the members for a schedule, from 0. Each node is first for its share of the schedules. */
+  readonly rankOf: (name: string) => number;
   /** Tells the workers of all nodes to read a schedule again. */
   readonly wakeAll: (name: string) => void;
 }
@@ -72,6 +74,8 @@ export class ScheduleWorker {
   /** Difference between the wall clock and the monotonic one at the last read. */
   #clockOffset = 0;
   #wakes = 0;
+  /** Whether the next look will probably find a run that no other node has begun. */
+  #expectsRun = false;
   /** Looks in a row that failed or found the lock held. */
   #misses = 0;
   /** The stored expression and zone while they differ from this worker's; else null. */
@@ -103,13 +107,15 @@ export class ScheduleWorker {
   /** Reads the rows again at once. */
   wake(): void {
     this.#wakes++;
+    this.#expectsRun = false;
     this.#lookAt = 0;
     for (const wake of this.#sleepers) wake();
   }
 
   /**
    * Waits for the next attempt and begins it, under the `name` of the process. Returns null when `signal` aborts, or
-   * when `waitMs` has passed. A look in progress is completed first.
+   * when `waitMs` has passed. A look in progress is completed first. The caller must call `wake` if the attempt may not
+   * be the last of its time.
    */
   async next(name: string, signal: AbortSignal, waitMs = Infinity): Promise<BegunRun | null> {
     const { clock } = this.parts.runtime;
@@ -148,11 +154,13 @@ export class ScheduleWorker {
   }
 
   async #look(name: string, signal: AbortSignal): Promise<BegunRun | null> {
-    const plan = await this.#plan(name, signal);
-    if (!plan.isChanged) return this.#rest(plan);
+    const expectsRun = this.#expectsRun;
+    this.#expectsRun = false;
+    const plan = expectsRun ? null : await this.#plan(name, signal);
+    if (plan?.isChanged === false) return this.#rest(plan);
     const held = await this.#tryLock(signal);
     if (held === null) {
-      const isIdle = plan.run === null && plan.recorded.length === 0;
+      const isIdle = plan?.run === null && plan.recorded.length === 0;
       const afterPause = this.#afterPause(isIdle ? PAUSE_MS.longestIdle : PAUSE_MS.longest);
       this.#lookAt = isIdle ? Math.min(afterPause, plan.lookAt) : afterPause;
       return null;
@@ -209,9 +217,8 @@ export class ScheduleWorker {
     if (plan.isRedeclared) wakeAll(name);
     this.#rest(plan);
     if (run === null) return null;
-    // The next look follows the attempt at once.
-    this.#lookAt = 0;
     if (!signal.aborted && held.held) return { run, state: plan.state, held };
+    this.wake();
     this.#unbegun.set(held.token, true);
     await rows.write(name, withdrawRun(plan.state), plan.state.progress, { fence });
     return null;
@@ -219,12 +226,16 @@ export class ScheduleWorker {
 
   /** Sleeps until the plan's next time. The rows agree with the plan. */
   #rest(plan: SchedulePlan): null {
-    const { runtime, monitor } = this.parts;
+    const { runtime, monitor, rankOf } = this.parts;
     const { name, timetable } = this.definition;
     this.#isNew = false;
     this.#unbegun.clear();
     this.#misses = 0;
-    this.#lookAt = plan.lookAt + runtime.random.next() * SPREAD_MS;
+    const rank = rankOf(name);
+    const delayMs = Math.min(rank * RANK_DELAY_MS.each, RANK_DELAY_MS.longest);
+    // The random part gives each node its own order of many due schedules.
+    this.#lookAt = plan.lookAt + delayMs * (1 - runtime.random.next() / 4);
+    this.#expectsRun = rank === 0 && !plan.isOverruled;
     monitor.onState(name, plan.state);
     const overruledBy = plan.isOverruled ? String(plan.timetable) : null;
     if (overruledBy !== null && overruledBy !== this.overruledBy) {

@@ -74,6 +74,7 @@ export class Schedules {
       monitor: this.monitor,
       looks: new CallLimiter(runtime.clock, stopping, LOOK_BOUNDS),
       isMember: (address) => members().includes(address),
+      rankOf: (name) => rankOf(name, options.self, members()),
       wakeAll: (name) => this.#wakeAll(name),
     };
     this.admin = new ScheduleAdmin({ ...this.#parts, lockRows, stopping });
@@ -125,7 +126,8 @@ export class Schedules {
       for (;;) {
         const begun = await worker.next(name, schedule.stopping);
         if (begun === null) return;
-        await runJob(this.#parts, schedule, begun);
+        const isDone = await runJob(this.#parts, schedule, begun);
+        if (!isDone) worker.wake();
       }
     } catch (error) {
       logger.error("schedule ended", { schedule: worker.definition.name, error: messageOf(error) });
@@ -149,4 +151,9 @@ export class Schedules {
         .catch((error) => logger.debug("wake-up missed", { member, error: messageOf(error) }));
     }
   }
+}
+
+/** Nodes that know the same members have different ranks. Members are sorted by address. */
+function rankOf(name: string, self: Address, members: readonly Address[]): number {
+  return (Bun.hash.xxHash32(name) + members.indexOf(self)) % members.length;
 }

@@ -50,6 +50,16 @@ describe("outcomes", () => {
       expect(core.schedules.monitor.stats.get("job")?.lastFailure).toBeGreaterThan(0);
   });
 
+  test("a job that throws an object without a prototype is recorded with its fields", () => {
+    const story = new ScheduleStory({ nodes: 1 });
+    story.declare({ job: () => Promise.reject(Object.assign(Object.create(null), { code: 7 })) });
+    story.untilCalls(1);
+    story.pass(1_000);
+    expect(story.runs()).toMatchObject([
+      { outcome: "failed", error: expect.stringContaining("code: 7") },
+    ]);
+  });
+
   test("J1: a task of whileLeader that throws is counted", async () => {
     const story = new ScheduleStory();
     const { core } = story.settledLeader();
@@ -148,6 +158,22 @@ describe("crashes and stops", () => {
     story.pass(40_000);
     expect([run.signal.aborted, node.machine.alive]).toEqual([false, false]);
     expect(story.history()).toEqual(["22:14 #1 ok"]);
+  });
+
+  test("while a stopping leader waits for its job, its leader's task continues", () => {
+    const story = new ScheduleStory();
+    const leader = story.settledLeader();
+    const signals: AbortSignal[] = [];
+    leader.core.tasks.whileLeader(
+      ({ signal }) => signals.push(signal) && untilAborted({ run: { signal } }),
+    );
+    story.declare({ job: takes(20_000), graceMs: 30_000 }, [leader]);
+    story.untilCalls(1);
+    story.cluster.stop(leader);
+    story.pass(19_000);
+    expect([leader.core.isLeader, signals[0]?.aborted]).toEqual([true, false]);
+    story.pass(2_000);
+    expect([leader.core.isLeader, signals[0]?.aborted]).toEqual([false, true]);
   });
 
   test("a job that never ends delays a stop by graceMs and 5 s", () => {

@@ -17,6 +17,7 @@ const BENCHMARKS: Benchmarks = {
   lock: () => import("./lock.ts"),
   failover: () => import("./failover/failover.ts"),
   owners: () => import("./owners.ts"),
+  schedule: () => import("./schedule.ts"),
   "write-lock": () => import("./write-lock.ts"),
   "sqlite-log": () => import("./sqlite-log.ts"),
   semaphore: () => import("./semaphore.ts"),
@@ -44,6 +45,7 @@ const ON_POSTGRES: Benchmarks = {
   lock: () => import("./postgres/lock.ts"),
   semaphore: () => import("./postgres/semaphore.ts"),
   owners: () => import("./postgres/owners.ts"),
+  schedule: () => import("./postgres/schedule.ts"),
 };
 
 const STORES: Readonly<Record<string, Benchmarks>> = {

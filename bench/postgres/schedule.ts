@@ -1,0 +1,4 @@
+import { scheduleBenchmark } from "../schedule.ts";
+import { startPostgres } from "./server.ts";
+
+export const benchmark = scheduleBenchmark(startPostgres);

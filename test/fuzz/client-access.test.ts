@@ -18,8 +18,16 @@ const TOKENS = tokensOf(parseTokens(`rw ${WRITER}\nro ${READER}\n`, "tokens"));
 
 const OPEN = ["/livez", "/readyz", "/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch"];
 const SERVICE = "/hedgerow.v1.HedgerowService";
-const READ = ["/", "/get", "/metrics", `${SERVICE}/Get`, `${SERVICE}/WatchLog`];
-const WRITE = ["/put", "/send", `${SERVICE}/Put`, `${SERVICE}/HoldLock`, "/sos", "/nothing"];
+const READ = ["/", "/get", "/metrics", `${SERVICE}/Get`, `${SERVICE}/WatchLog`, `${SERVICE}/List`];
+const WRITE = [
+  "/put",
+  "/send",
+  `${SERVICE}/Put`,
+  `${SERVICE}/Purge`,
+  `${SERVICE}/HoldLock`,
+  "/sos",
+  "/nothing",
+];
 
 function hostilePath(prng: Prng): string {
   const path = prng.pick([...OPEN, ...READ, ...WRITE]);

@@ -5,7 +5,7 @@ import type { Entry, WatchPrefixResponse } from "../../../src/gen/hedgerow/v1/he
 import { fromConnectError } from "../../../src/rpc/errors.ts";
 import { MAX_VALUE_BYTES } from "../../../src/store/limits.ts";
 import type { ServedCluster } from "../../kit/http/served-cluster.ts";
-import { failureOf } from "../../kit/wait.ts";
+import { failureOf, until } from "../../kit/wait.ts";
 import type { PROTOCOLS } from "./client-listeners.ts";
 
 const textsOf = (entries: readonly Entry[]) =>
@@ -213,6 +213,19 @@ export function testKeyCalls(
     await node.delete("demo");
     expect(await read()).toContain("value=[]");
   });
+
+  test("a client's key ends with its ttl or with the lock in its fence, but without a fence it stays with the node", async () => {
+    const client = cluster.follower.listeners.client("Connect");
+    const held = await cluster.leader.node.lock("client").acquire();
+    const fence = { name: held.name, token: held.token };
+    await client.transact({ puts: [{ key: "ends/node", ephemeral: true }] });
+    await client.transact({ puts: [{ key: "ends/lock", ephemeral: true }], fence });
+    await client.transact({ puts: [{ key: "ends/ttl", ttl: { seconds: 1n } }] });
+    await held.release();
+    const keys = async () => (await client.list({ prefix: "ends/" })).entries.map(({ key }) => key);
+    await until("two keys have ended", async () => (await keys()).length < 2);
+    expect(await keys()).toEqual(["ends/node"]);
+  }, 30_000);
 }
 
 /** Opens a stream, which ends when the result is disposed. */

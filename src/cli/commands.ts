@@ -49,15 +49,27 @@ export const COMMANDS: Readonly<Record<string, Listed | Group>> = {
     summary: "copy the SQLite file of a running cluster",
     load: () => import("./commands/backup.ts"),
   },
-  put: { summary: "append a version to a key", load: () => import("./commands/put.ts") },
+  put: { summary: "write a new version of a key", load: () => import("./keys/put.ts") },
   get: {
-    summary: "print versions of a key, newest first",
-    load: () => import("./commands/get.ts"),
+    summary: "print a key's value or history, or all values with a prefix",
+    load: () => import("./keys/get.ts"),
   },
-  keys: { summary: "list keys, all or by prefix", load: () => import("./commands/keys.ts") },
+  delete: {
+    summary: "delete a key, or all keys with a prefix; the history stays",
+    load: () => import("./keys/delete.ts"),
+  },
+  purge: {
+    summary: "delete a key, or all keys with a prefix, and erase the history",
+    load: () => import("./keys/purge.ts"),
+  },
+  txn: {
+    summary: "check, put and delete several keys, all or nothing; JSON on stdin",
+    load: () => import("./keys/txn.ts"),
+  },
+  keys: { summary: "list keys, all or by prefix", load: () => import("./keys/keys.ts") },
   watch: {
-    summary: "print versions of a key as they are written",
-    load: () => import("./commands/watch.ts"),
+    summary: "print the changes of a key, or of all keys with a prefix",
+    load: () => import("./keys/watch.ts"),
   },
   send: {
     summary: "send a message to the leader, or to a key's owner",

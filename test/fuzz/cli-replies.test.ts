@@ -11,6 +11,10 @@ import { rounds, test } from "./kit/rounds.ts";
 const PRINTING = [
   "put key value",
   "get key --limit -1",
+  "put key value --ttl 5s",
+  "get --prefix key --limit 1",
+  "delete key",
+  "purge --prefix key",
   "send hello",
   "send hello --key k",
   "owner key --explain",
@@ -19,6 +23,7 @@ const PRINTING = [
   "leader",
   "status",
   "watch key",
+  "watch --prefix key",
 ];
 /** Commands that run another command under a claim. */
 const HOLDING = ["lock name", "semaphore acquire name --limit 1"];
@@ -59,8 +64,9 @@ test("any response is printed, or becomes one line on stderr", async () => {
     const fail = (problem: string) => {
       throw new Error(`${command}: exit code ${code}: ${problem}: ${stderr.slice(0, 1_000)}`);
     };
-    // A claim that could not be released has another line.
-    const lines = stderr.replace(/^.*: not released, .*\n/m, "").split("\n").length - 1;
+    // A claim that could not be released has another line, and so has each outage that a prefix watch outlasts.
+    const notices = /^.*: (not released, .*|trying again)\n/gm;
+    const lines = stderr.replace(notices, "").split("\n").length - 1;
     const isBroadcast = command.startsWith("broadcast"); // it prints failures of members to stdout
     if (code !== 0 ? lines !== 1 && !isBroadcast : lines > 1) fail(`${lines} lines`);
     if (/ {4}at |defect|Invalid|undefined|TypeError|RangeError/.test(stderr)) fail("a defect");

@@ -4,7 +4,7 @@ import { flagName } from "../../src/cli/flag.ts";
 import { cli } from "../kit/cli/cli-kit.ts";
 import { inFolder, Process } from "../kit/cli/process-kit.ts";
 import type { Prng } from "../simulation/world/prng.ts";
-import { randomBytes } from "./kit/bytes.ts";
+import { mutate, randomBytes } from "./kit/bytes.ts";
 import { rounds, test } from "./kit/rounds.ts";
 import { specs, typed } from "./kit/typed.ts";
 
@@ -12,6 +12,8 @@ import { specs, typed } from "./kit/typed.ts";
 const HARMLESS = [
   "put",
   "get",
+  "delete",
+  "purge",
   "send",
   "broadcast",
   "members",
@@ -81,3 +83,21 @@ test("any command line in a separate process ends with its exit code and, after 
       await Promise.all([run(), run()]);
     }),
   ));
+
+test("any stdin of txn ends with one line: wrong usage, or the server's refusal", async () => {
+  const valid =
+    '{"if":[{"key":"a","version":""}],"put":[{"key":"a","value":"1","ttl":"5s"}],"delete":["b"]}';
+  const others = ["null", "7", "[null]", "{}", "true", '"\\ud800"', "1e999"];
+  const codes = await rounds(300, async (prng) => {
+    const text = valid.replace(/(?<=:)"\w*"|\[.*?\]/g, (part) =>
+      prng.chance(0.15) ? prng.pick(others) : part,
+    );
+    const stdin = prng.chance(0.3) ? mutate(prng, Buffer.from(text)) : Buffer.from(text);
+    const { code, stderr } = await cli(["txn", ...REJECTING], {}, new Uint8Array(stdin));
+    expect(stderr).toMatch(
+      code === 1 ? /^hedgerow txn: .*\(forbidden\)\n$/ : /^hedgerow txn: .*: .*\n$/,
+    );
+    return code;
+  });
+  expect(new Set(codes)).toEqual(new Set([1, 2]));
+});

@@ -8,20 +8,20 @@ import { until } from "../../kit/wait.ts";
 import { run, withServer } from "./server-kit.ts";
 
 describe("put and get", () => {
-  test("put prints time and id; get prints a table of versions, newest first, or JSON", async () => {
+  test("put prints time and version; get prints a table of versions, newest first, or JSON", async () => {
     await withServer({}, async (url) => {
       const call = async (...argv: string[]) => (await cli([...argv, "--server", url])).stdout;
       const first = "2025-01-02T03:04:05.123456Z";
       const second = "2025-01-02T03:04:05.123457Z";
       expect(await call("put", "k", "first value", "--id", "id-0")).toBe(`${first}  id-0\n`);
-      const written = { key: "k", id: "mine", timestamp: second };
+      const written = { key: "k", id: "mine", version: "mine", timestamp: second };
       const put = ["put", "k", "two\nlines", "--id", "mine", "--json"];
       expect(JSON.parse(await call(...put))).toEqual(written);
       expect(await call("get", "k", "--limit", "-1")).toBe(
         [
-          "TIME                         ID    WRITTEN BY     VALUE",
-          `${second}  mine  10.0.0.1:8080  two\\nlines`,
-          `${first}  id-0  10.0.0.1:8080  first value`,
+          "TIME                         VERSION  WRITTEN BY     VALUE",
+          `${second}  mine     10.0.0.1:8080  two\\nlines`,
+          `${first}  id-0     10.0.0.1:8080  first value`,
           "",
         ].join("\n"),
       );

@@ -49,8 +49,7 @@ test("watch --json prints an object per line; if versions may be deleted it ends
   const { code, stdout, stderr } = await run({ watch }, "watch", "k", "--json");
   expect(stdout).toMatch(/^.+\n$/);
   const timestamp = "2025-01-02T03:04:05.123456Z";
-  const { version: _, ...printed } = version("1", "two\nlines");
-  expect(JSON.parse(stdout)).toEqual({ ...printed, timestamp });
+  expect(JSON.parse(stdout)).toEqual({ ...version("1", "two\nlines"), timestamp });
   const line = "hedgerow watch: versions may have been removed; continue with --from 1 (expired)\n";
   expect([code, stderr]).toEqual([1, line]);
 });

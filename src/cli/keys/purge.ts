@@ -1,0 +1,3 @@
+import { removalCommand } from "./removal-command.ts";
+
+export default removalCommand("purge");

@@ -1,0 +1,50 @@
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../../store/limits.ts";
+import { parseTtl } from "../../log/ttl.ts";
+import { withClient } from "../client.ts";
+import { command } from "../command.ts";
+import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
+import { operandText, OR_STDIN } from "../operand.ts";
+import { printWritten } from "./entry-output.ts";
+import { IF_VERSION_FLAG, ifVersionOf, WRITE_FLAGS } from "./write-flags.ts";
+
+const TTL_FIX = "give 1s to 3650d, as in 30s or 24h";
+
+export default command({
+  operands: {
+    KEY: `1 to ${MAX_KEY_BYTES} bytes`,
+    VALUE: `at most ${MAX_VALUE_BYTES / 2 ** 20} MiB; ${OR_STDIN}`,
+  },
+  flags: {
+    ...typedFlags("Entry", {
+      ttl: {
+        ...values.orNothing(
+          values.readable("DURATION", TTL_FIX, (text) => parseTtl(text) ?? undefined),
+        ),
+        neverEmpty: `${TTL_FIX}; leave the flag out to keep the key`,
+        help: "purge the key after this time, 1s to 3650d, unless it is written again",
+      },
+      noAppend: {
+        ...values.SWITCH,
+        help: "overwrite the key's single entry with the id -; appended versions stay",
+      },
+    }),
+    ...IF_VERSION_FLAG,
+    ...WRITE_FLAGS,
+    ...CLIENT_FLAGS,
+  },
+  async run(context, config, [key = "", given = ""]) {
+    const value = await operandText(context, given, MAX_VALUE_BYTES);
+    const { ttl, noAppend, directWrite, id, fence } = config;
+    const ifVersion = ifVersionOf(config.ifVersion);
+    const options = { noAppend, directWrite, id, fence: fence ?? undefined };
+    const written = await withClient(context, config, async (client) => {
+      if (ttl === null) return await client.put({ key, value, ifVersion, ...options });
+      // Put has no ttl, since a node of an earlier release would ignore it.
+      const conditions = ifVersion === undefined ? [] : [{ key, version: ifVersion }];
+      const puts = [{ key, value, ttl: durationFromMs(ttl) }];
+      return await client.transact({ conditions, puts, ...options });
+    });
+    printWritten(context.stdout, config.json, { key, ...written });
+  },
+});

@@ -1,0 +1,42 @@
+import { usageError } from "../../errors.ts";
+import { withClient } from "../client.ts";
+import { type AnyCommandSpec, command } from "../command.ts";
+import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
+import { printJson } from "../output.ts";
+import { printWritten } from "./entry-output.ts";
+import { IF_VERSION_FLAG, ifVersionOf, WRITE_FLAGS } from "./write-flags.ts";
+
+/** The command `delete` or `purge`. They differ only in their call. */
+export function removalCommand(what: "delete" | "purge"): AnyCommandSpec {
+  return command({
+    operands: { KEY: `key to ${what}, or with --prefix the beginning of the keys` },
+    flags: {
+      ...typedFlags("Keys", {
+        prefix: {
+          ...values.SWITCH,
+          help: `${what} all keys that begin with KEY, in steps of 100, and print their number`,
+        },
+      }),
+      ...IF_VERSION_FLAG,
+      ...WRITE_FLAGS,
+      ...CLIENT_FLAGS,
+    },
+    async run(context, config, [key = ""]) {
+      const { prefix, directWrite, id, fence, json } = config;
+      const ifVersion = ifVersionOf(config.ifVersion);
+      if (prefix && (id !== "" || ifVersion !== undefined)) {
+        throw usageError("--id and --if-version are for one key: drop them, or drop --prefix");
+      }
+      const target = { case: prefix ? "prefix" : "key", value: key } as const;
+      const request = { target, id, ifVersion, directWrite, fence: fence ?? undefined };
+      const { count, ...written } = await withClient(
+        context,
+        config,
+        async (client) => await client[what](request),
+      );
+      if (count === undefined) printWritten(context.stdout, json, { key, ...written });
+      else if (json) printJson(context.stdout, { prefix: key, count });
+      else context.stdout.write(`${what}d ${count} ${count === 1 ? "key" : "keys"}\n`);
+    },
+  });
+}

@@ -1,0 +1,44 @@
+import { typedFlags, values } from "../flags.ts";
+
+/** Value of `--if-version` instead of a version: the key must be absent or deleted. */
+const NONE = "none";
+const NO_CONDITION = "leave the flag out to write on no condition";
+
+/** Flags of all commands that write keys. */
+export const WRITE_FLAGS = {
+  ...typedFlags("Entry", {
+    directWrite: {
+      ...values.SWITCH,
+      help: "let the asked node write, unfenced, instead of the leader",
+    },
+    id: {
+      ...values.anyText("ID"),
+      verbatim: true,
+      help: "id of the version: a retry with the same one writes nothing twice; empty: a new one",
+    },
+  }),
+  ...typedFlags("Conditions", {
+    fence: {
+      ...values.fence,
+      neverEmpty: `give the lock's name, =, and the token that it gave; ${NO_CONDITION}`,
+      verbatim: true,
+      help: "write only if nobody has taken the lock of this name since it gave this fencing token",
+    },
+  }),
+};
+
+/** Flag of the commands that write one key. */
+export const IF_VERSION_FLAG = typedFlags("Conditions", {
+  ifVersion: {
+    ...values.anyText("VERSION|none"),
+    neverEmpty: `give a version, or ${NONE}; ${NO_CONDITION}`,
+    verbatim: true,
+    help: "write only if this is the key's newest version; none: only if the key is absent or deleted",
+  },
+});
+
+/** The request's `ifVersion` for the value of `--if-version`; undefined: no condition. */
+export function ifVersionOf(flag: string): string | undefined {
+  if (flag === "") return undefined;
+  return flag === NONE ? "" : flag;
+}

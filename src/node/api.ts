@@ -54,7 +54,7 @@ export interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
    *
    * @example
    * const [entry] = await node.get("greeting");
-   * if (entry !== undefined) await node.delete("greeting", { ifVersion: entry.id });
+   * if (entry !== undefined) await node.delete("greeting", { ifVersion: entry.version });
    */
   delete(key: string, options?: types.DeleteOptions): Promise<types.PutResult>;
   /**

@@ -114,7 +114,7 @@ test("watchPrefix tells of an outage of the database, and ends if its cursor has
     };
     throw new HedgerowError("expired", "watch: start a new watch without a cursor");
   }
-  const batches = createClient({ addresses: [serving({ watch })] })
+  const batches = createClient({ addresses: [serving({ watch: watch as never })] })
     .watchPrefix({ cursor: "1" })
     [Symbol.asyncIterator]();
   expect((await batches.next()).value).toMatchObject({

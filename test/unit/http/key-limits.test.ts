@@ -86,7 +86,7 @@ test.each(["Connect", "gRPC"] as const)(
     async function* watch(): AsyncGenerator<WatchBatch> {
       while (++batches < 1_000) yield { entries: [ENTRY], cursor: `${batches}`, synced: false };
     }
-    await using listeners = await ClientListeners.open(fakeNode({ watch }));
+    await using listeners = await ClientListeners.open(fakeNode({ watch: watch as never }));
     const end = new AbortController();
     const responses = listeners
       .client(protocol)
@@ -104,7 +104,7 @@ test("a heartbeat of a prefix watch repeats the last cursor and state, without e
     await new Promise(() => {});
   }
   const clock = new ManualClock();
-  const node = fakeNode({ watch });
+  const node = fakeNode({ watch: watch as never });
   await using listeners = await ClientListeners.open(node, { api: loneApi(node, clock) });
   const end = new AbortController();
   const stream = listeners.client("gRPC").watchPrefix({ heartbeats: true }, { signal: end.signal });

@@ -983,7 +983,7 @@ interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
      *
      * @example
      * const [entry] = await node.get("greeting");
-     * if (entry !== undefined) await node.delete("greeting", { ifVersion: entry.id });
+     * if (entry !== undefined) await node.delete("greeting", { ifVersion: entry.version });
      */
     delete(key: string, options?: DeleteOptions): Promise<PutResult>;
     /**

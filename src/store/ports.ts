@@ -225,7 +225,12 @@ export type CommitOutcome =
   /** A condition does not hold, or a row's key and id exist. Nothing was written. */
   | { readonly kind: "refused" }
   /** The database cannot write these keys: another transaction locks them, or it cannot store a text. Nothing was written. */
-  | { readonly kind: "failed"; readonly errors: ReadonlyMap<string, HedgerowError> };
+  | {
+      readonly kind: "failed";
+      readonly errors: ReadonlyMap<string, HedgerowError>;
+      /** The same for fences whose rows are locked, by their names. */
+      readonly fenceErrors?: ReadonlyMap<string, HedgerowError>;
+    };
 
 /** Data to read in one snapshot. */
 export interface Lookup {

@@ -6,6 +6,7 @@ import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import {
   type Commit,
+  type CommitOutcome,
   type Entry,
   type LogAbilities,
   type LogStore,
@@ -44,6 +45,8 @@ const EMPTY_COMMIT: Commit = { rows: [], expected: [], fences: [], validUntil: I
 /** Stands for the leadership in a committer whose commits have no fence. */
 const NO_LEASE = { token: null, fence: null } as const;
 type Authority = HeldLease | typeof NO_LEASE;
+
+type FailedCommit = Extract<CommitOutcome, { kind: "failed" }>;
 
 /** Time limits of a write. */
 export interface WriteLimits {
@@ -217,7 +220,7 @@ export class Committer {
     try {
       const timeoutMs = this.#commitTimeoutMs(accepted);
       const outcome = await store.commit(commit, authority.fence, { timeoutMs });
-      if (outcome.kind === "failed") this.#rejectKeys(accepted, outcome.errors);
+      if (outcome.kind === "failed") this.#rejectFailed(accepted, outcome);
       if (outcome.kind !== "committed") return false;
       logClock.update(outcome.time);
       onCommit(authority.token, commit.rows, outcome.timestamps);
@@ -296,9 +299,17 @@ export class Committer {
     }
   }
 
-  #rejectKeys(writes: readonly QueuedWrite[], errors: ReadonlyMap<string, HedgerowError>): void {
-    for (const error of errors.values()) this.options.onKeyFailure(error);
+  #rejectFailed(writes: readonly QueuedWrite[], { errors, fenceErrors }: FailedCommit): void {
+    for (const error of [...errors.values(), ...(fenceErrors?.values() ?? [])]) {
+      this.options.onKeyFailure(error);
+    }
     for (const queued of writes) {
+      const { fence } = queued.write;
+      const fenceError = fence === null ? undefined : fenceErrors?.get(fence.name);
+      if (fenceError !== undefined) {
+        this.#reject(queued, fenceError);
+        continue;
+      }
       const failed = [...queued.rows, ...queued.write.conditions].find(({ key }) =>
         errors.has(key),
       );

@@ -8,28 +8,23 @@ import {
   type Entry,
   type Fence,
   type LogAbilities,
-  NO_APPEND_ID,
 } from "../ports.ts";
 import { type CommitRow, orderedCommit, unorderedCommit } from "./commit-statement.ts";
 import { isDenied, isLockTimeout, isTableLockTimeout, isUntranslatable } from "./errors.ts";
 import { GuardedWriter, mayWaitAgain } from "./guarded-writer.ts";
+import { LockedRows } from "./locked-rows.ts";
 import { selectLockHolder } from "./order-ddl.ts";
 import type { ConnectionPool } from "./pool.ts";
-import { keyHash, selectVersion } from "./sql.ts";
 import type { TableOrder } from "./table-order.ts";
 import type { Tables } from "./tables.ts";
 import { unstorableTexts } from "./unstorable-texts.ts";
-
-/** Maximum number of locked keys that a writer remembers. */
-const MAX_LOCKED_KEYS = 1_000;
 
 /** Runs commits, and finds the keys at fault if the server rejects one. */
 export class CommitWriter {
   // Separate writers, since callers often abandon direct writes, which must not delay the leader's commits.
   readonly leaders: GuardedWriter;
   readonly #direct: GuardedWriter;
-  /** Keys whose rows were locked at their last commit. They are probed first, since a wait delays other keys. */
-  readonly #lockedKeys = new Map<string, HedgerowError>();
+  readonly #lockedRows: LockedRows;
 
   constructor(
     private readonly pool: ConnectionPool,
@@ -38,6 +33,7 @@ export class CommitWriter {
   ) {
     this.leaders = new GuardedWriter(pool, tables);
     this.#direct = new GuardedWriter(pool, tables);
+    this.#lockedRows = new LockedRows(pool, tables);
   }
 
   async commit(commit: Commit, fence: Fence | null, options: CallOptions): Promise<CommitOutcome> {
@@ -46,8 +42,8 @@ export class CommitWriter {
     for (;;) {
       const abilities = await this.#abilitiesFor(commit, rest());
       checkCommit(commit, fence, abilities);
-      const errors = await this.#probeLockedKeys(commit.rows, rest());
-      if (errors.size > 0) return { kind: "failed", errors };
+      const stillLocked = await this.#lockedRows.recheck(commit, rest());
+      if (stillLocked !== null) return stillLocked;
       const statement = abilities.hasTableOrder ? orderedCommit : unorderedCommit;
       const { text, values } = statement(this.tables, commit, fence);
       try {
@@ -60,8 +56,8 @@ export class CommitWriter {
         if (!isLockTimeout(error)) throw error;
         if (isTableLockTimeout(error)) await this.#endStalledHolder(rest());
         else {
-          const locked = await this.#findLockedKeys(commit.rows, rest());
-          if (locked.length > 0) return this.#lockedOutcome(locked, HedgerowError.from(error));
+          const locked = await this.#lockedRows.find(commit, HedgerowError.from(error), rest());
+          if (locked !== null) return locked;
         }
         if (!mayWaitAgain(rest())) throw isTableLockTimeout(error) ? tableLockedError() : error;
       }
@@ -96,47 +92,6 @@ export class CommitWriter {
       // A server may deny these functions. The holder then stays until the server notices its lost client.
       if (!isDenied(error)) throw error;
     });
-  }
-
-  #lockedOutcome(keys: readonly string[], error: HedgerowError): CommitOutcome {
-    if (this.#lockedKeys.size >= MAX_LOCKED_KEYS) this.#lockedKeys.clear();
-    for (const key of keys) this.#lockedKeys.set(key, error);
-    return { kind: "failed", errors: new Map(keys.map((key) => [key, error])) };
-  }
-
-  /** The errors of the keys that are still locked. Forgets the other keys of these rows. */
-  async #probeLockedKeys(
-    rows: readonly Entry[],
-    options: CallOptions,
-  ): Promise<ReadonlyMap<string, HedgerowError>> {
-    const errors = new Map<string, HedgerowError>();
-    if (this.#lockedKeys.size === 0) return errors;
-    const suspects = rows.filter(({ key }) => this.#lockedKeys.has(key));
-    const locked = new Set(await this.#findLockedKeys(suspects, options));
-    for (const { key } of suspects) {
-      const error = this.#lockedKeys.get(key);
-      if (error !== undefined && locked.has(key)) errors.set(key, error);
-      else this.#lockedKeys.delete(key);
-    }
-    return errors;
-  }
-
-  /** The keys whose rows another transaction locks. Waits neither for a row nor for a replica. */
-  async #findLockedKeys(rows: readonly Entry[], options: CallOptions): Promise<string[]> {
-    if (rows.length === 0) return [];
-    const { keys, log } = this.tables;
-    const isLocked = (table: string, row: string) =>
-      `(SELECT true FROM ${table} AS r WHERE ${row})
-        AND (SELECT true FROM ${table} AS r WHERE ${row} FOR NO KEY UPDATE SKIP LOCKED) IS NULL`;
-    const replaced = `r.ctid = (SELECT place FROM (${selectVersion(this.tables, "'-'", "a.hash", "ctid AS place, *")}) AS v)`;
-    const text = `SELECT n::int FROM unnest($1::uuid[], $2::int[]) WITH ORDINALITY AS a (hash, replaces, n)
-      WHERE set_config('synchronous_commit', 'off', true) = 'off'
-        AND (${isLocked(keys, "r.hash = a.hash")} OR replaces = 1 AND ${isLocked(log, replaced)})`;
-    const found = await this.pool.read<{ n: number }>("commit", options, text, [
-      rows.map(({ key }) => keyHash(key)),
-      rows.map(({ id }) => (id === NO_APPEND_ID ? 1 : 0)),
-    ]);
-    return found.map(({ n }) => rows[n - 1]?.key as string);
   }
 
   /** The outcome of a commit with a text that the database's encoding lacks. */

@@ -1,6 +1,8 @@
 // The limit for put and get on PostgreSQL: Bun's client with Hedgerow's statements, and nothing else.
 import { SQL } from "bun";
-import { plainAppendStatement, selectVersions } from "../../src/store/postgres/log.ts";
+import { MAX_BATCH_ENTRIES } from "../../src/store/limits.ts";
+import { orderedCommit } from "../../src/store/postgres/commit-statement.ts";
+import { selectVersions } from "../../src/store/postgres/log.ts";
 import { schemaScript } from "../../src/store/postgres/ddl.ts";
 import { keyHash, TIMELINE } from "../../src/store/postgres/sql.ts";
 import { qualifyTables } from "../../src/store/postgres/tables.ts";
@@ -17,7 +19,7 @@ const LEADER = "127.0.0.1:12345";
 
 /** Runs one commit at a time. Puts that arrive during a commit share the next one. */
 class GroupCommits {
-  readonly #statement = plainAppendStatement(qualifyTables(TABLES, null), true);
+  readonly #tables = qualifyTables(TABLES, null);
   #waiting: { readonly key: string; readonly done: () => void }[] = [];
   #flushing = false;
 
@@ -34,15 +36,17 @@ class GroupCommits {
 
   async #flush(): Promise<void> {
     while (this.#waiting.length > 0) {
-      // A commit has one version per key, as in Hedgerow.
-      const batch = new Map(this.#waiting.map((put) => [put.key, put]));
-      this.#waiting = this.#waiting.filter((put) => batch.get(put.key) !== put);
-      const keys = [...batch.keys()];
-      const all = <T>(value: T) => keys.map(() => value);
-      const ids = keys.map(() => crypto.randomUUID());
-      const values = [keys.map(keyHash), keys, ids, all(VALUE), all(LEADER)];
-      await this.sql.unsafe(this.#statement, [LOCK, TOKEN, ...values, ...GUARD]);
-      for (const { done } of batch.values()) done();
+      const batch = this.#waiting.splice(0, MAX_BATCH_ENTRIES);
+      const rows = batch.map(({ key }) => ({
+        key,
+        id: Bun.randomUUIDv7(),
+        value: VALUE,
+        leader: LEADER,
+      }));
+      const commit = { rows, expected: [], fences: [], validUntil: Infinity };
+      const { text, values } = orderedCommit(this.#tables, commit, { name: LOCK, token: TOKEN });
+      await this.sql.unsafe(text, [...values, ...GUARD]);
+      for (const { done } of batch) done();
     }
     this.#flushing = false;
   }

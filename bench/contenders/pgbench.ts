@@ -3,9 +3,9 @@ import { SQL } from "bun";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { selectVersions } from "../../src/store/postgres/log.ts";
-import { schemaScript } from "../../src/store/postgres/ddl.ts";
 import { MICROS } from "../../src/store/postgres/sql.ts";
 import { qualifyTables } from "../../src/store/postgres/tables.ts";
+import { releasedTables } from "../../test/kit/postgres/released-tables.ts";
 import { findPostgres } from "../../test/kit/postgres/server.ts";
 import type { Contender } from "../harness.ts";
 import { Histogram } from "../histogram.ts";
@@ -15,7 +15,7 @@ import { startPostgres } from "../postgres/server.ts";
 const TABLES = { lockTable: "locktable", logTable: "logtable" };
 const LOG = "pgbench_log";
 
-/** Writes a version of a key like Hedgerow's store, but without a lock. */
+/** Writes a version of a key like Hedgerow's store on unmigrated tables, but without a lock. */
 function put(number: string): string {
   return `WITH head AS (INSERT INTO logtable_keys AS k (hash, key, newest, newest_id)
       SELECT md5(n::text)::uuid, n::text, ${MICROS}, gen_random_uuid()::text FROM ${number} AS n
@@ -47,7 +47,7 @@ export function pgbench({ call, keys, callers }: PgbenchOptions): Contender {
     async start() {
       const server = await startPostgres();
       const client = new SQL(server.url, { max: 1, tls: false });
-      await client.unsafe(schemaScript(TABLES)).simple();
+      await client.unsafe(releasedTables(TABLES.lockTable, TABLES.logTable)).simple();
       await client.unsafe(put(`generate_series(1, ${keys})`)).simple();
       await client.close();
       const { folder, port } = server;

@@ -1,5 +1,6 @@
 import { Hedgerow } from "../../src/node/hedgerow.ts";
 import { memoryNetwork } from "../../src/peers/memory-network.ts";
+import { hashOf } from "../../test/kit/postgres/released-tables.ts";
 import type { Benchmark, Contender, Sample } from "../harness.ts";
 import { Histogram } from "../histogram.ts";
 import { VALUE } from "../keys.ts";
@@ -11,15 +12,12 @@ const SHORT = "a key of 10,000 versions";
 const LONG = "a key of 100,000 versions";
 const OTHERS = "keys of one version";
 
-/** The key's hash, as `keyHash` computes it. */
-const HASH = "encode(substr(sha256(convert_to(key, 'UTF8')), 1, 16), 'hex')::uuid";
-
 /** Fills the tables with a million keys of one version, and one with a history. */
 function fillScript(versions: number): string {
-  return `INSERT INTO logtable SELECT ${HASH}, md5(key || n), n, key, '${VALUE}', ''
+  return `INSERT INTO logtable SELECT ${hashOf("key")}, md5(key || n), n, key, '${VALUE}', ''
       FROM (SELECT 'key' || n, 1 FROM generate_series(1, ${KEYS}) AS n
         UNION ALL SELECT 'long', n FROM generate_series(1, ${versions}) AS n) AS made (key, n);
-    INSERT INTO logtable_keys SELECT DISTINCT ON (hash) hash, key, timestamp, id FROM logtable ORDER BY hash, timestamp DESC;
+    INSERT INTO logtable_keys SELECT DISTINCT ON (hash) hash, key, timestamp, id, 'limit=' FROM logtable ORDER BY hash, timestamp DESC;
     ANALYZE; CHECKPOINT`;
 }
 

@@ -3,12 +3,15 @@ import { expect, test } from "bun:test";
 import type { LogFields } from "../../../../src/observe/logger.ts";
 import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
+import type { Commit } from "../../../../src/store/ports.ts";
 import { openPostgres } from "../../../../src/store/postgres/open.ts";
 import { schemaScript } from "../../../../src/store/postgres/ddl.ts";
+import { append, commitOf } from "../../../kit/append.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { entry, type FullStore, takeFence } from "../../../contract/world.ts";
 import { start } from "../../../kit/started.ts";
+import { releasedTables } from "../../../kit/postgres/released-tables.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { type PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
 import { until } from "../../../kit/wait.ts";
@@ -54,17 +57,65 @@ describeWithPostgres("Q7: a row that a stranger has locked", () => {
     await stuck;
   });
 
-  test("a direct put waits for the row, and names the lock at its deadline", async () => {
+  test.each(["migrated", "unmigrated"])(
+    "on %s tables a commit names the locked keys and fences alone, and writes nothing",
+    async (kind) => {
+      const server = await sharedPostgres();
+      if (kind === "unmigrated") await server.sql(releasedTables(`${kind}_locks`, `${kind}_log`));
+      const store = await openTables(kind, server);
+      const fences = [await takeFence(store, "free"), await takeFence(store, "stuck")];
+      const rows = (id: string) => ["a", "b", "c"].map((key) => entry(key, id, "v"));
+      await append(store.log, rows("1"));
+      const lockedIn = async (commit: Commit) => {
+        const outcome = await store.log.commit(commit, null);
+        if (outcome.kind !== "failed") return outcome.kind;
+        return [...outcome.errors, ...(outcome.fenceErrors ?? [])].map(
+          ([name, { code }]) => `${name} ${code}`,
+        );
+      };
+      const commit = commitOf(rows("2"), { fences });
+      for (const [table, row, name] of [
+        ["log_keys", "key", "b"],
+        ["locks", "name", "stuck"],
+      ]) {
+        const unlock = await lockRows(
+          server,
+          `SELECT FROM ${kind}_${table} WHERE ${row} = '${name}'`,
+        );
+        expect([await lockedIn(commit), await lockedIn(commit)].flat()).toEqual(
+          Array(2).fill(`${name} unavailable`),
+        );
+        await unlock();
+      }
+      expect(await store.log.read("a", -1)).toHaveLength(1);
+      expect(await lockedIn(commit)).toBe("committed");
+    },
+  );
+
+  test("a fence's row: only the puts with that fence wait, and a direct put waits for its key", async () => {
     const server = await sharedPostgres();
-    const { log } = await openTables("direct", server);
-    await log.append([entry("k", "1", "v")], null);
-    const unlock = await lockRows(server, "SELECT FROM direct_log_keys");
-    const patient = log.append([entry("k", "2", "v")], null, { timeoutMs: 20_000 });
-    const [outcome] = await log.append([entry("k", "3", "v")], null, { timeoutMs: 2_000 });
-    expect(outcome).toMatchObject({ kind: "failed", error: { code: "unavailable" } });
+    const tables = { lockTable: "fenced_locks", logTable: "fenced_log" };
+    const node = await start({
+      ...tables,
+      store: server.url,
+      network: memoryNetwork(),
+      address: "a:1",
+      lease: "60s",
+    });
+    const fence = await node.lock("stuck").acquire();
+    await node.put("direct", "v");
+    const unlock = await lockRows(
+      server,
+      "SELECT FROM fenced_locks AS l, fenced_log_keys AS k WHERE l.name = 'stuck' AND k.key = 'direct'",
+    );
+    const stuck = [
+      node.put("k", "v", { fence, timeoutMs: 20_000 }),
+      node.put("direct", "v", { directWrite: true, timeoutMs: 20_000 }),
+    ];
+    for (let round = 0; round < 3; round++)
+      await Promise.all(KEYS.map((key) => node.put(key, "v")));
     await unlock();
-    expect(await patient).toMatchObject([{ kind: "written" }]);
-    expect(await log.read("k", -1)).toMatchObject([{ id: "2" }, { id: "1" }]);
+    await Promise.all(stuck);
   });
 
   test("a lock's row: the other locks of the node are renewed", async () => {
@@ -118,5 +169,19 @@ describeWithPostgres("Q8: tables in a LATIN1 database", () => {
     await takeFence(store, "a/b");
     expect(await store.lock.list("a/")).toMatchObject([{ name: "a/b" }]);
     expect(await store.semaphores.namesOf("cluster")).toEqual([]);
+  });
+
+  test("an id or a lock that the encoding lacks is not found, and fails no other lookup", async () => {
+    const url = await createDatabase("latin_lookup");
+    const store = (await openPostgres({ ...tables, url, runtime: systemRuntime() })) as FullStore;
+    atEnd(() => store.close());
+    await append(store.log, [entry("ÿ", "ä", "v")]);
+    const ids = ["€", "ä"].map((id) => ({ key: "ÿ", id }));
+    const found = await store.log.lookUp({ keys: ["€"], ids, locks: ["€"] });
+    expect(found).toMatchObject({ newest: [null], versions: [null, { id: "ä" }], tokens: [null] });
+    const expected = [{ key: "ÿ", id: "€" }];
+    expect(await store.log.commit(commitOf([], { expected }), null)).toEqual({ kind: "refused" });
+    const { entries } = await store.log.newest("ÿ", found.time, null, { count: 9, bytes: 1e6 });
+    expect(entries).toMatchObject([{ key: "ÿ" }]);
   });
 });

@@ -3,6 +3,7 @@ import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { openStore } from "../../../../src/store/open.ts";
+import { commitOf } from "../../../kit/append.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
@@ -115,7 +116,7 @@ describeWithPostgres("connecting to PostgreSQL", () => {
     );
     const store = await openStore(url, options);
     expect(await store.identity()).toStartWith("postgres/");
-    await store.log?.append([{ key: "k", id: "1", value: "v", leader: "a:1" }], null);
+    await store.log?.commit(commitOf([{ key: "k", id: "1", value: "v", leader: "a:1" }]), null);
     await store.close();
     const missing = openStore(url, { ...options, lockTable: "other" });
     expect((await expectCode(missing, "store_failed")).message).toContain("hedgerow schema apply");

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
+import { append } from "../../../kit/append.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { entry } from "../../../contract/world.ts";
 import { start } from "../../../kit/started.ts";
@@ -16,14 +17,14 @@ describeWithPostgres("PostgreSQL on a slow network", () => {
     await using relay = await TcpProxy.before((await sharedPostgres()).host);
     const { log } = await openTables("slow", relay);
     const entries = Array.from({ length: KEYS }, (_, i) => entry(`key ${i}`, `id ${i}`, "v"));
-    await log.append(entries, null);
+    await append(log, entries);
     relay.quality = { delayMs: 10, lost: 0, broken: 0 };
     const check = async ({ key, id }: (typeof entries)[number]) => {
       const own = [expect.objectContaining({ key, id })];
       await Bun.sleep(10 * Math.random());
       const found = [log.read(key, 0), log.read(key, -1), log.readAfter(key, null, 5)];
       expect(await Promise.all(found)).toEqual([own, own, own]);
-      expect(await log.locate(key, id)).toBeGreaterThan(0);
+      expect((await log.lookUp({ keys: [key], ids: [], locks: [] })).newest).toEqual(own);
     };
     for (let round = 0; round < ROUNDS; round++) await Promise.all(entries.map(check));
   }, 30_000);
@@ -31,7 +32,7 @@ describeWithPostgres("PostgreSQL on a slow network", () => {
   test("a large response that is still on the network is not read again", async () => {
     await using relay = await TcpProxy.before((await sharedPostgres()).host);
     const { log } = await openTables("narrow", relay);
-    await log.append([entry("large", "1", LARGE)], null);
+    await append(log, [entry("large", "1", LARGE)]);
     relay.bytesPerMs = 1_000;
     const [found] = await log.read("large", 0, { timeoutMs: 20_000 });
     expect(found?.value.length).toBe(LARGE.length);

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Fence } from "../../../../src/store/ports.ts";
+import { append, commitOf } from "../../../kit/append.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { entry, type FullStore, takeFence } from "../../../contract/world.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
@@ -9,8 +10,8 @@ import { openTables } from "./kit.ts";
 /** Number of promotions under load. */
 const PROMOTIONS = process.env.HEDGEROW_LONG === "1" ? 10 : 1;
 
-function append({ log }: FullStore, key: string, id: string, timeoutMs = 2_000) {
-  return log.append([entry(key, id, `value ${id}`)], null, { timeoutMs });
+function put({ log }: FullStore, key: string, id: string, timeoutMs = 2_000) {
+  return log.commit(commitOf([entry(key, id, `value ${id}`)]), null, { timeoutMs });
 }
 
 async function ids({ log }: FullStore, key: string): Promise<string[]> {
@@ -22,10 +23,10 @@ describeWithPostgres("PostgreSQL that fails", () => {
     await using server = await PostgresServer.start();
     const store = await openTables("fault", server);
     const claim = await takeFence(store, "leader");
-    await append(store, "k", "1");
+    await put(store, "k", "1");
     await server.stop();
     await expectCode(store.ping({ timeoutMs: 200 }), "unavailable");
-    const [reading, writing] = [store.log.read("k", -1), append(store, "k", "2", 10_000)];
+    const [reading, writing] = [store.log.read("k", -1), put(store, "k", "2", 10_000)];
     await server.restart();
     expect(await reading).toBeArray();
     await writing;
@@ -36,18 +37,18 @@ describeWithPostgres("PostgreSQL that fails", () => {
   test("calls of a silent server end in time: reads did nothing, the outcome of writes is open", async () => {
     await using server = await PostgresServer.start();
     const store = await openTables("fault", server);
-    await append(store, "k", "1");
+    await put(store, "k", "1");
     await store.log.read("k", 0);
     server.pause();
     const started = performance.now();
     await Promise.all([
-      expectCode(append(store, "k", "2", 300), "outcome_unknown"), // the first call gets an open connection
+      expectCode(put(store, "k", "2", 300), "outcome_unknown"), // the first call gets an open connection
       expectCode(store.ping({ timeoutMs: 300 }), "unavailable"),
       expectCode(store.log.read("k", 0, { timeoutMs: 300 }), "unavailable"),
     ]);
     expect(performance.now() - started).toBeLessThan(1_500);
     server.resume();
-    await append(store, "k", "2", 10_000);
+    await put(store, "k", "2", 10_000);
     expect(await ids(store, "k")).toEqual(["1", "2"]);
   }, 30_000);
 
@@ -76,11 +77,13 @@ async function promoteUnderLoad(): Promise<void> {
     const written: string[] = [];
     acknowledged.set(key, written);
     for (let n = 0; !isOver; n++) {
-      // Repeats an append until it is acknowledged, like the leader's committer.
+      // Repeats a put until it is acknowledged, like the leader's committer.
       for (;;) {
-        const outcomes = await append(store, key, `${n}`, 1_000).catch(() => null);
-        if (outcomes?.[0]?.kind === "written") break;
-        expect(outcomes).toBeNull();
+        const outcome = await put(store, key, `${n}`, 1_000).catch(() => null);
+        if (outcome?.kind === "committed") break;
+        if (outcome === null) continue;
+        expect(outcome.kind).toBe("refused"); // an earlier attempt has written the id
+        if (await store.log.commit(commitOf([]), null).catch(() => null)) break;
       }
       written.push(`${n}`);
     }
@@ -99,7 +102,7 @@ async function promoteUnderLoad(): Promise<void> {
     expect(await ids(store, key)).toEqual(written);
   }
   const { name, token } = claim;
-  await expectCode(store.log.append([entry("k", "1", "v")], claim), "fenced");
+  await expectCode(append(store.log, [entry("k", "1", "v")], claim), "fenced");
   expect(await store.lock.renew(name, token)).toBe("lost");
   await expectWatched(store, claim);
   // An asynchronous replica may lack a later holder.

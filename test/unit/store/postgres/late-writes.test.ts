@@ -1,11 +1,13 @@
 import { describe, expect, test } from "bun:test";
 import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
+import { append, commitOf } from "../../../kit/append.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { entry, type FullStore, takeFence, WRITER } from "../../../contract/world.ts";
 import { start } from "../../../kit/started.ts";
 import { LateRelay } from "../../../kit/postgres/late-relay.ts";
 import { hasPgBouncer, PgBouncer } from "../../../kit/postgres/pooler.ts";
+import { releasedTables } from "../../../kit/postgres/released-tables.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
 import { until } from "../../../kit/wait.ts";
@@ -22,25 +24,31 @@ const takeOver = { writer: WRITER, leaseMs: 2_000, minAgeMs: 0 };
 const CASES: Record<string, (store: FullStore, abandon: Abandon) => Promise<unknown>> = {
   async "a noAppend put, after its repetition and a newer put"(store, abandon) {
     const fence = await takeFence(store, "leader");
-    const older = () => store.log.append([entry("k", "-", "withheld")], fence);
+    const older = () => append(store.log, [entry("k", "-", "withheld")], fence);
     await abandon(older);
     await older();
-    await store.log.append([entry("k", "-", "newer")], fence);
+    await append(store.log, [entry("k", "-", "newer")], fence);
   },
   async "a direct put, after its repetition was trimmed"({ log }, abandon) {
-    const older = () => log.append([entry("k", "1", "withheld")], null);
+    const older = () => append(log, [entry("k", "1", "withheld")]);
     await abandon(older);
     await older();
-    await log.append([entry("k", "2", "newer")], null);
+    await append(log, [entry("k", "2", "newer")]);
     expect(await log.trim([{ key: "k", before: Number.MAX_SAFE_INTEGER }], 1, 10, null)).toBe(1);
   },
   async "a conditional put, after its repetition was refused"({ log }, abandon) {
+    const expected = [{ key: "k", id: "-" }];
     const conditional = () =>
-      log.append([{ ...entry("k", "2", "withheld"), ifVersion: "-" }], null);
-    await log.append([entry("k", "1", "v")], null);
+      log.commit(commitOf([entry("k", "2", "withheld")], { expected }), null);
+    await append(log, [entry("k", "1", "v")]);
     await abandon(conditional);
-    expect(await conditional()).toEqual([{ kind: "other-version", current: "1" }]);
-    await log.append([entry("k", "-", "v")], null);
+    expect(await conditional()).toEqual({ kind: "refused" });
+    await append(log, [entry("k", "-", "v")]);
+  },
+  async "a put, after a lookup that lacked it"({ log }, abandon) {
+    await abandon(() => append(log, [entry("k", "1", "withheld")]));
+    const { newest } = await log.lookUp({ keys: ["k"], ids: [], locks: [] });
+    expect(newest).toEqual([null]);
   },
   async "a take-over, after the lock was reported as taken and then released"(store, abandon) {
     const { name, token } = await takeFence(store, "withheld");
@@ -139,7 +147,7 @@ describeWithPostgres("W2: an abandoned statement that reaches PostgreSQL late", 
     const { log } = await openTables("numbers", server);
     await server.sql("ALTER TABLE numbers_log ADD CHECK (value::int > 0)");
     await expectCode(
-      log.append([entry("k", "1", "no number")], null, { timeoutMs: 5_000 }),
+      log.commit(commitOf([entry("k", "1", "no number")]), null, { timeoutMs: 5_000 }),
       "store_failed",
     );
   });
@@ -147,52 +155,57 @@ describeWithPostgres("W2: an abandoned statement that reaches PostgreSQL late", 
   test("a process whose generation was deleted goes on writing, and old generations are deleted", async () => {
     const server = await sharedPostgres();
     const first = await openTables("swept", server);
-    await first.log.append([entry("k", "1", "v")], null);
+    await append(first.log, [entry("k", "1", "v")]);
     await server.sql("UPDATE swept_locks_last SET token = token - 25 * 3600e6");
-    await (await openTables("swept", server)).log.append([entry("k", "2", "v")], null);
+    await append((await openTables("swept", server)).log, [entry("k", "2", "v")]);
     expect(await server.sql("TABLE swept_locks_last")).toHaveLength(1);
-    expect(await first.log.append([entry("k", "3", "v")], null)).toMatchObject([
-      { kind: "written" },
-    ]);
+    await append(first.log, [entry("k", "3", "v")]);
   });
 });
 
 describeWithPostgres("W3: a commit that no synchronous replica has confirmed", () => {
-  test("is not acknowledged by its repetition, until the replica has it", async () => {
-    await using primary = await PostgresServer.start();
-    await using replica = await PostgresServer.replica(primary);
-    await primary.sql("ALTER SYSTEM SET synchronous_standby_names = '*'");
-    await primary.sql("SELECT pg_reload_conf()");
-    const count = async (rows: string) => (await primary.sql(`SELECT FROM ${rows}`)).length;
-    await until(
-      "the replica is synchronous",
-      async () => (await count("pg_stat_replication WHERE sync_state = 'sync'")) > 0,
-    );
-    const [first, second] = [
-      await openTables("w3", primary),
-      await openTables("w3", primary, replica),
-    ];
-    const put = ({ log }: FullStore, id: string, timeoutMs = 20_000) =>
-      log.append([entry("k", id, "v")], null, { timeoutMs });
-    await put(first, "1");
-    await put(second, "2");
-    await replica.stop();
-    const waiting = expectCode(put(first, "3"), "outcome_unknown");
-    await until(
-      "the commit waits",
-      async () => (await count("pg_stat_activity WHERE wait_event = 'SyncRep'")) > 0,
-    );
-    await primary.stop("SIGINT");
-    await waiting;
-    await primary.restart();
-    expect(await second.log.read("k", 0)).toMatchObject([{ id: "3" }]); // PostgreSQL's own limit
-    await expect(put(second, "3", 1_000)).rejects.toMatchObject({
-      code: expect.stringMatching(/^(outcome_unknown|unavailable)$/),
-    });
-    await replica.restart();
-    expect(await put(second, "3")).toMatchObject([{ kind: "written" }]);
-    await primary.stop();
-    await replica.promote();
-    expect(await replica.sql("SELECT FROM w3_log WHERE id = '3'")).toHaveLength(1);
-  }, 60_000);
+  test.each(["migrated", "unmigrated"])(
+    "on %s tables is not acknowledged by its repetition, until the replica has it",
+    async (kind) => {
+      await using primary = await PostgresServer.start();
+      if (kind === "unmigrated") await primary.sql(releasedTables("w3_locks", "w3_log"));
+      await using replica = await PostgresServer.replica(primary);
+      await primary.sql("ALTER SYSTEM SET synchronous_standby_names = '*'");
+      await primary.sql("SELECT pg_reload_conf()");
+      const count = async (rows: string) => (await primary.sql(`SELECT FROM ${rows}`)).length;
+      await until(
+        "the replica is synchronous",
+        async () => (await count("pg_stat_replication WHERE sync_state = 'sync'")) > 0,
+      );
+      const [first, second] = [
+        await openTables("w3", primary),
+        await openTables("w3", primary, replica),
+      ];
+      const put = ({ log }: FullStore, id: string, timeoutMs = 20_000) =>
+        log.commit(commitOf([entry("k", id, "v")]), null, { timeoutMs });
+      await put(first, "1");
+      await put(second, "2");
+      await replica.stop();
+      const waiting = expectCode(put(first, "3"), "outcome_unknown");
+      await until(
+        "the commit waits",
+        async () => (await count("pg_stat_activity WHERE wait_event = 'SyncRep'")) > 0,
+      );
+      await primary.stop("SIGINT");
+      await waiting;
+      await primary.restart();
+      expect(await second.log.read("k", 0)).toMatchObject([{ id: "3" }]); // PostgreSQL's own limit
+      // The log acknowledges a repetition after a commit without rows.
+      const confirm = (timeoutMs: number) => second.log.commit(commitOf([]), null, { timeoutMs });
+      await expect(confirm(1_000)).rejects.toMatchObject({
+        code: expect.stringMatching(/^(outcome_unknown|unavailable)$/),
+      });
+      await replica.restart();
+      expect(await confirm(20_000)).toMatchObject({ kind: "committed" });
+      await primary.stop();
+      await replica.promote();
+      expect(await replica.sql("SELECT FROM w3_log WHERE id = '3'")).toHaveLength(1);
+    },
+    60_000,
+  );
 });

@@ -1,5 +1,6 @@
 import { SQL } from "bun";
 import { expect, test } from "bun:test";
+import { append, commitOf } from "../../../kit/append.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { expectCode } from "../../../kit/errors.ts";
@@ -15,7 +16,7 @@ async function openLog(name: string) {
   const relay = await TcpProxy.before(server.host);
   atEnd(() => relay[Symbol.asyncDispose]());
   const { log } = await openTables(name, relay);
-  await log.append([entry("k", "1", "v")], null);
+  await append(log, [entry("k", "1", "v")]);
   return { server, relay, log };
 }
 
@@ -36,26 +37,27 @@ function blocked(server: PostgresServer, table: string, count: number): Promise<
   return until(`${count} wait`, async () => (await server.sql(query))[0]?.count === count);
 }
 
-describeWithPostgres("an append on PostgreSQL that fails half-way", () => {
+describeWithPostgres("a commit on PostgreSQL that fails half-way", () => {
   test("a lost response to a commit leaves the outcome unknown, and a repetition finds the entry", async () => {
     const { server, relay, log } = await openLog("lost_answers");
     const pass = relay.holdBack();
-    const lost = expectCode(log.append([entry("k", "2", "v")], null), "outcome_unknown");
+    const lost = expectCode(append(log, [entry("k", "2", "v")]), "outcome_unknown");
     const written = "SELECT timestamp::text FROM lost_answers_log WHERE id = '2'";
     await until("it is committed", async () => (await server.sql(written)).length === 1);
     relay.breakAll();
     await lost;
     pass();
     const [row] = await server.sql(written);
-    const again = await log.append([entry("k", "2", "v")], null);
-    expect(again).toEqual([{ kind: "written", timestamp: Number(row?.timestamp) }]);
+    expect(await log.commit(commitOf([entry("k", "2", "v")]), null)).toEqual({ kind: "refused" });
+    const { versions } = await log.lookUp({ keys: [], ids: [{ key: "k", id: "2" }], locks: [] });
+    expect(versions).toMatchObject([{ timestamp: Number(row?.timestamp) }]);
     expect(await log.read("k", -1)).toMatchObject([{ id: "2" }, { id: "1" }]);
   });
 
   test("a broken connection before the commit leaves the outcome unknown, and writes nothing", async () => {
     const { server, relay, log } = await openLog("lost_commits");
-    const commit = await hold(server, "LOCK lost_commits_log_keys IN EXCLUSIVE MODE");
-    const lost = expectCode(log.append([entry("k", "2", "v")], null), "outcome_unknown");
+    const commit = await hold(server, "LOCK lost_commits_locks_last IN EXCLUSIVE MODE");
+    const lost = expectCode(append(log, [entry("k", "2", "v")]), "outcome_unknown");
     await blocked(server, "lost_commits_locks", 1);
     relay.breakAll();
     await lost;
@@ -68,7 +70,7 @@ describeWithPostgres("an append on PostgreSQL that fails half-way", () => {
     const { relay, log } = await openLog("unsent");
     await relay[Symbol.asyncDispose]();
     await Bun.sleep(50); // until the client notices
-    const append = log.append([entry("k", "2", "v")], null, { timeoutMs: 200 });
-    await expectCode(append, "unavailable");
+    const unsent = log.commit(commitOf([entry("k", "2", "v")]), null, { timeoutMs: 200 });
+    await expectCode(unsent, "unavailable");
   });
 });

@@ -1,7 +1,9 @@
 import { describe, expect, test } from "bun:test";
 import { keyHash } from "../../../../src/store/postgres/sql.ts";
 import { entry, type FullStore } from "../../../contract/world.ts";
+import { append, commitOf } from "../../../kit/append.ts";
 import { hasPgBouncer, PgBouncer } from "../../../kit/postgres/pooler.ts";
+import { releasedTables } from "../../../kit/postgres/released-tables.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { until } from "../../../kit/wait.ts";
@@ -13,15 +15,19 @@ const PAGE = 100;
 
 /** Makes each kind of call for the key. They need about 500 rows. */
 async function callAll({ log }: FullStore, key: string, id: string): Promise<void> {
-  await log.append([entry(key, id, "v")], null);
-  await log.append([{ ...entry(key, `${id}+`, "v"), ifVersion: id }], null);
-  await log.append([entry(key, "-", "v")], null);
+  await append(log, [entry(key, id, "v")]);
+  await log.commit(commitOf([entry(key, `${id}+`, "v")], { expected: [{ key, id }] }), null);
+  await append(log, [entry(key, "-", "v")]);
   for (const limit of [0, -2, PAGE]) await log.read(key, limit);
   await log.readPage(key, { timestamp: VERSIONS - 1, id: "" }, { count: PAGE, bytes: 1e6 });
   await log.readAfter(key, { timestamp: 10, id: "10" }, PAGE);
-  await log.locate(key, "absent");
+  await log.lookUp({ keys: [key], ids: [{ key, id: "absent" }], locks: [] });
   await log.keys({ from: key }, 1);
   await log.trim([{ key, before: VERSIONS }], 1, PAGE / 2, null);
+  await log.trim([{ key, before: VERSIONS }], 0, PAGE / 10, null);
+  if (!(await log.abilities()).hasTableOrder) return;
+  await log.newest(key, VERSIONS / 2, null, { count: PAGE, bytes: 1e6 });
+  await log.changes(key, await log.end(), { count: PAGE, bytes: 1e6 });
 }
 
 const addKeys = `INSERT INTO q5_log SELECT md5(n::text)::uuid, '1', 1, n, 'v', '' FROM generate_series(1, ${KEYS}) AS n`;
@@ -49,14 +55,17 @@ async function countRowsRead(server: PostgresServer): Promise<number> {
 }
 
 describeWithPostgres("Q5: calls for a key with a long history on PostgreSQL", () => {
-  for (const way of ["direct", "through PgBouncer"]) {
-    describe.skipIf(way !== "direct" && !hasPgBouncer)(way, () => {
+  for (const way of ["direct", "through PgBouncer", "on unmigrated tables"]) {
+    const isPooled = way === "through PgBouncer";
+    describe.skipIf(isPooled && !hasPgBouncer)(way, () => {
       test.each(Object.entries(STATISTICS))(
         "read only the rows that they need, with %s",
         async (_, steps) => {
           await using server = await PostgresServer.start({ autovacuum: "off" });
           {
-            await using pooler = way === "direct" ? null : await PgBouncer.start(server);
+            await using pooler = isPooled ? await PgBouncer.start(server) : null;
+            if (way === "on unmigrated tables")
+              await server.sql(releasedTables("q5_locks", "q5_log"));
             const store = await openTables("q5", pooler ?? server);
             await callAll(store, "early", "a"); // a direct connection keeps these plans until the next ANALYZE
             for (const step of steps) await server.sql(step);

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import type { ServerHistory, Store } from "../../../../src/store/ports.ts";
 import { openPostgres } from "../../../../src/store/postgres/open.ts";
+import { append } from "../../../kit/append.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { expectCode } from "../../../kit/errors.ts";
@@ -52,11 +53,11 @@ describeWithPostgres("which PostgreSQL server nodes use", () => {
     const lone = await connect(primary);
     await replica.promote();
     await peer.ping();
-    await node.log.append([entry("k", "old", "v")], null);
+    await append(node.log, [entry("k", "old", "v")]);
     await relay[Symbol.asyncDispose](); // the peer alone cannot reach the former primary
     await peer.ping();
     for (const store of [node, lone]) expect(await isOther(store, peer)).toBe(false);
-    await node.log.append([entry("k", "new", "v")], null);
+    await append(node.log, [entry("k", "new", "v")]);
     expect(await peer.log.read("k", -1)).toMatchObject([{ id: "new" }]);
     const refused = await expectCode(lone.ping({ timeoutMs: 500 }), "unavailable");
     expect(refused.message).toContain("was the primary before a replica was promoted");

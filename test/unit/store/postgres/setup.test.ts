@@ -6,6 +6,7 @@ import { silentLogger } from "../../../../src/observe/logger.ts";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { openStore } from "../../../../src/store/open.ts";
 import { LOCK_SCHEMA } from "../../../../src/store/postgres/ddl.ts";
+import { commitOf } from "../../../kit/append.ts";
 import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
 import { ANY_PORTS } from "../../../kit/cli/serve-kit.ts";
@@ -73,7 +74,7 @@ async function put(url: string, value = "v"): Promise<string[]> {
       leaseMs: 5_000,
       minAgeMs: 0,
     });
-    await store.log?.append([{ key: "k", id, value, leader: "a:1" }], null);
+    await store.log?.commit(commitOf([{ key: "k", id, value, leader: "a:1" }]), null);
     expect(await store.log?.read("k", -1)).toContainEqual(expect.objectContaining({ id, value }));
     return warnings;
   } finally {

@@ -2,6 +2,7 @@ import { SQL } from "bun";
 import { expect, test } from "bun:test";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import { openPostgres } from "../../../../src/store/postgres/open.ts";
+import { append, commitOf } from "../../../kit/append.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { entry, type FullStore } from "../../../contract/world.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
@@ -22,14 +23,14 @@ describeWithPostgres("a migration locks the log for longer than a timeout of the
       const store = (await openPostgres({ ...tables, url, runtime: systemRuntime() })) as FullStore;
       atEnd(() => store.close());
       const { log } = store;
-      await log.append([entry("old", "1", "v")], null);
+      await append(log, [entry("old", "1", "v")]);
       const migration = new SQL(server.url, { max: 1, tls: false });
       atEnd(() => migration.close());
       await migration.unsafe(`BEGIN; LOCK ${tables.logTable}`).simple();
       const patient = { timeoutMs: 20_000 };
       const calls = Promise.allSettled([
         log.read("old", 0, patient),
-        log.append([entry("new", "2", "v")], null, patient),
+        log.commit(commitOf([entry("new", "2", "v")]), null, patient),
       ]);
       const startedAt = performance.now();
       const hasty = await log
@@ -39,7 +40,7 @@ describeWithPostgres("a migration locks the log for longer than a timeout of the
       await migration.unsafe("COMMIT").simple();
       expect(await calls).toMatchObject([
         { value: [{ id: "1" }] },
-        { value: [{ kind: "written" }] },
+        { value: { kind: "committed" } },
       ]);
       expect(hasty).toMatchObject({ code: "unavailable", message: expect.stringContaining(fix) });
     },

@@ -7,6 +7,9 @@ const READY = "Z\0\0\0\x05I";
 /** A Query message. As its backend's last statement, it keeps the node from finding the backend and terminating it. */
 const DISGUISE = "Q\0\0\0\x0dSELECT 1\0";
 
+/** The message at which the server commits a statement. */
+const SYNC = "S\0\0\0\x04";
+
 interface Withheld {
   readonly client: Socket;
   readonly server: Socket;
@@ -18,6 +21,7 @@ interface Withheld {
 export class LateRelay implements AsyncDisposable {
   readonly #sockets = new Set<Socket>();
   #marker: string | null = null;
+  #cutMarker: string | null = null;
   #withheld: Withheld | null = null;
 
   private constructor(private readonly listener: Server) {}
@@ -39,6 +43,11 @@ export class LateRelay implements AsyncDisposable {
   /** Withholds the next chunk with this text, and all later chunks of its connection. */
   withhold(marker: string): void {
     this.#marker = marker;
+  }
+
+  /** Passes the next statement with this text up to its Sync message, and nothing more of its client. */
+  cutBeforeSync(marker: string): void {
+    this.#cutMarker = marker;
   }
 
   get isWithholding(): boolean {
@@ -84,6 +93,11 @@ export class LateRelay implements AsyncDisposable {
         const disguised = ask(server, Buffer.from(DISGUISE, "latin1"));
         disguised.catch(() => {}); // `deliver` throws the error
         this.#withheld = { client, server, chunks: [], disguised };
+      }
+      if (this.#cutMarker !== null && chunk.includes(this.#cutMarker)) {
+        this.#cutMarker = null;
+        server.write(chunk.subarray(0, chunk.lastIndexOf(SYNC)));
+        this.#withheld = { client, server, chunks: [], disguised: Promise.resolve("") };
       }
       if (isWithheld()) this.#withheld?.chunks.push(chunk);
       else server.write(chunk);

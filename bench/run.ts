@@ -41,6 +41,7 @@ const ON_POSTGRES: Benchmarks = {
   put: () => import("./postgres/put.ts"),
   get: () => import("./postgres/get.ts"),
   failover: () => import("./postgres/failover.ts"),
+  "postgres-log": () => import("./postgres/log.ts"),
   history: () => import("./postgres/history.ts"),
   lock: () => import("./postgres/lock.ts"),
   semaphore: () => import("./postgres/semaphore.ts"),

@@ -41,13 +41,14 @@ describeWithPostgres("PostgreSQL that fails", () => {
     await store.log.read("k", 0);
     server.pause();
     const started = performance.now();
+    const written = expectCode(put(store, "k", "2", 300), "outcome_unknown");
+    await new Promise(setImmediate); // the first call gets an open connection
     await Promise.all([
-      expectCode(put(store, "k", "2", 300), "outcome_unknown"), // the first call gets an open connection
+      written,
       expectCode(store.ping({ timeoutMs: 300 }), "unavailable"),
       expectCode(store.log.read("k", 0, { timeoutMs: 300 }), "unavailable"),
-    ]);
+    ]).finally(() => server.resume());
     expect(performance.now() - started).toBeLessThan(1_500);
-    server.resume();
     await put(store, "k", "2", 10_000);
     expect(await ids(store, "k")).toEqual(["1", "2"]);
   }, 30_000);

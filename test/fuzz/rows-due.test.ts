@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { DUE_KINDS, dueKey, dueRows, parseDueRow } from "../../src/log/expiry/due-rows.ts";
+import { checkKey } from "../../src/store/limits.ts";
 
 const stored = (key: string, value: string) => ({ key, value, id: "-", leader: "", timestamp: 7 });
 
@@ -28,4 +29,13 @@ test("a damaged due row is skipped", () => {
       expect(parseDueRow(stored(dueKey(kind, "key"), value))).toBeNull();
     }),
   );
+});
+
+test("keys that differ only at their ends have different due rows, whose keys are valid", () => {
+  const keys = [127, 128, 129, 4_000].flatMap((length) =>
+    ["", "a", "😀", "😁"].map((end) => `${"k".repeat(length)}${end}.`),
+  );
+  const rowKeys = keys.map((key) => dueKey("ephemeral", key));
+  expect(new Set(rowKeys).size).toBe(keys.length);
+  for (const key of rowKeys) checkKey(key);
 });

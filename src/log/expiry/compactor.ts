@@ -2,6 +2,7 @@ import type { ListedKey } from "../../store/ports.ts";
 import { markOf } from "../marks.ts";
 import type { Retention } from "../options.ts";
 import { DelayedReader } from "./delayed-reader.ts";
+import { DUE_KINDS } from "./due-rows.ts";
 import { deleteDueRows, eraseKeys, tombstoneKeepMs } from "./erase-keys.ts";
 import type { Job } from "./job.ts";
 import { KeySweep } from "./key-sweep.ts";
@@ -90,7 +91,7 @@ export class Compactor {
     await this.#rule.trim(toTrim, time);
     const tombstones = toErase.map(({ key, newest }) => ({ key, timestamp: newest }));
     await eraseKeys(term, tombstones);
-    await deleteDueRows(term, tombstones);
+    await deleteDueRows(term, DUE_KINDS, tombstones);
     return true;
   }
 

@@ -6,6 +6,9 @@ import type { Change, Write } from "../write.ts";
 // A due row tells the leader that a version needs work later. A key has at most one row of each kind, so a put with a
 // ttl never replaces the record of a pending purge.
 
+/** Characters of a key that its due row's key repeats. A longer key adds its hash. */
+const MAX_PLAIN_LENGTH = 128;
+
 export const DUE_KINDS = ["ttl", "ephemeral", "purge"] as const;
 export type DueKind = (typeof DUE_KINDS)[number];
 
@@ -28,8 +31,11 @@ export function duePrefix(kind: DueKind): string {
   return `${DUE_PREFIX}${kind}/`;
 }
 
+/** Due rows lie in the order of their keys, so neighbouring keys share the pages of the database's index. */
 export function dueKey(kind: DueKind, key: string): string {
-  return duePrefix(kind) + Bun.SHA256.hash(key, "base64url");
+  if (key.length <= MAX_PLAIN_LENGTH) return duePrefix(kind) + key;
+  const beginning = key.slice(0, MAX_PLAIN_LENGTH).toWellFormed();
+  return duePrefix(kind) + beginning + Bun.SHA256.hash(key, "base64url");
 }
 
 /** The `-` rows that are committed with a write. They must directly follow the write's own rows. */

@@ -1,6 +1,6 @@
 import { NO_APPEND_ID, type VersionHead } from "../../store/ports.ts";
 import { versionOf } from "../marks.ts";
-import { DUE_KINDS, dueKey } from "./due-rows.ts";
+import { type DueKind, dueKey } from "./due-rows.ts";
 import { FLOOR_KEY, floorOf, readFloorRow } from "./floor.ts";
 import type { Term } from "./term.ts";
 
@@ -24,9 +24,13 @@ export async function eraseKeys(term: Term, tombstones: readonly RowsUpTo[]): Pr
   term.counts.erasedKeys += keys.length;
 }
 
-/** Deletes the keys' due rows of all kinds. These rows have the keys' names. */
-export async function deleteDueRows(term: Term, keys: readonly RowsUpTo[]): Promise<void> {
-  for (const kind of DUE_KINDS) {
+/** Deletes the keys' due rows of these kinds. */
+export async function deleteDueRows(
+  term: Term,
+  kinds: readonly DueKind[],
+  keys: readonly RowsUpTo[],
+): Promise<void> {
+  for (const kind of kinds) {
     const rows = keys.map(({ key, timestamp }) => ({
       key: dueKey(kind, key),
       before: timestamp + 1,

@@ -1,6 +1,7 @@
 import type { VersionHead } from "../../store/ports.ts";
 import { versionOf } from "../marks.ts";
-import { dueKey, type DueVersion, isSameVersion } from "./due-rows.ts";
+import { type DueVersion, isSameVersion } from "./due-rows.ts";
+import { deleteDueRows } from "./erase-keys.ts";
 import { type Term, TRIM_KEYS } from "./term.ts";
 
 export interface ExpiryFailure<Version> {
@@ -9,8 +10,8 @@ export interface ExpiryFailure<Version> {
 }
 
 /**
- * Purges each key whose newest version is still the given one, and deletes the due rows that were not written
- * meanwhile. `newest` has each key's newest version. Each key fails alone.
+ * Purges each key whose newest version is still the given one. Its due row goes with the purged versions. Deletes the
+ * due rows of the other keys, unless they were written meanwhile. Each key fails alone.
  */
 export async function expireVersions<Version extends DueVersion>(
   term: Term,
@@ -19,28 +20,23 @@ export async function expireVersions<Version extends DueVersion>(
   newest: ReadonlyMap<string, VersionHead>,
 ): Promise<ExpiryFailure<Version>[]> {
   const id = term.options.runtime.random.id();
-  const done: Version[] = [];
+  const replaced: Version[] = [];
   const failures: ExpiryFailure<Version>[] = [];
   const expire = async (version: Version) => {
     const { key } = version;
     const head = newest.get(key);
+    if (head === undefined || !isSameVersion(version, head)) return void replaced.push(version);
+    const changes = [{ key, value: "", mark: "purged" as const }];
+    const conditions = [{ key, version: versionOf(head) }];
     try {
-      if (head !== undefined && isSameVersion(version, head)) {
-        const changes = [{ key, value: "", mark: "purged" as const }];
-        const conditions = [{ key, version: versionOf(head) }];
-        if (await term.writeIf({ id, changes, conditions })) term.counts.expiredKeys[kind]++;
-      }
-      done.push(version);
+      if (await term.writeIf({ id, changes, conditions })) term.counts.expiredKeys[kind]++;
+      else replaced.push(version);
     } catch (error) {
       failures.push({ version, error });
     }
   };
   await Promise.all(versions.map(expire));
-  const rows = done.map(({ key, timestamp }) => ({
-    key: dueKey(kind, key),
-    before: timestamp + 1,
-  }));
-  while (rows.length > 0) await term.trim(rows.splice(0, TRIM_KEYS), 0);
+  while (replaced.length > 0) await deleteDueRows(term, [kind], replaced.splice(0, TRIM_KEYS));
   return failures;
 }
 

@@ -78,6 +78,7 @@ export class PurgeEraser {
     });
     const deleted = await term.trim(keys, 0);
     term.counts.deletedVersions += deleted;
+    await deleteDueRows(term, ["ttl", "ephemeral"], purges);
     this.#recent.push({ upTo: lastOf(purges), at: term.clock.now() });
     this.#settle();
     return true;
@@ -90,7 +91,7 @@ export class PurgeEraser {
     }
   }
 
-  /** The due rows go last: they hide versions from readers, and tell the next leader what remains to be done. */
+  /** The purges' due rows go last: they hide versions from readers, and tell the next leader what remains to be done. */
   async #eraseRest(purges: readonly DueVersion[]): Promise<boolean> {
     const { term } = this;
     this.#settle();
@@ -101,7 +102,7 @@ export class PurgeEraser {
       return head !== undefined && isSameVersion(purge, head) ? [head] : [];
     });
     await eraseKeys(term, tombstones);
-    await deleteDueRows(term, purges);
+    await deleteDueRows(term, ["purge"], purges);
     return true;
   }
 }

@@ -8,7 +8,9 @@ import { TtlSchedule, type TtlVersion } from "./ttl-schedule.ts";
 /** Memory for the schedule: about 110,000 short keys. */
 const SCHEDULE_BYTES = 32 * 1024 * 1024;
 /** Maximum keys that one step expires. */
-const BATCH_KEYS = 600;
+const BATCH_KEYS = 340;
+/** Maximum due keys that are sorted together. A commit of neighbouring keys writes few pages of the index. */
+const SORTED_KEYS = 25_000;
 /** Minimum milliseconds between steps with less than a full batch. */
 const COLLECT_MS = 50;
 /** Milliseconds before the schedule's horizon at which the forgotten versions are read again. */
@@ -22,6 +24,8 @@ type Unscheduled = Omit<TtlVersion, "checkAt">;
 export class TtlExpirer {
   readonly job: Job;
   readonly #schedule = new TtlSchedule(SCHEDULE_BYTES);
+  /** Versions that have left the schedule, sorted by key, and when the first of them was due. */
+  #due = { versions: [] as TtlVersion[], since: Infinity };
   /** Fills the schedule: at the start of the term, and before its horizon. */
   #scan: DueScan<"ttl"> | null;
   /** While purges fail: when the first of them was due, and when the last is repeated. */
@@ -35,7 +39,8 @@ export class TtlExpirer {
     this.job = new Job(term, {
       what: "expire keys",
       step: () => this.#step(),
-      dueSince: () => Math.max(timeline.start.at, this.#failing?.since ?? this.#schedule.nextAt),
+      dueSince: () =>
+        Math.max(timeline.start.at, Math.min(this.#failing?.since ?? Infinity, this.#nextDueAt)),
     });
     this.job.runBy(term.clock.now());
   }
@@ -48,14 +53,24 @@ export class TtlExpirer {
   async #step(): Promise<number> {
     await this.#refill();
     const now = this.term.clock.now();
-    const due = this.#schedule.take(now, BATCH_KEYS);
-    if (due.length > 0) await this.#expire(due);
+    if (this.#due.versions.length === 0) {
+      const since = this.#schedule.nextAt;
+      const versions = this.#schedule.take(now, SORTED_KEYS);
+      this.#due = { versions: versions.sort((a, b) => (a.key < b.key ? -1 : 1)), since };
+    }
+    const batch = this.#due.versions.slice(0, BATCH_KEYS);
+    if (batch.length > 0) await this.#expire(batch);
+    this.#due.versions.splice(0, batch.length);
     if (this.#failing !== null && this.#failing.retryAt <= now) this.#failing = null;
-    return this.#scan === null ? this.#nextStepAt(due.length < BATCH_KEYS ? COLLECT_MS : 0) : 0;
+    return this.#scan === null ? this.#nextStepAt(batch.length < BATCH_KEYS ? COLLECT_MS : 0) : 0;
+  }
+
+  get #nextDueAt(): number {
+    return this.#due.versions.length > 0 ? this.#due.since : this.#schedule.nextAt;
   }
 
   #nextStepAt(minPauseMs: number): number {
-    const at = Math.min(this.#schedule.nextAt, this.#refillAt);
+    const at = Math.min(this.#nextDueAt, this.#refillAt);
     return Math.max(at, this.term.clock.now() + minPauseMs);
   }
 
@@ -76,23 +91,18 @@ export class TtlExpirer {
 
   async #expire(versions: readonly TtlVersion[]): Promise<void> {
     const { term } = this;
-    try {
-      const { newest, time } = await lookUpNewest(term, versions);
-      const now = term.clock.now();
-      const due = versions.filter((version) => {
-        const dueAt = this.#dueAt(version, now, time);
-        if (dueAt > now) this.#schedule.add(version, dueAt);
-        return dueAt <= now;
-      });
-      for (const { version, error } of await expireVersions(term, "ttl", due, newest)) {
-        this.job.reportFailure(error);
-        const retryAt = term.clock.now() + RETRY_MS;
-        this.#failing = { since: this.#failing?.since ?? version.checkAt, retryAt };
-        this.#schedule.add(version, retryAt);
-      }
-    } catch (error) {
-      for (const version of versions) this.#schedule.add(version, version.checkAt);
-      throw error;
+    const { newest, time } = await lookUpNewest(term, versions);
+    const now = term.clock.now();
+    const due = versions.filter((version) => {
+      const dueAt = this.#dueAt(version, now, time);
+      if (dueAt > now) this.#schedule.add(version, dueAt);
+      return dueAt <= now;
+    });
+    for (const { version, error } of await expireVersions(term, "ttl", due, newest)) {
+      this.job.reportFailure(error);
+      const retryAt = term.clock.now() + RETRY_MS;
+      this.#failing = { since: this.#failing?.since ?? version.checkAt, retryAt };
+      this.#schedule.add(version, retryAt);
     }
   }
 

@@ -5,7 +5,7 @@ import { leaseTiming } from "../../../src/lease/timing.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
 import { DUE_PREFIX } from "../../../src/store/limits.ts";
 import type { ClusterOptions } from "../world/cluster.ts";
-import { LifetimeStory, MINUTE_MS, statsOf } from "./lifetime-kit.ts";
+import { ERASURE_LATE_MS, LifetimeStory, MINUTE_MS, statsOf } from "./lifetime-kit.ts";
 import { EXPIRY_MS, lockOf } from "./lock-kit.ts";
 import { LEASE_MS } from "./world.ts";
 
@@ -34,6 +34,7 @@ test("a node's keys share one lock, stay while it runs, and go at once when it s
   story.untilPurged(AT_ONCE_MS);
   story.pass(AT_ONCE_MS);
   expect([story.history("second"), story.history("other")]).toEqual([["up", "purged"], ["up"]]);
+  story.pass(MINUTE_MS + ERASURE_LATE_MS);
   expect(story.rows.filter(({ key }) => key.startsWith(`${DUE_PREFIX}ephemeral/`))).toHaveLength(1);
   expect(statsOf(leader).expiredKeys).toEqual({ ttl: 0, ephemeral: 2 });
   expect([...story.wrong, ...story.warnings]).toEqual([]);

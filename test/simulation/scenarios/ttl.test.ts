@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { DUE_PREFIX } from "../../../src/store/limits.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import {
+  ERASURE_LATE_MS,
   HOUR_MS,
   LifetimeStory,
   LONG_LEASE_MS,
@@ -38,15 +39,18 @@ test.each([
   ["an appended version", {}],
   ["a `-` row", { noAppend: true }],
   ["a direct write", { directWrite: true }],
-])("%s with a ttl is purged when the ttl has passed, and its due row goes", (_, options) => {
-  const [leader, follower] = start();
-  story.put(follower, "key", "a", { ...ttl, ...options });
-  expectExpiryIn(TTL_MS);
-  story.pass(100);
-  expect(ttlRows()).toEqual([]);
-  expect(statsOf(leader).expiredKeys).toEqual({ ttl: 1, ephemeral: 0 });
-  expect([...story.wrong, ...story.warnings]).toEqual([]);
-});
+])(
+  "%s with a ttl is purged when the ttl has passed, and its due row goes a minute later",
+  (_, options) => {
+    const [leader, follower] = start();
+    story.put(follower, "key", "a", { ...ttl, ...options });
+    expectExpiryIn(TTL_MS);
+    story.pass(MINUTE_MS + ERASURE_LATE_MS);
+    expect(ttlRows()).toEqual([]);
+    expect(statsOf(leader).expiredKeys).toEqual({ ttl: 1, ephemeral: 0 });
+    expect([...story.wrong, ...story.warnings]).toEqual([]);
+  },
+);
 
 test("a renewal moves the end of the ttl, later or earlier", () => {
   const [leader] = start();

@@ -8,6 +8,7 @@ afterAll(() => pods[Symbol.asyncDispose]());
 
 const PRINTED = {
   tour: ["hello", "hello again", "one of three permits: exports", "the leader got 5 bytes", "true"],
+  prefix: ["on", "flags/theme dark", "flags/dark is gone"],
   streams: ["1 bytes", "1 bytes", "2 bytes"],
   members: ["2 replies", "tenant-1 belongs to memory:N"],
 };

@@ -16,14 +16,16 @@ const REFRESH_EVERY_MS = 5_000;
 /** Maximum milliseconds that a node's status waits for the store. */
 const CURRENT_TIMEOUT_MS = 250;
 
+const NO_ABILITIES: LogAbilities = { hasTableOrder: false, versionsPerKey: "one" };
+
 /**
  * Tells what this node may write into the log table. That depends on the store's abilities, and on the setting
- * `log-format`, which the `FormatUpgrade` or an operator raises. Both only grow, so the node reads them only while
+ * `log-format`, which the `FormatUpgrade` or an operator raises. The node reads them only while
  * something is missing: when it finds a leader, when a call needs more, and now and then while it commits.
  */
 export class LogFormat {
   readonly #upgrade: FormatUpgrade;
-  #abilities: LogAbilities = { hasTableOrder: false, versionsPerKey: "one" };
+  #abilities = NO_ABILITIES;
   #setting: FormatSetting = { format: 1, noGoReaders: false };
   #nextRefreshAt = Number.NEGATIVE_INFINITY;
   /** Concurrent calls share one search. */
@@ -62,6 +64,16 @@ export class LogFormat {
     });
     const obstacle = await operation.race(this.#obstacle);
     if (obstacle !== null) throw new HedgerowError("not_supported", `${what}: ${obstacle}`);
+  }
+
+  /**
+   * Called when the store rejects a commit as beyond its abilities. That happens after the promotion of a PostgreSQL
+   * replica that lacks the migration. Returns whether this node had relied on the table's order.
+   */
+  forgetOrder(): boolean {
+    const { hasTableOrder } = this.#abilities;
+    this.#abilities = NO_ABILITIES;
+    return hasTableOrder;
   }
 
   memberJoined(address: string): void {

@@ -39,7 +39,7 @@ async function expectNoRows(store: Store, keysOfRows: () => Promise<string[]>): 
   const committer = new Committer({
     ...shared,
     store: log,
-    format: { versionsPerKey: "one" },
+    format: { versionsPerKey: "one", forgetOrder: () => false },
     clock,
     logClock: new LogClock(clock, () => fence.token),
     onCommit() {},

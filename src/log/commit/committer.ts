@@ -8,12 +8,12 @@ import {
   type Commit,
   type CommitOutcome,
   type Entry,
-  type LogAbilities,
   type LogStore,
   NO_APPEND_ID,
 } from "../../store/ports.ts";
 import { dueRows } from "../expiry/due-rows.ts";
 import { withMark } from "../marks.ts";
+import type { LogFormat } from "../log-format.ts";
 import {
   type Change,
   callOf,
@@ -68,7 +68,7 @@ export type CommitListener = (
 
 export interface CommitterOptions {
   readonly store: Pick<LogStore, "commit" | "lookUp">;
-  readonly format: Pick<LogAbilities, "versionsPerKey">;
+  readonly format: Pick<LogFormat, "versionsPerKey" | "forgetOrder">;
   /** null: the committer writes without the leader's fence. */
   readonly leadership: Leadership | null;
   readonly clock: Clock;
@@ -187,6 +187,7 @@ export class Committer {
       }
     } catch (thrown) {
       const error = HedgerowError.from(thrown);
+      if (error.code === "invalid_argument" && format.forgetOrder()) return this.#requeue(open);
       for (const queued of open) this.#fail(queued, error);
     }
   }

@@ -50,7 +50,7 @@ class OldTables extends Story {
   idleQueries(): number {
     this.recordTrace();
     this.pass(MINUTE_MS);
-    return this.count(/store .*(abilities|setting)/);
+    return this.count(/store .*(abilities|setting)$/);
   }
 }
 
@@ -137,11 +137,20 @@ test("before the migration a delete names schema apply, and after it puts alone 
   expect(story.tryDelete(story.follower())).toMatch(/^not_supported: .*hedgerow schema apply/);
   expect(story.commitsOfPuts(leader)).toBe(9);
   story.pass(5_000);
-  expect(story.idleQueries()).toBe(6); // the leader's `Expiry` looks for the order every 10 s
+  expect(story.idleQueries()).toBe(3); // the leader's `Expiry` looks for the order every 20 s
   database.setAbilities({ hasTableOrder: true, versionsPerKey: "rising-ids" });
   story.commitsOfPuts(leader);
   expect(story.commitsOfPuts(leader)).toBeLessThanOrEqual(2);
   expect(story.tryDelete(story.follower())).toBeNull();
+});
+
+test("if the store loses its order, puts go on, and deletes name schema apply", () => {
+  const story = new OldTables();
+  const leader = story.settledLeader();
+  expect(story.tryDelete(story.follower())).toBeNull();
+  story.cluster.database.setAbilities({ hasTableOrder: false, versionsPerKey: "one" });
+  expect(story.commitsOfPuts(leader)).toBe(9);
+  expect(story.tryDelete(story.follower())).toMatch(/^not_supported: .*hedgerow schema apply/);
 });
 
 test("control: the count of idle queries sees those of a node that starts", () => {

@@ -27,7 +27,7 @@ function start(versionsPerKey: LogAbilities["versionsPerKey"] = "any") {
   };
   const committer = new Committer({
     store,
-    format: { versionsPerKey },
+    format: { versionsPerKey, forgetOrder: () => false },
     leadership: { heldLease: () => ({ token: 1, fence: null }), invalidate() {} },
     clock,
     logClock: new LogClock(clock, () => 1),

@@ -13,7 +13,7 @@ const FEW = [1, 2, 3];
 const MOST_RUNS = 100;
 
 function violationsOf(seeds: readonly number[], options: RunOptions): string[] {
-  return seeds.flatMap((seed) => runSeed(seed, options).violations);
+  return seeds.flatMap((seed) => runSeed(seed, { ...options, hasKeys: false }).violations);
 }
 
 function expectFound(violations: readonly string[], ...expected: readonly RegExp[]): void {
@@ -26,7 +26,7 @@ function search(options: RunOptions, step = 1): (what: RegExp) => void {
   let runs = 0;
   return (what) => {
     while (runs < MOST_RUNS && !violations.some((violation) => what.test(violation))) {
-      violations.push(...runSeed(step * ++runs, options).violations);
+      violations.push(...runSeed(step * ++runs, { ...options, hasKeys: false }).violations);
     }
     expectFound(violations, what);
   };

@@ -25,7 +25,7 @@ test("ten runs break no promise, and cover changes of leader, acknowledged, reje
 }, 60_000);
 
 test("Hedgerow nodes and contenders of the Go system take over from each other, despite markers", () => {
-  const runs = Array.from({ length: 20 }, (_, i) => runSeed(4 * i + 4));
+  const runs = Array.from({ length: 20 }, (_, i) => runSeed(4 * i + 4, { hasKeys: false }));
   const sum = (of: (run: (typeof runs)[number]) => number) =>
     runs.reduce((total, run) => total + of(run), 0);
   expect(sum((run) => run.goTakeOvers)).toBeGreaterThan(5);

@@ -22,6 +22,11 @@ export interface SimulatedNode {
   startError: HedgerowError | null;
 }
 
+/** Whether the node's process runs, and is not paused. */
+export function isUp({ machine }: SimulatedNode): boolean {
+  return machine.alive && !machine.paused;
+}
+
 type Booted = Pick<SimulatedNode, "machine" | "core" | "startError">;
 
 export interface ClusterOptions {
@@ -59,6 +64,8 @@ export class SimulatedCluster {
   readonly postgres: PostgresLocks | null;
   readonly databaseMachine: Machine;
   readonly nodes: SimulatedNode[] = [];
+  /** Time of the last forward jump of the database's clock. */
+  databaseJumpedForwardAt = -Infinity;
   #healed = false;
 
   constructor(
@@ -124,6 +131,8 @@ export class SimulatedCluster {
   /** Sets the wall clock of a machine. */
   jump(machine: Machine, ms: number): void {
     this.trace.add(this.scheduler.now, `wall clock ${ms} ms`);
+    if (machine === this.databaseMachine && ms > 0)
+      this.databaseJumpedForwardAt = this.scheduler.now;
     machine.jump(ms);
   }
 

@@ -1,4 +1,4 @@
-import type { SimulatedCluster, SimulatedNode } from "./cluster.ts";
+import { isUp, type SimulatedCluster, type SimulatedNode } from "./cluster.ts";
 import type { Prng } from "./prng.ts";
 import { NO_STORE_FAULTS } from "./store.ts";
 import type { Tempo } from "./tempo.ts";
@@ -174,7 +174,6 @@ export function injectFaults(
     const [name, { begin, lasts = usualLength }] = prng.pick(FAULTS);
     const [leader] = cluster.leaders();
     const victim = leader !== undefined && prng.chance(0.6) ? leader : prng.pick(nodes);
-    const isUp = ({ machine }: SimulatedNode) => machine.alive && !machine.paused;
     const fallen = nodes.filter((node) => !isUp(node)).length;
     const mayFall = isUp(victim) && fallen < MAX_FALLEN;
     const end = begin({ cluster, prng, victim, mayFall, databaseJumps });

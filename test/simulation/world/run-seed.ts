@@ -10,9 +10,10 @@ import {
   checkRealTimeOrder,
   checkSingleLeader,
 } from "./checkers.ts";
-import { type ClusterOptions, SimulatedCluster } from "./cluster.ts";
+import { type ClusterOptions, SimulatedCluster, type SimulatedNode } from "./cluster.ts";
 import { injectFaults } from "./faults.ts";
 import { addGoContenders } from "./go-contender.ts";
+import { KeyWorkload } from "./key-workload.ts";
 import { LockWorkload } from "./lock-workload.ts";
 import { MAX_DRIFT } from "./machine.ts";
 import { DOCUMENTS, OwnerWorkload } from "./owner-workload.ts";
@@ -36,6 +37,12 @@ const PAST_MARKER_MS = slowest(leaseTiming(LEASE_MS).takeOverAgeMs);
 /** Maximum time of a watcher's last read, with one retry. */
 const WATCHED_MS = 20_000;
 
+/** Maximum time from the last call until all lifetimes have ended, and readers know that. */
+const EXPIRED_MS = 20_000;
+/** Time in which a new leader erases what is old enough. */
+const ERASED_MS = 100_000;
+const HOUR_MS = 3_600_000;
+
 export interface RunOptions extends Pick<
   ClusterOptions,
   "store" | "clock" | "generations" | "protections" | "keepLines"
@@ -44,6 +51,8 @@ export interface RunOptions extends Pick<
   readonly faultsMs?: number;
   /** Uses PostgreSQL's rules, and promotes replicas. */
   readonly postgres?: Replication | undefined;
+  /** Whether the `KeyWorkload` runs, which doubles the time of a run. Default: in every third seed. */
+  readonly hasKeys?: boolean;
 }
 
 export type RunResult = ReturnType<typeof runSeed>;
@@ -51,10 +60,11 @@ export type RunResult = ReturnType<typeof runSeed>;
 /**
  * Runs a cluster of five nodes with faults, then without. Checks safety after every event, and progress at the end. Clocks
  * drift in every second seed, every fourth seed has contenders of the Go system, and in every fifth seed keys have
- * owners.
+ * owners. Every third seed has transactions, deletes, lifetimes and reads by prefix. In even seeds the rows of a commit
+ * share their timestamp.
  */
 export function runSeed(seed: number, options: RunOptions = {}) {
-  const { faultsMs = 30_000, postgres, ...clusterOptions } = options;
+  const { faultsMs = 30_000, postgres, hasKeys = seed % 3 === 0, ...clusterOptions } = options;
   const go = seed % 4 === 0 && postgres === undefined;
   const databaseJumps = !go && seed % 4 !== 2;
   const violations: string[] = [];
@@ -71,6 +81,14 @@ export function runSeed(seed: number, options: RunOptions = {}) {
     postgres: postgres !== undefined,
   });
   const { scheduler } = cluster;
+  if (!databaseJumps && postgres === undefined) {
+    cluster.database.setAbilities({
+      hasTableOrder: true,
+      versionsPerKey: go ? "one" : "rising-ids",
+    });
+  }
+  // The table's history has no place for commits that a promotion loses.
+  const keys = hasKeys && postgres !== "asynchronous" ? new KeyWorkload(cluster, observer) : null;
   const lost: string[] = [];
   const workload = new Workload(cluster);
   // A key that is replaced both ways is linearizable only while the database's clock is not set back.
@@ -93,6 +111,7 @@ export function runSeed(seed: number, options: RunOptions = {}) {
   permits.start(workMs, 3, tempo);
   watches.start(workMs, 3);
   owners?.start(workMs, 3, tempo);
+  keys?.start(workMs, tempo);
   const faults = injectFaults(cluster, faultsMs, tempo, databaseJumps);
   if (go) addGoContenders(cluster, faultsMs);
   if (postgres !== undefined) addPromotions(cluster, postgres, faultsMs);
@@ -111,7 +130,7 @@ export function runSeed(seed: number, options: RunOptions = {}) {
   owners?.finish();
   const lastLocks = locks.lastRound();
   const lastPermits = permits.lastRound();
-  for (const part of [workload, registers, locks, permits, watches]) part.stop();
+  for (const part of [workload, registers, locks, permits, watches, keys]) part?.stop();
   // When a leader has led for this time, no earlier write can still arrive.
   const endedAt = scheduler.now;
   const lastTermAt = () => Math.min(endedAt + RECOVERY_MS, Math.max(endedAt, observer.heldSince));
@@ -149,6 +168,7 @@ export function runSeed(seed: number, options: RunOptions = {}) {
     ...watches.check(kept),
     ...checkRealTimeOrder(puts),
   );
+  if (keys !== null) violations.push(...finishKeys(cluster, keys));
   const countPuts = (outcome: string) =>
     workload.puts.filter((put) => put.outcome === outcome).length;
   return {
@@ -169,6 +189,7 @@ export function runSeed(seed: number, options: RunOptions = {}) {
     watched: watches.seen,
     /** Acknowledged updates through the owners of keys, and senders that gave up. */
     updates: owners?.acknowledged.size ?? 0,
+    keys: keys?.counts ?? null,
     gaveUp: owners?.gaveUp ?? 0,
     locksTaken: locks.acquired,
     permitsTaken: permits.acquired,
@@ -179,6 +200,20 @@ export function runSeed(seed: number, options: RunOptions = {}) {
     promotions: observer.promotions,
     lostVersions: [...lostVersions.values()].reduce((sum, ids) => sum + ids.size, 0),
   };
+}
+
+/** Checks the keys when their lifetimes have ended, and their rows when they are hours old. */
+function finishKeys(cluster: SimulatedCluster, keys: KeyWorkload): string[] {
+  const { scheduler, nodes } = cluster;
+  const deadline = scheduler.now + EXPIRED_MS;
+  while (!keys.isComplete() && scheduler.now < deadline) scheduler.runUntil(scheduler.now + 500);
+  const violations = keys.check();
+  // A new leader takes the age of rows from the database's clock, so the hours need not be simulated.
+  for (const node of nodes) cluster.crash(node);
+  cluster.jump(cluster.databaseMachine, 3 * HOUR_MS);
+  cluster.restart(nodes[0] as SimulatedNode);
+  scheduler.runUntil(scheduler.now + ERASED_MS);
+  return [...violations, ...keys.table.violations, ...keys.lifetimes.checkErasure()];
 }
 
 /** The simulated time in which `ms` pass on the slowest clock. */

@@ -17,7 +17,6 @@ const CALLS = {
   log: {
     time: "log_time",
     abilities: "log_abilities",
-    append: "log_append",
     commit: "log_append",
     lookUp: "log_locate",
     end: "log_end",
@@ -26,7 +25,6 @@ const CALLS = {
     read: "log_read",
     readPage: "log_read_page",
     readAfter: "log_read_after",
-    locate: "log_locate",
     keys: "log_keys",
     trim: "log_trim",
   },

@@ -8,7 +8,6 @@ import {
   type Fence,
   type KeyStart,
   NO_APPEND_ID,
-  type NewEntry,
   type PermitChange,
   type TakeOver,
   type Trim,
@@ -184,28 +183,6 @@ export function checkFence(fence: Fence): void {
   checkClaim(fence.name, fence.token);
 }
 
-export function checkAppend(entries: readonly NewEntry[], fence: Fence | null): void {
-  if (fence !== null) checkFence(fence);
-  if (entries.length > MAX_BATCH_ENTRIES) {
-    throw new HedgerowError(
-      "too_large",
-      `a batch of ${entries.length} entries, the limit is ${MAX_BATCH_ENTRIES}: split it`,
-    );
-  }
-  const keys = new Set<string>();
-  for (const entry of entries) {
-    checkKey(entry.key);
-    if (entry.id !== NO_APPEND_ID) checkEntryId(entry.id);
-    checkValue(entry.value);
-    checkName(entry.leader, "leader");
-    checkConditions(entry);
-    keys.add(entry.key);
-  }
-  if (keys.size < entries.length) {
-    throw invalid("two entries of one key in a batch: append them one after the other");
-  }
-}
-
 /** Checks a commit for a store with these abilities. */
 export function checkCommit(commit: Commit, fence: Fence | null, abilities: LogAbilities): void {
   const { rows, expected, fences, validUntil } = commit;
@@ -273,11 +250,6 @@ function checkBatchSize(...sizes: number[]): void {
   if (size <= MAX_BATCH_ENTRIES) return;
   const message = `a batch of ${size} entries, the limit is ${MAX_BATCH_ENTRIES}: split it`;
   throw new HedgerowError("too_large", message);
-}
-
-export function checkConditions({ ifVersion, fence }: Pick<NewEntry, "ifVersion" | "fence">): void {
-  if (ifVersion !== undefined && ifVersion !== "") checkVersionId(ifVersion);
-  if (fence !== undefined) checkFence(fence);
 }
 
 export function checkTrim(keys: readonly Trim[], keep: number, limit: number, fence: Fence | null) {

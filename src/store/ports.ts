@@ -167,36 +167,10 @@ export interface Entry {
   readonly leader: string;
 }
 
-/** An entry to write. The database checks its conditions within the write's transaction. */
-export interface NewEntry extends Entry {
-  /** Id that the key's newest version must have; empty: the key must have no version. Default: no condition. */
-  readonly ifVersion?: string | undefined;
-  /** Name and token of any lock, in addition to the leader's own. Default: no condition. */
-  readonly fence?: Fence | undefined;
-  /**
-   * For the repetition of a `-` entry: a timestamp from before its first attempt. A newer `-` row is not replaced:
-   * it is the first attempt, or another writer's row that may have followed it. The outcome is then `written` if that
-   * row is the newest version, has the entry's value, and the conditions hold. Otherwise it is `conflict`.
-   */
-  readonly repeatsSince?: number | undefined;
-}
-
 export interface StoredEntry extends Entry {
   /** Microseconds since the epoch. Rises with each entry of a key. */
   readonly timestamp: number;
 }
-
-export type AppendOutcome =
-  /** Written now, or present with the same value. The timestamp is the stored one. */
-  | { readonly kind: "written"; readonly timestamp: number }
-  /** The id exists with another value. This entry was not written; the others were. */
-  | { readonly kind: "conflict" }
-  /** The newest version is not `ifVersion`, but the one with this id; empty: none. Not written. */
-  | { readonly kind: "other-version"; readonly current: string }
-  /** The entry's lock has another token. Not written. */
-  | { readonly kind: "fenced" }
-  /** The database refused this entry alone: another transaction locks its row, or it cannot store a text. Not written. */
-  | { readonly kind: "failed"; readonly error: HedgerowError };
 
 /** The version that a commit expects to be the newest of a key. */
 export interface ExpectedVersion {
@@ -372,21 +346,6 @@ export interface LogStore {
     size: PageSize,
     options?: CallOptions,
   ): Promise<SnapshotPage>;
-  /**
-   * Writes entries of different keys in one transaction. A conflict of one entry does not affect the others. Throws
-   * `invalid_argument` for two entries of one key, and `too_large` for more than MAX_BATCH_ENTRIES.
-   *
-   * With a fence, throws `fenced` and writes nothing unless the lock has the fence's token, which the transaction
-   * reads. null: a direct write.
-   *
-   * An entry that exists with the same value is acknowledged, whatever its conditions, since it is a retry after a
-   * lost reply.
-   */
-  append(
-    entries: readonly NewEntry[],
-    fence: Fence | null,
-    options?: CallOptions,
-  ): Promise<AppendOutcome[]>;
   /** Versions of a key in the order (timestamp, id), newest first. Skips rows without a timestamp. */
   read(key: string, limit: ReadLimit, options?: CallOptions): Promise<StoredEntry[]>;
   /** The last versions of a key before a position (null: the newest), as many as fit into a page, but at least one. */
@@ -406,8 +365,6 @@ export interface LogStore {
     limit: number,
     options?: CallOptions,
   ): Promise<StoredEntry[]>;
-  /** When the version with this id was written, microseconds since the epoch; null if there is none. */
-  locate(key: string, id: string, options?: CallOptions): Promise<number | null>;
   /** The first keys from a position on, at most `limit`, in the store's own order. */
   keys(start: KeyStart, limit: number, options?: CallOptions): Promise<ListedKey[]>;
   /**

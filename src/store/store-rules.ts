@@ -1,14 +1,4 @@
-import {
-  type AppendOutcome,
-  type LockRow,
-  type LogPage,
-  type NewEntry,
-  NO_APPEND_ID,
-  type PageSize,
-  type ReadLimit,
-  type StoredEntry,
-  type TakeOver,
-} from "./ports.ts";
+import type { LockRow, LogPage, PageSize, ReadLimit, StoredEntry, TakeOver } from "./ports.ts";
 
 /**
  * Whether a contender may take over the row that its transaction has just read: only if the row still has the
@@ -86,52 +76,4 @@ export const ENTRY_OVERHEAD_BYTES = 32;
 
 export function entryBytes({ key, id, value, leader }: StoredEntry): number {
   return Buffer.byteLength(key + id + value + leader) + ENTRY_OVERHEAD_BYTES;
-}
-
-/** Data that a transaction has read to check an entry's conditions. */
-export interface ConditionData {
-  /** Id of the key's newest version; empty if there is none. */
-  newestId(key: string): string;
-  /** The lock's token; null if there is none. */
-  token(lockRow: string): number | null;
-}
-
-export function isConditional({ ifVersion, fence, repeatsSince }: NewEntry): boolean {
-  return (ifVersion ?? fence ?? repeatsSince) !== undefined;
-}
-
-/** The reason why a new entry must not be written; null if it may be. */
-export function refusal(
-  { key, ifVersion, fence }: NewEntry,
-  found: ConditionData,
-): AppendOutcome | null {
-  if (fence !== undefined && found.token(fence.name) !== fence.token) return { kind: "fenced" };
-  if (ifVersion === undefined) return null;
-  const current = found.newestId(key);
-  return current === ifVersion ? null : { kind: "other-version", current };
-}
-
-/** Whether a row with the entry's key and id keeps the entry from being written. A `-` row is usually replaced. */
-export function isAlreadyStored(
-  { id, repeatsSince }: NewEntry,
-  stored: { readonly timestamp: number | null },
-): boolean {
-  return id !== NO_APPEND_ID || (stored.timestamp ?? 0) > (repeatsSince ?? Infinity);
-}
-
-/**
- * The outcome for an entry whose id already exists. A `-` row may be another writer's, so it stands for the entry only
- * if writing the entry now would change nothing.
- */
-export function repeated(
-  entry: NewEntry,
-  stored: { readonly value: string | null; readonly timestamp: number | null },
-  found: ConditionData,
-): AppendOutcome {
-  const { value, timestamp } = stored;
-  if (value !== entry.value || timestamp === null) return { kind: "conflict" };
-  const standsForEntry =
-    entry.id !== NO_APPEND_ID ||
-    (found.newestId(entry.key) === NO_APPEND_ID && refusal(entry, found) === null);
-  return standsForEntry ? { kind: "written", timestamp } : { kind: "conflict" };
 }

@@ -2,13 +2,7 @@ import { HedgerowError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { fenced, timeLeft } from "../calls.ts";
 import { checkCommit } from "../limits.ts";
-import {
-  type Commit,
-  type CommitOutcome,
-  type Entry,
-  type Fence,
-  type LogAbilities,
-} from "../ports.ts";
+import type { Commit, CommitOutcome, Entry, Fence, LogAbilities } from "../ports.ts";
 import { type CommitRow, orderedCommit, unorderedCommit } from "./commit-statement.ts";
 import { isDenied, isLockTimeout, isTableLockTimeout, isUntranslatable } from "./errors.ts";
 import { GuardedWriter, mayWaitAgain } from "./guarded-writer.ts";

@@ -1,7 +1,6 @@
 import { fenced, timeLeft } from "../calls.ts";
 import { checkCount, checkKey, checkLookup, checkPrefixRead, checkTrim } from "../limits.ts";
 import type { LogStore } from "../ports.ts";
-import { RETIRED_CALLS } from "../retired-calls.ts";
 import { LAST_MICROS, readRange } from "../store-rules.ts";
 import { CommitWriter } from "./commit-writer.ts";
 import { lookUp } from "./look-up.ts";
@@ -50,7 +49,6 @@ export function postgresLog(
   const prefixReader = new PrefixReader(reads, tables);
 
   return {
-    ...RETIRED_CALLS,
     abilities: (options = {}) => order.readAbilities(options),
 
     async time(options = {}) {

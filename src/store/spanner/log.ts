@@ -11,7 +11,6 @@ import {
   firstKeyFrom,
 } from "../limits.ts";
 import type { LogAbilities, LogCursor, LogStore, StoredEntry } from "../ports.ts";
-import { RETIRED_CALLS } from "../retired-calls.ts";
 import { fillPage, type ReadRange, readRange } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
 import { checkFence, commitRows } from "./log-writes.ts";
@@ -76,7 +75,6 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
   }
 
   return {
-    ...RETIRED_CALLS,
     abilities: async () => ABILITIES,
     time: end,
     end,

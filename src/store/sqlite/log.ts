@@ -10,7 +10,6 @@ import {
   NO_APPEND_ID,
   type Trim,
 } from "../ports.ts";
-import { RETIRED_CALLS } from "../retired-calls.ts";
 import { rising } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
 import { changeReads, keyListReads, keyReads } from "./log-reads.ts";
@@ -61,7 +60,6 @@ export function sqliteLog(connection: Connection, rows: LogRows, tables: TableNa
   }
 
   return {
-    ...RETIRED_CALLS,
     ...keyReads(connection, tables),
     ...keyListReads(connection, logTable),
     ...changeReads(connection, logTable),

@@ -23,7 +23,6 @@ import {
   type VersionHead,
 } from "../../../src/store/ports.ts";
 import { entryBytes, fillPage, pageOf, readRange } from "../../../src/store/store-rules.ts";
-import { RETIRED_CALLS } from "../../../src/store/retired-calls.ts";
 import { checkFenceToken, type Run } from "./store.ts";
 import type { MemoryTables } from "./tables.ts";
 
@@ -32,7 +31,6 @@ const MAX_SCANNED_ROWS = 200;
 
 export function memoryLog(run: Run): LogStore {
   return {
-    ...RETIRED_CALLS,
     abilities: (options = {}) => run("abilities", options, ({ abilities }) => abilities),
     time: (options = {}) => run("time", options, timeOf),
     commit: (commit, fence, options = {}) =>

@@ -168,13 +168,11 @@ export class StoreLink {
         newest: (prefix, at, start, size, options) =>
           this.#call("newest", options, () => log.newest(prefix, at, start, size)),
         time: (options) => this.#call("time", options, () => log.time()),
-        append: log.append,
         read: (key, limit, options) => this.#call("get", options, () => log.read(key, limit)),
         readPage: (key, before, size, options) =>
           this.#call("read a page", options, () => log.readPage(key, before, size)),
         readAfter: (key, after, limit, options) =>
           this.#call("read on", options, () => log.readAfter(key, after, limit)),
-        locate: log.locate,
         keys: (after, limit, options) => this.#call("keys", options, () => log.keys(after, limit)),
         trim: (keys, keep, limit, fence, options) =>
           this.#write("log", "trim", options, () => log.trim(keys, keep, limit, fence)),

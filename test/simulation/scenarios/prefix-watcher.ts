@@ -1,6 +1,8 @@
 import { HedgerowError } from "../../../src/errors.ts";
 import type { LogEntry } from "../../../src/log/entry.ts";
 import type { WatchBatch } from "../../../src/log/watch/api.ts";
+import { isReservedKey } from "../../../src/store/limits.ts";
+import type { LogStore, Store } from "../../../src/store/ports.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 
 /** Watches a prefix. Records the batches and the error. */
@@ -51,6 +53,21 @@ export class PrefixWatcher {
   }
 }
 
-export function describeEntry({ key, value, deleted }: LogEntry): string {
+function describeEntry({ key, value, deleted }: LogEntry): string {
   return deleted ? `${key} deleted` : `${key}=${value}`;
+}
+
+/** Counts the reads of users' changes on all nodes. The leader's reads of due rows do not count. */
+export class ChangeReads {
+  count = 0;
+
+  /** For a cluster's option `store`. */
+  readonly wrap = (store: Store): Store => {
+    const log = store.log as LogStore;
+    const changes: LogStore["changes"] = (prefix, ...rest) => {
+      if (!isReservedKey(prefix)) this.count++;
+      return log.changes(prefix, ...rest);
+    };
+    return { ...store, log: { ...log, changes } };
+  };
 }

@@ -6,17 +6,18 @@ import type { MirrorChange } from "../../../src/log/mirror.ts";
 import type { LogStore } from "../../../src/store/ports.ts";
 import { append } from "../../kit/append.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
-import { PrefixWatcher } from "./prefix-watcher.ts";
+import { ChangeReads, PrefixWatcher } from "./prefix-watcher.ts";
 import { Watcher } from "./watcher.ts";
 import { Story } from "./world.ts";
 
 const RETENTION = { configure: () => ({ retention: { keepVersions: 1, keepAgeMs: null } }) };
 
+const reads = new ChangeReads();
 let story: Story;
 afterEach(() => expect(story.wrong).toEqual([]));
 
 function start(options: Partial<ClusterOptions> = {}) {
-  story = new Story(options);
+  story = new Story({ ...options, store: reads.wrap });
   return story.leaderFirst();
 }
 
@@ -71,10 +72,10 @@ test("if only other keys are written, the cursor advances with each periodic rea
   const watcher = new PrefixWatcher(node, "p/");
   untilSynced(watcher);
   story.pass(100);
-  story.recordTrace();
+  reads.count = 0;
   const { timestamp } = put(leader, "other");
   story.pass(5_000);
-  expect(story.count(/store changes$/)).toBe(0);
+  expect(reads.count).toBe(0);
   story.until("the cursor advances", 30_000, () => watcher.cursor === `${timestamp}`);
   story.pass(120_000);
   expect(watcher.batches.map(({ entries, synced }) => [entries, synced])).toEqual([
@@ -93,11 +94,12 @@ test("watchers of a prefix that started at different positions share one read fo
   });
   story.pass(100);
   story.recordTrace();
+  reads.count = 0;
   for (let i = 0; i < 5; i++) {
     put(leader, "p/a", `${i}`);
     story.pass(50);
   }
-  expect(story.count(/store (changes|look up)$/)).toBe(5);
+  expect([reads.count, story.count(/store look up$/)]).toEqual([5, 0]);
   for (const { changes } of watchers)
     expect(changes).toEqual([0, 1, 2, 3, 4].map((i) => `p/a=${i}`));
 });
@@ -124,9 +126,9 @@ test("a consumer that stops makes its watch read nothing, delays no other, and m
   const slow = new PrefixWatcher(node, "p/", undefined, stop.wait);
   untilSynced(slow);
   story.pass(100);
-  story.recordTrace();
+  reads.count = 0;
   for (let i = 0; i < 30; i++) put(leader, `p/${i}`);
-  expect(story.count(/store changes$/)).toBe(0);
+  expect(reads.count).toBe(0);
   const quick = new PrefixWatcher(node, "p/", slow.cursor);
   untilSynced(quick);
   story.pass(120_000);

@@ -3,16 +3,17 @@ import { afterEach, expect, test } from "bun:test";
 import { ClaimService } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
-import { PrefixWatcher } from "./prefix-watcher.ts";
+import { ChangeReads, PrefixWatcher } from "./prefix-watcher.ts";
 import { Watcher } from "./watcher.ts";
 import { Story } from "./world.ts";
 
+const reads = new ChangeReads();
 let story: Story;
 afterEach(() => expect(story.wrong).toEqual([]));
 
 /** A long lease, so the cluster stays without a leader for a while. */
 function start() {
-  story = new Story({ leaseMs: 8_000 });
+  story = new Story({ leaseMs: 8_000, store: reads.wrap });
   return story.leaderFirst();
 }
 
@@ -48,9 +49,9 @@ test("after a crash of the leader, watchers are at most 250 ms late until the ne
   expect(longestDelayMs(15_000, seen, putThrough(writer))).toBeLessThan(250);
   expect(story.settledLeader()).not.toBe(leader);
   story.pass(30_000);
-  story.recordTrace();
+  reads.count = 0;
   story.pass(10_000);
-  expect(story.count(/store changes$/)).toBeLessThan(2);
+  expect(reads.count).toBeLessThan(2);
 });
 
 test("after a pause of the leader, watchers are at most 1 s late", () => {
@@ -70,9 +71,10 @@ test("a node without a leader reads changes five times a second, however many ke
   for (let i = 0; i < 50; i++) new Watcher(node, "", `key ${i}`);
   story.pass(700);
   story.recordTrace();
+  reads.count = 0;
   story.cluster.pause(leader);
   story.pass(5_000);
-  expect(story.count(/store changes$/)).toBeWithin(19, 24);
+  expect(reads.count).toBeWithin(19, 24);
   expect(story.count(/store read on$/)).toBe(0);
 });
 
@@ -117,26 +119,26 @@ test("an idle cluster without watches calls the store at most a tenth more often
 
 test("a leader with a dead member scans only for open feeds, and not for long", () => {
   const [, dead, node] = start();
-  story.recordTrace();
+  reads.count = 0;
   story.cluster.crash(dead);
   story.pass(1_500);
-  expect(story.count(/store changes$/)).toBe(0);
+  expect(reads.count).toBe(0);
   new Watcher(node);
   story.pass(30_000);
-  expect(story.count(/store changes$/)).toBeGreaterThan(0);
-  story.recordTrace();
+  expect(reads.count).toBeGreaterThan(0);
+  reads.count = 0;
   story.pass(20_000);
-  expect(story.count(/store changes$/)).toBe(0);
+  expect(reads.count).toBe(0);
 });
 
 test("new watches in quick succession do not make a healthy feed count as broken", () => {
   const [, node] = start();
-  story.recordTrace();
+  reads.count = 0;
   for (let i = 0; i < 50; i++) {
     new Watcher(node, "", `key ${i}`);
     story.pass(100);
   }
-  expect(story.count(/store changes$/)).toBe(0);
+  expect(reads.count).toBe(0);
 });
 
 test("under a leader that knows no prefixes, a prefix's watcher is at most 1 s late", () => {

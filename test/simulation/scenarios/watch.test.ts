@@ -166,7 +166,7 @@ test("all watchers of a node share one request per commit, and those of one key 
   const [leader, node] = story.leaderFirst();
   const watchers = Array.from({ length: 20 }, () => new Watcher(node));
   const other = new Watcher(node, "", "another key");
-  story.pass(1_000);
+  story.pass(1_250); // between two of the responses that an idle feed gets
   story.recordTrace();
   for (let i = 0; i < 5; i++) {
     put(leader, `v${i}`);

@@ -20,9 +20,9 @@ test("a node serves all methods between nodes", () => {
     ({ typeName }) => typeName.startsWith("hedgerow.") && typeName !== HedgerowService.typeName,
   );
   const methods = peers.flatMap((service) => service.methods.map(nameOf));
-  // Batches and frames of streams are not decoded by routes: peer-wire.test.ts, stream-frames.test.ts.
-  const { batch, carry } = PeerService.method;
-  const expected = methods.filter((name) => name !== nameOf(batch) && name !== nameOf(carry));
+  // Batches and frames of links are not decoded by routes: peer-wire.test.ts, stream-frames.test.ts.
+  const { batch, carry, link } = PeerService.method;
+  const expected = methods.filter((name) => ![batch, carry, link].map(nameOf).includes(name));
   expect(served.sort()).toEqual(expected.sort());
 });
 

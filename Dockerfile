@@ -19,8 +19,6 @@ COPY --from=build --chown=65532:65532 /data /data
 WORKDIR /data
 VOLUME /data
 USER 65532:65532
-# Maximum concurrent requests of fetch. Without this variable, `serve` sets it and restarts its process once.
-ENV BUN_CONFIG_MAX_HTTP_REQUESTS=1024
 EXPOSE 8080 9090
 ENTRYPOINT ["/hedgerow"]
 CMD ["serve"]

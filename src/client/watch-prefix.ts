@@ -7,9 +7,13 @@ import {
   WatchPrefixRequestSchema,
   type WatchPrefixResponse,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { Calls } from "./calls.ts";
 import { mayRepeat } from "./retry.ts";
+
+/** Pause before the next stream, in milliseconds. Each stream responds at once, and may break right after that. */
+const REOPEN_PAUSE_MS = 50;
 
 /**
  * Yields whole batches, never `partial` ones. If a stream breaks off, the watch continues after the last batch, at any
@@ -52,7 +56,9 @@ export async function* watchPrefix(
     } catch (error) {
       // A stream that ends without a response has used up its retries.
       if (!hasResponded || !mayRepeat(HedgerowError.from(error), "none")) throw error;
+      if (clock.now() >= deadline) throw error;
     }
+    await sleep(clock, REOPEN_PAUSE_MS, options.signal).catch(() => {}); // the next stream reports an abort
   }
 }
 

@@ -1485,6 +1485,7 @@ function compare(a, b) {
 
 // src/client/watch-prefix.ts
 import { create as create5 } from "@bufbuild/protobuf";
+var REOPEN_PAUSE_MS = 50;
 async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...options }) {
   const { prefix, cursor, heartbeats } = create5(WatchPrefixRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
@@ -1513,7 +1514,10 @@ async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...opti
     } catch (error) {
       if (!hasResponded || !mayRepeat(HedgerowError.from(error), "none"))
         throw error;
+      if (clock.now() >= deadline)
+        throw error;
     }
+    await sleep(clock, REOPEN_PAUSE_MS, options.signal).catch(() => {});
   }
 }
 function stateOf({ cursor, synced, outage }) {

@@ -123,3 +123,9 @@ test("watchPrefix tells of an outage of the database, and ends if its cursor has
   });
   expect([(await failureOf(batches.next())).code, opened]).toEqual(["expired", 1]);
 });
+
+test("watchPrefix ends at its timeout, although each new stream would respond within graceMs", async () => {
+  const client = createClient({ addresses: [cluster.follower.url], graceMs: 500 });
+  const batches = client.watchPrefix({ prefix: "quiet/" }, { timeoutMs: 200 });
+  expect((await failureOf(Array.fromAsync(batches))).code).toBe("timeout");
+});

@@ -1,4 +1,5 @@
 import { afterAll, afterEach, expect, test } from "bun:test";
+import { freePort } from "../../kit/ports.ts";
 import { until } from "../../kit/wait.ts";
 import { DocumentedPods } from "./pods.ts";
 
@@ -39,6 +40,70 @@ test("no change of the settings is lost", async () => {
   await until("both pods see both changes", () =>
     started.every(({ stdout }) => both.every((change) => stdout.includes(change))),
   );
+}, 30_000);
+
+test("a pod's copy of the flags follows a put and a delete on another node", async () => {
+  await using node = await pods.node();
+  await node.put("flags/dark", "on");
+  const port = freePort();
+  await pods.start("flags", port);
+  const page = () =>
+    fetch(`http://127.0.0.1:${port}/`).then(
+      (response) => response.text(),
+      () => "",
+    );
+  expect(await until("the page", page)).toBe("dark");
+  await node.delete("flags/dark");
+  await until("the deletion", async () => (await page()) === "light");
+  await node.put("flags/dark", "on");
+  await until("the put", async () => (await page()) === "dark");
+}, 30_000);
+
+test("a pod's entry in the registry vanishes when the pod is killed", async () => {
+  const one = await pods.start("registry");
+  await until("its own entry", () => one.stdout === "1 pods\n");
+  const other = await pods.start("registry");
+  await until("both entries", () => one.stdout.endsWith("2 pods\n"));
+  other.child.kill("SIGKILL");
+  await until("one entry", () => one.stdout === "1 pods\n2 pods\n1 pods\n");
+}, 30_000);
+
+test("of two pods with the same request one does the work, and its key has a ttl", async () => {
+  const { started, printed } = await two("idempotency");
+  expect(await Promise.all(started.map((pod) => pod.ended()))).toEqual([0, 0]);
+  expect(printed()).toBe("charging the card\n");
+  await using node = await pods.node();
+  expect(await node.get("requests/order-7")).toMatchObject([{ ttlMs: 86_400_000 }]);
+}, 30_000);
+
+test("concurrent transfers of two pods all count, and keep the sum", async () => {
+  await using node = await pods.node();
+  await node.put("accounts/ada", "500");
+  await node.put("accounts/bob", "0");
+  const tenAtOnce = (source: string) =>
+    source.replace(
+      /^await (transfer.*);$/m,
+      "await Promise.all(Array.from({ length: 10 }, () => $1));",
+    );
+  const started = await Promise.all([0, 1].map(() => pods.start("transfer", 3000, tenAtOnce)));
+  expect(await Promise.all(started.map((pod) => pod.ended()))).toEqual([0, 0]);
+  const { entries } = await node.list({ prefix: "accounts/" });
+  expect(entries.map(({ value }) => value)).toEqual(["300", "200"]);
+}, 30_000);
+
+test("an erased customer has no value and no history, and other customers stay", async () => {
+  await using node = await pods.node();
+  for (const key of ["7/name", "7/name", "7/mail", "70/name"])
+    await node.put(`customers/${key}`, "v");
+  await node.delete("customers/7/mail");
+  const program = await pods.start("erase");
+  expect([await program.ended(), program.stdout]).toEqual([0, "erased 2 keys\n"]);
+  for (const key of ["customers/7/name", "customers/7/mail"]) {
+    expect(await node.get(key, { limit: -1 })).toMatchObject([{ value: "", deleted: true }]);
+  }
+  expect((await node.list({ prefix: "customers/" })).entries).toMatchObject([
+    { key: "customers/70/name" },
+  ]);
 }, 30_000);
 
 test("all pods drop a changed value from their caches", async () => {

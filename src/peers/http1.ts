@@ -3,8 +3,6 @@ import { BodyReader, CR, LF } from "../rpc/body-reader.ts";
 import { errorFromFetch } from "../rpc/errors.ts";
 import type { Address } from "../rpc/port.ts";
 import { freeBufferPart } from "../runtime/free-buffer.ts";
-import { sleep } from "../runtime/operation.ts";
-import type { Clock } from "../runtime/runtime.ts";
 import { clientTls, type TlsMaterial } from "../tls/tls.ts";
 import type { Outgoing } from "./link/frames.ts";
 
@@ -40,8 +38,6 @@ const HEX_DIGITS = "0123456789abcdef";
 /** Free bytes before each piece of the body, for the chunk's head: a new line, the length and a new line. */
 export const CHUNK_ROOM = NEW_LINE.length + LENGTH_DIGITS + NEW_LINE.length;
 const LAST_CHUNK = "0\r\n\r\n";
-/** Bytes of a large request that are written in one turn of the event loop, since TLS blocks the loop. */
-const PACED_BYTES = 256 * 1024;
 const utf8 = new TextEncoder();
 
 /** A request in progress. */
@@ -59,19 +55,15 @@ export class Http1Connection implements ConnectionSink {
   /** Whether the receiver still uses the last received bytes. */
   #isKept = false;
 
-  private constructor(
-    private readonly address: Address,
-    private readonly clock: Clock,
-  ) {}
+  private constructor(private readonly address: Address) {}
 
   /** Throws like `connect`. */
   static async open(
     address: Address,
     tls: TlsMaterial | null,
-    clock: Clock,
     signal: AbortSignal,
   ): Promise<Http1Connection> {
-    const connection = new Http1Connection(address, clock);
+    const connection = new Http1Connection(address);
     connection.#socket = await connect(address, tls, connection, signal);
     return connection;
   }
@@ -159,18 +151,10 @@ export class Http1Connection implements ConnectionSink {
     let isFirst = true;
     for (let piece = await body.next(); piece !== null; piece = await body.next()) {
       await socket.write(chunkHead(piece, isFirst));
-      if (piece.body !== null && piece.isPaced) await this.#writePaced(socket, piece.body);
-      else if (piece.body !== null) await socket.write(piece.body);
+      if (piece.body !== null) await socket.write(piece.body);
       isFirst = false;
     }
     await socket.write(utf8.encode(isFirst ? LAST_CHUNK : NEW_LINE + LAST_CHUNK));
-  }
-
-  async #writePaced(socket: SocketConnection, bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; at += PACED_BYTES) {
-      await socket.write(bytes.subarray(at, at + PACED_BYTES));
-      await sleep(this.clock, 0);
-    }
   }
 }
 

@@ -74,13 +74,12 @@ export class PeerSession implements RequestSender {
 
   /** Retries a refused connection once. */
   async #connect(signal: AbortSignal): Promise<Http1Connection> {
-    const { clock } = this.context;
     try {
-      return await Http1Connection.open(this.address, this.#material, clock, signal);
+      return await Http1Connection.open(this.address, this.#material, signal);
     } catch (error) {
       if (!(error instanceof Error && refusedConnection(error.cause))) throw error;
-      await sleep(clock, RENEWAL_MS, signal);
-      return Http1Connection.open(this.address, this.#material, clock, signal);
+      await sleep(this.context.clock, RENEWAL_MS, signal);
+      return Http1Connection.open(this.address, this.#material, signal);
     }
   }
 

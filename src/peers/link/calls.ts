@@ -11,24 +11,15 @@ import type { MethodTraffic } from "../../rpc/traffic.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import { type Call, type CallTarget, type CallTracker, tooManyCallsError } from "../call.ts";
 import { decodeCallMessage, encodeCallMessage } from "../call-codec.ts";
-import { type CallMessage, LENT_BYTES, NO_BYTES, type ReceivedCallFrame } from "./frames.ts";
-import {
-  MAX_CALLS,
-  MAX_ENVELOPE_BYTES,
-  maxPendingBytes,
-  SILENCE_MS,
-  SMALL_CALL_BYTES,
-} from "./limits.ts";
+import { CallParts } from "./call-parts.ts";
+import type { CallFrameFields, CallMessage, ReceivedCallFrame } from "./frames.ts";
+import { MAX_CALLS, maxPendingBytes, SILENCE_MS, SMALL_CALL_BYTES } from "./limits.ts";
 import type { LinkCalls, Link } from "./link.ts";
 
 // Both sides of the calls on a link. CallFrame in peer.proto describes their frames.
 
 /** Calls after which a link is retired, since their ids have 32 bits. */
 const MAX_ID = 2 ** 30;
-/** Size of a part of a large reply. */
-const PART_BYTES = LENT_BYTES;
-/** Maximum bytes of parts that have not arrived. A small reply waits behind these in the system's buffers. */
-const PARTS_WINDOW_BYTES = 512 * 1024;
 /** Extra time for a handler to report its own timeout, before the call is ended. */
 const LATE_MS = 50;
 /** Milliseconds for which one scan of all calls finds the deadlines. */
@@ -46,19 +37,16 @@ interface OutgoingCallsOptions {
   readonly redirect: (call: Call) => void;
 }
 
-/** A reply that arrives in parts. */
-interface PartialReply {
-  readonly bytes: Uint8Array;
-  filled: number;
-}
-
 /** The calls of this node on one link. A call waits until the server has accepted the link, and the link is writable. */
 export class OutgoingCalls implements LinkCalls, CallTracker {
   readonly isBacklogged = false;
   /** Calls that were not sent, in FIFO order. */
   readonly #waiting = new Set<Call>();
   readonly #sent = new Map<number, Call>();
-  readonly #partial = new Map<number, PartialReply>();
+  /** The first waiting call, if parts of its request have been sent. Its id is `#lastId`. */
+  #partlySent: Call | null = null;
+  /** null until the first large message. */
+  #lazyParts: CallParts | null = null;
   readonly #methods = new Map<CallTarget, number>();
   readonly #maxBytes: number;
   readonly #deadlines: DeferredDeadlines;
@@ -91,8 +79,13 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
     call.tracker = this;
     this.#deadlines.add(call);
     this.link.onBegun();
-    if (this.#isAccepted && this.#waiting.size === 0 && this.link.writable) this.#send(call);
-    else this.#waiting.add(call);
+    const isSmall = call.request.length <= SMALL_CALL_BYTES;
+    if (isSmall && this.#isAccepted && this.#waiting.size === 0 && this.link.writable) {
+      this.#send(call, ++this.#lastId, call.request);
+      return;
+    }
+    this.#waiting.add(call);
+    this.flush();
   }
 
   /** Starts sending, since the server has accepted the link. */
@@ -105,8 +98,9 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
     if (this.#waiting.size === 0 || !this.#isAccepted) return;
     for (const call of this.#waiting) {
       if (!this.link.writable) return;
+      if (call.request.length <= SMALL_CALL_BYTES) this.#send(call, ++this.#lastId, call.request);
+      else if (!this.#sendParts(call)) return;
       this.#waiting.delete(call);
-      this.#send(call);
     }
   }
 
@@ -116,10 +110,12 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
       return;
     }
     const { message, totalBytes, error } = frame;
-    if (totalBytes) this.link.sendCallNotice({ credit: message.length });
     const call = this.#sent.get(frame.id);
-    if (call === undefined) return; // the caller has left
-    const reply = totalBytes ? this.#addPart(call.id, message, totalBytes) : message;
+    if (call === undefined) {
+      if (totalBytes) this.link.sendCallNotice({ credit: message.length });
+      return; // the caller has left
+    }
+    const reply = totalBytes ? this.#parts.receive(frame) : message;
     if (reply === null) return;
     this.#remove(call);
     if (error === undefined) call.succeed(reply);
@@ -134,12 +130,13 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
       const isSilent = this.link.receipts === call.receiptsBefore && call.elapsedMs >= SILENCE_MS;
       if (isSilent) this.link.retire(); // the connection may be broken, as after a partition
     }
+    this.flush();
     this.link.onEnded();
   }
 
   /** Removes the calls that were not sent. */
-  takeWaiting(): Call[] {
-    const calls = [...this.#waiting];
+  takeWaiting(except: Call | null = null): Call[] {
+    const calls = [...this.#waiting].filter((call) => call !== except);
     for (const call of calls) this.#remove(call);
     return calls;
   }
@@ -153,22 +150,46 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
     this.#failSent(isUnknown ? error : new HedgerowError("outcome_unknown", message, { cause }));
   }
 
-  #send(call: Call): void {
-    const { target, trace } = call;
-    call.id = ++this.#lastId;
+  /** Returns whether the whole request has been sent. */
+  #sendParts(call: Call): boolean {
+    if (this.#partlySent !== call) this.#lastId++;
+    this.#partlySent = call;
+    const last = this.#parts.sendUntilLast(this.#lastId, call.request);
+    if (last === null) return false;
+    this.#partlySent = null;
+    this.#send(call, this.#lastId, last);
+    return true;
+  }
+
+  get #parts(): CallParts {
+    this.#lazyParts ??= new CallParts(this.link);
+    return this.#lazyParts;
+  }
+
+  /** `message` is the request, or its last part. */
+  #send(call: Call, id: number, message: CallMessage): void {
+    const { target, trace, request } = call;
+    call.id = id;
     call.receiptsBefore = this.link.receipts;
     this.#sent.set(call.id, call);
     const known = this.#methods.get(target);
     const method = known ?? this.#methods.size + 1;
     if (known === undefined) this.#methods.set(target, method);
-    const rare = known === undefined ? { name: target.path, ...trace } : trace;
-    this.link.sendCall(call.id, method, call.remainingMs, call.request, rare);
-    if (call.id === MAX_ID) this.link.retire();
+    let rare: CallFrameFields | undefined = trace;
+    if (known === undefined) rare = { ...rare, name: target.path };
+    if (message !== request) rare = { ...rare, totalBytes: request.length };
+    this.link.sendCall(call.id, method, call.remainingMs, message, rare);
+    if (id >= MAX_ID) this.link.retire();
   }
 
-  #onNotice({ leaving, finished }: ReceivedCallFrame): void {
+  #onNotice({ credit, leaving, finished }: ReceivedCallFrame): void {
+    if (credit) {
+      this.#parts.addCredit(credit);
+      this.flush();
+    }
     if (!leaving && !finished) return;
-    const waiting = this.takeWaiting();
+    // A partly sent request continues, since its parts may be the reason for `leaving`.
+    const waiting = this.takeWaiting(finished ? null : this.#partlySent);
     if (finished) {
       const message = `${this.options.peer} closed the link before the request arrived`;
       const error = new HedgerowError("unavailable", message);
@@ -178,17 +199,6 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
     this.link.retire();
     for (const call of waiting) this.options.redirect(call);
     this.link.onEnded();
-  }
-
-  /** Returns the reply when it is complete. Throws `invalid_argument` for parts that do not fit. */
-  #addPart(id: number, part: Uint8Array, totalBytes: number): Uint8Array | null {
-    if (totalBytes > MAX_ENVELOPE_BYTES) throw malformedPartError();
-    const reply = this.#partial.get(id) ?? { bytes: uninitialized(totalBytes), filled: 0 };
-    this.#partial.set(id, reply);
-    if (reply.filled + part.length > reply.bytes.length) throw malformedPartError();
-    reply.bytes.set(part, reply.filled);
-    reply.filled += part.length;
-    return reply.filled === reply.bytes.length ? reply.bytes : null;
   }
 
   #failSent(error: HedgerowError): void {
@@ -202,7 +212,10 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
     this.#bytes -= call.request.length;
     if (call.id === 0) this.#waiting.delete(call);
     else this.#sent.delete(call.id);
-    if (this.#partial.size > 0) this.#partial.delete(call.id);
+    this.#lazyParts?.discard(call.id);
+    if (call !== this.#partlySent) return;
+    this.#partlySent = null;
+    this.link.sendCallNotice({ id: this.#lastId, cancel: true });
   }
 }
 
@@ -223,7 +236,7 @@ export interface CallService {
 
 /**
  * The calls of the other node on one link. A call ends when its reply is sent, its caller leaves, or its deadline
- * passes. Small replies are sent first. Large ones follow in parts, as fast as the caller confirms them.
+ * passes. Small replies are sent first. Large ones follow in parts.
  */
 export class IncomingCalls implements LinkCalls {
   readonly #calls = new Map<number, IncomingCall>();
@@ -236,8 +249,8 @@ export class IncomingCalls implements LinkCalls {
   readonly #deadlines: DeferredDeadlines;
   #requestBytes = 0;
   #replyBytes = 0;
-  /** Bytes of parts that may still be sent. */
-  #credit = PARTS_WINDOW_BYTES;
+  /** null until the first large message. */
+  #lazyParts: CallParts | null = null;
   #lastId = 0;
 
   constructor(
@@ -258,14 +271,17 @@ export class IncomingCalls implements LinkCalls {
   }
 
   receive(frame: ReceivedCallFrame): void {
+    const message = frame.totalBytes ? this.#parts.receive(frame) : frame.message;
+    if (message === null) return;
     if (frame.method !== 0) {
-      this.#serve(frame);
+      this.#serve(frame, message);
       return;
     }
     if (frame.credit) {
-      this.#credit = Math.min(PARTS_WINDOW_BYTES, this.#credit + frame.credit);
+      this.#parts.addCredit(frame.credit);
       this.flush();
     }
+    if (frame.cancel) this.#lazyParts?.discard(frame.id);
     const call = frame.cancel ? this.#calls.get(frame.id) : undefined;
     if (call === undefined) return;
     this.#abort(call, callerLeftError());
@@ -302,15 +318,8 @@ export class IncomingCalls implements LinkCalls {
     this.link.onEnded();
   }
 
-  #serve({
-    id,
-    method,
-    name,
-    timeoutMs,
-    message,
-    traceparent,
-    tracestate,
-  }: ReceivedCallFrame): void {
+  #serve(frame: ReceivedCallFrame, message: Uint8Array): void {
+    const { id, method, name, timeoutMs, traceparent, tracestate } = frame;
     if (id <= this.#lastId || method > MAX_METHODS) {
       throw new HedgerowError("invalid_argument", "a call has an invalid id or method");
     }
@@ -388,18 +397,17 @@ export class IncomingCalls implements LinkCalls {
 
   /** Returns whether the whole reply has been sent. */
   #sendParts(call: IncomingCall): boolean {
-    const { prefix, body, length: totalBytes } = call.unsentReply as CallMessage;
-    while (call.sentBodyBytes < body.length) {
-      if (this.#credit <= 0 || !this.link.writable) return false;
-      const first = call.sentBodyBytes === 0 ? prefix : NO_BYTES;
-      const rest = body.subarray(call.sentBodyBytes, call.sentBodyBytes + PART_BYTES);
-      const part = { prefix: first, body: rest, length: first.length + rest.length };
-      this.link.sendCall(call.id, 0, 0, part, { totalBytes });
-      call.sentBodyBytes += rest.length;
-      this.#credit -= part.length;
-    }
+    const reply = call.unsentReply as CallMessage;
+    const last = this.#parts.sendUntilLast(call.id, reply);
+    if (last === null) return false;
+    this.link.sendCall(call.id, 0, 0, last, { totalBytes: reply.length });
     this.#remove(call);
     return true;
+  }
+
+  get #parts(): CallParts {
+    this.#lazyParts ??= new CallParts(this.link);
+    return this.#lazyParts;
   }
 
   #abort(call: IncomingCall, error: HedgerowError): void {
@@ -421,7 +429,6 @@ export class IncomingCalls implements LinkCalls {
 class IncomingCall implements ServedCall, Expiring {
   /** Set while the reply waits to be sent. */
   unsentReply: CallMessage | null = null;
-  sentBodyBytes = 0;
   #controller: AbortController | null = null;
   #reason: HedgerowError | null = null;
 
@@ -489,16 +496,8 @@ class DeferredDeadlines {
   }
 }
 
-function uninitialized(length: number): Uint8Array {
-  return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer, 0, length);
-}
-
 export function requestTooLargeError(maxBytes: number): HedgerowError {
   return new HedgerowError("too_large", `the request is over ${maxBytes} bytes: shorten it`);
-}
-
-function malformedPartError(): HedgerowError {
-  return new HedgerowError("invalid_argument", "the parts of a reply do not fit its length");
 }
 
 function callerLeftError(): HedgerowError {

@@ -38,8 +38,6 @@ export interface Outgoing {
   readonly head: Uint8Array<ArrayBuffer>;
   /** The rest, in the sender's memory. Valid until the transport asks for the next envelope, or the link is cut. */
   readonly body: Uint8Array | null;
-  /** Whether the transport gives the event loop a turn between pieces of the body. Default false. */
-  readonly isPaced?: boolean;
 }
 
 /** An encoded request or reply: `prefix`, then `body`. The bytes do not change. */
@@ -187,7 +185,7 @@ export class FrameWriter {
     const body = lent?.data ?? null;
     this.#fullBytes -= head.length + (body?.length ?? 0);
     this.#lentBytes -= body?.length ?? 0;
-    return { head, body, isPaced: lent?.back === null };
+    return { head, body };
   }
 
   /** Releases the envelope that was taken last, since it has been sent. */

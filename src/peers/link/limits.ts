@@ -68,7 +68,7 @@ export const IDLE_HEARTBEATS = 20;
 /** Milliseconds after which a client closes an idle connection. Servers wait twice as long. */
 export const IDLE_MS = 60_000;
 
-/** Larger requests take the bulk link, and larger replies are sent in parts. */
+/** Larger requests and replies are sent in parts. Such requests take the bulk link. */
 export const SMALL_CALL_BYTES = 64 * 1024;
 /** Maximum calls on one link. The parts of a node run 1,024 calls of each kind, so their limits apply first. */
 export const MAX_CALLS = 16_384;

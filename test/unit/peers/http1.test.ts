@@ -238,7 +238,7 @@ test.each(SECURE)("a waiting write ends when either side closes (TLS %p)", async
 const HEAD = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n";
 
 async function send(address: string, request: HttpRequest): Promise<void> {
-  const connection = await Http1Connection.open(address, null, runtime.clock, request.signal);
+  const connection = await Http1Connection.open(address, null, request.signal);
   await connection.send("/x", request);
 }
 

@@ -573,7 +573,7 @@ export type CallFrame = Message<"hedgerow.v1.CallFrame"> & {
   timeoutMs: number;
 
   /**
-   * The encoded request or response, or a part of the response.
+   * The encoded request or response, or a part of it.
    *
    * @generated from field: bytes message = 4;
    */
@@ -615,14 +615,15 @@ export type CallFrame = Message<"hedgerow.v1.CallFrame"> & {
   finished: boolean;
 
   /**
-   * Set if `message` is a part of the response: length of the whole response.
+   * Set if `message` is a part: length of the whole message. Each side sends the parts of one message at a time. Only the
+   * last part of a request has `method` and the other fields.
    *
    * @generated from field: uint32 total_bytes = 10;
    */
   totalBytes: number;
 
   /**
-   * From the caller: bytes of parts that have arrived. The server sends up to 512 KiB ahead.
+   * Bytes of parts that have arrived. The other side sends up to 512 KiB ahead.
    *
    * @generated from field: uint32 credit = 11;
    */

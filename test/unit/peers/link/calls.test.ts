@@ -85,6 +85,29 @@ test("a handler that transfers its message damages no other call", async () => {
   expect(replies.map(({ data }) => data)).toEqual(sent);
 });
 
+test("a large request whose caller leaves halfway is not executed, and the next ones arrive whole", async () => {
+  const seen: Uint8Array[] = [];
+  const route = deliverRoute(async ({ data }) => {
+    seen.push(data);
+    return {};
+  });
+  const { clients, address } = pair({ routes: [route] });
+  const sent = patterned(MB);
+  await clients.unary(address, deliver, { data: sent }); // opens the link
+  const leaving = new AbortController();
+  const left = clients.unary(
+    address,
+    deliver,
+    { data: new Uint8Array(4 * MB) },
+    { signal: leaving.signal },
+  );
+  const next = clients.unary(address, deliver, { data: sent });
+  leaving.abort();
+  expect(await failureOf(left)).toMatchObject({ code: "canceled" });
+  await next;
+  expect(seen.map((data) => Buffer.compare(data, sent))).toEqual([0, 0]);
+});
+
 test("small and large requests take one connection each", async () => {
   const { listener, clients } = pair({ routes: [echo] });
   await using proxy = await TcpProxy.before(`127.0.0.1:${listener.port}`);
@@ -136,6 +159,7 @@ test("when the connection breaks, a call fails at once with an unknown outcome, 
 test.each([
   [128 * MB, MB, 300],
   [MB, KB, 3_000],
+  [5 * MB, 4 * MB, 10],
 ])(
   "a program's server that cuts requests at %d bytes loses no call of %d bytes",
   async (maxRequestBodySize, size, calls) => {

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../../src/errors.ts";
 import type { PeerStreamInput } from "../../../../src/rpc/port.ts";
 import { Http1Connection } from "../../../../src/peers/http1.ts";
-import { addressOf, listen, peers, runtime } from "../../../kit/rpc/nodes.ts";
+import { addressOf, listen, peers } from "../../../kit/rpc/nodes.ts";
 import { KIND, streamRoute, texts } from "../../../kit/rpc/streams.ts";
 import { failureOf, until } from "../../../kit/wait.ts";
 
@@ -60,12 +60,7 @@ test("received memory is freed at once, unless another message in the same buffe
     });
     const given: Uint8Array[] = [];
     const { signal } = new AbortController();
-    const connection = await Http1Connection.open(
-      `127.0.0.1:${server.port}`,
-      null,
-      runtime.clock,
-      signal,
-    );
+    const connection = await Http1Connection.open(`127.0.0.1:${server.port}`, null, signal);
     await connection.send("/x", {
       headers: {},
       signal,

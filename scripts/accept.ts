@@ -9,6 +9,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     "test/unit/cli/spare-descriptors.test.ts",
     "test/unit/spill/memory.test.ts",
     "test/unit/owners",
+    "test/unit/store/postgres/migration.test.ts",
     "test/repo/package",
     "test/simulation/schedules",
     "test/unit/router/connections.test.ts",
@@ -17,6 +18,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   faults: ["test/process/faults"],
   load: ["test/process/measured/steady-load.test.ts"],
   members: ["test/process/members"],
+  migration: ["test/unit/store/postgres/migration.test.ts"],
   owners: [
     "test/unit/owners",
     "test/unit/router/connections.test.ts",

@@ -10,6 +10,7 @@ import {
   createOrderIndex,
   createOrderObjects,
   dropInvalidIndex,
+  hasOrderObjects,
   isIndexValid,
 } from "./order-ddl.ts";
 import type { ConnectionPool } from "./pool.ts";
@@ -73,12 +74,14 @@ export class Migration {
       index === "invalid"
         ? [dropInvalidIndex(tables)]
         : [
-            `IF ${isIndexValid(tables)} THEN ${createOrderObjects(tables)}; END IF`,
+            `IF ${isIndexValid(tables)} AND NOT ${hasOrderObjects(tables)} THEN ${createOrderObjects(tables)}; END IF`,
             `DELETE FROM ${tables.lastTokens} WHERE name = ${quoteText(this.#claimRow)}`,
           ];
     const block = `DO $hedgerow$ BEGIN ${steps.join(";\n")}; END $hedgerow$`;
     await pool.runScript(WHAT, rest(), schemaTransaction([block]));
-    return true;
+    if (index === "invalid" || (await readOrderState(pool, tables, rest())).isComplete) return true;
+    const functions = `${tables.tick} and ${tables.commit}`;
+    throw setupError(`${WHAT}: this user cannot call ${functions}`, "grant it EXECUTE on them");
   }
 
   /** Claims the build first, since two builds on one table end in a deadlock. A pooler keeps no session's lock. */
@@ -91,9 +94,10 @@ export class Migration {
     await pool.runLong(WHAT, rest(), createOrderIndex(tables, "CONCURRENTLY"));
     const { index } = await readOrderState(pool, tables, rest());
     if (index === "valid" || index === "building") return true;
-    const fix = "run hedgerow schema apply without a pooler, and with that name free";
-    const problem = `${WHAT}: the index ${tables.orderIndex} was not built`;
-    throw new HedgerowError("store_failed", `${problem}: ${fix}`);
+    throw setupError(
+      `${WHAT}: the build of ${tables.orderIndex} was canceled, as by statement_timeout, or another object has that name`,
+      "run hedgerow schema apply without a pooler",
+    );
   }
 }
 

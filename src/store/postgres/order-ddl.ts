@@ -34,8 +34,9 @@ const COMMIT_TYPES = "(uuid[], text[], text[], text[], text[], uuid[], text[], b
 
 /** Creates the index of the table's order. `mode`: `CONCURRENTLY` blocks no write, but runs in no transaction. */
 export function createOrderIndex(tables: LogTables, mode: "CONCURRENTLY" | "BLOCKING"): string {
-  const index = `${mode === "BLOCKING" ? "" : `${mode} `}IF NOT EXISTS ${indexName(tables)}`;
-  return `CREATE INDEX ${index} ON ${tables.log} (timestamp) WHERE ${VERSION_ROWS}`;
+  const create = mode === "CONCURRENTLY" ? "CREATE INDEX CONCURRENTLY" : "CREATE INDEX";
+  const name = quoteName(`${tables.logName}_order`);
+  return `${create} IF NOT EXISTS ${name} ON ${tables.log} (timestamp) WHERE ${VERSION_ROWS}`;
 }
 
 /** Whether the index is valid; null if it is missing. */
@@ -51,7 +52,7 @@ export function hasOrderObjects(tables: LogTables): string {
   AND EXISTS (SELECT FROM pg_trigger AS t JOIN pg_proc AS p ON p.oid = t.tgfoid
     WHERE t.tgrelid = to_regclass(${quoteText(tables.keys)}) AND t.tgenabled IN ('O', 'A')
       AND p.oid = to_regprocedure(${quoteText(`${tables.stamp}()`)})
-      AND strpos(p.prosrc, replace(p.pronamespace::regnamespace::text, '''', '''''') || '.') > 0))`;
+      AND strpos(p.prosrc, quote_literal(p.pronamespace::regnamespace::text || ${suffixOf(tables, "_clock")})) > 0))`;
 }
 
 /** The oids of the functions that nodes call. */
@@ -117,8 +118,8 @@ END IF`,
   return `DECLARE
   home text := ${ofLog("relnamespace::regnamespace")};
   owner text := ${ofLog("relowner::regrole")};
-  clock text := home || ${quoteText(`.${quoteName(`${tables.logName}_clock`)}`)};
-  log text := home || ${quoteText(`.${quoteName(tables.logName)}`)};
+  clock text := home || ${suffixOf(tables, "_clock")};
+  log text := home || ${suffixOf(tables, "")};
   granted record;
 BEGIN
 ${steps.map((step) => indent(`${step};`)).join("\n")}
@@ -228,8 +229,9 @@ SET LOCAL lock_timeout = ${TABLE_WAIT_MS};
 LOCK ${table} IN ${mode} MODE`;
 }
 
-function indexName({ logName }: LogTables): string {
-  return quoteName(`${logName}_order`);
+/** The part of an object's qualified name that follows its schema, as a literal. */
+function suffixOf({ logName }: LogTables, ending: string): string {
+  return quoteText(`.${quoteName(logName + ending)}`);
 }
 
 export function indent(text: string): string {

@@ -12,7 +12,6 @@ import {
   pastPrefix,
   quoteText,
   selectVersion,
-  SORTED_CHARACTERS,
   sortKey,
   tableEnd,
   VERSION_ROWS,
@@ -79,7 +78,9 @@ export class PrefixReader {
     const { tables } = this;
     const bound = new BoundValues([prefix, at, count, wholeBytes(bytes)]);
     const [from, hash] = startOf(prefix, start);
-    const conditions = [keysAfter(bound.add(from, "text"), bound.add(hash, "uuid"))];
+    const [first, startKey] = [sortKey("$1::text"), sortKey(bound.add(from, "text"))];
+    const startHash = `CASE WHEN ${startKey} < ${first} THEN '${NO_KEY}' ELSE ${bound.add(hash, "uuid")} END`;
+    const conditions = [keysAfter(`greatest(${first}, ${startKey})`, startHash)];
     const stem = ASCII_ENDED.exec(prefix)?.[0];
     if (stem !== undefined) {
       conditions.push(`${sortKey("k.key")} < ${bound.add(pastPrefix(stem), "text")}`);
@@ -95,7 +96,7 @@ export class PrefixReader {
                 ORDER BY timestamp DESC LIMIT 1)
               UNION ALL SELECT * FROM (${selectVersion(tables, "'-'", "k.hash")}) AS l WHERE k.newest > $2::bigint) AS l
             WHERE ${matches(prefix, "$1::text", "k.key")} ORDER BY timestamp DESC LIMIT 1) AS v ON true
-          WHERE starts_with(k.key, left($1::text, ${SORTED_CHARACTERS})) AND ${quoteText(tables.clock)}::regclass IS NOT NULL
+          WHERE starts_with(k.key, ${first}) AND ${quoteText(tables.clock)}::regclass IS NOT NULL
           WINDOW earlier AS (ORDER BY sorted, hash)) AS page ORDER BY sorted, hash`;
     const rows = await this.pool.read<Version>("list a prefix", options, text, bound.values);
     const taken = rows.filter(({ fits }) => fits);
@@ -117,12 +118,8 @@ function matches(prefix: string, placeholder: string, key = "key"): string {
 /** The text and hash after which a page begins. It passes over a range of Hedgerow's own keys at once. */
 function startOf(prefix: string, start: string | null): [text: string, hash: string] {
   if (start === null) return [prefix, NO_KEY];
-  const isShared = start.startsWith([...prefix].slice(0, SORTED_CHARACTERS / 2).join(""));
-  if (!isShared && Buffer.compare(Buffer.from(start), Buffer.from(prefix)) < 0) {
-    return [prefix, NO_KEY];
-  }
-  const past =
-    matchesPrefix(start, prefix) || !start.startsWith(prefix) ? null : pastReserved(start);
+  const isExcluded = start.startsWith(prefix) && !matchesPrefix(start, prefix);
+  const past = isExcluded ? pastReserved(start) : null;
   return past === null ? [start, keyHash(start)] : [past, NO_KEY];
 }
 

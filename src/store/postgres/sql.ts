@@ -91,7 +91,7 @@ export function logTime(tables: LogTables): string {
 }
 
 /** Keys are sorted by this many characters, then by their hashes. */
-export const SORTED_CHARACTERS = 600;
+const SORTED_CHARACTERS = 600;
 /** The hash before all others. */
 export const NO_KEY = "00000000-0000-0000-0000-000000000000";
 

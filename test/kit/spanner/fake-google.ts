@@ -35,6 +35,7 @@ export const METHODS = {
   deleteSession: `${SPANNER}DeleteSession`,
   executeSql: `${SPANNER}ExecuteSql`,
   executeStreamingSql: `${SPANNER}ExecuteStreamingSql`,
+  read: `${SPANNER}Read`,
   commit: `${SPANNER}Commit`,
   createDatabase: `${ADMIN}CreateDatabase`,
   updateDatabaseDdl: `${ADMIN}UpdateDatabaseDdl`,

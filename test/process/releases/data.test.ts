@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { until } from "../../kit/wait.ts";
 import { POSTGRES, SQLITE } from "../stores.ts";
-import { leaderOf, type Pod, podsOn, runsOf } from "./pod.ts";
+import { leaderOf, type Pod, podsOn, runsOf, versionsOf } from "./pod.ts";
 
 const SHARDS = 13;
 const ODD_KEY = `grüße/🦔 "'\\ ${"k".repeat(700)}`;
@@ -10,7 +10,7 @@ const KEYS = ["history", "register", ODD_KEY, "document"];
 
 const contentOf = async (pod: Pod) => ({
   keys: await pod.call("keys"),
-  histories: await Promise.all(KEYS.map((key) => pod.call("history", key))),
+  histories: await Promise.all(KEYS.map((key) => versionsOf(pod, key))),
 });
 
 for (const kind of [SQLITE, POSTGRES]) {
@@ -23,7 +23,7 @@ for (const kind of [SQLITE, POSTGRES]) {
       async (writing, reading) => {
         const start = await podsOn(kind);
         const writer = await start(writing, { shards: SHARDS, lease: "2s" });
-        const first = await writer.call("put", "history", "first", { id: "1" });
+        const { id, timestamp } = await writer.call("put", "history", "first", { id: "1" });
         await writer.call("put", "history", "€".repeat(10_000), { id: "2" });
         for (const value of ["older", "newer"])
           await writer.call("put", "register", value, { noAppend: true });
@@ -42,7 +42,10 @@ for (const kind of [SQLITE, POSTGRES]) {
         await leaderOf([reader]);
         expect(await contentOf(reader)).toEqual(written);
 
-        expect(await reader.call("put", "history", "first", { id: "1" })).toEqual(first);
+        expect(await reader.call("put", "history", "first", { id: "1" })).toMatchObject({
+          id,
+          timestamp,
+        });
         const outdated = reader.call("put", "history", "third", { ifVersion: "1" });
         await expect(outdated).rejects.toMatchObject({ code: "conflict" });
         await reader.call("put", "history", "third", { id: "3", ifVersion: "2" });

@@ -12,7 +12,7 @@ import { until } from "../../kit/wait.ts";
 import { clusterOf, startNode } from "../../unit/node/source-node.ts";
 import { LONG } from "../processes.ts";
 import { POSTGRES, SPANNER, SQLITE, type StoreKind } from "../stores.ts";
-import { leaderOf, type Pod, podStarter, type Version } from "./pod.ts";
+import { leaderOf, type Pod, podStarter, type Version, versionsOf } from "./pod.ts";
 
 const TIMEOUT_MS = 120_000;
 const ODD_KEY = `grüße/🦔 "'\\ ${"k".repeat(700)}`;
@@ -67,12 +67,6 @@ function deleteError(pod: Pod, key = "probe"): Promise<string> {
 
 async function valuesOf(pod: Pod, key: string): Promise<string[]> {
   return (await pod.call("history", key)).map(({ value }) => value);
-}
-
-/** Without the fields that former releases lack. */
-async function versionsOf(pod: Pod, key: string) {
-  const history = await pod.call("history", key);
-  return history.map(({ id, value, leader, timestamp }) => ({ id, value, leader, timestamp }));
 }
 
 /** Writes each kind of version below a prefix, and checks the old pod's view of them. */

@@ -123,3 +123,9 @@ export function leaderOf(pods: readonly Pod[]): Promise<Pod> {
 export function runsOf(...pods: Pick<Pod, "events">[]): Extract<PodEvent, { kind: "run" }>[] {
   return pods.flatMap(({ events }) => events.filter((event) => event.kind === "run"));
 }
+
+/** The history of a key, without the fields that former releases lack. */
+export async function versionsOf(pod: Pod, key: string) {
+  const history = await pod.call("history", key);
+  return history.map(({ id, value, leader, timestamp }) => ({ id, value, leader, timestamp }));
+}

@@ -151,8 +151,10 @@ describeWithEmulator("a node without responses from Spanner", () => {
         const put = (id: string) => node.call("Put", { key: "k", value: `${secret}-${id}`, id });
         expect((await put("1")).status).toBe(200);
         const commit = world.proxy.loseReplyTo(secret);
-        const [under, queued] = [put("2"), put("3")];
+        const under = put("2");
         await commit.passed;
+        // Without an id, since the node would try to commit any other put by itself once it has no leader.
+        const queued = node.call("Put", { key: "k", value: secret, noAppend: true });
         world.proxy.blackHole();
         const get = node.call("Get", { key: "k" });
         await until("all calls have come", async () => (await node.callsInFlight()) === 3);

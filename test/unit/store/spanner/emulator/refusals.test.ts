@@ -120,6 +120,9 @@ describe("schema apply", () => {
     const ran = await apply({
       [METHODS.updateDatabaseDdl]: () => operation("running"),
       [METHODS.getOperation]: (call) => states[call] ?? operation("done"),
+      // New tables get the setting of their format.
+      [METHODS.read]: () => new Uint8Array(),
+      [METHODS.commit]: () => new Uint8Array(),
     });
     expect(ran).toMatchObject({ code: 0, stderr: "" });
     expect(ran.stdout).toStartWith("added table locktable\n");

@@ -83,12 +83,12 @@ async function expectOldView(current: Pod, old: Pod, prefix: string): Promise<vo
     delete: [b],
   });
 
+  const { isLeader } = await old.call("status");
   for (const key of [deleted, purged]) {
     expect(await valuesOf(old, key)).toEqual(["", "old"]);
     const create = old.call("put", key, "again", { ifVersion: "" });
     // A leader of this release judges the condition for the old pod.
-    if ((await old.call("status")).isLeader)
-      await expect(create).rejects.toMatchObject({ code: "conflict" });
+    if (isLeader) await expect(create).rejects.toMatchObject({ code: "conflict" });
     else await create;
   }
   expect(await valuesOf(old, expiring)).toEqual(["new"]);

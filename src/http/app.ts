@@ -124,7 +124,7 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
     }
     if (isForDashboard(request)) {
       const { serveDashboard } = await import("./dashboard/serve.ts");
-      return serveDashboard(c.req.path, controlUrl !== undefined) ?? c.notFound();
+      return serveDashboard(request, tokens, controlUrl !== undefined) ?? c.notFound();
     }
     if (controlUrl !== undefined && c.req.path === CONTROL_PATH)
       return relayControl(request, controlUrl, clock);

@@ -20,6 +20,145 @@ const table = (id: string, label: string, ...columns: readonly string[]) => `
       <tbody id="${id}"></tbody>
     </table>`;
 
+const CLUSTER = `
+  <section id="attention" class="wide" aria-label="Needs attention" hidden>
+    <h2>Needs attention</h2>
+    <ul id="schedules-concerns"></ul>
+    <ul id="locks-concerns"></ul>
+  </section>
+  <section id="leadership" aria-label="Leader">
+    <div class="title"><h2>Leader</h2><span id="leader-actions"></span></div>
+    <p id="leader" class="big" aria-live="polite">…</p>
+    <p id="term" class="note"></p>
+    <dl class="facts">
+      <div>
+        <dt>Lease</dt>
+        <dd><span id="lease"></span><progress id="lease-bar" aria-label="Lease left" hidden></progress></dd>
+      </div>
+      <div><dt>Fencing token</dt><dd id="fence"></dd></div>
+    </dl>
+  </section>
+  <section aria-label="Calls of this node">
+    <h2>Calls of this node</h2>
+    ${chart("rate", "Rate")}
+    ${chart("latency", "Mean latency")}
+  </section>
+  <section aria-label="Members">
+    <div class="title"><h2>Members</h2><small id="count"></small></div>
+    ${table("members", "Table of members", "Node", "State", "Release", "Up")}
+  </section>
+  <section aria-label="Events">
+    <h2>Events</h2>
+    <ol id="events" tabindex="0"><li class="empty">None since this page was opened.</li></ol>
+  </section>
+  <section id="owners" class="wide" aria-label="Owners" hidden>
+    <div class="title"><h2>Owners</h2><small id="owners-note"></small></div>
+    <ul id="shards"></ul>
+  </section>
+  <section id="spill" class="wide" aria-label="Spill stores of this node" hidden>
+    <h2>Spill stores of this node</h2>
+    ${table("spill-stores", "Table of spill stores", "Name", "Records", "Size", "Lost")}
+  </section>`;
+
+const searchField = (id: string, label: string) =>
+  `<input id="${id}" type="search" aria-label="${label}" placeholder="${label}" autocomplete="off" autocapitalize="off" spellcheck="false">`;
+
+const SCHEDULES = `
+  <section class="list" aria-label="Schedules">
+    <div class="tools">
+      ${searchField("schedule-filter", "Find a schedule")}
+      <button id="reload-schedules" type="button">Reload</button>
+    </div>
+    <p id="schedules-error" class="reason bad" role="status"></p>
+    <div class="rows">
+      <ul id="schedules"></ul>
+      <button id="more-schedules" type="button" hidden>More schedules</button>
+    </div>
+    <p id="schedules-note" class="note"></p>
+  </section>
+  <p class="placeholder">Choose a schedule to see its runs.</p>
+  <section class="details" aria-label="Selected schedule">
+    <a class="back" href="#/schedules">All schedules</a>
+    <div class="title"><h2 id="schedule-name" tabindex="-1"></h2><span id="schedule-actions"></span></div>
+    <div id="schedule-facts"></div>
+    <h3>Runs</h3>
+    <p id="runs-error" class="reason bad" role="status"></p>
+    <ol id="runs"></ol>
+  </section>`;
+
+const KEYS = `
+  <section class="list" aria-label="Keys">
+    <form id="search" class="tools">
+      ${searchField("prefix", "Prefix or key")}
+      <button type="submit">Open</button>
+      <button id="reload-keys" type="button">Reload</button>
+    </form>
+    <div class="rows"><ul id="keys"></ul></div>
+  </section>
+  <p class="placeholder">Choose a key to see its value and versions.</p>
+  <section class="details" aria-label="Selected key">
+    <a id="all-keys" class="back" href="#/keys">All keys</a>
+    <div class="title"><h2 id="key" tabindex="-1"></h2><span id="key-actions" class="tools"></span></div>
+    <p id="key-error" class="reason bad" role="status"></p>
+    <div id="key-facts"></div>
+    <div id="value"></div>
+    <form id="editor" hidden>
+      <div id="conflict" role="alert"></div>
+      <textarea id="draft" aria-label="New value" rows="12" autocapitalize="off" spellcheck="false"></textarea>
+      <div class="tools">
+        <button type="submit" class="primary">Review and save</button>
+        <button id="format" type="button">Format JSON</button>
+        <button id="discard" type="button">Discard</button>
+      </div>
+    </form>
+    <div id="history">
+      <h3>Versions</h3>
+      <ol id="versions"></ol>
+      <button id="more-versions" type="button" hidden>Older versions</button>
+    </div>
+  </section>`;
+
+const claims = (id: string, title: string) => `
+  <section aria-label="${title}">
+    <h2>${title}</h2>
+    <ul id="${id}" class="claims"></ul>
+    <p id="${id}-note" class="note"></p>
+  </section>`;
+
+const LOCKS = `
+  <div class="wide">
+    <div class="tools">${searchField("claim-filter", "Find a lock or semaphore")}</div>
+    <p id="claims-note" class="reason warn" role="status"></p>
+  </div>
+  ${claims("locks", "Locks")}
+  ${claims("semaphores", "Semaphores")}`;
+
+const DIALOGS = `
+<dialog id="confirm" aria-labelledby="confirm-title">
+  <h2 id="confirm-title"></h2>
+  <div id="confirm-details"></div>
+  <p id="confirm-error" class="reason bad" role="alert"></p>
+  <div class="tools">
+    <button id="cancel" type="button" autofocus>Cancel</button>
+    <button id="proceed" type="button"></button>
+  </div>
+</dialog>
+<dialog id="access" aria-labelledby="access-title">
+  <form id="access-form">
+    <h2 id="access-title">This node asks for a token</h2>
+    <p id="refused" class="reason bad" role="alert" hidden>The node does not know this token.</p>
+    <label for="token">A client token: ro to look, rw to act</label>
+    <input id="token" type="password" autocomplete="off" pattern="[ -~]+" required>
+    <div class="tools">
+      <button id="keep-token" type="button">Cancel</button>
+      <button type="submit" class="primary">Open</button>
+    </div>
+  </form>
+</dialog>`;
+
+const tab = (view: string, title: string) =>
+  `<a id="${view}-tab" href="#/${view}">${title} <span id="${view}-count" class="count"></span></a>`;
+
 /**
  * The dashboard without data. Paths are relative, since a proxy may serve the page below a prefix. `hasControls`: with
  * buttons that break the nodes of `hedgerow dev`.
@@ -39,93 +178,21 @@ export const pageOf = (hasControls: boolean) => `<!doctype html>
 <body>
 <header>
   <h1>Hedgerow</h1>
-  <span class="node"><span id="cluster"></span> seen by <span id="node">…</span></span>
+  <nav aria-label="Views">
+    ${tab("cluster", "Cluster")}${tab("schedules", "Schedules")}${tab("keys", "Keys")}${tab("locks", "Locks")}
+  </nav>
+  <small class="node"><span id="cluster"></span> seen by <span id="node">…</span></small>
+  <small class="access"><span id="permission"></span> <button id="change-token" type="button" hidden>Change token</button></small>
   <span id="live" class="state" role="status">connecting</span>
 </header>
 <main>
-  ${hasControls ? CONTROLS : ""}
-  <section id="leadership" aria-label="Leader">
-    <h2>Leader</h2>
-    <p id="leader" class="big" aria-live="polite">…</p>
-    <p id="term"></p>
-    <dl>
-      <dt>Lease</dt>
-      <dd>
-        <span id="lease"></span>
-        <progress id="lease-bar" aria-label="Lease left" hidden></progress>
-      </dd>
-      <dt>Fencing token</dt>
-      <dd id="fence"></dd>
-    </dl>
-  </section>
-  <section aria-label="Calls of this node">
-    <h2>Calls of this node</h2>
-    ${chart("rate", "Rate")}
-    ${chart("latency", "Mean latency")}
-  </section>
-  <section aria-label="Members">
-    <h2>Members</h2>
-    <p id="count"></p>
-    ${table("members", "Table of members", "Node", "State", "Release", "Up")}
-  </section>
-  <section aria-label="Events">
-    <h2>Events</h2>
-    <ol id="events"><li class="empty">None since this page was opened.</li></ol>
-  </section>
-  <section id="claims" class="wide" aria-label="Locks and semaphores">
-    <div class="pair">
-      <div>
-        <h2>Locks</h2>
-        <ul id="locks" class="claims"></ul>
-        <p id="locks-note"></p>
-      </div>
-      <div>
-        <h2>Semaphores</h2>
-        <ul id="semaphores" class="claims"></ul>
-        <p id="semaphores-note"></p>
-      </div>
-    </div>
-    <p id="claims-note" role="status"></p>
-  </section>
-  <section id="keys-card" class="wide" aria-label="Keys">
-    <h2>Keys</h2>
-    <search>
-      <form id="search">
-        <label for="prefix">Keys that begin with</label>
-        <input id="prefix" type="search" autocomplete="off" autocapitalize="off" spellcheck="false">
-        <button type="submit">Show key</button>
-      </form>
-    </search>
-    <div class="split">
-      <div>
-        <ul id="keys"></ul>
-        <p id="keys-note" role="status"></p>
-        <button id="more-keys" type="button" hidden>More keys</button>
-      </div>
-      <p id="no-key">Choose a key to see its versions.</p>
-      <div id="history" hidden>
-        <h3 id="key">…</h3>
-        <p id="owner"></p>
-        <ol id="versions"></ol>
-        <p id="versions-note" role="status"></p>
-        <button id="more-versions" type="button" hidden>Older versions</button>
-      </div>
-    </div>
-  </section>
-  <section id="spill" class="wide" aria-label="Spill stores of this node" hidden>
-    <h2>Spill stores of this node</h2>
-    ${table("spill-stores", "Table of spill stores", "Name", "Records", "Size", "Lost")}
-  </section>
+  <div id="cluster-view" class="view" hidden>${hasControls ? CONTROLS : ""}${CLUSTER}</div>
+  <div id="schedules-view" class="view split" hidden>${SCHEDULES}</div>
+  <div id="keys-view" class="view split" hidden>${KEYS}</div>
+  <div id="locks-view" class="view" hidden>${LOCKS}</div>
+  <p id="notice" role="status"></p>
 </main>
-<dialog id="access" aria-labelledby="access-title">
-  <form id="access-form">
-    <h2 id="access-title">This node asks for a token</h2>
-    <p id="refused" role="alert" hidden>The node does not know this token.</p>
-    <label for="token">A token of its --client-token-file; ro is enough</label>
-    <input id="token" type="password" autocomplete="off" required>
-    <button type="submit">Open</button>
-  </form>
-</dialog>
+${DIALOGS}
 </body>
 </html>
 `;

@@ -1,12 +1,24 @@
+import { pathOfUrl } from "../../rpc/base-route.ts";
+import type { ClientTokens } from "../access/access.ts";
+import * as actions from "./browser/actions.ts" with { type: "text" };
 import * as api from "./browser/api.ts" with { type: "text" };
+import * as attention from "./browser/attention.ts" with { type: "text" };
 import * as claims from "./browser/claims.ts" with { type: "text" };
 import * as cluster from "./browser/cluster.ts" with { type: "text" };
 import * as dev from "./browser/dev.ts" with { type: "text" };
 import * as dom from "./browser/dom.ts" with { type: "text" };
-import * as keys from "./browser/keys.ts" with { type: "text" };
+import * as keyActions from "./browser/key-actions.ts" with { type: "text" };
+import * as keyDetails from "./browser/key-details.ts" with { type: "text" };
+import * as keyLevel from "./browser/key-level.ts" with { type: "text" };
+import * as keyTree from "./browser/key-tree.ts" with { type: "text" };
 import * as main from "./browser/main.ts" with { type: "text" };
+import * as poller from "./browser/poller.ts" with { type: "text" };
 import * as rates from "./browser/rates.ts" with { type: "text" };
+import * as route from "./browser/route.ts" with { type: "text" };
+import * as schedules from "./browser/schedules.ts" with { type: "text" };
 import * as time from "./browser/time.ts" with { type: "text" };
+import * as values from "./browser/values.ts" with { type: "text" };
+import { pageAccess } from "./page-access.ts";
 import { pageOf } from "./page.ts";
 import { STYLE } from "./style.ts";
 
@@ -21,7 +33,26 @@ const HEADERS = {
 };
 
 const transpiler = new Bun.Transpiler({ loader: "ts", target: "browser" });
-const scripts = { api, claims, cluster, dev, dom, keys, main, rates, time };
+const scripts = {
+  actions,
+  api,
+  attention,
+  claims,
+  cluster,
+  dev,
+  dom,
+  "key-actions": keyActions,
+  "key-details": keyDetails,
+  "key-level": keyLevel,
+  "key-tree": keyTree,
+  main,
+  poller,
+  rates,
+  route,
+  schedules,
+  time,
+  values,
+};
 
 /** Files of the page by path. The scripts are imported as text, although the compiler sees them as modules. */
 const FILES = new Map([["/dashboard/style.css", STYLE]]);
@@ -30,9 +61,18 @@ for (const [name, script] of Object.entries<unknown>(scripts)) {
   FILES.set(`/dashboard/${name}.ts`, transpiler.transformSync(source));
 }
 
-/** The page at `/`, or one of its files; null for another path. `hasControls`: with buttons that break nodes. */
-export function serveDashboard(path: string, hasControls: boolean): Response | null {
-  const text = path === "/" ? pageOf(hasControls) : FILES.get(path);
+/** The page at `/`, one of its files, or its access; null for another path. `isDev`: `hedgerow dev` started the node. */
+export function serveDashboard(
+  { url, headers }: Request,
+  tokens: ClientTokens | null,
+  isDev: boolean,
+): Response | null {
+  const path = pathOfUrl(url);
+  if (path === "/dashboard/access") {
+    const access = pageAccess(tokens, headers.get("authorization"), isDev);
+    return new Response(access, { headers: { ...HEADERS, "cache-control": "no-store" } });
+  }
+  const text = path === "/" ? pageOf(isDev) : FILES.get(path);
   if (text === undefined) return null;
   const type = path === "/" ? "html" : path.endsWith(".css") ? "css" : "javascript";
   return new Response(text, {

@@ -32,23 +32,23 @@ testInBrowser(
       fetch(`${other.url}/put`, { method: "POST", body: `${key} ${value}` });
     for (const value of ["first", "<b>second</b>"]) await put("orders/1", value);
     await put("users/1", "Anna");
-    await page.getByLabel("Keys that begin with").fill("ord");
-    await page.getByRole("button", { name: "users/1" }).waitFor({ state: "detached" });
-    await page.getByRole("button", { name: "orders/1" }).press("Enter");
+    await page.getByRole("link", { name: "Keys" }).click();
+    await page.getByLabel("Prefix or key").fill("orders/");
+    await page.getByRole("link", { name: "orders/1" }).press("Enter");
     await page.locator("#versions li").nth(1).waitFor();
-    expect(await page.locator("#versions pre").allTextContents()).toEqual([
-      "<b>second</b>",
-      "first",
-    ]);
-    await page.locator("#keys li").nth(1).waitFor({ state: "detached" });
+    expect(await page.locator("#value").textContent()).toBe("<b>second</b>");
+    expect(await page.locator("#versions del").textContent()).toBe("- first");
+    expect(await page.locator("#keys li").count()).toBe(1);
 
+    await page.getByRole("link", { name: "Locks" }).click();
     const claim = { name: "report", leaseMs: 60_000, wait: "0s" };
     expect(await other.call("AcquireLock", claim)).toMatchObject({ ok: true });
     void follower.call("AcquireLock", { ...claim, wait: "60s" }, 60_000);
     await page.locator("#locks", { hasText: `1 waiting: ${follower.address}` }).waitFor();
     const text = await page.locator("#locks").textContent();
     expect(text).toContain(`Held by ${other.address}`);
-    expect(await page.locator("#lease").textContent()).toMatch(/^\d\.\d s left of 2 s$/);
+    await page.getByRole("link", { name: "Cluster" }).click();
+    await page.locator("#lease", { hasText: /^\d\.\d s left of 2 s$/ }).waitFor();
     expect(await page.locator("#members tr").allTextContents()).toEqual(
       expect.arrayContaining([expect.stringContaining(version)]),
     );
@@ -75,7 +75,7 @@ testInBrowser(
     const listener = serveNode({}, { tokens });
     atEnd(() => listener.stop());
     const { page, problems } = await openDashboard(browser, listener.url, 1440, "dark");
-    const input = page.getByLabel("A token of its --client-token-file");
+    const input = page.getByLabel("A client token");
     expect(await violations(page)).toEqual([]);
     await input.fill("another token");
     await input.press("Enter");

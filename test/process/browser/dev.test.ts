@@ -43,7 +43,8 @@ async function killLeader(dev: Dev, width: number): Promise<void> {
   const put = await fetch(`${next.http}/put`, { method: "POST", body: `${key} paid` });
   expect(put.status).toBe(200);
   const other = await openDashboard(browser, last.http, width, "dark");
-  await other.page.getByRole("button", { name: key }).press("Enter");
+  await other.page.goto(`${last.http}/#/keys?key=${key}`);
+  await other.page.getByRole("button", { name: `Delete ${key}` }).waitFor(); // dev needs no token
   await other.page.locator("#versions", { hasText: "paid" }).waitFor();
   expect(await violations(other.page)).toEqual([]);
 

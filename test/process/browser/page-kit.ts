@@ -36,3 +36,9 @@ export async function violations(page: Page): Promise<string[]> {
   const { violations: found } = await page.evaluate<AxeResults>("axe.run()");
   return found.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`));
 }
+
+export async function enterToken(page: Page, token: string): Promise<void> {
+  const input = page.getByLabel("A client token");
+  await input.fill(token);
+  await input.press("Enter");
+}

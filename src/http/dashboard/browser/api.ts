@@ -1,5 +1,6 @@
 import type { Duration, Timestamp } from "@bufbuild/protobuf/wkt";
 import type * as api from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { PageAccess } from "../page-access.ts";
 import { byId } from "./dom.ts";
 import { timeLimit } from "./time.ts";
 
@@ -7,6 +8,7 @@ import { timeLimit } from "./time.ts";
 // response with a status from 400 to the console, even if the page expects the error.
 
 /** gRPC status codes that the page handles. */
+export const CONFLICT = 6;
 export const NOT_SUPPORTED = 12;
 const UNAUTHENTICATED = 16;
 
@@ -16,6 +18,8 @@ const TRAILERS = 0x80;
 
 const TOKEN = "hedgerow-token";
 const TIMEOUT_MS = 10_000;
+/** Milliseconds that the page waits beyond a deadline, for the node's own error. */
+const GRACE_MS = 2_000;
 
 /**
  * A message in JSON. Numbers of 64 bits are text, times are RFC 3339, and durations have the form `1.5s`. Empty fields may be
@@ -31,20 +35,34 @@ type Json<T> = T extends bigint | Duration | Timestamp
         }
       : T;
 
+export type { PageAccess };
 export type Status = Json<api.StatusResponse>;
 export type Member = Status["members"][number];
 export type ClaimStatus = Claims["locks"][number];
 export type Claimant = ClaimStatus["holders"][number];
 type Claims = Json<api.ClaimsResponse>;
-export type SpillStatsJson = Json<api.SpillStatsResponse>;
+export type EntryJson = Json<api.Entry>;
+export type ScheduleJson = Json<api.ScheduleStatus>;
+export type RunJson = Json<api.RunStatus>;
+export type ShardsJson = Json<api.ShardsResponse>;
 
 interface Methods {
   Status: Status;
   Keys: Json<api.KeysResponse>;
   Get: Json<api.GetResponse>;
-  SpillStats: SpillStatsJson;
+  Put: Json<api.PutResponse>;
+  Transact: Json<api.TransactResponse>;
+  Delete: Json<api.DeleteResponse>;
+  SpillStats: Json<api.SpillStatsResponse>;
   Claims: Claims;
+  RevokeLock: Json<api.RevokeLockResponse>;
+  RevokePermit: Json<api.RevokePermitResponse>;
+  StepDown: Json<api.StepDownResponse>;
   Owner: Json<api.OwnerResponse>;
+  Shards: ShardsJson;
+  Schedules: Json<api.SchedulesResponse>;
+  ScheduleRuns: Json<api.ScheduleRunsResponse>;
+  RunSchedule: Json<api.RunScheduleResponse>;
 }
 
 export class CallError extends Error {
@@ -57,6 +75,16 @@ export class CallError extends Error {
   }
 }
 
+export function hasCode(error: unknown, code: number): boolean {
+  return error instanceof CallError && error.code === code;
+}
+
+/** The text for a failed call. Throws any other error, which is a fault of the page. */
+export function reasonOf(error: unknown): string {
+  if (error instanceof CallError) return error.message;
+  throw error;
+}
+
 /** Calls a method of the client API. If the node requires a token, asks the user for one. */
 export async function call<M extends keyof Methods>(
   method: M,
@@ -65,16 +93,17 @@ export async function call<M extends keyof Methods>(
 ): Promise<Methods[M]> {
   for (;;) {
     const token = sessionStorage.getItem(TOKEN);
-    const response = await ask(`hedgerow.v1.HedgerowService/${method}`, {
+    const reply = await ask(`hedgerow.v1.HedgerowService/${method}`, timeoutMs, {
       method: "POST",
       headers: { "content-type": "application/grpc-web+json", "grpc-timeout": `${timeoutMs}m` },
       body: frame(request),
     });
-    const { message, code, problem } = await readReply(response);
+    const { message, code, problem } = readReply(reply);
     if (code === 0) return message as Methods[M];
     if (code !== UNAUTHENTICATED) throw new CallError(code, problem);
     // Another call may have asked the user meanwhile.
-    if (sessionStorage.getItem(TOKEN) === token) await askForToken(token !== null);
+    if (sessionStorage.getItem(TOKEN) === token)
+      await askForToken(token === null ? "missing" : "refused");
   }
 }
 
@@ -87,10 +116,9 @@ function frame(message: object): Uint8Array<ArrayBuffer> {
 }
 
 /** The reply of a unary call. An error without a message has its trailers among the headers. */
-async function readReply(response: Response) {
-  const bytes = new Uint8Array(await response.arrayBuffer());
+function readReply({ headers, bytes }: HttpReply) {
   const view = new DataView(bytes.buffer);
-  let trailers = response.headers;
+  let trailers = headers;
   let message: unknown = {};
   for (let at = 0; at < bytes.length;) {
     const end = at + HEADER_BYTES + view.getUint32(at + 1);
@@ -112,36 +140,62 @@ function headersOf(text: string): Headers {
 
 /** The node's metrics in Prometheus text format. */
 export async function metrics(): Promise<string> {
-  return await (await ask("metrics", {})).text();
+  return new TextDecoder().decode((await ask("metrics")).bytes);
 }
 
-async function ask(path: string, init: RequestInit): Promise<Response> {
+export async function readAccess(): Promise<PageAccess> {
+  return new TextDecoder().decode((await ask("dashboard/access")).bytes) as PageAccess;
+}
+
+interface HttpReply {
+  readonly headers: Headers;
+  readonly bytes: Uint8Array;
+}
+
+async function ask(
+  path: string,
+  timeoutMs = TIMEOUT_MS,
+  init: RequestInit = {},
+): Promise<HttpReply> {
   const headers = new Headers(init.headers);
   const token = sessionStorage.getItem(TOKEN);
   if (token !== null) headers.set("authorization", `Bearer ${token}`);
-  const signal = timeLimit(TIMEOUT_MS);
-  const response = await fetch(path, { ...init, headers, cache: "no-store", signal });
-  if (!response.ok) throw new CallError(Number.NaN, await response.text());
-  return response;
+  const signal = timeLimit(timeoutMs + GRACE_MS);
+  try {
+    const response = await fetch(path, { ...init, headers, cache: "no-store", signal });
+    if (!response.ok) throw new CallError(Number.NaN, await response.text());
+    return { headers: response.headers, bytes: new Uint8Array(await response.arrayBuffer()) };
+  } catch (error) {
+    throw error instanceof CallError
+      ? error
+      : new CallError(Number.NaN, "This node does not respond.");
+  }
 }
 
 let asked: Promise<void> | null = null;
 
-function askForToken(isRefused: boolean): Promise<void> {
+/** Resolves when the dialog has closed. The user can dismiss the dialog only for a `change`. */
+export function askForToken(reason: "missing" | "refused" | "change"): Promise<void> {
   asked ??= new Promise((resolve) => {
     const dialog = byId<HTMLDialogElement>("access");
     const input = byId<HTMLInputElement>("token");
-    byId("refused").hidden = !isRefused;
+    byId("refused").hidden = reason !== "refused";
+    byId("keep-token").hidden = reason !== "change";
+    byId("keep-token").onclick = () => dialog.close();
     input.value = "";
-    dialog.oncancel = (event) => event.preventDefault(); // the page is useless without a token
-    if (!dialog.open) dialog.showModal();
+    dialog.oncancel = (event) => {
+      if (reason !== "change") event.preventDefault();
+    };
+    dialog.onclose = () => {
+      asked = null;
+      resolve();
+    };
     byId("access-form").onsubmit = (event) => {
       event.preventDefault();
       sessionStorage.setItem(TOKEN, input.value.trim().replace(/^(rw|ro)\s+/, ""));
       dialog.close();
-      asked = null;
-      resolve();
     };
+    dialog.showModal();
   });
   return asked;
 }

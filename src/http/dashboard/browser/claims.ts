@@ -1,47 +1,60 @@
-import { call, CallError, type Claimant, type ClaimStatus, NOT_SUPPORTED } from "./api.ts";
-import { byId, element, showText } from "./dom.ts";
-import { duration, now } from "./time.ts";
+import { call, type Claimant, type ClaimStatus, hasCode, NOT_SUPPORTED, reasonOf } from "./api.ts";
+import { type Concern, showConcerns } from "./attention.ts";
+import { byId, element, keyed, show, showText } from "./dom.ts";
+import { Poller } from "./poller.ts";
+import { currentView, hrefOf, parameter } from "./route.ts";
+import { age, clockTime, duration, now } from "./time.ts";
 
+const EVERY_MS = 1_000;
 /** Short, since the page must show the next leader soon if the current one hangs. */
 const TIMEOUT_MS = 1_500;
+/** Seconds of waiting after which a lock or semaphore needs attention. */
+const LONG_WAIT_S = 10;
 
 /** End of the leader's lease by the browser's clock, unless the leader renews the lease; null: unknown. */
 let leaseEndsAt: number | null = null;
+let listed: { locks: readonly ClaimStatus[]; semaphores: readonly ClaimStatus[] } | null = null;
+let leftOut = 0;
 
-/**
- * Shows locks and semaphores with holders and waiters, and the lease of this length. Keeps the previous lists while no
- * leader responds.
- */
-export async function showClaims(lease: string): Promise<void> {
+/** Shows locks and semaphores with holders and waiters. Keeps the previous lists while no leader responds. */
+export const claimsPoller = new Poller(async () => {
   try {
-    const {
-      locks = [],
-      semaphores = [],
-      leaseLeft = "0s",
-      leftOut = 0,
-    } = await call("Claims", {}, TIMEOUT_MS);
+    const all = await call("Claims", {}, TIMEOUT_MS);
+    const { locks = [], semaphores = [], leaseLeft = "0s" } = all;
     leaseEndsAt = now() + Number.parseFloat(leaseLeft) * 1e3;
-    byId("locks").replaceChildren(...locks.map((lock) => claimItem(lock, lockNote(lock))));
-    byId("semaphores").replaceChildren(
-      ...semaphores.map((each) => claimItem(each, `${each.held ?? 0} of ${each.limit ?? 0} taken`)),
-    );
-    showText("locks-note", locks.length === 0 ? "No lock is held." : "");
-    showText("semaphores-note", semaphores.length === 0 ? "No permit is held." : "");
-    showText("claims-note", leftOut === 0 ? "" : `At least ${leftOut} more are not shown.`);
+    leftOut = all.leftOut ?? 0;
+    const name = leftOut > 0 && currentView() === "locks" ? parameter("name") : "";
+    const named = name === "" ? null : await call("Claims", { name }, TIMEOUT_MS);
+    listed = {
+      locks: merged(named?.locks, locks),
+      semaphores: merged(named?.semaphores, semaphores),
+    };
+    showConcerns("locks", [...locks, ...semaphores].flatMap(concernsOf));
+    const more = `At least ${leftOut} more are not listed: type the whole name to find one.`;
+    showText("claims-note", leftOut === 0 ? "" : more);
+    showClaims();
   } catch (error) {
-    if (!(error instanceof CallError)) throw error;
-    const isOlder = error.code === NOT_SUPPORTED;
+    const isOlder = hasCode(error, NOT_SUPPORTED);
     if (isOlder) leaseEndsAt = null;
-    const reason = isOlder
-      ? "The leader's release does not list them."
-      : "No leader responds: this is what was last known.";
-    showText("claims-note", reason);
+    const outdated = `The lists may be outdated: ${reasonOf(error)}`;
+    showText("claims-note", isOlder ? "The leader's release does not list them." : outdated);
   }
-  showLease(Number.parseFloat(lease) * 1e3);
+  return EVERY_MS;
+});
+
+export function openClaims(): void {
+  const filter = byId<HTMLInputElement>("claim-filter");
+  filter.value = parameter("name");
+  filter.oninput = () => {
+    history.replaceState(null, "", hrefOf("locks", { name: filter.value }));
+    showClaims();
+  };
+  showClaims();
 }
 
 /** Shows the remaining time of the lease. If the leader does not respond, another node takes over at the end. */
-function showLease(lengthMs: number): void {
+export function showLease(lease: string): void {
+  const lengthMs = Number.parseFloat(lease) * 1e3;
   const leftMs = leaseEndsAt === null ? null : Math.max(0, leaseEndsAt - now());
   const left = leftMs === null ? "" : `${(leftMs / 1e3).toFixed(1)} s left of `;
   showText("lease", `${left}${lengthMs / 1e3} s`);
@@ -51,30 +64,73 @@ function showLease(lengthMs: number): void {
   bar.value = leftMs ?? 0;
 }
 
-function lockNote({ token = "", leaseLeft }: ClaimStatus): string {
-  if (token === "") return "free";
-  return leaseLeft === undefined ? "held" : `${duration(Number.parseFloat(leaseLeft))} left`;
+function merged(first: readonly ClaimStatus[] = [], rest: readonly ClaimStatus[] = []) {
+  return [...first, ...rest.filter(({ name }) => !first.some((each) => each.name === name))];
 }
 
-function claimItem(claim: ClaimStatus, note: string): HTMLLIElement {
-  const { name, token = "", holders = [], held = 0, waiters = [], waiting = 0 } = claim;
-  return element(
+function concernsOf({ name, waiters = [], waiting = 0 }: ClaimStatus): Concern[] {
+  const longest = Number.parseFloat(waiters[0]?.waited ?? "0s");
+  if (longest < LONG_WAIT_S) return [];
+  const state = element("span", { class: "state warn" }, `${waiting} waiting`);
+  return [{ name, selection: { name }, state, text: `The first has waited ${duration(longest)}.` }];
+}
+
+function showClaims(): void {
+  if (listed === null) return;
+  const filter = byId<HTMLInputElement>("claim-filter").value;
+  const matches = ({ name }: ClaimStatus) => name.includes(filter);
+  const locks = listed.locks.filter(matches);
+  const semaphores = listed.semaphores.filter(matches);
+  show("locks", ...locks.map(lockItem));
+  show("semaphores", ...semaphores.map(semaphoreItem));
+  const named = filter === "" ? "" : " with this name";
+  showText("locks-note", locks.length === 0 ? `No lock${named} is held.` : "");
+  showText("semaphores-note", semaphores.length === 0 ? `No permit${named} is held.` : "");
+}
+
+function lockItem(lock: ClaimStatus): HTMLLIElement {
+  const { token = "", leaseLeft } = lock;
+  const left = leaseLeft === undefined ? "" : ` · ${duration(Number.parseFloat(leaseLeft))} left`;
+  return claimItem(lock, token === "" ? "free" : `token ${token}${left}`);
+}
+
+function semaphoreItem(semaphore: ClaimStatus): HTMLLIElement {
+  const { held = 0, limit = 0 } = semaphore;
+  return claimItem(semaphore, `${held} of ${limit} taken`);
+}
+
+function claimItem(
+  { name, holders = [], held = 0, waiters = [], waiting = 0 }: ClaimStatus,
+  note: string,
+): HTMLLIElement {
+  const holderRows = holders.map((holder) => {
+    const since = holder.since === undefined ? null : Date.parse(holder.since);
+    const line = element(
+      "div",
+      { class: "holder" },
+      element("span", {}, element("small", {}, "Held by "), nameOf(holder)),
+      element("small", {}, since === null ? "" : `for ${age(since)}, since ${clockTime(since)}`),
+      holder.revoked ? element("span", { class: "state warn" }, "revoked") : null,
+    );
+    return keyed(`${holder.node} ${holder.owner}`, line);
+  });
+  const queue = waiters.map(
+    (each) => `${nameOf(each)} for ${duration(Number.parseFloat(each.waited ?? "0s"))}`,
+  );
+  if (waiting > queue.length) queue.push(`${waiting - queue.length} more`);
+  const waitingLabel = element("span", { class: "state warn" }, `${waiting} waiting:`);
+  const item = element(
     "li",
     {},
-    element("h3", {}, name),
-    element("small", {}, note),
-    claimants("Held by", holders, held),
-    claimants(`${waiting} waiting:`, waiters, waiting),
-    token === "" ? null : element("p", { class: "token" }, `Fencing token ${token}`),
+    element("div", { class: "title" }, element("h3", {}, name), element("small", {}, note)),
+    ...holderRows,
+    held > holders.length ? element("p", {}, `and ${held - holders.length} more holders`) : null,
+    waiting === 0 ? null : element("p", {}, waitingLabel, ` ${queue.join(", ")}`),
   );
+  return keyed(name, item);
 }
 
-function claimants(label: string, shown: readonly Claimant[], count: number): HTMLElement | null {
-  if (count === 0) return null;
-  const more = count > shown.length ? ` and ${count - shown.length} more` : "";
-  const names = shown.map(({ node, owner = "", waited }) => {
-    const name = owner === "" || owner === node ? node : `${owner} on ${node}`;
-    return waited === undefined ? name : `${name} for ${duration(Number.parseFloat(waited))}`;
-  });
-  return element("p", {}, element("span", {}, label), ` ${names.join(", ")}${more}`);
+function nameOf({ node, owner, label }: Claimant): string {
+  const name = label || owner || node;
+  return name === node ? node : `${name} on ${node}`;
 }

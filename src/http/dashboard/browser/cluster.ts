@@ -1,8 +1,8 @@
 import type { Member, Status } from "./api.ts";
-import { byId, element, row, showText } from "./dom.ts";
+import { byId, element, row, show, showText } from "./dom.ts";
 import { age, clockTime, now } from "./time.ts";
 
-const MAX_EVENTS = 20;
+const MAX_EVENTS = 50;
 
 let last: Status | null = null;
 
@@ -11,10 +11,7 @@ export function showStatus(status: Status): void {
   const { leader = "", token = "0", members = [], settings } = status;
   showText("node", status.node);
   showText("cluster", settings?.lockName ? `cluster ${settings.lockName},` : "");
-  const hasStore = settings?.lease !== undefined;
-  byId("leadership").hidden = settings !== undefined && !hasStore;
-  byId("claims").hidden = !hasStore;
-  byId("keys-card").hidden = settings !== undefined && !(hasStore && settings.logTable);
+  byId("leadership").hidden = settings !== undefined && settings.lease === undefined;
   showText("leader", leader || "no leader is known");
   const since = Number(token) / 1e3; // a token is the time of the take-over, in microseconds
   showText("term", leader === "" ? "" : `for ${age(since)}, since ${clockTime(since)}`);
@@ -22,7 +19,7 @@ export function showStatus(status: Status): void {
   const releases = new Set(members.map(({ release = "" }) => release));
   const mixed = releases.size > 1 ? ` · ${releases.size} releases` : "";
   showText("count", `${members.length} known to this node${mixed}`);
-  byId("members").replaceChildren(...members.map((member) => memberRow(member, leader)));
+  show("members", ...members.map((member) => memberRow(member, leader)));
   if (last === null) for (const { at, text } of past(status)) addEvent(text, at);
   else for (const event of changes(last, status)) addEvent(event);
   last = status;
@@ -35,17 +32,22 @@ export function addEvent(text: string, at = now()): void {
   while (events.children.length > MAX_EVENTS) events.lastElementChild?.remove();
 }
 
+export function isHealthy({ state }: Member): boolean {
+  return state === "participant" || state === "viewer";
+}
+
 function memberRow(member: Member, leader: string) {
-  const { address, name, state, incarnation, release } = member;
-  const health = state === "participant" || state === "viewer" ? "good" : "bad";
+  const { address, name, state, incarnation, release, passive } = member;
+  const health = isHealthy(member) ? "good" : "bad";
   return row(
     element(
       "span",
       {},
       `${name || address} `,
       address === leader ? element("span", { class: "badge" }, "leader") : null,
+      name && name !== address ? element("small", { class: "address" }, address) : null,
     ),
-    element("span", { class: `state ${health}` }, state),
+    element("span", { class: `state ${health}` }, passive && health === "good" ? "passive" : state),
     release || "unknown",
     age(Number(incarnation)),
   );

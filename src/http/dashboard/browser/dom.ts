@@ -1,4 +1,4 @@
-type Child = Node | string | null;
+export type Child = Node | string | null;
 
 /**
  * Creates an element with these attributes. Text is never parsed as HTML, since keys and values may contain anything.
@@ -14,6 +14,39 @@ export function element<K extends keyof HTMLElementTagNameMap>(
   return made;
 }
 
+export function button(
+  text: string,
+  onClick: () => void,
+  attributes: Readonly<Record<string, string>> = {},
+): HTMLButtonElement {
+  const made = element("button", { type: "button", ...attributes }, text);
+  made.onclick = onClick;
+  return made;
+}
+
+export function row(...cells: readonly Child[]): HTMLTableRowElement {
+  return element("tr", {}, ...cells.map((cell) => element("td", {}, cell)));
+}
+
+/** Marks an element of a list, so `patch` finds the element again after the list has changed. */
+export function keyed<T extends HTMLElement>(key: string, item: T): T {
+  item.dataset.key = key;
+  return item;
+}
+
+/** A `dl` of the pairs that have a value. */
+export function facts(pairs: Readonly<Record<string, Child>>): HTMLDListElement {
+  const items = Object.entries(pairs)
+    .filter(([, value]) => value !== null && value !== "")
+    .map(([name, value]) => element("div", {}, element("dt", {}, name), element("dd", {}, value)));
+  return element("dl", { class: "facts" }, ...items);
+}
+
+/** A number with its noun, such as "2 shards". */
+export function counted(count: number, noun: string): string {
+  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+}
+
 /** The page's element with this id. */
 export function byId<T extends HTMLElement = HTMLElement>(id: string): T {
   const found = document.getElementById(id);
@@ -27,6 +60,40 @@ export function showText(id: string, text: string): void {
   if (shown.textContent !== text) shown.textContent = text;
 }
 
-export function row(...cells: readonly Child[]): HTMLTableRowElement {
-  return element("tr", {}, ...cells.map((cell) => element("td", {}, cell)));
+/** Gives the element these children. Changes only the differences, so focus, selection and scrolling stay. */
+export function show(id: string, ...children: readonly Child[]): void {
+  patch(byId(id), element("div", {}, ...children));
+}
+
+function patch(shown: Element, wanted: Element): void {
+  const children = [...wanted.childNodes];
+  const keys = new Set(children.map(keyOf));
+  for (const old of [...shown.children]) if (keyOf(old) && !keys.has(keyOf(old))) old.remove();
+  const byKey = new Map([...shown.children].map((old) => [keyOf(old), old]));
+  for (const [index, child] of children.entries()) {
+    const present = shown.childNodes[index] ?? null;
+    const old = keyOf(child) ? byKey.get(keyOf(child)) : present;
+    const fits = old?.nodeName === child.nodeName && keyOf(old) === keyOf(child);
+    if (fits) update(old, child);
+    const placed = fits ? old : child;
+    if (placed !== present) shown.insertBefore(placed, present);
+  }
+  while (shown.childNodes.length > children.length) shown.lastChild?.remove();
+}
+
+function update(old: Node, wanted: Node): void {
+  if (!(old instanceof Element && wanted instanceof Element)) {
+    if (old.nodeValue !== wanted.nodeValue) old.nodeValue = wanted.nodeValue;
+    return;
+  }
+  for (const name of old.getAttributeNames())
+    if (!wanted.hasAttribute(name)) old.removeAttribute(name);
+  for (const { name, value } of wanted.attributes)
+    if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+  if (old instanceof HTMLElement && wanted instanceof HTMLElement) old.onclick = wanted.onclick;
+  patch(old, wanted);
+}
+
+function keyOf(node: Node): string {
+  return node instanceof HTMLElement ? (node.dataset.key ?? "") : "";
 }

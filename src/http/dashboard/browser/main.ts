@@ -1,63 +1,105 @@
-import { call, CallError, type SpillStatsJson } from "./api.ts";
-import { showClaims } from "./claims.ts";
+import { showAccess } from "./actions.ts";
+import { askForToken, call, readAccess, reasonOf, type Status } from "./api.ts";
+import { claimsPoller, openClaims, showLease } from "./claims.ts";
 import { addEvent, showStatus } from "./cluster.ts";
-import { byId, row, showText } from "./dom.ts";
-import { searchKeys, showKey } from "./keys.ts";
+import { byId, row, show, showText } from "./dom.ts";
+import { keyPoller, openKey } from "./key-details.ts";
+import { openKeyTree } from "./key-tree.ts";
+import { Poller } from "./poller.ts";
 import { showRates } from "./rates.ts";
+import { currentView, parameter, VIEWS, type ViewName } from "./route.ts";
+import { openSchedules, runsPoller, schedulesPoller } from "./schedules.ts";
 import { sleep } from "./time.ts";
 
-const EVERY_MS = 1_000;
+const TICK_MS = 250;
+const STATUS_EVERY_MS = 1_000;
 const MIB = 1024 * 1024;
 
-/** Refreshes the page regularly while the page is visible. */
-async function follow(): Promise<never> {
-  let answered = true;
-  for (;;) {
-    if (!document.hidden) {
-      const problem = await refresh();
-      const isAnswering = problem === null;
-      if (isAnswering !== answered) {
-        addEvent(isAnswering ? "this node responds again" : "this node does not respond");
-      }
-      answered = isAnswering;
-      showText("live", problem ?? "live");
-      byId("live").className = isAnswering ? "state good" : "state bad";
-    }
-    await sleep(EVERY_MS);
-  }
-}
+/** How each view shows the URL's selection. */
+const OPENERS: Readonly<Record<ViewName, readonly (() => void)[]>> = {
+  cluster: [],
+  schedules: [openSchedules],
+  keys: [openKeyTree, openKey],
+  locks: [openClaims],
+};
 
-/** Refreshes the page. Returns the problem; null if there is none. */
-async function refresh(): Promise<string | null> {
+let settings: Status["settings"];
+let isResponding = true;
+
+/** Reads what the node has in memory. */
+const statusPoller = new Poller(async () => {
+  let problem: string | null = null;
   try {
     const status = await call("Status");
+    showAccess(await readAccess());
     showStatus(status);
-    const lease = status.settings?.lease;
-    if (lease !== undefined) await showClaims(lease);
+    ({ settings } = status);
+    byId("locks-tab").hidden = settings?.lease === undefined;
+    byId("keys-tab").hidden = byId("schedules-tab").hidden = !hasLog();
     await showRates();
-    showSpillStores(await call("SpillStats"));
-    return null;
+    await showSpillStores();
   } catch (error) {
-    return error instanceof CallError ? error.message : "no answer";
+    problem = reasonOf(error);
   }
+  if (isResponding !== (problem === null))
+    addEvent(isResponding ? "this node does not respond" : "this node responds again");
+  isResponding = problem === null;
+  showText("live", problem ?? "live");
+  byId("live").className = isResponding ? "state good" : "state bad";
+  return STATUS_EVERY_MS;
+});
+
+function hasLog(): boolean {
+  return settings?.lease !== undefined && Boolean(settings.logTable);
 }
 
 /** Shows the node's spill stores, or hides the section if there are none. */
-function showSpillStores({ stores = [] }: SpillStatsJson): void {
+async function showSpillStores(): Promise<void> {
+  const { stores = [] } = await call("SpillStats");
   byId("spill").hidden = stores.length === 0;
   const rows = stores.map(({ name, records = "0", bytes = "0", lost = "0" }) =>
     row(name, records, `${(Number(bytes) / MIB).toFixed(1)} MiB`, lost),
   );
-  byId("spill-stores").replaceChildren(...rows);
+  show("spill-stores", ...rows);
 }
 
-byId("search").onsubmit = (event) => {
-  event.preventDefault();
-  const prefix = byId<HTMLInputElement>("prefix").value;
-  if (prefix !== "") showKey(prefix);
-  void searchKeys();
-};
-byId("prefix").oninput = () => void searchKeys();
+/** Reads the database only for the open view. */
+function tick(): void {
+  statusPoller.tick();
+  if (settings?.lease === undefined) return;
+  const view = currentView();
+  if (view === "cluster" || view === "locks") claimsPoller.tick();
+  showLease(settings.lease);
+  if (!hasLog()) return;
+  if (view === "cluster" || view === "schedules") schedulesPoller.tick();
+  if (view === "schedules") runsPoller.tick();
+  if (view === "keys") keyPoller.tick();
+}
 
-void searchKeys();
-void follow();
+function openView(): void {
+  const current = currentView();
+  for (const view of VIEWS) {
+    byId(`${view}-view`).hidden = view !== current;
+    byId(`${view}-tab`).ariaCurrent = view === current ? "page" : null;
+  }
+  byId<HTMLDialogElement>("confirm").close();
+  const selection = parameter("key") || parameter("name");
+  document.title = `${selection || current} · Hedgerow`;
+  for (const open of OPENERS[current]) open();
+}
+
+addEventListener("hashchange", () => {
+  openView();
+  // The details follow a list of many links, or replace the list.
+  byId(`${currentView()}-view`).querySelector<HTMLElement>(".details h2")?.focus();
+});
+byId("change-token").onclick = async () => {
+  await askForToken("change");
+  statusPoller.refresh();
+};
+
+openView();
+for (;;) {
+  if (!document.hidden) tick();
+  await sleep(TICK_MS);
+}

@@ -18,18 +18,33 @@ export function age(since: number): string {
   return duration((now() - since) / 1000);
 }
 
-/** A duration in words, such as "5 min". */
+/** A duration in words, such as "5 min" and "1 h 54 min". */
 export function duration(exact: number): string {
   const seconds = Math.max(0, Math.round(exact));
   if (seconds < 60) return `${seconds} s`;
   if (seconds < 3600) return `${Math.floor(seconds / 60)} min`;
-  if (seconds < 86_400) return `${Math.floor(seconds / 3600)} h`;
-  return `${Math.floor(seconds / 86_400)} d`;
+  const hours = Math.floor(seconds / 3600);
+  const minutes = Math.floor(seconds / 60) % 60;
+  if (hours < 24) return minutes === 0 || hours >= 6 ? `${hours} h` : `${hours} h ${minutes} min`;
+  const days = Math.floor(hours / 24);
+  return hours % 24 === 0 || days >= 10 ? `${days} d` : `${days} d ${hours % 24} h`;
 }
 
-/** The time of day, with the date unless that is today. */
+/** Distance from now, such as "in 5 min" and "2 h ago". */
+export function relativeTime(ms: number): string {
+  return ms > now() ? `in ${duration((ms - now()) / 1000)}` : `${age(ms)} ago`;
+}
+
+const TIME = new Intl.DateTimeFormat(undefined, { timeStyle: "medium", hourCycle: "h23" });
+const DATE = new Intl.DateTimeFormat(undefined, { dateStyle: "medium" });
+
+/** The time of day in the browser's zone, with the date unless that is today. */
 export function clockTime(ms: number): string {
-  const time = new Date(ms);
-  const isToday = time.toDateString() === new Date(now()).toDateString();
-  return isToday ? time.toLocaleTimeString() : time.toLocaleString();
+  const isToday = DATE.format(ms) === DATE.format(now());
+  return isToday ? TIME.format(ms) : `${DATE.format(ms)}, ${TIME.format(ms)}`;
+}
+
+/** Both forms, such as "02:30:00 (5 h ago)". */
+export function fullTime(ms: number): string {
+  return `${clockTime(ms)} (${relativeTime(ms)})`;
 }

@@ -1,0 +1,276 @@
+import { actionButton, confirmAction, mayAct, type PageAction } from "./actions.ts";
+import {
+  CallError,
+  CONFLICT,
+  call,
+  type EntryJson,
+  hasCode,
+  NOT_SUPPORTED,
+  reasonOf,
+} from "./api.ts";
+import { button, byId, counted, element, facts, keyed, show, showText } from "./dom.ts";
+import { deleteAction, revertAction, type SeenKey, saveAction } from "./key-actions.ts";
+import { reloadKeyTree } from "./key-tree.ts";
+import { Poller } from "./poller.ts";
+import { link, parameter } from "./route.ts";
+import { fullTime } from "./time.ts";
+import { differenceBlock, formatValue, valueBlock } from "./values.ts";
+
+const EVERY_MS = 3_000;
+/** Versions that each click adds. */
+const PAGE = 10;
+
+/** The newest versions of a key, and one more for the difference of the last. */
+interface Versions {
+  readonly key: string;
+  readonly entries: readonly EntryJson[];
+  readonly isComplete: boolean;
+}
+
+interface Draft {
+  text: string;
+  /** The version that the text replaces. */
+  base: SeenKey;
+  /** After a conflict: the other writer's change. */
+  conflict: HTMLElement | null;
+}
+
+let selected = "";
+let pages = 1;
+let versions: Versions | null = null;
+let owner = "";
+/** Unsaved texts by key. They outlast conflicts and visits to other keys. */
+const drafts = new Map<string, Draft>();
+
+/** Follows the selected key. Reads the history only when the newest version has changed. */
+export const keyPoller = new Poller(async () => {
+  const key = selected;
+  if (key === "") return EVERY_MS;
+  try {
+    if (versions === null || (await hasChanged(versions))) await readVersions(key);
+    owner = await readOwner(key);
+    if (key === selected) showText("key-error", "");
+  } catch (error) {
+    if (key === selected) showText("key-error", reasonOf(error));
+  }
+  draw();
+  return EVERY_MS;
+});
+
+export function openKey(): void {
+  const key = parameter("key");
+  if (key !== selected) [selected, pages, versions, owner] = [key, 1, null, ""];
+  byId("keys-view").classList.toggle("selected", key !== "");
+  byId<HTMLAnchorElement>("all-keys").href = link("keys", { prefix: parameter("prefix") }).href;
+  byId<HTMLTextAreaElement>("draft").value = drafts.get(key)?.text ?? "";
+  showText("key-error", "");
+  draw();
+  keyPoller.refresh();
+}
+
+async function hasChanged({ key, entries: [shown] }: Versions): Promise<boolean> {
+  const { entries: [newest] = [] } = await call("Get", { key, limit: 1 });
+  return newest?.timestamp !== shown?.timestamp;
+}
+
+async function readVersions(key: string): Promise<Versions> {
+  const limit = pages * PAGE + 1;
+  const entries: EntryJson[] = [];
+  let pageToken = "";
+  // A response has at most 1 MiB, so large values get fewer versions.
+  for (let calls = 0; calls <= pages && (calls === 0 || pageToken !== ""); calls++) {
+    const page = await call("Get", { key, limit, pageToken });
+    entries.push(...(page.entries ?? []));
+    pageToken = page.nextPageToken ?? "";
+  }
+  const read = { key, entries, isComplete: pageToken === "" && entries.length < limit };
+  if (key === selected) versions = read;
+  return read;
+}
+
+/** Empty without shards. */
+async function readOwner(key: string): Promise<string> {
+  try {
+    const { owner, shard = 0 } = await call("Owner", { key });
+    return `${owner || "none"}, shard ${shard}`;
+  } catch (error) {
+    return hasCode(error, NOT_SUPPORTED) ? "" : reasonOf(error);
+  }
+}
+
+function seenOf({ key, entries: [newest] }: Versions): SeenKey {
+  return { key, entry: newest === undefined || newest.deleted ? null : newest };
+}
+
+/** The versions that are drawn. Formatting is slow for large values, so it is repeated only after a change. */
+let drawn: { versions: Versions | null; mayAct: boolean } | null = null;
+
+function draw(): void {
+  const draft = drafts.get(selected);
+  const seen = versions && seenOf(versions);
+  show("key", ...breadcrumbs(selected));
+  show("key-facts", seen?.entry ? factsOf(seen.entry) : null);
+  show("key-actions", ...(seen === null || draft ? [] : buttonsOf(seen)));
+  show("conflict", draft?.conflict?.cloneNode(true) ?? null);
+  byId("editor").hidden = draft === undefined;
+  byId("value").hidden = draft !== undefined;
+  byId("history").hidden = !versions?.entries.length;
+  byId("more-versions").hidden = versions?.isComplete ?? true;
+  if (drawn?.versions === versions && drawn.mayAct === mayAct()) return;
+  drawn = { versions, mayAct: mayAct() };
+  const absent = versions?.entries.length ? "This key is deleted." : "There is no such key.";
+  const note = element("p", { class: "note" }, seen === null ? "Loading…" : absent);
+  show("value", seen?.entry ? valueBlock(seen.entry.value ?? "") : note);
+  show("versions", ...(versions === null ? [] : versionItems(versions)));
+}
+
+/** The key, with a link to each of its folders. */
+function breadcrumbs(key: string) {
+  const parts = key.split(/(?<=\/)/);
+  return parts.map((part, i) => {
+    const prefix = parts.slice(0, i + 1).join("");
+    return i === parts.length - 1 ? part : link("keys", { prefix }, part);
+  });
+}
+
+function factsOf({ timestamp = "", ttl, ephemeral, value = "" }: EntryJson): HTMLElement {
+  const written = Date.parse(timestamp);
+  const expiry = ttl && fullTime(written + Number.parseFloat(ttl) * 1e3);
+  return facts({
+    Written: fullTime(written),
+    Expires: expiry || (ephemeral ? "with its lock or node" : "never"),
+    Size: counted(new Blob([value]).size, "byte"),
+    Owner: owner,
+  });
+}
+
+function buttonsOf(seen: SeenKey) {
+  const remove = actionButton("Delete", `Delete ${seen.key}`, () => reloading(deleteAction(seen)));
+  const edit = mayAct() ? button(seen.entry ? "Edit" : "Create", () => startDraft(seen)) : null;
+  return [edit, seen.entry && remove];
+}
+
+function versionItems(shown: Versions): HTMLLIElement[] {
+  const { entries, isComplete } = shown;
+  const seen = seenOf(shown);
+  return (isComplete ? entries : entries.slice(0, -1)).map((entry, i) => {
+    const { value = "", timestamp = "", leader = "", id, deleted } = entry;
+    const previous = entries[i + 1];
+    const before = previous === undefined || previous.deleted ? null : (previous.value ?? "");
+    const time = new Date(timestamp).toLocaleString(undefined, {
+      dateStyle: "medium",
+      timeStyle: "medium",
+      hourCycle: "h23",
+    });
+    const revert = actionButton("Revert to this", `Revert to this version of ${time}`, () =>
+      reloading(revertAction(seen, entry)),
+    );
+    const item = element(
+      "li",
+      {},
+      element(
+        "div",
+        { class: "title" },
+        element(
+          "span",
+          {},
+          element("time", {}, time),
+          element("small", { title: `id ${id}` }, ` through ${leader}`),
+        ),
+        i === 0 ? element("span", { class: "badge" }, "newest") : deleted ? null : revert,
+      ),
+      deleted ? element("p", { class: "state bad" }, "deleted") : differenceBlock(before, value),
+    );
+    return keyed(`${timestamp} ${id}`, item);
+  });
+}
+
+/** Shows the key's new state after the action, also after a conflict. */
+function reloading(action: PageAction): PageAction {
+  const key = selected;
+  const existed = versions !== null && seenOf(versions).entry !== null;
+  const perform = async () => {
+    try {
+      const notice = await action.perform();
+      if (!existed || action.isDestructive) reloadKeyTree();
+      return notice;
+    } catch (error) {
+      if (!hasCode(error, CONFLICT)) throw error;
+      throw new CallError(
+        CONFLICT,
+        `${key} has changed meanwhile: cancel, and look at its new version.`,
+      );
+    } finally {
+      keyPoller.refresh();
+    }
+  };
+  return { ...action, perform };
+}
+
+function startDraft(base: SeenKey): void {
+  const text = base.entry?.value ?? "";
+  drafts.set(base.key, { text, base, conflict: null });
+  byId<HTMLTextAreaElement>("draft").value = text;
+  draw();
+  byId("draft").focus();
+}
+
+function endDraft(key: string): void {
+  drafts.delete(key);
+  draw();
+}
+
+function saveDraft(draft: Draft): void {
+  const { key, entry } = draft.base;
+  // A textarea turns all line ends into \n.
+  const text = entry?.value?.includes("\r\n") ? draft.text.replace(/\r?\n/g, "\r\n") : draft.text;
+  const action = reloading(saveAction(draft.base, text));
+  const perform = async () => {
+    try {
+      const notice = await action.perform();
+      endDraft(key);
+      return notice;
+    } catch (error) {
+      if (!hasCode(error, CONFLICT)) throw error;
+      draft.base = seenOf(await readVersions(key));
+      draft.conflict = conflictNote(entry, draft.base.entry);
+      draw();
+      return `Not saved: ${key} has changed meanwhile.`;
+    }
+  };
+  confirmAction({ ...action, perform });
+}
+
+function conflictNote(before: EntryJson | null, after: EntryJson | null): HTMLElement {
+  const change = after === null ? "deleted" : "changed";
+  const text = `Not saved: another writer has ${change} the key. Your text is kept. Save again to replace that change.`;
+  const difference = after && differenceBlock(before && (before.value ?? ""), after.value ?? "");
+  return element("div", {}, element("p", { class: "reason warn" }, text), difference);
+}
+
+const input = byId<HTMLTextAreaElement>("draft");
+const keepText = () => {
+  const draft = drafts.get(selected);
+  if (draft !== undefined) draft.text = input.value;
+};
+input.oninput = keepText;
+byId("format").onclick = () => {
+  input.value = formatValue(input.value);
+  keepText();
+};
+byId("discard").onclick = () => {
+  endDraft(selected);
+  byId("key").focus();
+};
+byId("editor").onsubmit = (event) => {
+  event.preventDefault();
+  const draft = drafts.get(selected);
+  if (draft !== undefined) saveDraft(draft);
+};
+byId("more-versions").onclick = () => {
+  pages++;
+  readVersions(selected).then(draw, (error) => showText("key-error", reasonOf(error)));
+};
+addEventListener("beforeunload", (event) => {
+  if (drafts.size > 0) event.preventDefault();
+});

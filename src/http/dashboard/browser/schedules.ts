@@ -1,0 +1,215 @@
+import { actionButton, type PageAction } from "./actions.ts";
+import { call, reasonOf, type RunJson, type ScheduleJson } from "./api.ts";
+import { type Concern, showConcerns } from "./attention.ts";
+import { byId, counted, element, facts, keyed, show, showText } from "./dom.ts";
+import { Poller } from "./poller.ts";
+import { currentView, link, parameter } from "./route.ts";
+import { clockTime, duration, fullTime, now, relativeTime } from "./time.ts";
+
+const LIST_EVERY_MS = 3_000;
+/** The node reads one row per schedule. This pause for each keeps a page below 5 rows per second. */
+const PAUSE_PER_SCHEDULE_MS = 200;
+const RUNS_EVERY_MS = 2_000;
+const PAGE = 50;
+const STRIP_RUNS = 10;
+/** Milliseconds after its time at which a run that has not begun is overdue. */
+const OVERDUE_MS = 60_000;
+
+const TONES: Readonly<Record<string, string>> = {
+  ok: "good",
+  running: "busy",
+  failed: "bad",
+  "timed out": "bad",
+  "given up": "bad",
+  overdue: "bad",
+  interrupted: "warn",
+};
+
+let schedules: readonly ScheduleJson[] | null = null;
+let listedAt = 0;
+let shownCount = PAGE;
+let history: { readonly name: string; readonly runs: readonly RunJson[] } | null = null;
+
+export const schedulesPoller = new Poller(async () => {
+  try {
+    schedules = (await call("Schedules")).schedules ?? [];
+    listedAt = now();
+    showText("schedules-error", "");
+    showSchedules();
+  } catch (error) {
+    showText("schedules-error", reasonOf(error));
+  }
+  return Math.max(LIST_EVERY_MS, (schedules?.length ?? 0) * PAUSE_PER_SCHEDULE_MS);
+});
+
+/** Follows the selected schedule, also between two reads of a long list. */
+export const runsPoller = new Poller(async () => {
+  const name = selectedName();
+  if (name === "") return RUNS_EVERY_MS;
+  try {
+    const { runs = [] } = await call("ScheduleRuns", { name });
+    history = { name, runs };
+    schedules &&= schedules.map((each) => (each.name === name ? withRuns(each, runs) : each));
+    showText("runs-error", "");
+    showSchedules();
+  } catch (error) {
+    showText("runs-error", reasonOf(error));
+  }
+  return RUNS_EVERY_MS;
+});
+
+export function openSchedules(): void {
+  byId("schedule-filter").oninput = () => {
+    shownCount = PAGE;
+    showSchedules();
+  };
+  byId("more-schedules").onclick = () => {
+    shownCount += PAGE;
+    showSchedules();
+  };
+  byId("reload-schedules").onclick = () => schedulesPoller.refresh();
+  showSchedules();
+  runsPoller.refresh();
+}
+
+function selectedName(): string {
+  return currentView() === "schedules" ? parameter("name") : "";
+}
+
+function withRuns(schedule: ScheduleJson, runs: readonly RunJson[]): ScheduleJson {
+  const lastSuccess = runs.find(({ outcome }) => outcome === "ok")?.ended ?? schedule.lastSuccess;
+  return { ...schedule, runs: runs.slice(0, STRIP_RUNS), ...(lastSuccess && { lastSuccess }) };
+}
+
+function showSchedules(): void {
+  const name = selectedName();
+  byId("schedules-view").classList.toggle("selected", name !== "");
+  showText("schedule-name", name);
+  if (schedules === null) return;
+  const failing = schedules.filter(isFailing);
+  showConcerns("schedules", failing.map(concernOf));
+  const filter = byId<HTMLInputElement>("schedule-filter").value.toLowerCase();
+  const found = [...failing, ...schedules.filter((each) => !isFailing(each))].filter((each) =>
+    each.name.toLowerCase().includes(filter),
+  );
+  show("schedules", ...found.slice(0, shownCount).map(scheduleItem));
+  byId("more-schedules").hidden = found.length <= shownCount;
+  const part = filter === "" ? "" : `${found.length} of `;
+  const total = `${part}${counted(schedules.length, "schedule")}, as of ${clockTime(listedAt)}`;
+  showText(
+    "schedules-note",
+    schedules.length === 0 ? "No program has declared a schedule." : total,
+  );
+  showSchedule(schedules.find((each) => each.name === name));
+}
+
+function outcomeOf({ outcome }: RunJson): string {
+  return outcome ? outcome.replace("_", " ") : "running";
+}
+
+function stateOf({ runs: [last] = [], next, legacyHolder }: ScheduleJson): string {
+  if (legacyHolder) return "not recorded";
+  const outcome = last === undefined ? "no run yet" : outcomeOf(last);
+  const isOverdue = next !== undefined && Date.parse(next) < listedAt - OVERDUE_MS;
+  return isOverdue && outcome !== "running" ? "overdue" : outcome;
+}
+
+function isFailing(schedule: ScheduleJson): boolean {
+  return TONES[stateOf(schedule)] === "bad";
+}
+
+function stateLabel(state: string): HTMLElement {
+  return element("span", { class: `state ${TONES[state] ?? ""}` }, state);
+}
+
+function timeOf({ began, time = "" }: RunJson): number {
+  return Date.parse(began ?? time);
+}
+
+function concernOf(schedule: ScheduleJson): Concern {
+  const { name, next = "", runs: [last] = [] } = schedule;
+  const state = stateOf(schedule);
+  const text =
+    state === "overdue" || last === undefined
+      ? `Due ${relativeTime(Date.parse(next))}, but no process has begun the run.`
+      : `${relativeTime(timeOf(last))}: ${last.error}`;
+  return { name, selection: { name }, state: stateLabel(state), text };
+}
+
+function scheduleItem(schedule: ScheduleJson): HTMLLIElement {
+  const { name, cron = "", next, runs = [] } = schedule;
+  const due = next === undefined ? "" : ` · next ${relativeTime(Date.parse(next))}`;
+  const item = link(
+    "schedules",
+    { name },
+    element("strong", {}, name),
+    strip(runs),
+    element("small", {}, element("code", {}, cron), due),
+    stateLabel(stateOf(schedule)),
+    isFailing(schedule) ? element("small", { class: "why" }, concernOf(schedule).text) : null,
+  );
+  if (name === selectedName()) item.ariaCurrent = "true";
+  return keyed(name, element("li", {}, item));
+}
+
+/** The last outcomes, oldest first. Their heights differ as well as their colours. */
+function strip(runs: readonly RunJson[]): HTMLElement {
+  const cells = runs.toReversed().map((run) => {
+    const title = `${clockTime(timeOf(run))}: ${outcomeOf(run)}`;
+    return element("i", { class: TONES[outcomeOf(run)] ?? "", title });
+  });
+  const good = runs.filter(({ outcome }) => outcome === "ok").length;
+  const label = `${good} of the last ${counted(runs.length, "run")} ok`;
+  return element("span", { class: "strip", role: "img", "aria-label": label }, ...cells);
+}
+
+function showSchedule(schedule: ScheduleJson | undefined): void {
+  if (schedule === undefined) {
+    show("schedule-facts", element("p", { class: "note" }, "There is no such schedule."));
+    show("schedule-actions");
+    show("runs");
+    return;
+  }
+  const { name, cron = "", timeZone = "", next, lastSuccess, legacyHolder } = schedule;
+  const legacy = `${legacyHolder} runs this schedule with an earlier release, which records no runs.`;
+  const summary = facts({
+    Timetable: cron === "" ? null : element("span", {}, element("code", {}, cron), ` ${timeZone}`),
+    "Next run": next === undefined ? null : fullTime(Date.parse(next)),
+    "Last success": lastSuccess === undefined ? "none" : fullTime(Date.parse(lastSuccess)),
+  });
+  show("schedule-facts", summary, legacyHolder ? element("p", { class: "note" }, legacy) : null);
+  const runNow = actionButton("Run now", `Run now: ${name}`, () => runAction(name));
+  show("schedule-actions", legacyHolder ? null : runNow);
+  const runs = history?.name === name ? history.runs : (schedule.runs ?? []);
+  const none = runs.length === 0 ? element("li", { class: "note" }, "No run is recorded.") : null;
+  show("runs", ...runs.map(runItem), none);
+}
+
+function runItem(run: RunJson): HTMLLIElement {
+  const { began, ended, attempt = 0, manual, node, error } = run;
+  const tookMs = began && (ended ? Date.parse(ended) : now()) - Date.parse(began);
+  const took =
+    typeof tookMs !== "number" ? "" : tookMs < 1e3 ? `${tookMs} ms` : duration(tookMs / 1e3);
+  const notes = [took, attempt > 1 && `attempt ${attempt}`, manual && "by hand", node];
+  return element(
+    "li",
+    {},
+    stateLabel(outcomeOf(run)),
+    element("time", {}, clockTime(timeOf(run))),
+    element("small", {}, notes.filter(Boolean).join(" · ")),
+    error ? element("p", { class: `reason ${TONES[outcomeOf(run)] ?? ""}` }, error) : null,
+  );
+}
+
+function runAction(name: string): PageAction {
+  return {
+    question: `Run ${name} now?`,
+    details: [element("p", {}, "One process runs the job once. The next regular time stays.")],
+    verb: "Run now",
+    async perform() {
+      const { run } = await call("RunSchedule", { name });
+      runsPoller.refresh();
+      return `${name} has begun on ${run?.node}.`;
+    },
+  };
+}

@@ -18,18 +18,23 @@ test("with 1,000 hanging fetches in the leader and in a follower, calls go on an
   }
 
   const total = async (name: string) => Promise.all(pods.map((pod) => pod.call("metric", name)));
-  const probesBefore = await total("hedgerow_cluster_transport_tx_packets_total");
   let round = 0;
-  await until("each pod has sent and answered several probes", async () => {
+  const callAll = async () => {
     for (const pod of pods) {
       const text = `${round++}`;
       await pod.call("put", "key", text);
       expect(await pod.call("send", text)).toBe(text);
       await pod.call("sendToOwner", `key-${text}`, text);
     }
+  };
+  await callAll();
+  // No calls meanwhile, since a node does not probe a member that has just replied.
+  const probesBefore = await total("hedgerow_cluster_transport_tx_packets_total");
+  await until("each pod has sent and answered several probes", async () => {
     const probes = await total("hedgerow_cluster_transport_tx_packets_total");
     return probes.every((count, i) => count >= (probesBefore[i] as number) + 6);
   });
+  await callAll();
   expect(await total("hedgerow_cluster_node_gossip_suspicions_total")).toEqual([0, 0, 0]);
   expect(await leaderOf(pods)).toBe(leader);
   expect(await leader.call("history", "key")).toHaveLength(round);

@@ -56,6 +56,11 @@ export class Pod {
     return call.promise as Promise<Awaited<ReturnType<PodActions[Action]>>>;
   }
 
+  /** Resolves when the calls in progress have ended. */
+  async finishCalls(): Promise<void> {
+    await Promise.allSettled(this.#calls.values().map(({ promise }) => promise));
+  }
+
   async kill(): Promise<void> {
     this.#child.kill("SIGKILL");
     await this.#child.exited;

@@ -25,6 +25,7 @@ class Deployment {
 
   async remove(pod: Pod): Promise<void> {
     this.running.splice(this.running.indexOf(pod), 1);
+    await pod.finishCalls(); // as behind a load balancer: a stopping node refuses its own program's calls
     await pod.call("stop");
     await pod.kill();
   }

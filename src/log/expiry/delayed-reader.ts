@@ -58,17 +58,17 @@ export class DelayedReader<Item extends { readonly timestamp: number }> {
     return this.#unread !== null && this.#items.length < READ_AHEAD;
   }
 
+  /** The moment at which the first row is due, read or not. A cursor that handles each page at once may be behind too. */
   get #firstDueAt(): number {
-    const first = this.#items[0];
-    return first === undefined
-      ? Infinity
-      : this.timeline.agedAt(first.timestamp, this.options.ageMs);
+    const first = this.#items[0]?.timestamp ?? (this.#unread && this.#unread.after + 1);
+    return first === null ? Infinity : this.timeline.agedAt(first, this.options.ageMs);
   }
 
   async #step(): Promise<number> {
     const { clock } = this.term;
     const hasMoreRows = this.#mayRead && (await this.#readPage());
-    const hasMoreItems = this.#firstDueAt <= clock.now() && (await this.#handleBatch());
+    const isDue = this.#items.length > 0 && this.#firstDueAt <= clock.now();
+    const hasMoreItems = isDue && (await this.#handleBatch());
     if (hasMoreRows || hasMoreItems) return clock.now();
     return Math.max(clock.now() + COLLECT_MS, this.#mayRead ? 0 : this.#firstDueAt);
   }

@@ -48,7 +48,7 @@ export class MemoryDatabase {
 
   /** All rows of the log table, oldest first. */
   logRows(): StoredEntry[] {
-    return this.#tables.rowsAfter(0);
+    return [...this.#tables.rowsAfter(0)];
   }
 
   /** Saves all rows. The returned function restores them, and returns the versions that this deletes. */

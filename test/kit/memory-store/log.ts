@@ -186,10 +186,14 @@ function changePage(
   after: number,
   size: PageSize,
 ): ChangePage {
-  const later = tables.rowsAfter(after);
-  const scanEnd = later[MAX_SCANNED_ROWS]?.timestamp ?? tables.end;
+  const later: StoredEntry[] = [];
+  let scanEnd = tables.end;
+  for (const row of tables.rowsAfter(after)) {
+    if (row.timestamp > scanEnd) break;
+    if (later.push(row) === MAX_SCANNED_ROWS + 1) scanEnd = row.timestamp;
+  }
   const matching = later
-    .filter(({ key, timestamp }) => timestamp <= scanEnd && matchesPrefix(key, prefix))
+    .filter(({ key }) => matchesPrefix(key, prefix))
     .sort((a, b) => compare(a, b) || compareTexts(a.key, b.key));
   const { taken, more } = fillPage(matching, entryBytes, size);
   const position = more ? (taken.at(-1) as StoredEntry).timestamp : scanEnd;

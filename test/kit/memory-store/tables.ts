@@ -42,9 +42,13 @@ export class MemoryTables {
   }
 
   /** The rows with greater timestamps, oldest first. */
-  rowsAfter(timestamp: number): StoredEntry[] {
-    const first = this.#inserted.findLastIndex((row) => row.timestamp <= timestamp) + 1;
-    return this.#inserted.slice(first).filter((row) => this.find(row.key, row.id) === row);
+  *rowsAfter(timestamp: number): Generator<StoredEntry> {
+    const inserted = this.#inserted;
+    const first = inserted.findLastIndex((row) => row.timestamp <= timestamp) + 1;
+    for (let i = first; i < inserted.length; i++) {
+      const row = inserted[i] as StoredEntry;
+      if (this.find(row.key, row.id) === row) yield row;
+    }
   }
 
   nextTimestamp(): number {

@@ -217,7 +217,7 @@ test(`${MANY} keys are purged within 10 s of their time, and leave no row after 
   story.pass(TTL_MS + 10_000);
   expect(story.marked("purged")).toBe(MANY);
   story.pass(HOUR_MS + MINUTE_MS);
-  expect(story.rows).toEqual([]);
+  expect(story.rows.length).toBe(0);
   expect(statsOf(leader)).toMatchObject({ expiredKeys: { ttl: MANY }, erasedKeys: MANY });
   expect(story.warnings).toEqual([]);
 });

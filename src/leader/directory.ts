@@ -40,12 +40,25 @@ export class LeaderDirectory {
     const isReleasedNow = hint.token === token && hint.released && !released;
     if (hint.token <= token && !isReleasedNow) return;
     this.#known = hint;
-    for (const listener of [...this.#listeners]) listener();
+    this.#notify();
+  }
+
+  /**
+   * Called when this node has gained the lease. Calls the listeners even if the hint is known: another node may have
+   * read the row and passed the hint on before this node's take-over was confirmed.
+   */
+  learnOwnTerm(hint: LeaderHint): void {
+    if (hint.token === this.#known?.token) this.#notify();
+    else this.learn(hint);
   }
 
   /** Calls `listener` on each change, until the caller calls the returned function. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
+  }
+
+  #notify(): void {
+    for (const listener of [...this.#listeners]) listener();
   }
 }

@@ -147,7 +147,9 @@ export class Election {
     const { logger, self, directory, onLeaderChange } = this.options;
     if (leads) logger.info("leading", { token });
     else logger.info("no longer leading", { token, why });
-    directory.learn({ address: self, token, released: !leads });
+    const hint = { address: self, token, released: !leads };
+    if (leads) directory.learnOwnTerm(hint);
+    else directory.learn(hint);
     if (leads) void this.#announce(token, false);
     onLeaderChange(leads);
   }

@@ -99,7 +99,7 @@ async function findTables(
   const call = { signal: options.signal };
   const tables = await prepareTables(own, address, options, call);
   const order = new TableOrder(reads, tables);
-  if (options.logTable !== "") await order.readState(call);
+  if (options.logTable !== "") await order.readAbilities(call);
   return { tables, order };
 }
 

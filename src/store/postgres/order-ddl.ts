@@ -112,6 +112,7 @@ ${lockBriefly(keys, "SHARE ROW EXCLUSIVE")}`,
 END IF`,
     `CREATE TRIGGER stamp BEFORE INSERT ON ${keys} FOR EACH ROW
   WHEN (NEW.expected IS DISTINCT FROM '${STAMPED}' AND NEW.newest_id <> '') EXECUTE FUNCTION ${stamp}()`,
+    "PERFORM set_config('lock_timeout', former_timeout, true)",
   ];
   const ofLog = (column: string) =>
     `(SELECT ${column}::text FROM pg_class WHERE oid = ${quoteText(log)}::regclass)`;
@@ -120,6 +121,7 @@ END IF`,
   owner text := ${ofLog("relowner::regrole")};
   clock text := home || ${suffixOf(tables, "_clock")};
   log text := home || ${suffixOf(tables, "")};
+  former_timeout text := current_setting('lock_timeout');
   granted record;
 BEGIN
 ${steps.map((step) => indent(`${step};`)).join("\n")}

@@ -9,6 +9,7 @@ import type { ConnectionPool } from "./pool.ts";
 import { logTime, MICROS, quoteText } from "./sql.ts";
 import type { Tables } from "./tables.ts";
 
+const WHAT = "look for the table's order";
 const ORDERED: LogAbilities = { hasTableOrder: true, versionsPerKey: "any" };
 const UNORDERED: LogAbilities = { hasTableOrder: false, versionsPerKey: "one" };
 
@@ -18,31 +19,35 @@ export const APPLY_AS_OWNER = "run hedgerow schema apply as the tables' owner";
 /** The progress of the migration that gives the log table its order. */
 export interface OrderState {
   readonly index: "missing" | "building" | "invalid" | "valid";
-  /** Whether the index and all other objects exist, and this user may call the functions. */
   readonly isComplete: boolean;
   /** Whether this user owns the log's tables, and may create objects in their schema. */
   readonly mayMigrate: boolean;
 }
 
-/** Reads only the catalog. */
+/** Whether the index and all other objects exist, and this user may call the functions. */
+function isComplete(tables: Tables): string {
+  const mayCall = callableOids(tables).map((oid) => `has_function_privilege(${oid}, 'EXECUTE')`);
+  return `(${[isIndexValid(tables), hasOrderObjects(tables), ...mayCall].join(" AND ")}) IS TRUE`;
+}
+
+/** Reads the catalog, and the server's running builds. */
 export async function readOrderState(
   pool: ConnectionPool,
   tables: Tables,
   options: CallOptions,
 ): Promise<OrderState> {
   const [log, keys] = [tables.log, tables.keys].map((name) => `to_regclass(${quoteText(name)})`);
-  const mayCall = callableOids(tables).map((oid) => `has_function_privilege(${oid}, 'EXECUTE')`);
   // Other users' builds show only their pids.
   const text = `SELECT CASE WHEN is_valid THEN 'valid'
         WHEN EXISTS (SELECT FROM pg_stat_progress_create_index JOIN pg_locks AS l USING (pid)
           JOIN pg_database AS d ON d.oid = l.database WHERE d.datname = current_database() AND l.relation = ${log})
           THEN 'building'
         WHEN NOT is_valid THEN 'invalid' ELSE 'missing' END AS index,
-      (is_valid AND ${hasOrderObjects(tables)} AND ${mayCall.join(" AND ")}) IS TRUE AS "isComplete",
+      ${isComplete(tables)} AS "isComplete",
       (SELECT bool_and(pg_has_role(relowner, 'USAGE') AND has_schema_privilege(relnamespace, 'CREATE'))
         FROM pg_class WHERE oid IN (${log}, ${keys})) IS TRUE AS "mayMigrate"
     FROM (SELECT ${isIndexValid(tables)} AS is_valid) AS found`;
-  const [state] = await pool.read<OrderState>("look for the table's order", options, text);
+  const [state] = await pool.read<OrderState>(WHAT, options, text);
   return state as OrderState;
 }
 
@@ -74,7 +79,7 @@ export class TableOrder {
 
   /** Reads the database unless the abilities are complete. */
   async readAbilities(options: CallOptions): Promise<LogAbilities> {
-    if (!this.#isComplete) await this.readState(options);
+    if (!this.#isComplete && (await this.#readIsComplete(options))) this.#isComplete = true;
     return this.abilities;
   }
 
@@ -100,9 +105,15 @@ export class TableOrder {
   /** Whether a statement has failed because the order is gone. The store then forgets the order. */
   async noticeLoss(error: unknown, options: CallOptions): Promise<boolean> {
     if (!isMissingObject(error)) return false;
-    if ((await this.readState(options)).isComplete) return false;
+    if (await this.#readIsComplete(options)) return false;
     this.#isComplete = false;
     this.onLost();
     return true;
+  }
+
+  /** Reads no statistics, which a server may deny. */
+  async #readIsComplete(options: CallOptions): Promise<boolean> {
+    const [row] = await this.pool.read(WHAT, options, `SELECT ${isComplete(this.tables)} AS ok`);
+    return row?.ok === true;
   }
 }

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import type { Finding } from "../../../../src/observe/finding.ts";
+import { silentLogger } from "../../../../src/observe/logger.ts";
 import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
 import { readFormatSetting } from "../../../../src/store/format-setting.ts";
 import { entry, type FullStore } from "../../../contract/world.ts";
@@ -21,8 +22,11 @@ const IS_LONG = process.env.HEDGEROW_LONG === "1";
 const ROWS = IS_LONG ? 1_000_000 : 5_000;
 const TIMEOUT_MS = IS_LONG ? 600_000 : 60_000;
 
-const BUILDS = "query LIKE '%CREATE INDEX CONCURRENTLY%' AND wait_event_type = 'Lock'";
-const LOCKS_TABLE = "query LIKE '%SET TRANSACTION%' AND wait_event = 'relation'";
+/** Conditions on the backends of the migration's steps. */
+const BUILDS = "query LIKE '%CREATE INDEX CONCURRENTLY%' AND wait_event = 'virtualxid'";
+const waitsFor = (mode: string) =>
+  `pid IN (SELECT pid FROM pg_locks WHERE NOT granted AND mode = '${mode}Lock')
+    AND backend_type = 'client backend'`;
 /** A build of an index waits for a transaction that has run this. */
 const OLD_SNAPSHOT = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT 1";
 
@@ -40,7 +44,12 @@ async function doctorSays(url: string): Promise<string | undefined> {
 /** Puts through a node that cannot migrate, and by the released statement. A failed put fails the loops. */
 async function startLoad(database: ReleasedDatabase) {
   const store = database.url(database.user);
-  const node = await start({ store, network: memoryNetwork(), address: "a:1" });
+  const node = await start({
+    store,
+    network: memoryNetwork(),
+    address: "a:1",
+    logger: silentLogger,
+  });
   const old = database.connect(database.user);
   let [puts, longestMs] = [0, 0];
   const loops = runLoops(9, async (loop, n) => {
@@ -100,7 +109,7 @@ describeWithPostgres("the migration of a released log table", () => {
         const release = await database.hold(blocker);
         const child = Bun.spawn([...PROGRAM, "schema", "apply", "--store", url]);
         atEnd(() => child.kill("SIGKILL"));
-        const pid = await database.backendThat(step);
+        const pid = await database.backendThat(step, TIMEOUT_MS);
         child.kill("SIGKILL");
         await child.exited;
         await database.sql(`SELECT pg_terminate_backend(${pid}, 10000)`);
@@ -108,11 +117,17 @@ describeWithPostgres("the migration of a released log table", () => {
         return doctorSays(url);
       };
       const beforeBuild = "LOCK logtable IN SHARE UPDATE EXCLUSIVE MODE";
-      expect(await killAt(BUILDS, beforeBuild)).toContain("is not migrated, so");
+      expect(await killAt(waitsFor("ShareUpdateExclusive"), beforeBuild)).toContain(
+        "is not migrated, so",
+      );
       expect(await killAt(BUILDS, OLD_SNAPSHOT)).toContain("was interrupted");
-      expect(await killAt(LOCKS_TABLE, "TABLE logtable LIMIT 0")).toContain("was interrupted");
+      expect(await killAt(waitsFor("AccessExclusive"), "TABLE logtable LIMIT 0")).toContain(
+        "was interrupted",
+      );
       const beforeTrigger = "LOCK logtable_keys IN ROW EXCLUSIVE MODE";
-      expect(await killAt(LOCKS_TABLE, beforeTrigger)).toContain("lacks the trigger");
+      expect(await killAt(waitsFor("ShareRowExclusive"), beforeTrigger)).toContain(
+        "lacks the trigger",
+      );
       const store = await openAt(url, { migrates: true });
       await untilOrdered(store, TIMEOUT_MS);
       await load.check(store);
@@ -143,6 +158,13 @@ describeWithPostgres("the migration of a released log table", () => {
     expect([...(await database.sql(owners))]).toEqual([{ name: database.owner }]);
   });
 
+  test("a node starts on migrated tables though the server hides its locks", async () => {
+    const database = await released();
+    await apply(database.url());
+    await database.sql("REVOKE ALL ON pg_locks, pg_stat_progress_create_index FROM PUBLIC");
+    await untilOrdered(await openAt(database.url(database.user), { migrates: true }));
+  });
+
   test("a user's short statement_timeout does not end the build", async () => {
     const database = await released();
     await database.sql(`ALTER ROLE ${database.owner} SET statement_timeout = 500`);
@@ -157,7 +179,10 @@ describeWithPostgres("the migration of a released log table", () => {
   test("the printed statement migrates a small table, and names the build for a large one", async () => {
     const [small, large] = [await released(), await released()];
     const { stdout: printed } = await cli(["schema", "print", "--store", small.url()]);
-    await small.sql(`BEGIN; ${printed} COMMIT`, small.owner);
+    const client = small.connect(small.owner);
+    await client.unsafe(`BEGIN; ${printed}`).simple();
+    expect(await client.unsafe("SHOW lock_timeout")).toMatchObject([{ lock_timeout: "0" }]);
+    await client.unsafe("COMMIT");
     expect(await doctorSays(small.url())).toBe("the log table has its order");
 
     await large.sql(`INSERT INTO logtable SELECT gen_random_uuid(), '1', n, 'k', repeat('v', 1800), ''

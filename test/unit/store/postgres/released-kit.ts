@@ -61,10 +61,10 @@ export class ReleasedDatabase {
   }
 
   /** Waits for a backend of this database that matches a condition on `pg_stat_activity`. Returns its pid. */
-  async backendThat(condition: string): Promise<number> {
+  async backendThat(condition: string, withinMs?: number): Promise<number> {
     const text = `SELECT pid FROM pg_stat_activity WHERE datname = '${this.name}' AND pid <> pg_backend_pid() AND ${condition}`;
     const client = this.connect();
-    return (await until(condition, async () => (await client.unsafe(text))[0])).pid;
+    return (await until(condition, async () => (await client.unsafe(text))[0], withinMs)).pid;
   }
 }
 

@@ -181,7 +181,7 @@ describeWithPostgres("the migration of a released log table", () => {
     const { stdout: printed } = await cli(["schema", "print", "--store", small.url()]);
     const client = small.connect(small.owner);
     await client.unsafe(`BEGIN; ${printed}`).simple();
-    expect(await client.unsafe("SHOW lock_timeout")).toMatchObject([{ lock_timeout: "0" }]);
+    expect([...(await client.unsafe("SHOW lock_timeout"))]).toEqual([{ lock_timeout: "0" }]);
     await client.unsafe("COMMIT");
     expect(await doctorSays(small.url())).toBe("the log table has its order");
 

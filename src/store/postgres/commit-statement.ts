@@ -82,12 +82,12 @@ export function unorderedCommit(
     : "";
   const body = `input AS MATERIALIZED (SELECT i.*, ${checks}
       FROM unnest(${columns}) WITH ORDINALITY AS i (hash, key, id, value, leader, expected_id, expected_time, n)),
-    go AS MATERIALIZED (SELECT FROM fence WHERE ${fencesHold(tables, fences, bound)}
+    go AS MATERIALIZED (SELECT ${MICROS} AS micros FROM fence WHERE ${fencesHold(tables, fences, bound)}
       AND ${MICROS} <= ${bound.add(lastValidTime(validUntil), "bigint")}
       AND NOT EXISTS (SELECT FROM input AS i
         WHERE NOT holds OR id <> '-' AND (SELECT true FROM (${selectVersion(tables, "i.id", "i.hash")}) AS l))),
     head AS (INSERT INTO ${tables.keys} AS k (hash, key, newest, newest_id, expected)
-      SELECT hash, key, ${MICROS}, id, seen FROM input, go ORDER BY hash
+      SELECT hash, key, micros, id, seen FROM input, go ORDER BY hash
       ON CONFLICT (hash) DO UPDATE SET newest_id = excluded.newest_id, newest = CASE
         WHEN excluded.expected <> k.newest::text THEN ('${RIVAL_COMMIT} ' || k.newest)::bigint
         ELSE greatest(k.newest + 1, excluded.newest) END

@@ -238,6 +238,7 @@ describeWithPostgres("the migration of a released log table", () => {
     const database = await ReleasedDatabase.create(primary, 10);
     await using replica = await PostgresServer.replica(primary);
     await replica.stop("SIGINT");
+    await apply(database.url()); // a node's own migration might still run at the promotion
     const owner = await openAt(database.url(database.owner, primary, replica), { migrates: true });
     const user = await openAt(database.url(database.user, primary, replica));
     await untilOrdered(user);

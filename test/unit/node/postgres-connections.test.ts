@@ -4,7 +4,7 @@ import { PostgresProxy } from "../../kit/postgres/proxy.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../kit/postgres/server.ts";
 import { countBackends, createUser } from "../../kit/postgres/services.ts";
-import { until } from "../../kit/wait.ts";
+import { until, untilStill } from "../../kit/wait.ts";
 import { startLeader, startNode, untilOneCluster, urlOf } from "./postgres-kit.ts";
 import type { Hedgerow } from "../../../src/node/hedgerow.ts";
 
@@ -90,10 +90,10 @@ describeWithPostgres("connections to PostgreSQL that end while they are idle", (
     await node.put("k", "v");
     nat.forget();
     expect(await node.get("k")).toMatchObject([{ value: "v" }]);
-    await Bun.sleep(300); // a busy connection is not checked
+    await untilStill(() => nat.sent.length, 400); // a busy connection is not checked
     nat.forget();
     await node.put("k", "v", { directWrite: true, noAppend: true });
-    expect(log()).toContain("abandoned statements may stay at the server");
+    await until("it warns", () => log().includes("abandoned statements may stay at the server"));
   });
 
   test("Q3: no call fails when the server ends idle sessions at the moment of the next call", async () => {

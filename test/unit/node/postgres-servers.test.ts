@@ -29,6 +29,7 @@ describeWithPostgres("nodes whose PostgreSQL servers have the same identity", ()
       const ids = [(await onCopy.put("k", "copy")).id, (await node.put("k", "original")).id];
       expect(await Promise.all(ids.map((id) => hasVersion(copy, id)))).toEqual([true, false]);
       expect(await Promise.all(ids.map((id) => hasVersion(original, id)))).toEqual([false, true]);
+      await until("the node on the copy leads", () => onCopy.isLeader); // its put needed no leader
       expect([node, onCopy].map((each) => [each.isLeader, each.members().length])).toEqual([
         [true, 1],
         [true, 1],

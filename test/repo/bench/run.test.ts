@@ -28,7 +28,7 @@ test("without a name the benchmarks and their databases are listed", async () =>
 test("a benchmark that the store does not support is rejected, and the supported ones are listed", async () => {
   expect(await bench("put", "send", "--store", "spanner")).toMatchObject({
     code: 1,
-    stderr: "send has no --store spanner: there are put, get",
+    stderr: "send has no --store spanner: there are put, get, failover",
   });
   expect(await bench("puts")).toMatchObject({
     code: 1,

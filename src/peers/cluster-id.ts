@@ -62,9 +62,14 @@ export class ClusterId {
     if (label !== undefined) this.#headers[LABEL_HEADER] = encodeURIComponent(label);
   }
 
+  /** The database servers that this node has used, if the store tells them. */
+  get servers(): string | undefined {
+    return this.source?.servers?.text;
+  }
+
   /** Headers for every request. Returns the same object until they change. */
   get headers(): Readonly<Record<string, string>> {
-    const servers = this.source?.servers?.text;
+    const { servers } = this;
     if (this.#current === null || this.#current[SERVERS_HEADER] !== servers) {
       this.#current = {
         ...this.#headers,

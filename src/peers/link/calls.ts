@@ -256,6 +256,8 @@ export class IncomingCalls implements LinkCalls {
   constructor(
     private readonly link: Link,
     private readonly service: CallService,
+    /** Returns the error to send in place of a reply of this route, or null. */
+    private readonly replyError: (route: PeerRoute) => HedgerowError | null = () => null,
   ) {
     this.#maxBytes = maxPendingBytes(service.maxCallBytes);
     this.#deadlines = new DeferredDeadlines(service, () => this.#calls.values());
@@ -375,6 +377,8 @@ export class IncomingCalls implements LinkCalls {
     const { maxCallBytes } = this.service;
     let reply: CallMessage;
     try {
+      const withheld = this.replyError(call.route);
+      if (withheld !== null) throw withheld;
       reply = encodeCallMessage(call.route.method.output, message);
       if (reply.length > maxCallBytes) throw replyTooLarge(maxCallBytes);
     } catch (error) {

@@ -1,4 +1,5 @@
 import { HedgerowError } from "../../errors.ts";
+import { OwnerService } from "../../gen/hedgerow/v1/owners_pb.ts";
 import { PeerService } from "../../gen/hedgerow/v1/peer_pb.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
@@ -21,6 +22,7 @@ export const LINK_PATH = pathOf(PeerService.method.link);
 export const CARRY_PATH = pathOf(PeerService.method.carry);
 export const STREAM_TYPE = "application/connect+proto";
 const CALLER = "the caller";
+const SERVER_CHANGED = "the node has changed its database server: try again";
 /** Maximum links from other nodes: two of each of 1,000 nodes, and as many retired ones. */
 export const MAX_LINKS = 4_096;
 /** Seconds without a byte until a connection closes, after its link has ended. */
@@ -34,6 +36,13 @@ const PIECE_BYTES = 256 * 1024;
  * default. A program may have lowered that limit to its largest message, so links without streams are retired early.
  */
 const GUEST_BYTES = { streams: 64 * 1024 * 1024, calls: 512 * 1024 } as const;
+
+/** Methods whose replies come from users' handlers, and confirm nothing in the store. */
+const MESSAGE_METHODS: readonly PeerRoute["method"][] = [
+  PeerService.method.deliver,
+  PeerService.method.deliverBroadcast,
+  OwnerService.method.deliverToOwner,
+];
 
 interface LinkServerOptions {
   readonly clock: Clock;
@@ -138,10 +147,25 @@ export class LinkServer {
         server.timeout(request, LAST_WORDS_SECONDS); // closes a broken connection
       },
     });
-    this.#links.set(link, hasCalls ? new IncomingCalls(link, this.#service) : null);
+    this.#links.set(link, hasCalls ? this.#callsOf(link) : null);
     if (hasCalls) link.sendHeartbeat(); // Bun sends the response's head, which the caller awaits, with the first bytes
     unfollow = isolation?.onCutOff((error) => link.cut(error));
     return link;
+  }
+
+  /**
+   * The caller compared the database servers when the link opened. After a change this node may use a copy, so it retires
+   * the link and confirms nothing more on it.
+   */
+  #callsOf(link: Link): IncomingCalls {
+    const { cluster } = this.options;
+    const { servers } = cluster;
+    return new IncomingCalls(link, this.#service, ({ method }) => {
+      if (cluster.servers === servers) return null;
+      link.retire();
+      if (MESSAGE_METHODS.includes(method)) return null;
+      return new HedgerowError("outcome_unknown", SERVER_CHANGED);
+    });
   }
 
   /** Runs until the body or the link ends. */
@@ -149,12 +173,16 @@ export class LinkServer {
     const hasCalls = this.#links.get(link) !== null;
     const values = new Map(request.headers); // faster to read than Headers
     const opening = { headers: { get: (name: string) => values.get(name) ?? null } };
+    const { cluster } = this.options;
+    const { servers } = cluster;
     let received = 0;
     for await (const bytes of request.body as ReadableStream<Uint8Array>) {
       if (link.ended) return;
       // This node may have learned since that the caller uses another database. The next link gets that error.
-      const foreign = hasCalls ? this.options.cluster.refusal(opening) : null;
+      const foreign = hasCalls ? cluster.refusal(opening) : null;
       if (foreign !== null) link.drain(new HedgerowError("unavailable", foreign.message));
+      else if (hasCalls && cluster.servers !== servers)
+        link.drain(new HedgerowError("unavailable", SERVER_CHANGED));
       received += bytes.length;
       if (link.receive(bytes)) freeBufferPart(bytes);
       const limit = link.hasStreams ? GUEST_BYTES.streams : GUEST_BYTES.calls;

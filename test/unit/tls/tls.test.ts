@@ -43,13 +43,15 @@ test("C6: outsiders are rejected at the handshake, and reach no handler", async 
 });
 
 // The servers accept any client, so only the client can reject.
-test.each<[string, string, TlsMaterial | null]>([
-  ["another authority", "unavailable", foreign.member("s")],
-  ["another name", "unavailable", otherName(cluster)],
-  ["plain text", "outcome_unknown", null],
-])("a member sends nothing to a server with %s", async (_, code, tls) => {
+test.each<[string, TlsMaterial | null]>([
+  ["another authority", foreign.member("s")],
+  ["another name", otherName(cluster)],
+  ["plain text", null],
+])("a member sends nothing to a server with %s", async (_, tls) => {
   const { calls, address } = guarded(tls && { ...tls, ca: [cluster.authority.cert] });
-  expect(await failureOf(callAs(cluster.member("client"), address))).toMatchObject({ code });
+  expect(await failureOf(callAs(cluster.member("client"), address))).toMatchObject({
+    code: "unavailable",
+  });
   expect(calls).toEqual([]);
 });
 

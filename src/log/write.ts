@@ -114,7 +114,7 @@ function tooLargeError(size: string, limit: number): HedgerowError {
 
 /** The error of a write that may have been committed. */
 export function unconfirmedError(write: Write, cause?: HedgerowError): HedgerowError {
-  const why = cause === undefined ? "" : ` (${cause.message})`;
+  const why = cause === undefined || cause.code === "outcome_unknown" ? "" : ` (${cause.message})`;
   const message = `${callOf(write)}: the commit was not confirmed${why}: check with get`;
   return new HedgerowError("outcome_unknown", message, { cause });
 }

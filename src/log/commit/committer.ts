@@ -249,6 +249,8 @@ export class Committer {
     if (authority.token === null) return false;
     for (;;) {
       await sleep(clock, PAUSE_MS);
+      // No batch is taken meanwhile, so writes whose callers have left would fill the memory.
+      this.#queue = this.#queue.filter((queued) => !queued.isOver);
       if (this.#authority()?.token !== authority.token) return false;
       try {
         await store.commit(EMPTY_COMMIT, authority.fence, { timeoutMs: COMMIT_TIMEOUT_MS });

@@ -149,7 +149,7 @@ function storedOutcome(
   for (const row of rows.slice(0, write.changes.length)) {
     const stored = snapshot.stored(row);
     if (stored === null) continue;
-    if (!isSameVersion(stored, row)) return usedIdError(write, row.key);
+    if (!isSameContent(stored, row)) return usedIdError(write, row.key);
     timestamp = stored.timestamp;
   }
   return timestamp;
@@ -169,15 +169,17 @@ function replacedOutcome(
   // The row of a write that is late may have been erased.
   if (snapshot.time > validUntil) return unconfirmedError(write);
   const stored = snapshot.stored(row);
-  if (stored === null || stored.timestamp <= attemptedAfter) return null;
+  const isAllowed = refusalOf(candidate, snapshot) === null;
+  if (stored === null || stored.timestamp <= attemptedAfter) {
+    // After the database's clock was set back, the write's own row may be the reason for a refusal.
+    return isAllowed ? null : unconfirmedError(write);
+  }
   const standsForWrite =
-    isSameVersion(stored, row) &&
-    snapshot.newest(row.key)?.id === NO_APPEND_ID &&
-    refusalOf(candidate, snapshot) === null;
+    isSameContent(stored, row) && snapshot.newest(row.key)?.id === NO_APPEND_ID && isAllowed;
   return standsForWrite ? stored.timestamp : unconfirmedError(write);
 }
 
-function isSameVersion(stored: StoredEntry, row: Entry): boolean {
+function isSameContent(stored: StoredEntry, row: Entry): boolean {
   const isSameMark = markOf(stored.leader) === markOf(row.leader);
   return stored.timestamp > 0 && stored.value === row.value && isSameMark;
 }
@@ -188,16 +190,19 @@ function refusalOf(
   snapshot: BatchSnapshot,
 ): HedgerowError | null {
   const { conditions, fence } = write;
+  // The rows of a late write may have been erased, so a failed condition does not prove that it was never stored.
+  if (snapshot.time > validUntil) {
+    return new HedgerowError(
+      "expired",
+      `${callOf(write)}: the attempt reached the database too late`,
+    );
+  }
   if (fence !== null && !snapshot.holds(fence)) return fencedError(write, fence);
   for (const condition of conditions) {
     const newest = snapshot.newest(condition.key);
     if (!matches(newest, condition.version)) return otherVersionError(write, condition, newest);
   }
-  if (snapshot.time <= validUntil) return null;
-  return new HedgerowError(
-    "expired",
-    `${callOf(write)}: the attempt reached the database too late`,
-  );
+  return null;
 }
 
 function matches(newest: VersionHead | null, version: string): boolean {

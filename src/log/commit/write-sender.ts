@@ -297,7 +297,9 @@ class OpenWrite implements TimedWrite, Expiring {
     const reason = ended ?? new HedgerowError("timeout", `${what}: not done in time`);
     const cause = this.#lastError ?? undefined;
     const isOpen = this.#isInFlight || this.#mayBeStored;
-    if (reason.code === "stopped" && isOpen) this.#reject(unconfirmedError(this.write, cause));
+    // Other reasons, such as a lock's `claim_lost`, say that nothing was done.
+    const leavesOutcomeOpen = reason.code === "timeout" || reason.code === "canceled";
+    if (isOpen && !leavesOutcomeOpen) this.#reject(unconfirmedError(this.write, reason));
     else if (reason.code !== "timeout" || cause === undefined) this.#reject(reason);
     else if (!isOpen) this.#reject(cause);
     else

@@ -1,5 +1,6 @@
 // Writes while the leader is gone or silent.
 import { afterEach, expect, test } from "bun:test";
+import { HedgerowError } from "../../../src/errors.ts";
 import type { Commit, Fence } from "../../../src/store/ports.ts";
 import { changedStore } from "../world/changed-store.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
@@ -127,4 +128,39 @@ test("a cluster without writes sends no pings", () => {
   story.recordTrace();
   story.pass(10_000);
   expect(story.count(/LogService/)).toBe(0);
+});
+
+test("a lock's signal aborts while a put is in flight: the outcome is unknown", () => {
+  const [leader, node] = start();
+  story.cluster.network.cut(leader.address, node.address);
+  const lock = new AbortController();
+  story.cluster.scheduler.after(100, () => lock.abort(new HedgerowError("claim_lost", "lost")));
+  expect(put(node, "1", { signal: lock.signal }).error?.code).toBe("outcome_unknown");
+  expect(values("key")).toEqual(["1"]);
+});
+
+test("a conditional put is repeated after its id was erased: the outcome is unknown, not a conflict", () => {
+  const [leader, node] = start();
+  const { storeFaults, database, network } = story.cluster;
+  const ifVersion = put(node, "1").value?.version;
+  storeFaults.cutOff = new Set([node.address]);
+  network.cut(leader.address, node.address);
+  const repeated = node.core.log.put("key", "2", { ifVersion, timeoutMs: 120_000 });
+  story.pass(100);
+  network.cut(node.address, leader.address);
+  expect(values("key")).toEqual(["1", "2"]);
+  story.pass(61_000);
+  story.value(
+    database.connect().log?.trim([{ key: "key", before: 2 ** 52 }], 0, 10, null) as Promise<number>,
+  );
+  storeFaults.cutOff = new Set();
+  expect(story.outcome(repeated).error?.code).toBe("outcome_unknown");
+});
+
+test("commits hang while the leader keeps its lease: writes whose callers have left leave its queue", () => {
+  const [leader] = start();
+  story.cluster.storeFaults.lateMs = (_, what) => (what === "commit answer" ? Infinity : 0);
+  for (let i = 0; i < 20; i++) put(leader, `${i}`, { timeoutMs: 500 });
+  story.pass(3_000);
+  expect([leader.core.isLeader, leader.core.log.stats.waiting]).toEqual([true, 0]);
 });

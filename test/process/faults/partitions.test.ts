@@ -109,11 +109,14 @@ describeUnless(MISSING_FOR_NETWORKS, "with network namespaces", () => {
               },
               WAIT_MS,
             );
-          const tookMs = await bounds.check("the others write", 3 * LEASE_MS, () =>
-            Promise.all(others.map(write)),
+          const hasYielded = async () => (await leader.status())?.isLeader === false;
+          const tookMs = await bounds.check(
+            "the others write, and the leader yields",
+            3 * LEASE_MS,
+            () =>
+              Promise.all([...others.map(write), until("the leader yields", hasYielded, WAIT_MS)]),
           );
-          process.stderr.write(`${kind.name}: written again ${tookMs} ms after the cut\n`);
-          expect((await leader.status())?.isLeader ?? false).toBe(false);
+          process.stderr.write(`${kind.name}: yielded ${tookMs} ms after the cut\n`);
 
           network.heal(cluster.nodes.indexOf(leader));
           expect(others).toContain(await cluster.settled());

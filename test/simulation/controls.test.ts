@@ -42,7 +42,9 @@ describe("without fence and deadline checks", () => {
 });
 
 test("W2: without generations, an abandoned noAppend put replaces a newer value", () =>
-  search({ generations: false })(/^register-\d is not linearizable: {"kind":"get"/));
+  search({ generations: false })(
+    /^register-\d is not linearizable: .* must each come before the other/,
+  ));
 
 describe("with a database", () => {
   const violationsWith = (changes: StoreChanges, seeds: readonly number[] = FEW) =>

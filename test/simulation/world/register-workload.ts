@@ -1,6 +1,6 @@
 import { HedgerowError } from "../../../src/errors.ts";
 import type { Operation } from "../../kit/histories/linearizable.ts";
-import { checkNoAppendHistories, type LogCall } from "../../kit/histories/log-model.ts";
+import { type RegisterCall, registerViolation } from "../../kit/histories/register-order.ts";
 import type { SimulatedCluster, SimulatedNode } from "./cluster.ts";
 import type { Tempo } from "./tempo.ts";
 import { isRefused } from "./workload.ts";
@@ -12,7 +12,7 @@ const TIMEOUT_MS = 4_000;
 export class RegisterWorkload {
   /** Number of acknowledged puts. */
   acknowledged = 0;
-  readonly #histories = new Map(KEYS.map((key) => [key, new Set<Operation<LogCall>>()]));
+  readonly #histories = new Map(KEYS.map((key) => [key, new Set<Operation<RegisterCall>>()]));
   #nextValue = 0;
   #stopped = false;
 
@@ -43,19 +43,19 @@ export class RegisterWorkload {
   }
 
   check(): string[] {
-    const histories = [...this.#histories].map(
-      ([key, calls]) => [key, relevant([...calls])] as const,
-    );
-    return checkNoAppendHistories(new Map(histories));
+    return [...this.#histories].flatMap(([key, calls]) => {
+      const violation = registerViolation([...calls]);
+      return violation === null ? [] : [`${key} is not linearizable: ${violation}`];
+    });
   }
 
   async #put({ core }: SimulatedNode, key: string, directWrite: boolean): Promise<void> {
     const { scheduler } = this.cluster;
-    const call = { kind: "put", id: `r${this.#nextValue++}` } as const;
+    const call = { kind: "put", value: `r${this.#nextValue++}` } as const;
     const put = { call, startedAt: scheduler.now, endedAt: null as number | null };
     this.#histories.get(key)?.add(put);
     try {
-      await core.log.put(key, call.id, { noAppend: true, directWrite, timeoutMs: TIMEOUT_MS });
+      await core.log.put(key, call.value, { noAppend: true, directWrite, timeoutMs: TIMEOUT_MS });
       put.endedAt = scheduler.now;
       this.acknowledged++;
     } catch (error) {
@@ -69,15 +69,7 @@ export class RegisterWorkload {
     const startedAt = scheduler.now;
     const entries = await core.log.get(key, { timeoutMs: TIMEOUT_MS }).catch(() => null); // a failed get shows nothing
     if (entries === null) return;
-    const call = { kind: "get", ids: entries.map(({ value }) => value), count: 1 } as const;
+    const call = { kind: "get", value: entries[0]?.value ?? "" } as const;
     this.#histories.get(key)?.add({ call, startedAt, endedAt: scheduler.now });
   }
-}
-
-/** Leaves out open puts whose values no get returned. Each explains nothing, and would double the search. */
-function relevant(calls: readonly Operation<LogCall>[]): Operation<LogCall>[] {
-  const read = new Set(calls.flatMap(({ call }) => (call.kind === "get" ? call.ids : [])));
-  return calls.filter(
-    ({ call, endedAt }) => endedAt !== null || (call.kind === "put" && read.has(call.id)),
-  );
 }

@@ -40,7 +40,7 @@ export class Connection {
     this.#begin = writer.prepare("BEGIN IMMEDIATE");
     this.#commit = writer.prepare("COMMIT");
     this.#rollback = writer.prepare("ROLLBACK");
-    this.#snapshot = reader.transaction((work: () => unknown) => work());
+    this.#snapshot = reader.transaction((work: () => unknown) => work()).deferred;
     this.#walBase = new WalBase(writer, path);
     this.#blocked = new BlockedWrites(path, runtime.clock, logger);
     this.#checkpointer = new Checkpointer(path, this.#walBase, runtime.clock, logger);

@@ -87,17 +87,21 @@ export class Database implements Disposable {
     return this.prepare(sql).run(...values);
   }
 
-  transaction<T>(work: () => T): Record<"deferred" | "immediate", () => T> {
-    const begin = (kind: string) => () => {
-      this.run(`BEGIN ${kind}`);
-      try {
-        const result = work();
-        this.run("COMMIT");
-        return result;
-      } finally {
-        if (this.inTransaction) this.run("ROLLBACK");
-      }
-    };
+  transaction<A extends unknown[], T>(
+    work: (...given: A) => T,
+  ): Record<"deferred" | "immediate", (...given: A) => T> {
+    const begin =
+      (kind: string) =>
+      (...given: A) => {
+        this.run(`BEGIN ${kind}`);
+        try {
+          const result = work(...given);
+          this.run("COMMIT");
+          return result;
+        } finally {
+          if (this.inTransaction) this.run("ROLLBACK");
+        }
+      };
     return { deferred: begin("DEFERRED"), immediate: begin("IMMEDIATE") };
   }
 

@@ -48,6 +48,8 @@ export class Checkpointer {
   #worker: Worker | null = null;
   #ended = Promise.resolve();
   #isBusy = false;
+  /** Whether a checkpoint became due while the worker was busy. */
+  #isBehind = false;
   /** Id of the WAL in which the last transaction began, and length at which its next checkpoint is due. */
   #wal = 0;
   #dueAt = FRAMES;
@@ -75,7 +77,9 @@ export class Checkpointer {
   }
 
   transactionCommitted(): void {
-    if (!this.#isBusy && this.walBase.hasFrame(this.#wal, this.#dueAt)) this.#checkpoint(0);
+    if (!this.walBase.hasFrame(this.#wal, this.#dueAt)) return;
+    if (this.#isBusy) this.#isBehind = true;
+    else this.#checkpoint(0);
   }
 
   /** Writes the whole WAL back and truncates it. Tries again while other connections prevent that. */
@@ -86,6 +90,7 @@ export class Checkpointer {
 
   /** Waits for a running checkpoint, and for a last attempt of a pending truncation. */
   async close(): Promise<void> {
+    this.#isBehind = false;
     this.#truncateTimer?.cancel();
     this.#truncateIfPending();
     this.#worker?.postMessage(null);
@@ -109,6 +114,7 @@ export class Checkpointer {
       this.#worker ??= this.#startWorker();
       this.#worker.postMessage({ path: this.path, truncation });
       this.#isBusy = true;
+      this.#isBehind = false;
     } catch (error) {
       this.#warn(messageOf(error)); // the transaction is still committed
     }
@@ -120,6 +126,7 @@ export class Checkpointer {
     worker.onmessage = ({ data: truncation }: MessageEvent<number>) => {
       this.#isBusy = false;
       this.#finishedTruncation = Math.max(this.#finishedTruncation, truncation);
+      if (this.#isBehind) this.#checkpoint(0);
     };
     worker.onerror = ({ message }) => this.#warn(message);
     this.#ended = new Promise((resolve) => {

@@ -65,6 +65,12 @@ interface NodePart {
   memberJoined?(address: string): void;
 }
 
+/** The log's parts, as errors name them on a node without a store. */
+const LOG_FEATURES: Readonly<Record<string, string>> = {
+  reader: "a read of keys",
+  writer: "a write of keys",
+};
+
 /** The parts that the client API uses beside the library's methods. */
 export interface ClientParts extends Pick<
   Core,
@@ -164,7 +170,7 @@ export class Core {
 
     this.log =
       store === null
-        ? missingPart((member) => (member === "reader" ? "a read of keys" : member))
+        ? missingPart((member) => LOG_FEATURES[member] ?? member)
         : this.#add(
             new Log({
               ...shared,

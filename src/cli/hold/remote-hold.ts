@@ -23,6 +23,8 @@ export interface RemoteHoldOptions {
  */
 export class RemoteHold {
   #deadline = Number.NEGATIVE_INFINITY;
+  /** Time of the next renewal. It stays in the past until one succeeds. */
+  #renewAt = Number.POSITIVE_INFINITY;
   #forMs: number;
 
   constructor(private readonly options: RemoteHoldOptions) {
@@ -54,24 +56,35 @@ export class RemoteHold {
     }
   }
 
+  /**
+   * Sends a renewal when one is due, and further ones until one succeeds. None waits for the one before, since a proxy
+   * may hold several in a row for nodes that are gone.
+   */
   async #keep(): Promise<void> {
     const { clock, signal } = this.options;
-    let pauseMs = this.#intervalMs;
-    while (!signal.aborted) {
-      await this.#pause(pauseMs);
-      if (signal.aborted) return;
-      // The next renewal soon follows a failed one. If all fail, the deadline passes.
-      const deadline = await this.#renew(this.#timeoutMs);
-      // An expired claim stays expired, even if no timer has run yet.
-      if (clock.now() >= this.#deadline) return;
-      if (deadline !== null) this.#deadline = Math.max(this.#deadline, deadline);
-      pauseMs = deadline === null ? Math.max(SHORTEST_MS, this.#timeoutMs / 10) : this.#intervalMs;
+    this.#renewAt = clock.now() + this.#intervalMs;
+    for (let now = clock.now(); now < this.#deadline && !signal.aborted; now = clock.now()) {
+      if (now >= this.#renewAt) void this.#extend();
+      await this.#pause(Math.max(this.#renewAt - now, this.#retryMs));
     }
+  }
+
+  async #extend(): Promise<void> {
+    const { clock } = this.options;
+    const deadline = await this.#renew(this.#timeoutMs);
+    // An expired claim stays expired, even if no timer has run yet.
+    if (deadline === null || clock.now() >= this.#deadline) return;
+    this.#deadline = Math.max(this.#deadline, deadline);
+    this.#renewAt = clock.now() + this.#intervalMs;
   }
 
   /** The rest of a permit must outlast a crashed leader's lease, and a proxy's checks of the nodes afterwards. */
   get #intervalMs(): number {
     return Math.max(SHORTEST_MS, this.#forMs / 8);
+  }
+
+  get #retryMs(): number {
+    return Math.max(SHORTEST_MS, this.#forMs / 32);
   }
 
   get #timeoutMs(): number {

@@ -103,12 +103,15 @@ async function hold(
 ): Promise<number> {
   const lost = Promise.withResolvers<HedgerowError>();
   void claim.lost?.then(lost.resolve);
-  let renewing: Promise<unknown> = Promise.resolve();
+  const renewals = new Set<Promise<unknown>>();
   const renew = (timeoutMs: number) => {
     const renewal = claim.renew(client, { timeoutMs });
-    renewing = renewal.catch((error) => {
-      if (HedgerowError.is(error, "claim_lost")) lost.resolve(error);
-    });
+    renewals.add(renewal);
+    void renewal
+      .catch((error) => {
+        if (HedgerowError.is(error, "claim_lost")) lost.resolve(error);
+      })
+      .finally(() => renewals.delete(renewal));
     return renewal;
   };
   const ended = new AbortController();
@@ -130,7 +133,7 @@ async function hold(
   } finally {
     const wasHeld = isHeld;
     ended.abort();
-    await renewing; // a later renewal would revive the claim
+    await Promise.allSettled(renewals); // a later renewal would revive the claim
     const timeoutMs = wasHeld ? RELEASE_MS : RELEASE_LOST_MS;
     await claim.release(client, { timeoutMs }).catch((thrown) => {
       if (!wasHeld) return;

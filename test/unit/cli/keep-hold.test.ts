@@ -133,3 +133,38 @@ test("control: a client that counts from when it reads a response continues for 
   );
   expect(found.failed).toBe(true);
 });
+
+/** Returns until when a client holds its claim, if the renewals in `hanging` get no response. */
+function heldUntil(hanging: (call: number) => boolean) {
+  const scheduler = new Scheduler();
+  const caller = new Machine(scheduler, 1);
+  let calls = 0;
+  const renew: RemoteHoldOptions["renew"] = (timeoutMs) =>
+    new Promise((resolve, reject) => {
+      if (hanging(calls++)) caller.schedule(timeoutMs, () => reject(new Error("late")));
+      else caller.schedule(1, () => resolve(durationFromMs(LEASE_MS)));
+    });
+  const signal = new AbortController().signal;
+  const kept = new RemoteHold({ clock: caller, renew, forMs: LEASE_MS, signal });
+  let until = Number.POSITIVE_INFINITY;
+  void kept.confirmed().then(async () => {
+    await kept.untilOver();
+    until = scheduler.now;
+  });
+  scheduler.runUntil(10 * LEASE_MS);
+  return { until, calls };
+}
+
+test("if a proxy sends 19 of 20 renewals to dead nodes, the client keeps its claim", () => {
+  expect(heldUntil((call) => call % 20 !== 0).until).toBe(Number.POSITIVE_INFINITY);
+});
+
+test("if all renewals hang, the client loses its claim after the lease, and stops renewing", () => {
+  const { until, calls } = heldUntil((call) => call > 0);
+  expect(until).toBe(LEASE_MS);
+  expect(calls).toBeLessThanOrEqual(32);
+});
+
+test("if all renewals succeed, the client sends eight in each lease", () => {
+  expect(heldUntil(() => false).calls).toBeWithin(79, 82);
+});

@@ -44,10 +44,10 @@ export type {
 } from "./node/api.ts";
 export { Hedgerow } from "./node/hedgerow.ts";
 export type { LogEntry } from "./log/entry.ts";
-export type { KeyPage, KeysOptions } from "./log/key-page.ts";
-export type { Mirror, MirrorChange, MirrorOptions } from "./log/mirror.ts";
-export type { PageOptions, VersionPage } from "./log/page.ts";
-export type { ListOptions, ListPage } from "./log/snapshot.ts";
+export type { KeyPage, KeysOptions } from "./log/read/key-page.ts";
+export type { Mirror, MirrorChange, MirrorOptions } from "./log/watch/mirror.ts";
+export type { PageOptions, VersionPage } from "./log/read/page.ts";
+export type { ListOptions, ListPage } from "./log/read/snapshot.ts";
 export type { PrefixWatchOptions, WatchBatch } from "./log/watch/api.ts";
 export { type MemoryNetwork, memoryNetwork } from "./peers/memory-network.ts";
 export type { HedgerowOptions } from "./node/options/options.ts";

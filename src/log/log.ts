@@ -9,7 +9,7 @@ import { LogClock } from "./commit/log-clock.ts";
 import { WriteSender } from "./commit/write-sender.ts";
 import { Expiry } from "./expiry/expiry.ts";
 import { LogFormat } from "./log-format.ts";
-import { LogReader } from "./log-reader.ts";
+import { LogReader } from "./read/log-reader.ts";
 import { LogWriter } from "./log-writer.ts";
 import type { LogOptions, StoredLogOptions } from "./options.ts";
 
@@ -105,7 +105,10 @@ function openParts(options: StoredLogOptions): LogParts {
   const format = new LogFormat(options);
   const logClock = new LogClock(clock, () => directory.newest?.token ?? 0);
   const reader = new LogReader(options);
-  const expiry = new Expiry({ ...options, write: (write) => fenced.write(write) });
+  const expiry = new Expiry({
+    ...options,
+    write: (write) => fenced.write(write),
+  });
   const warner = new RateLimitedWarner(clock, options.logger);
   const shared: CommitterOptions = {
     ...options,
@@ -132,7 +135,12 @@ function openParts(options: StoredLogOptions): LogParts {
     reader,
     expiry,
     writer: new LogWriter({ ...options, format, sender }),
-    server: new CommitServer({ ...options, format, logClock, committer: fenced }),
+    server: new CommitServer({
+      ...options,
+      format,
+      logClock,
+      committer: fenced,
+    }),
     committers: [fenced, direct],
   };
 }

@@ -1,8 +1,8 @@
 import type { LogEntry } from "../log/entry.ts";
-import type { KeyPage, KeysOptions } from "../log/key-page.ts";
-import type { Mirror, MirrorOptions } from "../log/mirror.ts";
-import type { PageOptions, VersionPage } from "../log/page.ts";
-import type { ListOptions, ListPage } from "../log/snapshot.ts";
+import type { KeyPage, KeysOptions } from "../log/read/key-page.ts";
+import type { Mirror, MirrorOptions } from "../log/watch/mirror.ts";
+import type { PageOptions, VersionPage } from "../log/read/page.ts";
+import type { ListOptions, ListPage } from "../log/read/snapshot.ts";
 import type { PrefixWatchOptions, WatchBatch } from "../log/watch/api.ts";
 import type { OwnedKey } from "../owners/key-messages.ts";
 import type { OwnedObserver } from "../owners/owners.ts";

@@ -1,9 +1,9 @@
 import { HedgerowError, usageError } from "../errors.ts";
 import type { LogEntry } from "../log/entry.ts";
-import type { KeyPage, KeysOptions } from "../log/key-page.ts";
-import type { Mirror, MirrorOptions } from "../log/mirror.ts";
-import type { PageOptions, VersionPage } from "../log/page.ts";
-import type { ListOptions, ListPage } from "../log/snapshot.ts";
+import type { KeyPage, KeysOptions } from "../log/read/key-page.ts";
+import type { Mirror, MirrorOptions } from "../log/watch/mirror.ts";
+import type { PageOptions, VersionPage } from "../log/read/page.ts";
+import type { ListOptions, ListPage } from "../log/read/snapshot.ts";
 import type { PrefixWatchOptions, WatchBatch } from "../log/watch/api.ts";
 import { outsideTraces } from "../observe/trace-context.ts";
 import { PEER_BASE } from "../rpc/base-route.ts";
@@ -56,7 +56,10 @@ export class Hedgerow implements api.HedgerowNode {
     const passwords = new OptionPasswords(options);
     try {
       const checked = checkOptions(options);
-      const settings = { ...checked, isDefaultStore: options.store === undefined };
+      const settings = {
+        ...checked,
+        isDefaultStore: options.store === undefined,
+      };
       const logger = startLog(settings, passwords.maskLogger(checked.logger));
       const isQuiet = options.logger === undefined;
       return await startNode({ ...checked, logger, isQuiet }, call, (parts) => new Hedgerow(parts));
@@ -319,7 +322,12 @@ export class Hedgerow implements api.HedgerowNode {
         given.check(how, {}, call, given.PERMIT_OPTIONS);
         return semaphore[how](call);
       });
-    return { name, limit, acquire: take("acquire"), tryAcquire: take("tryAcquire") };
+    return {
+      name,
+      limit,
+      acquire: take("acquire"),
+      tryAcquire: take("tryAcquire"),
+    };
   }
 
   spill(name: string, limits?: SpillLimits): SpillStore {
@@ -446,7 +454,16 @@ export class Hedgerow implements api.HedgerowNode {
     const { address: node, name, leader, isLeader, token } = this;
     const { leaseMs } = this.core.config;
     const iterations = this.core.election?.lease.stats.iterations ?? 0;
-    return { node, name, leader, isLeader, token, members: this.members(), leaseMs, iterations };
+    return {
+      node,
+      name,
+      leader,
+      isLeader,
+      token,
+      members: this.members(),
+      leaseMs,
+      iterations,
+    };
   }
 
   async metrics(options: api.MetricsOptions = {}): Promise<string> {

@@ -1,5 +1,5 @@
 import type { PutOptions } from "../log/api.ts";
-import type { KeyPage } from "../log/key-page.ts";
+import type { KeyPage } from "../log/read/key-page.ts";
 import type { Log } from "../log/log.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { SCHEDULE_PREFIX } from "./schedule-definition.ts";
@@ -29,7 +29,9 @@ export interface StoredSchedule {
 }
 
 /** Options of a write: the schedule's lock, which the writer holds. */
-export type FencedWrite = CallOptions & { readonly fence: NonNullable<PutOptions["fence"]> };
+export type FencedWrite = CallOptions & {
+  readonly fence: NonNullable<PutOptions["fence"]>;
+};
 
 /**
  * The three rows of each schedule in the log: its state with the newest runs, the archive of older runs, and the copy
@@ -59,7 +61,11 @@ export class ScheduleRows {
       this.log.reader.get(`${SCHEDULE_PREFIX}${name}`, call),
     ]);
     const progress = entry === undefined ? null : parseProgress(entry.value);
-    return { state, progress, progressWrittenAt: (entry?.timestamp ?? 0) / 1e3 };
+    return {
+      state,
+      progress,
+      progressWrittenAt: (entry?.timestamp ?? 0) / 1e3,
+    };
   }
 
   /** Returns null if the state is missing or damaged. */
@@ -112,7 +118,10 @@ export class ScheduleRows {
   }
 
   #put(key: string, value: unknown, write: FencedWrite): Promise<unknown> {
-    return this.log.put(key, JSON.stringify(value), { ...write, noAppend: true });
+    return this.log.put(key, JSON.stringify(value), {
+      ...write,
+      noAppend: true,
+    });
   }
 }
 

@@ -8,7 +8,7 @@ import type {
   WatchPrefixRequest,
   WatchPrefixResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { PAGE_SIZE } from "../../log/page.ts";
+import { PAGE_SIZE } from "../../log/read/page.ts";
 import type { HedgerowNode, MemberInfo } from "../../node/api.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
@@ -43,20 +43,37 @@ export function watchPrefix(
   { signal }: HandlerContext,
 ): AsyncIterable<MessageInitShape<typeof WatchPrefixResponseSchema>> {
   /** The last complete batch without its entries. */
-  let last: MessageInitShape<typeof WatchPrefixResponseSchema> & { cursor: string } = {
+  let last: MessageInitShape<typeof WatchPrefixResponseSchema> & {
+    cursor: string;
+  } = {
     cursor: from,
   };
   async function* batches() {
-    const watch = node.watch({ prefix, cursor: from === "" ? undefined : from, signal });
+    const watch = node.watch({
+      prefix,
+      cursor: from === "" ? undefined : from,
+      signal,
+    });
     for await (const { entries, cursor, synced, error } of watch) {
       let rest = entries;
       for (;;) {
-        const { taken, more } = fillPage(rest, entryBytes, { ...PAGE_SIZE, count: Infinity });
+        const { taken, more } = fillPage(rest, entryBytes, {
+          ...PAGE_SIZE,
+          count: Infinity,
+        });
         if (!more) break;
-        yield { entries: taken.map(entryToWire), cursor: last.cursor, partial: true };
+        yield {
+          entries: taken.map(entryToWire),
+          cursor: last.cursor,
+          partial: true,
+        };
         rest = rest.slice(taken.length);
       }
-      last = { cursor, synced, outage: error && { code: error.code, message: error.message } };
+      last = {
+        cursor,
+        synced,
+        outage: error && { code: error.code, message: error.message },
+      };
       yield { ...last, entries: rest.map(entryToWire) };
     }
     throwIfEnded(signal);

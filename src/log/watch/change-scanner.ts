@@ -2,7 +2,7 @@ import { errorFields } from "../../errors.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { VersionHead } from "../../store/ports.ts";
 import type { StoredLogOptions } from "../options.ts";
-import { PAGE_SIZE } from "../page.ts";
+import { PAGE_SIZE } from "../read/page.ts";
 import { READ_LIMITS } from "./watch-target.ts";
 
 /** Milliseconds between scans while nodes may commit without telling the leader. */
@@ -34,7 +34,9 @@ export class ChangeScanner {
     private readonly options: Pick<StoredLogOptions, "store" | "runtime" | "logger" | "shutdown">,
     private readonly client: ScanClient,
   ) {
-    options.shutdown.addEventListener("abort", () => this.#pause.abort(), { once: true });
+    options.shutdown.addEventListener("abort", () => this.#pause.abort(), {
+      once: true,
+    });
   }
 
   /** Scans until the client needs no more, and then once more. The first scan covers the last `lookBackMs`. */

@@ -1,17 +1,17 @@
 import { usageError } from "../../errors.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
 import type { ChangePage, LogStore, StoredEntry } from "../../store/ports.ts";
-import { type Cursor, cursorExpiredError, formatCursor, parseCursor } from "../cursor.ts";
+import { type Cursor, cursorExpiredError, formatCursor, parseCursor } from "../read/cursor.ts";
 import { entryOf } from "../entry.ts";
 import {
   checkAboveFloor,
   sinceLastPurges,
   SURELY_KEPT_MS,
   withoutPurged,
-} from "../hidden-versions.ts";
+} from "../read/hidden-versions.ts";
 import type { StoredLogOptions } from "../options.ts";
-import { PAGE_SIZE } from "../page.ts";
-import { readSnapshot } from "../snapshot.ts";
+import { PAGE_SIZE } from "../read/page.ts";
+import { readSnapshot } from "../read/snapshot.ts";
 import type { WatchBatch } from "./api.ts";
 import { isOutage, READ_LIMITS, readDespiteOutages, WatchTarget } from "./watch-target.ts";
 import { readWholeChanges } from "./whole-changes.ts";
@@ -40,7 +40,10 @@ async function readVisibleChanges(
   }
   // The last page has the tombstones of all purges that hide one of its versions.
   const rows = sinceLastPurges(page.entries);
-  return { ...page, entries: page.more ? await withoutPurged(store, rows, READ_LIMITS) : rows };
+  return {
+    ...page,
+    entries: page.more ? await withoutPurged(store, rows, READ_LIMITS) : rows,
+  };
 }
 
 /** One step of a watch: rows to yield, and the position after them. */
@@ -81,7 +84,10 @@ export class PrefixWatch {
         step = await readDespiteOutages(runtime, operation, read);
       }
       position = step.cursor;
-      const now = { cursor: formatCursor(position, prefix), synced: step.changed !== null };
+      const now = {
+        cursor: formatCursor(position, prefix),
+        synced: step.changed !== null,
+      };
       const isNews = now.cursor !== told.cursor || now.synced !== told.synced;
       told = now;
       if (isNews) yield { entries: step.rows.map(entryOf), ...now };
@@ -102,7 +108,12 @@ export class PrefixWatch {
   /** The snapshot's last part comes with the first changes, so a small prefix is synced in one batch. */
   async #readAfter(from: Cursor | null): Promise<Step> {
     if (from?.snapshot === null) return this.#readChanges(from.at);
-    const read = { what: "watch", prefix: this.prefix, limit: PAGE_SIZE.count, from } as const;
+    const read = {
+      what: "watch",
+      prefix: this.prefix,
+      limit: PAGE_SIZE.count,
+      from,
+    } as const;
     const { rows, cursor } = await readSnapshot(this.options, read, READ_LIMITS);
     if (cursor.snapshot !== null) return { rows, cursor, changed: null };
     // The snapshot may have `-` rows that are newer than the read in progress.

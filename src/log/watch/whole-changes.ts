@@ -4,7 +4,7 @@ import {
   NO_APPEND_ID,
   type StoredEntry,
 } from "../../store/ports.ts";
-import { PAGE_SIZE } from "../page.ts";
+import { PAGE_SIZE } from "../read/page.ts";
 import { READ_LIMITS } from "./watch-target.ts";
 
 /** Maximum microseconds between two rows of a transaction. Its rows and their due rows have consecutive timestamps. */
@@ -28,7 +28,11 @@ export async function readWholeChanges(
     const open = entries[cut];
     if (open === undefined) break;
     if (cut > 0)
-      return { entries: entries.slice(0, cut), position: open.timestamp - 1, more: true };
+      return {
+        entries: entries.slice(0, cut),
+        position: open.timestamp - 1,
+        more: true,
+      };
     const next = await store.changes(prefix, position, PAGE_SIZE, READ_LIMITS);
     page = { ...next, entries: [...entries, ...next.entries] };
   }

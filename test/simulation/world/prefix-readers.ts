@@ -1,6 +1,6 @@
 import { HedgerowError } from "../../../src/errors.ts";
 import type { LogEntry } from "../../../src/log/entry.ts";
-import type { Mirror } from "../../../src/log/mirror.ts";
+import type { Mirror } from "../../../src/log/watch/mirror.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { isUp, type SimulatedCluster, type SimulatedNode } from "./cluster.ts";
 import type { Prng } from "./prng.ts";
@@ -135,7 +135,11 @@ export class PrefixReaders {
     signal.addEventListener("abort", () => this.#following.delete(follower));
     try {
       let left = batches;
-      for await (const batch of core.log.reader.watchPrefix({ prefix, cursor, signal })) {
+      for await (const batch of core.log.reader.watchPrefix({
+        prefix,
+        cursor,
+        signal,
+      })) {
         if (signal.aborted) break;
         this.counts.batches++;
         view.receive(batch);

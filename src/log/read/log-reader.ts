@@ -1,21 +1,21 @@
-import { errorFields, usageError } from "../errors.ts";
-import { CallLimiter } from "../flow/call-limiter.ts";
-import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
-import { type PeerRoute, serve } from "../rpc/port.ts";
-import { Operation } from "../runtime/operation.ts";
-import type { CallOptions } from "../runtime/runtime.ts";
-import { checkUserKey } from "../store/limits.ts";
-import type { GetOptions, WatchOptions } from "./api.ts";
-import type { LogEntry } from "./entry.ts";
+import { errorFields, usageError } from "../../errors.ts";
+import { CallLimiter } from "../../flow/call-limiter.ts";
+import { ClaimService } from "../../gen/hedgerow/v1/claims_pb.ts";
+import { type PeerRoute, serve } from "../../rpc/port.ts";
+import { Operation } from "../../runtime/operation.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
+import { checkUserKey } from "../../store/limits.ts";
+import type { GetOptions, WatchOptions } from "../api.ts";
+import type { LogEntry } from "../entry.ts";
 import { type KeyPage, type KeysOptions, readKeyPage } from "./key-page.ts";
-import { type Mirror, type MirrorOptions, type MirrorSource, openMirror } from "./mirror.ts";
-import type { StoredLogOptions } from "./options.ts";
+import { type Mirror, type MirrorOptions, type MirrorSource, openMirror } from "../watch/mirror.ts";
+import type { StoredLogOptions } from "../options.ts";
 import { type PageOptions, readPage, readVersions, type VersionPage } from "./page.ts";
 import { type ListOptions, type ListPage, readListPage } from "./snapshot.ts";
-import type { PrefixWatchOptions, WatchBatch } from "./watch/api.ts";
-import { CommitReporter } from "./watch/commit-reporter.ts";
-import { FeedServer } from "./watch/feed-server.ts";
-import { Watchers } from "./watch/watchers.ts";
+import type { PrefixWatchOptions, WatchBatch } from "../watch/api.ts";
+import { CommitReporter } from "../watch/commit-reporter.ts";
+import { FeedServer } from "../watch/feed-server.ts";
+import { Watchers } from "../watch/watchers.ts";
 
 /** Default timeout of a read, in milliseconds. */
 const READ_TIMEOUT_MS = 10_000;

@@ -1,8 +1,8 @@
-import { usageError } from "../errors.ts";
-import type { CallOptions } from "../runtime/runtime.ts";
-import { checkKey, checkUserKey, pastReserved } from "../store/limits.ts";
-import type { KeyHistory, KeyStart, LogStore } from "../store/ports.ts";
-import { isDeleted } from "./entry.ts";
+import { usageError } from "../../errors.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
+import { checkKey, checkUserKey, pastReserved } from "../../store/limits.ts";
+import type { KeyHistory, KeyStart, LogStore } from "../../store/ports.ts";
+import { isDeleted } from "../entry.ts";
 import { readPurgeTombstones } from "./hidden-versions.ts";
 
 export interface KeysOptions extends CallOptions {
@@ -45,7 +45,11 @@ export async function readKeyPage(
   const withHistory = keys.filter(({ oldest, newest }) => oldest < newest).map(({ key }) => key);
   const purges = await readPurgeTombstones(store, withHistory, call);
   const visible = keys.map(({ key, oldest, newest }) => {
-    return { key, oldest: Math.min(purges.get(key)?.timestamp ?? oldest, newest), newest };
+    return {
+      key,
+      oldest: Math.min(purges.get(key)?.timestamp ?? oldest, newest),
+      newest,
+    };
   });
   return { keys: visible, nextPageToken };
 }

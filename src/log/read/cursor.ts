@@ -1,4 +1,4 @@
-import { HedgerowError, usageError } from "../errors.ts";
+import { HedgerowError, usageError } from "../../errors.ts";
 
 /** A position in the table's order. */
 export interface Cursor {
@@ -32,7 +32,10 @@ export function parseCursor(what: string, text: string, prefix: string): Cursor 
     throw usageError(`${what} belongs to another prefix: use the prefix with which it was read`);
   }
   const key = Buffer.from(after, "base64url").toString();
-  return { at: Number(at), snapshot: { after: key, startedAt: Number(startedAt) } };
+  return {
+    at: Number(at),
+    snapshot: { after: key, startedAt: Number(startedAt) },
+  };
 }
 
 /** The error for a cursor that has no continuation. `what` is the call. */

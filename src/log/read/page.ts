@@ -1,9 +1,9 @@
-import { usageError } from "../errors.ts";
-import type { CallOptions } from "../runtime/runtime.ts";
-import { readRange } from "../store/store-rules.ts";
-import { checkVersionId } from "../store/limits.ts";
-import type { LogCursor, LogStore, PageSize, ReadLimit, StoredEntry } from "../store/ports.ts";
-import { entryOf, isDeleted, type LogEntry } from "./entry.ts";
+import { usageError } from "../../errors.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
+import { readRange } from "../../store/store-rules.ts";
+import { checkVersionId } from "../../store/limits.ts";
+import type { LogCursor, LogStore, PageSize, ReadLimit, StoredEntry } from "../../store/ports.ts";
+import { entryOf, isDeleted, type LogEntry } from "../entry.ts";
 import { isPurge, readPurgeTombstones, withoutPurged } from "./hidden-versions.ts";
 
 export interface PageOptions extends CallOptions {
@@ -44,7 +44,10 @@ export async function readPage(
 ): Promise<VersionPage<LogEntry>> {
   const { oldestFirst, count } = readRange(limit);
   if (oldestFirst)
-    return { entries: await readVersions(store, key, limit, call), nextPageToken: null };
+    return {
+      entries: await readVersions(store, key, limit, call),
+      nextPageToken: null,
+    };
   const { before, left } = pageToken === "" ? { before: null, left: count } : placeOf(pageToken);
   const size = { ...PAGE_SIZE, count: Math.min(left, PAGE_SIZE.count) };
   const page = await store.readPage(key, before, size, call);
@@ -73,7 +76,10 @@ function tokenOf({ timestamp, id }: LogCursor, left: number): string {
   return `${left === Infinity ? "all" : left}.${timestamp}.${id}`;
 }
 
-function placeOf(token: string): { readonly before: LogCursor; readonly left: number } {
+function placeOf(token: string): {
+  readonly before: LogCursor;
+  readonly left: number;
+} {
   const [, left = "", timestamp = "", id = ""] =
     /^(all|[1-9]\d{0,15})\.(\d{1,16})\.(.+)$/s.exec(token) ?? [];
   if (id === "") {

@@ -1,8 +1,8 @@
-import { HedgerowError } from "../errors.ts";
-import { Operation, sleep } from "../runtime/operation.ts";
-import { backoffMs, type CallOptions, type Runtime } from "../runtime/runtime.ts";
-import type { LogEntry } from "./entry.ts";
-import type { WatchBatch } from "./watch/api.ts";
+import { HedgerowError } from "../../errors.ts";
+import { Operation, sleep } from "../../runtime/operation.ts";
+import { backoffMs, type CallOptions, type Runtime } from "../../runtime/runtime.ts";
+import type { LogEntry } from "../entry.ts";
+import type { WatchBatch } from "./api.ts";
 
 /** A live copy of the keys with a prefix. Its entries are always those of one moment of the table. */
 export interface Mirror extends ReadonlyMap<string, LogEntry>, AsyncDisposable {

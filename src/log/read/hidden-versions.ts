@@ -1,11 +1,16 @@
-import type { CallOptions } from "../runtime/runtime.ts";
-import { MAX_BATCH_ENTRIES } from "../store/limits.ts";
-import { type LogStore, NO_APPEND_ID, type StoredEntry, type VersionHead } from "../store/ports.ts";
-import { MIN_KEEP_MS } from "./expiry/timeline.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
+import { MAX_BATCH_ENTRIES } from "../../store/limits.ts";
+import {
+  type LogStore,
+  NO_APPEND_ID,
+  type StoredEntry,
+  type VersionHead,
+} from "../../store/ports.ts";
+import { MIN_KEEP_MS } from "../expiry/timeline.ts";
 import { cursorExpiredError } from "./cursor.ts";
-import { dueKey, type DueVersion, isSameVersion, parseDueRow } from "./expiry/due-rows.ts";
-import { floorOf, readFloorRow } from "./expiry/floor.ts";
-import { markOf } from "./marks.ts";
+import { dueKey, type DueVersion, isSameVersion, parseDueRow } from "../expiry/due-rows.ts";
+import { floorOf, readFloorRow } from "../expiry/floor.ts";
+import { markOf } from "../marks.ts";
 
 // A purge hides a key's older versions at once, but the leader erases them only later. A reader that has the key's
 // later versions finds the purge among them. Any other reader looks up the purge's due row, which outlasts the versions.
@@ -77,7 +82,10 @@ async function readPurges(
   keys: readonly string[],
   call: CallOptions,
 ): Promise<Map<string, DueVersion>> {
-  const ids = keys.map((key) => ({ key: dueKey("purge", key), id: NO_APPEND_ID }));
+  const ids = keys.map((key) => ({
+    key: dueKey("purge", key),
+    id: NO_APPEND_ID,
+  }));
   const purges = new Map<string, DueVersion>();
   for (const row of await readVersions(store, ids, call)) {
     const purge = row && parseDueRow(row);

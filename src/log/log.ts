@@ -105,10 +105,7 @@ function openParts(options: StoredLogOptions): LogParts {
   const format = new LogFormat(options);
   const logClock = new LogClock(clock, () => directory.newest?.token ?? 0);
   const reader = new LogReader(options);
-  const expiry = new Expiry({
-    ...options,
-    write: (write) => fenced.write(write),
-  });
+  const expiry = new Expiry({ ...options, write: (write) => fenced.write(write) });
   const warner = new RateLimitedWarner(clock, options.logger);
   const shared: CommitterOptions = {
     ...options,
@@ -135,12 +132,7 @@ function openParts(options: StoredLogOptions): LogParts {
     reader,
     expiry,
     writer: new LogWriter({ ...options, format, sender }),
-    server: new CommitServer({
-      ...options,
-      format,
-      logClock,
-      committer: fenced,
-    }),
+    server: new CommitServer({ ...options, format, logClock, committer: fenced }),
     committers: [fenced, direct],
   };
 }

@@ -56,10 +56,7 @@ export class Hedgerow implements api.HedgerowNode {
     const passwords = new OptionPasswords(options);
     try {
       const checked = checkOptions(options);
-      const settings = {
-        ...checked,
-        isDefaultStore: options.store === undefined,
-      };
+      const settings = { ...checked, isDefaultStore: options.store === undefined };
       const logger = startLog(settings, passwords.maskLogger(checked.logger));
       const isQuiet = options.logger === undefined;
       return await startNode({ ...checked, logger, isQuiet }, call, (parts) => new Hedgerow(parts));
@@ -322,12 +319,7 @@ export class Hedgerow implements api.HedgerowNode {
         given.check(how, {}, call, given.PERMIT_OPTIONS);
         return semaphore[how](call);
       });
-    return {
-      name,
-      limit,
-      acquire: take("acquire"),
-      tryAcquire: take("tryAcquire"),
-    };
+    return { name, limit, acquire: take("acquire"), tryAcquire: take("tryAcquire") };
   }
 
   spill(name: string, limits?: SpillLimits): SpillStore {
@@ -454,16 +446,7 @@ export class Hedgerow implements api.HedgerowNode {
     const { address: node, name, leader, isLeader, token } = this;
     const { leaseMs } = this.core.config;
     const iterations = this.core.election?.lease.stats.iterations ?? 0;
-    return {
-      node,
-      name,
-      leader,
-      isLeader,
-      token,
-      members: this.members(),
-      leaseMs,
-      iterations,
-    };
+    return { node, name, leader, isLeader, token, members: this.members(), leaseMs, iterations };
   }
 
   async metrics(options: api.MetricsOptions = {}): Promise<string> {

@@ -29,9 +29,7 @@ export interface StoredSchedule {
 }
 
 /** Options of a write: the schedule's lock, which the writer holds. */
-export type FencedWrite = CallOptions & {
-  readonly fence: NonNullable<PutOptions["fence"]>;
-};
+export type FencedWrite = CallOptions & { readonly fence: NonNullable<PutOptions["fence"]> };
 
 /**
  * The three rows of each schedule in the log: its state with the newest runs, the archive of older runs, and the copy
@@ -61,11 +59,7 @@ export class ScheduleRows {
       this.log.reader.get(`${SCHEDULE_PREFIX}${name}`, call),
     ]);
     const progress = entry === undefined ? null : parseProgress(entry.value);
-    return {
-      state,
-      progress,
-      progressWrittenAt: (entry?.timestamp ?? 0) / 1e3,
-    };
+    return { state, progress, progressWrittenAt: (entry?.timestamp ?? 0) / 1e3 };
   }
 
   /** Returns null if the state is missing or damaged. */
@@ -118,10 +112,7 @@ export class ScheduleRows {
   }
 
   #put(key: string, value: unknown, write: FencedWrite): Promise<unknown> {
-    return this.log.put(key, JSON.stringify(value), {
-      ...write,
-      noAppend: true,
-    });
+    return this.log.put(key, JSON.stringify(value), { ...write, noAppend: true });
   }
 }
 

@@ -18,11 +18,7 @@ export function keysContract(makeWorld: MakeWorld): void {
     const list = async (prefix: string, limit = 1_000): Promise<string[]> => {
       const listed: string[] = [];
       for (let pageToken = ""; ;) {
-        const { keys, nextPageToken } = await page({
-          prefix,
-          limit,
-          pageToken,
-        });
+        const { keys, nextPageToken } = await page({ prefix, limit, pageToken });
         expect(keys.length).toBeLessThanOrEqual(limit);
         listed.push(...keys.map(({ key }) => key));
         if (nextPageToken === null) return listed;
@@ -58,19 +54,8 @@ export function keysContract(makeWorld: MakeWorld): void {
       const own = ["__hedge/semaphore/t", "__hedgerow/ca/leader", "__caller=a:1", "__caller=b:1"];
       const beside = ["__caller", "__caller>", "__hedge", "__hedge0", "__hedgerow", "a"];
       await write(...own, ...beside);
-      const permit = {
-        owner: "o",
-        holder: "a:1",
-        incarnation: 1,
-        grant: "g",
-        detached: false,
-      };
-      const change = {
-        semaphore: "s",
-        limit: 3,
-        release: [],
-        acquire: [permit],
-      };
+      const permit = { owner: "o", holder: "a:1", incarnation: 1, grant: "g", detached: false };
+      const change = { semaphore: "s", limit: 3, release: [], acquire: [permit] };
       await store().semaphores.change([change], null);
       for (const limit of [1, 2, 1_000]) {
         expect((await list("", limit)).toSorted()).toEqual(beside.toSorted());
@@ -78,13 +63,8 @@ export function keysContract(makeWorld: MakeWorld): void {
         for (const prefix of ["__hedge/", "__hedgerow/", "__hedgerow/ca", "__caller="]) {
           expect(await list(prefix, limit)).toEqual([]);
           expect(
-            (
-              await page({
-                prefix,
-                limit,
-                pageToken: own.find((key) => key.startsWith(prefix)),
-              })
-            ).keys,
+            (await page({ prefix, limit, pageToken: own.find((key) => key.startsWith(prefix)) }))
+              .keys,
           ).toEqual([]);
         }
       }

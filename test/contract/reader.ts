@@ -54,24 +54,11 @@ export function readerContract(makeWorld: MakeWorld): void {
 
     /** The rows of a transaction, as a node writes them. */
     const rowsOf = (puts: readonly Put[], id = `id-${100_000 + writes++}`) => {
-      const changes = puts.map(([key, value, mark = ""]) => ({
-        key,
-        value,
-        mark,
-      }));
+      const changes = puts.map(([key, value, mark = ""]) => ({ key, value, mark }));
       const due = dueRows({ id, changes, conditions: [], fence: null });
       return [
-        ...changes.map(({ mark, ...row }) => ({
-          ...row,
-          id,
-          leader: withMark(WRITER, mark),
-        })),
-        ...due.map(({ key, value }) => ({
-          key,
-          value,
-          id: "-",
-          leader: WRITER,
-        })),
+        ...changes.map(({ mark, ...row }) => ({ ...row, id, leader: withMark(WRITER, mark) })),
+        ...due.map(({ key, value }) => ({ key, value, id: "-", leader: WRITER })),
       ];
     };
     /** Commits a transaction. Returns the timestamp of its first row. */
@@ -198,11 +185,7 @@ export function readerContract(makeWorld: MakeWorld): void {
         const entries = [...page.entries];
         await write(["p/c", "2"], ["p/cc", "2"], ["p/d", "", "deleted"], ["p/e", "", "purged"]);
         while (page.nextPageToken !== null) {
-          page = await reader().list({
-            prefix: "p/",
-            limit: 1,
-            pageToken: page.nextPageToken,
-          });
+          page = await reader().list({ prefix: "p/", limit: 1, pageToken: page.nextPageToken });
           expect([page.cursor, page.entries.length <= 1]).toEqual([cursor, true]);
           entries.push(...page.entries);
         }
@@ -297,17 +280,11 @@ export function readerContract(makeWorld: MakeWorld): void {
       async () => {
         await write(["p/a", "1"], ["p/b", "1"]);
         const log = reader();
-        const { cursor, nextPageToken } = await log.list({
-          prefix: "p/",
-          limit: 1,
-        });
+        const { cursor, nextPageToken } = await log.list({ prefix: "p/", limit: 1 });
         const pageToken = nextPageToken as string;
         await expectCode(watchUntilSynced("p/", `${LATER}`), "expired");
         await expectCode(
-          log.list({
-            prefix: "p/",
-            pageToken: pageToken.replace(/^\d+/, `${LATER}`),
-          }),
+          log.list({ prefix: "p/", pageToken: pageToken.replace(/^\d+/, `${LATER}`) }),
           "expired",
         );
         const refused = [

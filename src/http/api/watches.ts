@@ -43,37 +43,20 @@ export function watchPrefix(
   { signal }: HandlerContext,
 ): AsyncIterable<MessageInitShape<typeof WatchPrefixResponseSchema>> {
   /** The last complete batch without its entries. */
-  let last: MessageInitShape<typeof WatchPrefixResponseSchema> & {
-    cursor: string;
-  } = {
+  let last: MessageInitShape<typeof WatchPrefixResponseSchema> & { cursor: string } = {
     cursor: from,
   };
   async function* batches() {
-    const watch = node.watch({
-      prefix,
-      cursor: from === "" ? undefined : from,
-      signal,
-    });
+    const watch = node.watch({ prefix, cursor: from === "" ? undefined : from, signal });
     for await (const { entries, cursor, synced, error } of watch) {
       let rest = entries;
       for (;;) {
-        const { taken, more } = fillPage(rest, entryBytes, {
-          ...PAGE_SIZE,
-          count: Infinity,
-        });
+        const { taken, more } = fillPage(rest, entryBytes, { ...PAGE_SIZE, count: Infinity });
         if (!more) break;
-        yield {
-          entries: taken.map(entryToWire),
-          cursor: last.cursor,
-          partial: true,
-        };
+        yield { entries: taken.map(entryToWire), cursor: last.cursor, partial: true };
         rest = rest.slice(taken.length);
       }
-      last = {
-        cursor,
-        synced,
-        outage: error && { code: error.code, message: error.message },
-      };
+      last = { cursor, synced, outage: error && { code: error.code, message: error.message } };
       yield { ...last, entries: rest.map(entryToWire) };
     }
     throwIfEnded(signal);

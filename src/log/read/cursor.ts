@@ -32,10 +32,7 @@ export function parseCursor(what: string, text: string, prefix: string): Cursor 
     throw usageError(`${what} belongs to another prefix: use the prefix with which it was read`);
   }
   const key = Buffer.from(after, "base64url").toString();
-  return {
-    at: Number(at),
-    snapshot: { after: key, startedAt: Number(startedAt) },
-  };
+  return { at: Number(at), snapshot: { after: key, startedAt: Number(startedAt) } };
 }
 
 /** The error for a cursor that has no continuation. `what` is the call. */

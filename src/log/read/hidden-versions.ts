@@ -82,10 +82,7 @@ async function readPurges(
   keys: readonly string[],
   call: CallOptions,
 ): Promise<Map<string, DueVersion>> {
-  const ids = keys.map((key) => ({
-    key: dueKey("purge", key),
-    id: NO_APPEND_ID,
-  }));
+  const ids = keys.map((key) => ({ key: dueKey("purge", key), id: NO_APPEND_ID }));
   const purges = new Map<string, DueVersion>();
   for (const row of await readVersions(store, ids, call)) {
     const purge = row && parseDueRow(row);

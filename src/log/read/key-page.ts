@@ -45,11 +45,7 @@ export async function readKeyPage(
   const withHistory = keys.filter(({ oldest, newest }) => oldest < newest).map(({ key }) => key);
   const purges = await readPurgeTombstones(store, withHistory, call);
   const visible = keys.map(({ key, oldest, newest }) => {
-    return {
-      key,
-      oldest: Math.min(purges.get(key)?.timestamp ?? oldest, newest),
-      newest,
-    };
+    return { key, oldest: Math.min(purges.get(key)?.timestamp ?? oldest, newest), newest };
   });
   return { keys: visible, nextPageToken };
 }

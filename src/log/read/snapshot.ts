@@ -76,13 +76,7 @@ export async function readSnapshot(
   if (at > end) throw cursorExpiredError(what, "the position is beyond the table's end");
   const { rows, next } = await readExistingKeys(store, read, at, call);
   const partOf = (rows: readonly StoredEntry[], startedAt: number): SnapshotPart => {
-    return {
-      rows,
-      cursor: {
-        at,
-        snapshot: next === null ? null : { after: next, startedAt },
-      },
-    };
+    return { rows, cursor: { at, snapshot: next === null ? null : { after: next, startedAt } } };
   };
   if (!from?.snapshot) {
     const now = next === null ? 0 : await store.time(call);
@@ -105,20 +99,14 @@ async function readExistingKeys(
   { prefix, limit, from }: SnapshotRead,
   at: number,
   call: CallOptions,
-): Promise<{
-  readonly rows: readonly StoredEntry[];
-  readonly next: string | null;
-}> {
+): Promise<{ readonly rows: readonly StoredEntry[]; readonly next: string | null }> {
   const size = { ...PAGE_SIZE, count: Math.max(limit, MIN_QUERY_KEYS) };
   let rows: StoredEntry[] = [];
   let next = from?.snapshot?.after ?? null;
   for (let scanned = 0; scanned < MAX_SKIPPED_KEYS; scanned += size.count) {
     const page = await store.newest(prefix, at, next, size, call);
     const found = [...rows, ...page.entries.filter((row) => !isDeleted(row))];
-    const { taken, more } = fillPage(found, entryBytes, {
-      ...PAGE_SIZE,
-      count: limit,
-    });
+    const { taken, more } = fillPage(found, entryBytes, { ...PAGE_SIZE, count: limit });
     rows = taken;
     next = more ? (taken.at(-1) as StoredEntry).key : page.next;
     if (more || next === null || rows.length === limit) break;

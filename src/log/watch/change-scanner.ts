@@ -34,9 +34,7 @@ export class ChangeScanner {
     private readonly options: Pick<StoredLogOptions, "store" | "runtime" | "logger" | "shutdown">,
     private readonly client: ScanClient,
   ) {
-    options.shutdown.addEventListener("abort", () => this.#pause.abort(), {
-      once: true,
-    });
+    options.shutdown.addEventListener("abort", () => this.#pause.abort(), { once: true });
   }
 
   /** Scans until the client needs no more, and then once more. The first scan covers the last `lookBackMs`. */

@@ -104,11 +104,7 @@ export class KeyWatch {
     }
     checkVersionId(fromId);
     const ids = [{ key, id: fromId }];
-    const { versions, newest } = await store.lookUp({
-      keys: [key],
-      ids,
-      locks: [],
-    });
+    const { versions, newest } = await store.lookUp({ keys: [key], ids, locks: [] });
     const [version] = versions;
     if (version && version.timestamp > 0) return advance(START, [version], START.completeAt);
     // The version of a `-` row has its position, even if the row has been replaced.
@@ -156,12 +152,7 @@ function advance(from: KeyPosition, rows: readonly StoredEntry[], completeAt: nu
   if (last === undefined) return { ...from, completeAt };
   const appended = rows.findLast(({ id }) => id !== NO_APPEND_ID);
   const anchor = appended === undefined ? from.anchor : cursorOf(appended);
-  return {
-    after: cursorOf(last),
-    exists: !isDeleted(last),
-    anchor,
-    completeAt,
-  };
+  return { after: cursorOf(last), exists: !isDeleted(last), anchor, completeAt };
 }
 
 /** The position of a version, without its value. */

@@ -40,10 +40,7 @@ async function readVisibleChanges(
   }
   // The last page has the tombstones of all purges that hide one of its versions.
   const rows = sinceLastPurges(page.entries);
-  return {
-    ...page,
-    entries: page.more ? await withoutPurged(store, rows, READ_LIMITS) : rows,
-  };
+  return { ...page, entries: page.more ? await withoutPurged(store, rows, READ_LIMITS) : rows };
 }
 
 /** One step of a watch: rows to yield, and the position after them. */
@@ -84,10 +81,7 @@ export class PrefixWatch {
         step = await readDespiteOutages(runtime, operation, read);
       }
       position = step.cursor;
-      const now = {
-        cursor: formatCursor(position, prefix),
-        synced: step.changed !== null,
-      };
+      const now = { cursor: formatCursor(position, prefix), synced: step.changed !== null };
       const isNews = now.cursor !== told.cursor || now.synced !== told.synced;
       told = now;
       if (isNews) yield { entries: step.rows.map(entryOf), ...now };
@@ -108,12 +102,7 @@ export class PrefixWatch {
   /** The snapshot's last part comes with the first changes, so a small prefix is synced in one batch. */
   async #readAfter(from: Cursor | null): Promise<Step> {
     if (from?.snapshot === null) return this.#readChanges(from.at);
-    const read = {
-      what: "watch",
-      prefix: this.prefix,
-      limit: PAGE_SIZE.count,
-      from,
-    } as const;
+    const read = { what: "watch", prefix: this.prefix, limit: PAGE_SIZE.count, from } as const;
     const { rows, cursor } = await readSnapshot(this.options, read, READ_LIMITS);
     if (cursor.snapshot !== null) return { rows, cursor, changed: null };
     // The snapshot may have `-` rows that are newer than the read in progress.

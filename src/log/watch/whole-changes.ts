@@ -28,11 +28,7 @@ export async function readWholeChanges(
     const open = entries[cut];
     if (open === undefined) break;
     if (cut > 0)
-      return {
-        entries: entries.slice(0, cut),
-        position: open.timestamp - 1,
-        more: true,
-      };
+      return { entries: entries.slice(0, cut), position: open.timestamp - 1, more: true };
     const next = await store.changes(prefix, position, PAGE_SIZE, READ_LIMITS);
     page = { ...next, entries: [...entries, ...next.entries] };
   }

@@ -10,9 +10,7 @@ import { ChangeReads, PrefixWatcher } from "./prefix-watcher.ts";
 import { Watcher } from "./watcher.ts";
 import { Story } from "./world.ts";
 
-const RETENTION = {
-  configure: () => ({ retention: { keepVersions: 1, keepAgeMs: null } }),
-};
+const RETENTION = { configure: () => ({ retention: { keepVersions: 1, keepAgeMs: null } }) };
 
 const reads = new ChangeReads();
 let story: Story;
@@ -38,12 +36,7 @@ function fill(count: number): void {
 
 /** Erases a deleted key as the leader does after an hour. */
 function erase(key: string, tombstone: number): void {
-  const floor = {
-    key: FLOOR_KEY,
-    id: "-",
-    value: `${tombstone}`,
-    leader: "other:1",
-  };
+  const floor = { key: FLOOR_KEY, id: "-", value: `${tombstone}`, leader: "other:1" };
   story.value(append(database(), [floor]));
   story.value(database().trim([{ key, before: tombstone + 1 }], 0, 100, null));
 }
@@ -155,10 +148,7 @@ test("with retention a snapshot expires after 50 s, and without it lasts", () =>
     const watcher = new PrefixWatcher(node, "p/", undefined, stop.wait);
     const first = story.value(leader.core.log.reader.list({ prefix: "p/" }));
     const next = () =>
-      node.core.log.reader.list({
-        prefix: "p/",
-        pageToken: first.nextPageToken ?? "",
-      });
+      node.core.log.reader.list({ prefix: "p/", pageToken: first.nextPageToken ?? "" });
     story.pass(49_000);
     expect(story.value(next()).entries).toHaveLength(500);
     story.pass(2_000);
@@ -278,10 +268,7 @@ test("a mirror outlasts a failing callback, and ends with `close` and with its n
 
 test("on a table without an order, lists, watches and mirrors of a prefix name `schema apply`", () => {
   const [, node] = start();
-  story.cluster.database.setAbilities({
-    hasTableOrder: false,
-    versionsPerKey: "one",
-  });
+  story.cluster.database.setAbilities({ hasTableOrder: false, versionsPerKey: "one" });
   const { reader } = node.core.log;
   const calls = [
     () => reader.list(),

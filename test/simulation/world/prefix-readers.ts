@@ -135,11 +135,7 @@ export class PrefixReaders {
     signal.addEventListener("abort", () => this.#following.delete(follower));
     try {
       let left = batches;
-      for await (const batch of core.log.reader.watchPrefix({
-        prefix,
-        cursor,
-        signal,
-      })) {
+      for await (const batch of core.log.reader.watchPrefix({ prefix, cursor, signal })) {
         if (signal.aborted) break;
         this.counts.batches++;
         view.receive(batch);

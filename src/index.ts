@@ -42,7 +42,7 @@ export type {
   SharderOptions,
   WatchOptions,
 } from "./node/api.ts";
-export { Hedgerow } from "./node/hedgerow.ts";
+export { Hedgerow } from "./hedgerow.ts";
 export type { LogEntry } from "./log/entry.ts";
 export type { KeyPage, KeysOptions } from "./log/read/key-page.ts";
 export type { Mirror, MirrorChange, MirrorOptions } from "./log/watch/mirror.ts";

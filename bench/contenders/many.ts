@@ -1,5 +1,5 @@
 // `bun bench/contenders/many.ts NODES SECONDS` runs idle nodes in this process, and prints one line of JSON.
-import { Hedgerow } from "../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../src/hedgerow.ts";
 import { memoryNetwork } from "../../src/peers/memory-network.ts";
 
 export interface ManyNodes {

@@ -1,4 +1,4 @@
-import { Hedgerow } from "../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../src/hedgerow.ts";
 import { memoryNetwork } from "../../src/peers/memory-network.ts";
 import { hashOf } from "../../test/kit/postgres/released-tables.ts";
 import type { Benchmark, Contender, Sample } from "../harness.ts";

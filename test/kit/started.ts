@@ -1,5 +1,5 @@
 import { atEnd } from "./at-end.ts";
-import { Hedgerow } from "../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../src/hedgerow.ts";
 import type { HedgerowOptions } from "../../src/node/options/options.ts";
 import { memoryNetwork } from "../../src/peers/memory-network.ts";
 import { until } from "./wait.ts";

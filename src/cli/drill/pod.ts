@@ -1,5 +1,5 @@
 import type { HedgerowNode } from "../../node/api.ts";
-import { Hedgerow } from "../../node/hedgerow.ts";
+import { Hedgerow } from "../../hedgerow.ts";
 import type { OwnedKey } from "../../owners/key-messages.ts";
 import { KeyShards } from "../../owners/placement.ts";
 import type { Clock } from "../../runtime/runtime.ts";

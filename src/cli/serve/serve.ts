@@ -170,7 +170,7 @@ async function serve(
  */
 async function loadParts(clock: Clock) {
   await sleep(clock, FIRST_PROBES_MS);
-  const { Hedgerow } = await import("../../node/hedgerow.ts");
+  const { Hedgerow } = await import("../../hedgerow.ts");
   await sleep(clock, 0);
   const { createHttpApp } = await import("../../http/app.ts");
   const { createClientApi } = await import("../../http/api/client-api.ts");

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createHttpApp } from "../../../src/http/app.ts";
 import { HttpListener } from "../../../src/http/listener.ts";
-import { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import type { IdleControl } from "../../../src/rpc/server.ts";
 import { systemClock } from "../../../src/runtime/system.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import { CallCounts } from "../../../src/observe/call-counts.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
 import { inFolder } from "../../kit/cli/process-kit.ts";

@@ -1,7 +1,7 @@
 import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import { inFolder } from "../../kit/cli/process-kit.ts";
 
 const LOCKS = 2_000;

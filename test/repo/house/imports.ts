@@ -25,6 +25,7 @@ const RANKS: readonly (readonly string[])[] = [
   ["spill"],
   ["node"],
   ["http"],
+  ["hedgerow.ts"],
   ["sidecar"],
   ["cli"],
   ["index.ts", "process.ts"],

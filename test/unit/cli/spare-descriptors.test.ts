@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { connect } from "node:net";
 import { atEnd } from "../../kit/at-end.ts";
-import { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";

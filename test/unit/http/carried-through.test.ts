@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { CallOptions, Client } from "@connectrpc/connect";
 import type { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import type { MessageHandler } from "../../../src/node/api.ts";
-import { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import { until } from "../../kit/wait.ts";
 import { ClientListeners, PROTOCOLS } from "./client-listeners.ts";
 

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import { RealNode } from "../../fuzz/kit/real-node.ts";
 import { Collector } from "../../kit/observe/collector.ts";
 import { type Exposed, parseExposition, sampleOf } from "../../kit/observe/exposition.ts";

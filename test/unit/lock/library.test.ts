@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import type { Hedgerow } from "../../../src/node/hedgerow.ts";
+import type { Hedgerow } from "../../../src/hedgerow.ts";
 import type { HeldLock } from "../../../src/index.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { startPair } from "../../kit/started.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { appFor } from "../../kit/http/serve-node.ts";

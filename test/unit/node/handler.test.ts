@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Hono } from "hono";
 import type { NodeHandler } from "../../../src/node/api.ts";
-import type { Hedgerow } from "../../../src/node/hedgerow.ts";
+import type { Hedgerow } from "../../../src/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { TestCluster } from "../../kit/rpc/cluster.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
-import type { Hedgerow } from "../../../src/node/hedgerow.ts";
+import type { Hedgerow } from "../../../src/hedgerow.ts";
 import { failureOf, until } from "../../kit/wait.ts";
 import { startPair } from "../../kit/started.ts";
 

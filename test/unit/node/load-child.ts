@@ -1,7 +1,7 @@
 // A process with a node. The parent (load-process.ts) sends its tasks over IPC.
 import { readFileSync } from "node:fs";
 import { HedgerowError } from "../../../src/errors.ts";
-import { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 
 /** Effect of some work on the process. */

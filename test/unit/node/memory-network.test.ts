@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { HedgerowError } from "../../../src/errors.ts";
-import type { Hedgerow } from "../../../src/node/hedgerow.ts";
+import type { Hedgerow } from "../../../src/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../../src/peers/memory-network.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";

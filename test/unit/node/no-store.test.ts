@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
-import type { Hedgerow } from "../../../src/node/hedgerow.ts";
+import type { Hedgerow } from "../../../src/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { failureOf, until } from "../../kit/wait.ts";

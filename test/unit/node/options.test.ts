@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { resolveFlags } from "../../../src/cli/flag.ts";
 import { SERVE_FLAGS } from "../../../src/cli/flags.ts";
-import { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import { parseDuration } from "../../../src/runtime/duration.ts";
 import { checkOptions, type HedgerowOptions } from "../../../src/node/options/options.ts";
 import { optionsOf } from "../../../src/node/options/settings.ts";

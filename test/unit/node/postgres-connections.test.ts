@@ -6,7 +6,7 @@ import { PostgresServer, sharedPostgres } from "../../kit/postgres/server.ts";
 import { countBackends, createUser } from "../../kit/postgres/services.ts";
 import { until, untilStill } from "../../kit/wait.ts";
 import { startLeader, startNode, untilOneCluster, urlOf } from "./postgres-kit.ts";
-import type { Hedgerow } from "../../../src/node/hedgerow.ts";
+import type { Hedgerow } from "../../../src/hedgerow.ts";
 
 /** Creates a user in the shared server, and returns the options for tables of its own. */
 async function ownTables(user: string) {

@@ -1,4 +1,4 @@
-import { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { RecordingLogger } from "../../kit/rpc/nodes.ts";

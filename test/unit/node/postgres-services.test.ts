@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import type { Hedgerow } from "../../../src/node/hedgerow.ts";
+import type { Hedgerow } from "../../../src/hedgerow.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 import { PostgresProxy, type UnknownParameters } from "../../kit/postgres/proxy.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";

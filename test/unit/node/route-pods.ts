@@ -1,7 +1,7 @@
 // Nodes with a route and a service each, and clients that send exact bytes in both versions of HTTP.
 import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
-import type { Hedgerow } from "../../../src/node/hedgerow.ts";
+import type { Hedgerow } from "../../../src/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import type { Hedgerow } from "../../../src/node/hedgerow.ts";
+import type { Hedgerow } from "../../../src/hedgerow.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { freePort } from "../../kit/ports.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import type { HedgerowError } from "../../../src/errors.ts";
 import type { MemberInfo, PeerStateName } from "../../../src/node/api.ts";
-import type { Hedgerow } from "../../../src/node/hedgerow.ts";
+import type { Hedgerow } from "../../../src/hedgerow.ts";
 import { MemberSharder } from "../../../src/node/member-sharder.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";

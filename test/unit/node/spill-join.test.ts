@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { Hedgerow } from "../../../src/node/hedgerow.ts";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import { memoryNetwork } from "../../../src/peers/memory-network.ts";
 
 const KB = 1 << 10;

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import type { Hedgerow } from "../../../src/node/hedgerow.ts";
+import type { Hedgerow } from "../../../src/hedgerow.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { start } from "../../kit/started.ts";
 import { failureOf } from "../../kit/wait.ts";

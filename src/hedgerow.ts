@@ -1,33 +1,33 @@
-import { HedgerowError, usageError } from "../errors.ts";
-import type { LogEntry } from "../log/entry.ts";
-import type { KeyPage, KeysOptions } from "../log/read/key-page.ts";
-import type { Mirror, MirrorOptions } from "../log/watch/mirror.ts";
-import type { PageOptions, VersionPage } from "../log/read/page.ts";
-import type { ListOptions, ListPage } from "../log/read/snapshot.ts";
-import type { PrefixWatchOptions, WatchBatch } from "../log/watch/api.ts";
-import { outsideTraces } from "../observe/trace-context.ts";
-import { PEER_BASE } from "../rpc/base-route.ts";
-import type { Isolation } from "../peers/isolation.ts";
-import type { CallOptions } from "../runtime/runtime.ts";
-import type { SpillLimits, SpillStore } from "../spill/api.ts";
-import type * as api from "./api.ts";
-import * as given from "./arguments.ts";
-import type { Core } from "./core.ts";
-import type { NodeCall } from "./counts.ts";
-import { OptionPasswords } from "./options/option-passwords.ts";
-import { checkOptions, type HedgerowOptions } from "./options/options.ts";
-import { type NodeParts, startNode } from "./start.ts";
-import { startLog } from "./start-log.ts";
-import { traceStream } from "./tracing.ts";
-import type { OwnedKey } from "../owners/key-messages.ts";
-import type { OwnedObserver } from "../owners/owners.ts";
+import { HedgerowError, usageError } from "./errors.ts";
+import type { LogEntry } from "./log/entry.ts";
+import type { KeyPage, KeysOptions } from "./log/read/key-page.ts";
+import type { Mirror, MirrorOptions } from "./log/watch/mirror.ts";
+import type { PageOptions, VersionPage } from "./log/read/page.ts";
+import type { ListOptions, ListPage } from "./log/read/snapshot.ts";
+import type { PrefixWatchOptions, WatchBatch } from "./log/watch/api.ts";
+import { outsideTraces } from "./observe/trace-context.ts";
+import { PEER_BASE } from "./rpc/base-route.ts";
+import type { Isolation } from "./peers/isolation.ts";
+import type { CallOptions } from "./runtime/runtime.ts";
+import type { SpillLimits, SpillStore } from "./spill/api.ts";
+import type * as api from "./node/api.ts";
+import * as given from "./node/arguments.ts";
+import type { Core } from "./node/core.ts";
+import type { NodeCall } from "./node/counts.ts";
+import { OptionPasswords } from "./node/options/option-passwords.ts";
+import { checkOptions, type HedgerowOptions } from "./node/options/options.ts";
+import { type NodeParts, startNode } from "./node/start.ts";
+import { startLog } from "./node/start-log.ts";
+import { traceStream } from "./node/tracing.ts";
+import type { OwnedKey } from "./owners/key-messages.ts";
+import type { OwnedObserver } from "./owners/owners.ts";
 import type {
   LeaderTerm,
   RunInfo,
   ScheduledJob,
   ScheduleInfo,
   ScheduleOptions,
-} from "../tasks/api.ts";
+} from "./tasks/api.ts";
 
 /** Maximum milliseconds that a stop waits for calls in progress. */
 const DRAIN_MS = 2_000;
@@ -451,8 +451,8 @@ export class Hedgerow implements api.HedgerowNode {
 
   async metrics(options: api.MetricsOptions = {}): Promise<string> {
     given.check("metrics", {}, options, given.METRICS_OPTIONS);
-    const { edgeMetrics, routeMetrics } = await import("./metrics.ts");
-    const { prometheusText } = await import("../observe/prometheus.ts");
+    const { edgeMetrics, routeMetrics } = await import("./node/metrics.ts");
+    const { prometheusText } = await import("./observe/prometheus.ts");
     const edges = edgeMetrics(this.parts.counts, this.parts.inFlight.count);
     const families = [...(await this.core.metrics()), ...edges, ...routeMetrics(this.parts.route)];
     return prometheusText(families, options.openMetrics);

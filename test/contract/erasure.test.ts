@@ -8,7 +8,7 @@ import { Committer } from "../../src/log/commit/committer.ts";
 import { LogClock } from "../../src/log/commit/log-clock.ts";
 import { Expiry } from "../../src/log/expiry/expiry.ts";
 import { FLOOR_KEY } from "../../src/log/expiry/floor.ts";
-import type { ExpiryOptions } from "../../src/log/expiry/term.ts";
+import type { ExpiryOptions } from "../../src/log/expiry/expiry-term.ts";
 import type { Mark } from "../../src/log/marks.ts";
 import { silentLogger } from "../../src/observe/logger.ts";
 import { systemRuntime } from "../../src/runtime/system.ts";

@@ -1,13 +1,12 @@
 import type { ListedKey } from "../../store/ports.ts";
 import { markOf } from "../marks.ts";
 import type { Retention } from "../options.ts";
+import type { BackgroundLoop } from "./background-loop.ts";
 import { DelayedReader } from "./delayed-reader.ts";
 import { DUE_KINDS } from "./due-rows.ts";
-import { deleteDueRows, eraseKeys, tombstoneKeepMs } from "./erase-keys.ts";
-import type { Job } from "./job.ts";
+import type { ExpiryTerm } from "./expiry-term.ts";
 import { KeySweep } from "./key-sweep.ts";
 import { RetentionRule } from "./retention-rule.ts";
-import type { Term } from "./term.ts";
 import { MIN_KEEP_MS, type Timeline } from "./timeline.ts";
 
 /** Milliseconds for which the first tombstone that can be erased waits for others. Each erasure needs a sweep. */
@@ -31,7 +30,7 @@ export class Compactor {
   #position: number;
 
   constructor(
-    private readonly term: Term,
+    private readonly term: ExpiryTerm,
     private readonly timeline: Timeline,
     retention: Retention,
   ) {
@@ -52,8 +51,8 @@ export class Compactor {
     this.advance();
   }
 
-  get job(): Job {
-    return this.#cursor.job;
+  get loop(): BackgroundLoop {
+    return this.#cursor.loop;
   }
 
   /** Called when the timeline may have a new position. */
@@ -79,7 +78,7 @@ export class Compactor {
     if (deleted.length === 0 && keys.every(({ oldest, newest }) => oldest === newest)) return true;
     const time = await term.store.time();
     const agedUpTo = (ageMs: number) => timeline.agedUpTo(ageMs, term.clock.now(), time);
-    const [settled, erasable] = [agedUpTo(MIN_KEEP_MS), agedUpTo(tombstoneKeepMs(term))];
+    const [settled, erasable] = [agedUpTo(MIN_KEEP_MS), agedUpTo(term.tombstoneKeepMs)];
     // The cursor has yet to reach the keys with a younger version.
     const toTrim = keys
       .filter((key) => key.newest <= settled && this.#rule.mayHaveOldVersions(key, time))
@@ -90,13 +89,13 @@ export class Compactor {
     if (!(await this.#rule.mayDelete())) return false;
     await this.#rule.trim(toTrim, time);
     const tombstones = toErase.map(({ key, newest }) => ({ key, timestamp: newest }));
-    await eraseKeys(term, tombstones);
-    await deleteDueRows(term, DUE_KINDS, tombstones);
+    await term.eraseKeys(tombstones);
+    await term.deleteDueRows(DUE_KINDS, tombstones);
     return true;
   }
 
   #eraseLater(timestamp: number): void {
-    const erasableAt = this.timeline.agedAt(timestamp, tombstoneKeepMs(this.term));
+    const erasableAt = this.timeline.agedAt(timestamp, this.term.tombstoneKeepMs);
     this.#sweep.sweepBy(Math.max(erasableAt, this.term.clock.now()) + COLLECT_TOMBSTONES_MS);
   }
 }

@@ -1,19 +1,17 @@
 import type { StoredEntry } from "../../store/ports.ts";
+import { BackgroundLoop, REST } from "./background-loop.ts";
 import { PAGE } from "./due-feed.ts";
-import { Job } from "./job.ts";
-import { type Term, TRIM_KEYS } from "./term.ts";
+import { type ExpiryTerm, TRIM_KEYS } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** Maximum items that wait in memory. Reading ahead catches a `-` row before the next one replaces it. */
 const READ_AHEAD = 10_000;
 /** Minimum milliseconds between steps with less than a full page or batch. */
 const COLLECT_MS = 5_000;
-/** Pause after a step as a multiple of its duration: a tenth of the time for work, or most of it with a backlog. */
-export const REST = { usual: 9, behind: 0.25 } as const;
 const BEHIND_MS = 2 * COLLECT_MS;
 
 export interface DelayedReaderOptions<Item> {
-  /** Names the job in log lines. */
+  /** Names the loop in log lines. */
   readonly what: string;
   readonly prefix: string;
   /** Milliseconds; minimum MIN_KEEP_MS. */
@@ -26,7 +24,7 @@ export interface DelayedReaderOptions<Item> {
 
 /** A cursor in the table's order. Handles the rows of a prefix when they have an age by both clocks. */
 export class DelayedReader<Item extends { readonly timestamp: number }> {
-  readonly job: Job;
+  readonly loop: BackgroundLoop;
   /** The timestamps that remain to be read: greater than `after`, up to `last`. */
   #unread: { after: number; last: number } | null = null;
   readonly #items: Item[] = [];
@@ -34,14 +32,14 @@ export class DelayedReader<Item extends { readonly timestamp: number }> {
   #isDeclined = false;
 
   constructor(
-    private readonly term: Term,
+    private readonly term: ExpiryTerm,
     private readonly timeline: Timeline,
     private readonly options: DelayedReaderOptions<Item>,
   ) {
-    this.job = new Job(term, {
+    this.loop = new BackgroundLoop(term, {
       what: options.what,
       step: () => this.#step(),
-      rest: () => (this.job.backlogMs > BEHIND_MS ? REST.behind : REST.usual),
+      rest: () => (this.loop.backlogMs > BEHIND_MS ? REST.behind : REST.usual),
       dueSince: () => (this.#isDeclined ? Infinity : this.#firstDueAt),
     });
   }
@@ -51,7 +49,7 @@ export class DelayedReader<Item extends { readonly timestamp: number }> {
     if (last <= after) return;
     this.#unread ??= { after, last };
     this.#unread.last = last;
-    if (this.#mayRead) this.job.runBy(this.term.clock.now() + COLLECT_MS);
+    if (this.#mayRead) this.loop.runBy(this.term.clock.now() + COLLECT_MS);
   }
 
   get #mayRead(): boolean {

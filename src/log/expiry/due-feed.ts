@@ -1,34 +1,39 @@
+import { errorFields } from "../../errors.ts";
+import { LogService } from "../../gen/hedgerow/v1/log_pb.ts";
+import { askLeader, type LeaderAccess } from "../../leader/call-leader.ts";
+import { Operation, sleep } from "../../runtime/operation.ts";
 import { DUE_PREFIX } from "../../store/limits.ts";
 import type { LogStore, PageSize, StoredEntry } from "../../store/ports.ts";
+import { BackgroundLoop } from "./background-loop.ts";
 import { type DueKind, type DueRow, duePrefix, parseDueRow } from "./due-rows.ts";
-import { Job } from "./job.ts";
-import type { Term } from "./term.ts";
+import type { ExpiryTerm } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** Limits of one read of the table. */
 export const PAGE: PageSize = { count: 500, bytes: 1024 * 1024 };
-/** Milliseconds for which the feed collects commits before it reads them. */
+/** Milliseconds for which commits are collected for one read, or for one report. */
 const COLLECT_MS = 100;
+const REPORT_TIMEOUT_MS = 3_000;
 
 /** Reads each due row that is written during the term, whichever node or cluster commits it. */
 export class DueFeed {
-  readonly #job: Job;
+  readonly #loop: BackgroundLoop;
   #position: number;
 
   constructor(
-    private readonly term: Term,
+    private readonly term: ExpiryTerm,
     private readonly timeline: Timeline,
     private readonly onRow: (row: DueRow) => void,
     private readonly onRead: () => void,
   ) {
     this.#position = timeline.position;
-    this.#job = new Job(term, { what: "read the due keys", step: () => this.#read() });
-    this.#job.runBy(term.clock.now() + idlePollMs(term));
+    this.#loop = new BackgroundLoop(term, { what: "read the due keys", step: () => this.#read() });
+    this.#loop.runBy(term.clock.now() + idlePollMs(term));
   }
 
   /** Called when due rows were committed. */
   readSoon(): void {
-    this.#job.runBy(this.term.clock.now() + COLLECT_MS);
+    this.#loop.runBy(this.term.clock.now() + COLLECT_MS);
   }
 
   async #read(): Promise<number> {
@@ -44,7 +49,7 @@ export class DueFeed {
 }
 
 /** Milliseconds between the reads of an idle leader: one for twelve renewals of its lease, or fewer. */
-export function idlePollMs({ options }: Term): number {
+export function idlePollMs({ options }: ExpiryTerm): number {
   return Math.max(20_000, 4 * options.leaseMs);
 }
 
@@ -73,4 +78,33 @@ export class DueScan<Kind extends DueKind> {
 
 function dueRowsOf(entries: readonly StoredEntry[]): DueRow[] {
   return entries.map(parseDueRow).filter((row) => row !== null);
+}
+
+/** Tells the leader that this node has committed due rows by itself. The leader's next poll would find them later. */
+export class DueReporter {
+  #hasUnreported = false;
+  #isRunning = false;
+
+  constructor(private readonly access: LeaderAccess) {}
+
+  report(): void {
+    this.#hasUnreported = true;
+    if (!this.#isRunning) void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    const { runtime, shutdown, logger } = this.access;
+    this.#isRunning = true;
+    while (this.#hasUnreported && !shutdown.aborted) {
+      try {
+        await sleep(runtime.clock, COLLECT_MS, shutdown);
+        this.#hasUnreported = false;
+        using operation = new Operation(runtime.clock, "report", {}, REPORT_TIMEOUT_MS, shutdown);
+        await askLeader(this.access, operation, LogService.method.reportDueRows, () => ({}));
+      } catch (error) {
+        logger.debug("cannot report keys with a lifetime to the leader", errorFields(error));
+      }
+    }
+    this.#isRunning = false;
+  }
 }

@@ -2,10 +2,9 @@ import { contendFrom, type Contending, decideTakeOver } from "../../lease/lease-
 import { FIRST_RELEASE_LEASE_MS, leaseTiming } from "../../lease/timing.ts";
 import { isUsersRow } from "../../store/limits.ts";
 import type { Fence } from "../../store/ports.ts";
+import { BackgroundLoop, RETRY_MS } from "./background-loop.ts";
 import { DueScan } from "./due-feed.ts";
-import { expireVersions, lookUpNewest } from "./expire-versions.ts";
-import { Job, RETRY_MS } from "./job.ts";
-import type { Term } from "./term.ts";
+import type { ExpiryTerm } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** The leader's lease on a lock that it takes over only to release it. The holder's own lease decides when it may. */
@@ -25,12 +24,12 @@ interface MonitoredLock {
 }
 
 /**
- * Purges ephemeral keys when their lock's token has ended. One job monitors the locks, and takes over those that have
+ * Purges ephemeral keys when their lock's token has ended. One loop monitors the locks, and takes over those that have
  * expired. The other scans the due rows for the keys of ended tokens. So only locks take memory, and keys do not.
  */
 export class EphemeralExpirer {
-  readonly job: Job;
-  readonly #monitor: Job;
+  readonly loop: BackgroundLoop;
+  readonly #monitor: BackgroundLoop;
   /** By `idOf` their fences. */
   readonly #locks = new Map<string, MonitoredLock>();
   /** Tokens that have ended since the start of the last scan, by `idOf`, with the moments. */
@@ -38,21 +37,21 @@ export class EphemeralExpirer {
   #scan: { readonly rows: DueScan<"ephemeral">; readonly ended: Map<string, number> } | null;
 
   constructor(
-    private readonly term: Term,
+    private readonly term: ExpiryTerm,
     private readonly timeline: Timeline,
   ) {
     this.#scan = this.#startScan();
-    this.#monitor = new Job(term, {
+    this.#monitor = new BackgroundLoop(term, {
       what: "check the locks of ephemeral keys",
       step: () => this.#checkLocks(),
     });
-    this.job = new Job(term, {
+    this.loop = new BackgroundLoop(term, {
       what: "delete ephemeral keys",
       step: () => this.#expirePage(),
       dueSince: () =>
         Math.min(earliest(this.#ended.values()), earliest(this.#scan?.ended.values())),
     });
-    this.job.runBy(term.clock.now());
+    this.loop.runBy(term.clock.now());
   }
 
   /** Monitors the lock until it no longer has this token. */
@@ -93,7 +92,7 @@ export class EphemeralExpirer {
     }
     this.#locks.delete(idOf(lock.fence));
     this.#ended.set(idOf(lock.fence), clock.now());
-    this.job.runBy(clock.now());
+    this.loop.runBy(clock.now());
   }
 
   async #hasEnded(lock: MonitoredLock): Promise<boolean> {
@@ -135,11 +134,12 @@ export class EphemeralExpirer {
     for (const { fence } of page) if (!ended.has(idOf(fence))) this.add(fence);
     if (rows.isComplete) this.#scan = null;
     if (due.length === 0) return 0;
-    const failures = await lookUpNewest(this.term, due)
-      .then(({ newest }) => expireVersions(this.term, "ephemeral", due, newest))
+    const failures = await this.term
+      .lookUpNewest(due)
+      .then(({ newest }) => this.term.expireVersions("ephemeral", due, newest))
       .catch((error: unknown) => due.map((version) => ({ version, error })));
     for (const { version, error } of failures) {
-      this.job.reportFailure(error);
+      this.loop.reportFailure(error);
       // The next scan tries again.
       const id = idOf(version.fence);
       this.#ended.set(id, ended.get(id) as number);

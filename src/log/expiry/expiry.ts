@@ -1,14 +1,13 @@
 import { onAbort } from "../../runtime/abort.ts";
 import { DUE_PREFIX } from "../../store/limits.ts";
 import type { Entry, Fence } from "../../store/ports.ts";
+import { BackgroundLoop } from "./background-loop.ts";
 import { Compactor } from "./compactor.ts";
-import { DueFeed, idlePollMs } from "./due-feed.ts";
-import { DueReporter } from "./due-reporter.ts";
+import { DueFeed, DueReporter, idlePollMs } from "./due-feed.ts";
 import type { DueRow } from "./due-rows.ts";
 import { EphemeralExpirer } from "./ephemeral-expirer.ts";
-import { Job } from "./job.ts";
+import { type ExpiryCounts, type ExpiryOptions, ExpiryTerm } from "./expiry-term.ts";
 import { PurgeEraser } from "./purge-eraser.ts";
-import { type ExpiryCounts, type ExpiryOptions, Term } from "./term.ts";
 import { Timeline } from "./timeline.ts";
 import { TtlExpirer } from "./ttl-expirer.ts";
 import { UnorderedCompactor } from "./unordered-compactor.ts";
@@ -30,7 +29,7 @@ export const NO_EXPIRY: ExpiryStats = {
  *
  * The `DueFeed` reads the due rows, and passes them to the `TtlExpirer`, the `EphemeralExpirer` and the `PurgeEraser`.
  * The `Compactor` applies `keepVersions` and `keepAge`. All take the age of a version from the term's `Timeline`, and
- * work in the steps of a `Job`. While the table has no order it has no due rows, and only the `UnorderedCompactor` runs.
+ * work in the steps of a `BackgroundLoop`. While the table has no order it has no due rows, and only the `UnorderedCompactor` runs.
  */
 export class Expiry {
   readonly #counts: ExpiryCounts = {
@@ -39,7 +38,7 @@ export class Expiry {
     deletedVersions: 0,
   };
   readonly #reporter: DueReporter;
-  #term: Term | null = null;
+  #term: ExpiryTerm | null = null;
   #work: OrderedWork | UnorderedCompactor | null = null;
 
   constructor(private readonly options: ExpiryOptions) {
@@ -77,9 +76,12 @@ export class Expiry {
     if (lease?.token === this.#term?.lease.token) return;
     this.#endTerm();
     if (lease === null) return;
-    const term = new Term(this.options, lease, this.#counts);
+    const term = new ExpiryTerm(this.options, lease, this.#counts);
     this.#term = term;
-    new Job(term, { what: "prepare the expiry of keys", step: () => this.#start(term) }).runBy(0);
+    new BackgroundLoop(term, {
+      what: "prepare the expiry of keys",
+      step: () => this.#start(term),
+    }).runBy(0);
   }
 
   #endTerm(): void {
@@ -88,17 +90,17 @@ export class Expiry {
     this.#work = null;
   }
 
-  /** A step of a job. Repeats until the table has an order. */
-  async #start(term: Term): Promise<number> {
+  /** A step of a loop. Repeats until the table has an order. */
+  async #start(term: ExpiryTerm): Promise<number> {
     const { store, clock } = term;
     const { retention } = this.options;
     if ((await store.abilities()).hasTableOrder) {
       const position = await store.end();
       const time = await store.time();
       if (term.isOver) return Infinity;
-      // A new `Term` object ends the jobs of the `UnorderedCompactor`.
+      // A new `ExpiryTerm` object ends the loops of the `UnorderedCompactor`.
       this.#endTerm();
-      this.#term = new Term(this.options, term.lease, this.#counts);
+      this.#term = new ExpiryTerm(this.options, term.lease, this.#counts);
       this.#work = new OrderedWork(this.#term, new Timeline({ at: clock.now(), position, time }));
       return Infinity;
     }
@@ -120,7 +122,7 @@ class OrderedWork {
   readonly #compactor: Compactor | null;
 
   constructor(
-    private readonly term: Term,
+    private readonly term: ExpiryTerm,
     private readonly timeline: Timeline,
   ) {
     const { retention } = term.options;
@@ -133,11 +135,12 @@ class OrderedWork {
   }
 
   get backlogSeconds(): ExpiryStats["backlogSeconds"] {
-    const longest = (...jobs: Job[]) => Math.max(...jobs.map((job) => job.backlogMs)) / 1e3;
+    const longest = (...loops: BackgroundLoop[]) =>
+      Math.max(...loops.map((loop) => loop.backlogMs)) / 1e3;
     return {
-      expiry: longest(this.#ttl.job, this.ephemeral.job),
-      erasure: longest(...this.#eraser.jobs),
-      cleaning: this.#compactor === null ? 0 : longest(this.#compactor.job),
+      expiry: longest(this.#ttl.loop, this.ephemeral.loop),
+      erasure: longest(...this.#eraser.loops),
+      cleaning: this.#compactor === null ? 0 : longest(this.#compactor.loop),
     };
   }
 

@@ -1,9 +1,8 @@
 import { isReservedKey, pastReserved } from "../../store/limits.ts";
 import type { KeyStart, ListedKey } from "../../store/ports.ts";
 import type { Retention } from "../options.ts";
-import { REST } from "./delayed-reader.ts";
-import { Job } from "./job.ts";
-import { type Term, TRIM_KEYS } from "./term.ts";
+import { BackgroundLoop, REST } from "./background-loop.ts";
+import { type ExpiryTerm, TRIM_KEYS } from "./expiry-term.ts";
 import { MIN_KEEP_MS } from "./timeline.ts";
 
 /** Maximum milliseconds between two sweeps. */
@@ -13,32 +12,32 @@ const PAUSE_MS = { page: 20, declined: 10_000 } as const;
 
 /** Visits all users' keys in pages: every hour, or every quarter of `keepAge` if that is shorter. */
 export class KeySweep {
-  readonly job: Job;
+  readonly loop: BackgroundLoop;
   readonly #intervalMs: number;
   /** Start of the next page; null between sweeps. */
   #next: KeyStart = null;
 
   /** `visit` resolves to false if the page must wait. */
   constructor(
-    private readonly term: Term,
+    private readonly term: ExpiryTerm,
     { keepAgeMs }: Retention,
     private readonly visit: (keys: readonly ListedKey[]) => Promise<boolean>,
     private nextSweepAt: number,
   ) {
     const quarterMs = (keepAgeMs ?? Infinity) / 4;
     this.#intervalMs = Math.max(MIN_KEEP_MS, Math.min(MAX_INTERVAL_MS, quarterMs));
-    this.job = new Job(term, {
+    this.loop = new BackgroundLoop(term, {
       what: "find old versions",
       step: () => this.#step(),
       rest: () => REST.usual,
     });
-    this.job.runBy(nextSweepAt);
+    this.loop.runBy(nextSweepAt);
   }
 
   /** Starts a sweep at this moment at the latest, or after the current one. */
   sweepBy(moment: number): void {
     this.nextSweepAt = Math.min(this.nextSweepAt, moment);
-    if (this.#next === null) this.job.runBy(moment);
+    if (this.#next === null) this.loop.runBy(moment);
   }
 
   async #step(): Promise<number> {

@@ -1,10 +1,8 @@
+import { BackgroundLoop } from "./background-loop.ts";
 import { DelayedReader } from "./delayed-reader.ts";
 import { DueScan } from "./due-feed.ts";
 import { duePrefix, type DueVersion, isSameVersion, parseDueRow } from "./due-rows.ts";
-import { deleteDueRows, eraseKeys, tombstoneKeepMs } from "./erase-keys.ts";
-import { lookUpNewest } from "./expire-versions.ts";
-import { Job } from "./job.ts";
-import type { Term } from "./term.ts";
+import type { ExpiryTerm } from "./expiry-term.ts";
 import { MIN_KEEP_MS, type Timeline } from "./timeline.ts";
 
 /** Milliseconds within which a reader that has read hidden versions looks for their purge's due row. */
@@ -23,7 +21,7 @@ export class PurgeEraser {
   readonly #recent: { readonly upTo: number; readonly at: number }[] = [];
 
   constructor(
-    private readonly term: Term,
+    private readonly term: ExpiryTerm,
     timeline: Timeline,
   ) {
     const rows = { prefix: duePrefix("purge"), itemOf: parseDueRow };
@@ -37,16 +35,16 @@ export class PurgeEraser {
       new DelayedReader<DueVersion>(term, timeline, {
         ...rows,
         what: "erase purged keys",
-        ageMs: tombstoneKeepMs(term),
-        handle: (purges) => this.#eraseRest(purges),
+        ageMs: term.tombstoneKeepMs,
+        handle: (purges) => this.#eraseTombstones(purges),
       }),
     ];
     this.#scan = new DueScan(term.store, "purge", timeline.position);
-    new Job(term, { what: "find purged keys", step: () => this.#scanPage() }).runBy(0);
+    new BackgroundLoop(term, { what: "find purged keys", step: () => this.#scanPage() }).runBy(0);
   }
 
-  get jobs(): Job[] {
-    return this.#readers.map(({ job }) => job);
+  get loops(): BackgroundLoop[] {
+    return this.#readers.map(({ loop }) => loop);
   }
 
   /** Called with the timestamp of each purge's due row. */
@@ -76,9 +74,8 @@ export class PurgeEraser {
       const isPresent = tombstone !== null && isSameVersion(purge, tombstone);
       return { key: purge.key, before: isPresent ? tombstone.timestamp : purge.timestamp };
     });
-    const deleted = await term.trim(keys, 0);
-    term.counts.deletedVersions += deleted;
-    await deleteDueRows(term, ["ttl", "ephemeral"], purges);
+    await term.deleteVersions(keys, 0);
+    await term.deleteDueRows(["ttl", "ephemeral"], purges);
     this.#recent.push({ upTo: lastOf(purges), at: term.clock.now() });
     this.#settle();
     return true;
@@ -92,17 +89,17 @@ export class PurgeEraser {
   }
 
   /** The purges' due rows go last: they hide versions from readers, and tell the next leader what remains to be done. */
-  async #eraseRest(purges: readonly DueVersion[]): Promise<boolean> {
+  async #eraseTombstones(purges: readonly DueVersion[]): Promise<boolean> {
     const { term } = this;
     this.#settle();
     if (lastOf(purges) > this.#settledUpTo) return false;
-    const { newest } = await lookUpNewest(term, purges);
+    const { newest } = await term.lookUpNewest(purges);
     const tombstones = purges.flatMap((purge) => {
       const head = newest.get(purge.key);
       return head !== undefined && isSameVersion(purge, head) ? [head] : [];
     });
-    await eraseKeys(term, tombstones);
-    await deleteDueRows(term, ["purge"], purges);
+    await term.eraseKeys(tombstones);
+    await term.deleteDueRows(["purge"], purges);
     return true;
   }
 }

@@ -1,6 +1,6 @@
 import type { KeyHistory, Trim } from "../../store/ports.ts";
 import type { Retention } from "../options.ts";
-import type { Term } from "./term.ts";
+import type { ExpiryTerm } from "./expiry-term.ts";
 
 /** Applies `keepVersions` and `keepAge` to keys. */
 export class RetentionRule {
@@ -9,7 +9,7 @@ export class RetentionRule {
 
   /** `agedUpTo` returns the greatest timestamp that has an age, given the log's time. */
   constructor(
-    private readonly term: Term,
+    private readonly term: ExpiryTerm,
     readonly retention: Retention,
     private readonly agedUpTo: (ageMs: number, time: number) => number,
   ) {}
@@ -35,8 +35,7 @@ export class RetentionRule {
   async trim(keys: readonly Trim[], time: number): Promise<void> {
     const bound = this.#ageBound(time);
     const bounded = keys.map(({ key, before }) => ({ key, before: Math.min(before, bound) }));
-    const deleted = await this.term.trim(bounded, this.retention.keepVersions);
-    this.term.counts.deletedVersions += deleted;
+    await this.term.deleteVersions(bounded, this.retention.keepVersions);
   }
 
   /** Versions before this timestamp exceed the age limit. */

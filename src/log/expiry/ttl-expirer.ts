@@ -1,7 +1,6 @@
+import { BackgroundLoop, RETRY_MS } from "./background-loop.ts";
 import { DueScan } from "./due-feed.ts";
-import { expireVersions, lookUpNewest } from "./expire-versions.ts";
-import { Job, RETRY_MS } from "./job.ts";
-import type { Term } from "./term.ts";
+import type { ExpiryTerm } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 import { TtlSchedule, type TtlVersion } from "./ttl-schedule.ts";
 
@@ -22,7 +21,7 @@ type Unscheduled = Omit<TtlVersion, "checkAt">;
 
 /** Purges keys whose ttl has passed by both the monotonic clock and the log's time, or certainly by the first. */
 export class TtlExpirer {
-  readonly job: Job;
+  readonly loop: BackgroundLoop;
   readonly #schedule = new TtlSchedule(SCHEDULE_BYTES);
   /** Versions that have left the schedule, sorted by key, and when the first of them was due. */
   #due = { versions: [] as TtlVersion[], since: Infinity };
@@ -32,22 +31,22 @@ export class TtlExpirer {
   #failing: { readonly since: number; readonly retryAt: number } | null = null;
 
   constructor(
-    private readonly term: Term,
+    private readonly term: ExpiryTerm,
     private readonly timeline: Timeline,
   ) {
     this.#scan = new DueScan(term.store, "ttl", timeline.position);
-    this.job = new Job(term, {
+    this.loop = new BackgroundLoop(term, {
       what: "expire keys",
       step: () => this.#step(),
       dueSince: () =>
         Math.max(timeline.start.at, Math.min(this.#failing?.since ?? Infinity, this.#nextDueAt)),
     });
-    this.job.runBy(term.clock.now());
+    this.loop.runBy(term.clock.now());
   }
 
   add(version: Unscheduled): void {
     this.#schedule.add(version, this.#endOf(version));
-    this.job.runBy(this.#nextStepAt(COLLECT_MS));
+    this.loop.runBy(this.#nextStepAt(COLLECT_MS));
   }
 
   async #step(): Promise<number> {
@@ -91,15 +90,15 @@ export class TtlExpirer {
 
   async #expire(versions: readonly TtlVersion[]): Promise<void> {
     const { term } = this;
-    const { newest, time } = await lookUpNewest(term, versions);
+    const { newest, time } = await term.lookUpNewest(versions);
     const now = term.clock.now();
     const due = versions.filter((version) => {
       const dueAt = this.#dueAt(version, now, time);
       if (dueAt > now) this.#schedule.add(version, dueAt);
       return dueAt <= now;
     });
-    for (const { version, error } of await expireVersions(term, "ttl", due, newest)) {
-      this.job.reportFailure(error);
+    for (const { version, error } of await term.expireVersions("ttl", due, newest)) {
+      this.loop.reportFailure(error);
       const retryAt = term.clock.now() + RETRY_MS;
       this.#failing = { since: this.#failing?.since ?? version.checkAt, retryAt };
       this.#schedule.add(version, retryAt);

@@ -1,12 +1,10 @@
 import { isReservedKey } from "../../store/limits.ts";
 import type { Entry, ListedKey, Trim } from "../../store/ports.ts";
 import type { Retention } from "../options.ts";
-import { CompactionQueue } from "./compaction-queue.ts";
-import { REST } from "./delayed-reader.ts";
-import { Job } from "./job.ts";
+import { BackgroundLoop, REST } from "./background-loop.ts";
+import { type ExpiryTerm, TRIM_KEYS } from "./expiry-term.ts";
 import { KeySweep } from "./key-sweep.ts";
 import { RetentionRule } from "./retention-rule.ts";
-import { type Term, TRIM_KEYS } from "./term.ts";
 import { MIN_KEEP_MS } from "./timeline.ts";
 
 /** Maximum keys in the queue. The next sweep finds the others. */
@@ -27,7 +25,7 @@ export class UnorderedCompactor {
 
   /** `startTime` is the log's time now. Ages count from it by the monotonic clock, so a jump ages no version. */
   constructor(
-    private readonly term: Term,
+    private readonly term: ExpiryTerm,
     startTime: number,
     retention: Retention,
   ) {
@@ -38,7 +36,9 @@ export class UnorderedCompactor {
     });
     this.#sweep = new KeySweep(term, retention, (keys) => this.#visit(keys), now);
     const step = () => this.#trimBatch();
-    new Job(term, { what: "delete old versions", step, rest: () => REST.usual }).runBy(now);
+    new BackgroundLoop(term, { what: "delete old versions", step, rest: () => REST.usual }).runBy(
+      now,
+    );
   }
 
   committed(rows: readonly Entry[], timestamps: readonly number[]): void {
@@ -49,12 +49,12 @@ export class UnorderedCompactor {
 
   #enqueue(key: string, timestamp: number): void {
     const now = this.term.clock.now();
-    if (isReservedKey(key) || this.#queue.note(key, timestamp, now)) return;
+    if (isReservedKey(key) || this.#queue.add(key, timestamp, now)) return;
     this.#sweep.sweepBy(now + MIN_KEEP_MS);
   }
 
   async #visit(keys: readonly ListedKey[]): Promise<boolean> {
-    if (this.#queue.room < keys.length) return false;
+    if (this.#queue.capacity < keys.length) return false;
     if (keys.every(({ oldest, newest }) => oldest === newest)) return true;
     const time = await this.term.store.time();
     for (const each of keys) {
@@ -76,5 +76,57 @@ export class UnorderedCompactor {
     for (const key of this.#batch.splice(0))
       if (!isSettled(key)) this.#enqueue(key.key, key.before);
     return clock.now() + PAUSE_MS.busy;
+  }
+}
+
+interface QueuedKey {
+  /** When this node learned of the newest version, by its own clock in milliseconds. */
+  readonly since: number;
+  /** Timestamp of that version, microseconds since the epoch. */
+  readonly newest: number;
+  /** Timestamp of the newest version since then. */
+  latest: number;
+}
+
+/**
+ * Keys whose old versions can be deleted after a delay. The delay counts from when this node learned of the newest
+ * version, by its own clock. So older versions have at least that age, whatever wall clocks say.
+ */
+export class CompactionQueue {
+  /** In order of `since`. */
+  readonly #keys = new Map<string, QueuedKey>();
+
+  constructor(
+    private readonly delayMs: number,
+    private readonly maxKeys: number,
+  ) {}
+
+  /** Number of further keys that fit. */
+  get capacity(): number {
+    return this.maxKeys - this.#keys.size;
+  }
+
+  /** Records a new version of a key. Returns false if the queue is full. */
+  add(key: string, timestamp: number, now: number): boolean {
+    const queued = this.#keys.get(key);
+    if (queued !== undefined) {
+      queued.latest = Math.max(queued.latest, timestamp);
+      return true;
+    }
+    if (this.capacity <= 0) return false;
+    this.#keys.set(key, { since: now, newest: timestamp, latest: timestamp });
+    return true;
+  }
+
+  /** Takes at most `count` keys whose delay is over. A key that was written since then stays queued. */
+  take(now: number, count: number): Trim[] {
+    const taken: Trim[] = [];
+    for (const [key, { since, newest, latest }] of this.#keys) {
+      if (taken.length === count || now - since < this.delayMs) break;
+      taken.push({ key, before: newest });
+      this.#keys.delete(key);
+      if (latest > newest) this.add(key, latest, now);
+    }
+    return taken;
   }
 }

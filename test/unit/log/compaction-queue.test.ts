@@ -1,11 +1,11 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { CompactionQueue } from "../../../src/log/expiry/compaction-queue.ts";
+import { CompactionQueue } from "../../../src/log/expiry/unordered-compactor.ts";
 
 test("a key is due exactly after the delay since its newest version was known", () => {
   const due = new CompactionQueue(100, 10);
-  expect(due.note("a", 5, 0)).toBe(true);
-  expect(due.note("b", 6, 50)).toBe(true);
+  expect(due.add("a", 5, 0)).toBe(true);
+  expect(due.add("b", 6, 50)).toBe(true);
   expect(due.take(99, 10)).toEqual([]);
   expect(due.take(100, 10)).toEqual([{ key: "a", before: 5 }]);
   expect(due.take(150, 10)).toEqual([{ key: "b", before: 6 }]);
@@ -14,8 +14,8 @@ test("a key is due exactly after the delay since its newest version was known", 
 
 test("a key that is written meanwhile is due again for the versions in between", () => {
   const due = new CompactionQueue(100, 10);
-  due.note("a", 5, 0);
-  due.note("a", 9, 90);
+  due.add("a", 5, 0);
+  due.add("a", 9, 90);
   expect(due.take(100, 10)).toEqual([{ key: "a", before: 5 }]);
   expect(due.take(199, 10)).toEqual([]);
   expect(due.take(200, 10)).toEqual([{ key: "a", before: 9 }]);
@@ -24,13 +24,9 @@ test("a key that is written meanwhile is due again for the versions in between",
 
 test("a key that does not fit is reported; a known key needs no space", () => {
   const due = new CompactionQueue(100, 2);
-  expect([due.note("a", 1, 0), due.note("b", 1, 0), due.note("c", 1, 0)]).toEqual([
-    true,
-    true,
-    false,
-  ]);
-  expect(due.note("a", 2, 0)).toBe(true);
-  expect(due.room).toBe(0);
+  expect([due.add("a", 1, 0), due.add("b", 1, 0), due.add("c", 1, 0)]).toEqual([true, true, false]);
+  expect(due.add("a", 2, 0)).toBe(true);
+  expect(due.capacity).toBe(0);
   expect(due.take(100, 1)).toEqual([{ key: "a", before: 1 }]);
 });
 
@@ -51,7 +47,7 @@ test("no key is due early, and all are due in the end", () => {
         }
       };
       for (const { key, passMs } of notes) {
-        due.note(key, ++timestamp, now);
+        due.add(key, ++timestamp, now);
         knownAt.set(timestamp, now);
         newest.set(key, timestamp);
         now += passMs;

@@ -1,17 +1,19 @@
 import { errorFields } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Timer } from "../../runtime/runtime.ts";
-import type { Term } from "./term.ts";
+import type { ExpiryTerm } from "./expiry-term.ts";
 
 /** Pause after a failure, in milliseconds. */
 export const RETRY_MS = 1_000;
-/** A job is late if its oldest work has been due for this many milliseconds. */
+/** Pause after a step as a multiple of its duration: a tenth of the time for work, or most of it with a backlog. */
+export const REST = { usual: 9, behind: 0.25 } as const;
+/** A loop is late if its oldest work has been due for this many milliseconds. */
 const LATE_MS = 60_000;
-/** Milliseconds between two warnings that a job is late. */
+/** Milliseconds between two warnings that a loop is late. */
 const WARN_EVERY_MS = 600_000;
 
-export interface JobOptions {
-  /** Names the job in log lines, as in "expire keys". */
+export interface BackgroundLoopOptions {
+  /** Names the loop in log lines, as in "expire keys". */
   readonly what: string;
   /** Does a bounded piece of work. Resolves to the moment of the next step; Infinity: when `runBy` asks for one. */
   readonly step: () => Promise<number>;
@@ -21,8 +23,8 @@ export interface JobOptions {
   readonly dueSince?: () => number;
 }
 
-/** Runs the steps of one background task of the leader, one at a time and with one timer, until the term ends. */
-export class Job {
+/** Runs the steps of one kind of the leader's work, one at a time and with one timer, until the term ends. */
+export class BackgroundLoop {
   #nextAt = Infinity;
   #restsUntil = -Infinity;
   #warnedAt = -Infinity;
@@ -30,8 +32,8 @@ export class Job {
   #timer: Timer | null = null;
 
   constructor(
-    private readonly term: Term,
-    private readonly options: JobOptions,
+    private readonly term: ExpiryTerm,
+    private readonly options: BackgroundLoopOptions,
   ) {
     onAbort(term.signal, () => this.#timer?.cancel());
   }
@@ -41,7 +43,7 @@ export class Job {
     return Math.max(0, this.term.clock.now() - (this.options.dueSince?.() ?? Infinity));
   }
 
-  /** Runs a step at this moment at the latest, unless the job rests then. */
+  /** Runs a step at this moment at the latest, unless the loop rests then. */
   runBy(moment: number): void {
     const at = Math.max(moment, this.#restsUntil);
     if (at >= this.#nextAt || this.term.signal.aborted) return;

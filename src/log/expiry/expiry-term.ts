@@ -1,0 +1,175 @@
+import { HedgerowError } from "../../errors.ts";
+import type { HeldLease } from "../../lease/lease.ts";
+import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
+import { sleep } from "../../runtime/operation.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import { type LogStore, NO_APPEND_ID, type Trim, type VersionHead } from "../../store/ports.ts";
+import { versionOf } from "../marks.ts";
+import type { StoredLogOptions } from "../options.ts";
+import type { Write } from "../write.ts";
+import { type DueKind, dueKey, type DueVersion, isSameVersion } from "./due-rows.ts";
+import { FLOOR_KEY, floorOf, readFloorRow } from "./floor.ts";
+
+/** Maximum rows that one transaction deletes. */
+const TRIM_LIMIT = 250;
+/** Keys for one call of `trim`. Most keys lose one row, so one transaction is usually enough. */
+export const TRIM_KEYS = 200;
+/** Minimum pause between the transactions of one `trim`, in milliseconds. */
+const TRIM_PAUSE_MS = 20;
+const HOUR_MS = 3_600_000;
+
+export interface ExpiryOptions extends StoredLogOptions {
+  /** Commits a write with the leader's token. Throws `conflict` if a condition does not hold. */
+  readonly write: (write: Write) => Promise<number>;
+}
+
+/** Events since the node's start. */
+export interface ExpiryCounts {
+  readonly expiredKeys: { ttl: number; ephemeral: number };
+  erasedKeys: number;
+  deletedVersions: number;
+}
+
+export interface ExpiryFailure<Version> {
+  readonly version: Version;
+  readonly error: unknown;
+}
+
+/** A key's rows up to a timestamp. */
+type RowsUpTo = Pick<VersionHead, "key" | "timestamp">;
+
+/** One term of this node as leader. The loops of this folder purge and erase through it, always with its token. */
+export class ExpiryTerm {
+  readonly store: LogStore;
+  readonly clock: Clock;
+  readonly warner: RateLimitedWarner;
+  /** Milliseconds for which a tombstone stays. A watcher that returns within this time still sees the deletion. */
+  readonly tombstoneKeepMs: number;
+  readonly #ended = new AbortController();
+
+  constructor(
+    readonly options: ExpiryOptions,
+    readonly lease: HeldLease,
+    private readonly counts: ExpiryCounts,
+  ) {
+    this.store = options.store;
+    this.clock = options.runtime.clock;
+    this.warner = new RateLimitedWarner(this.clock, options.logger);
+    this.tombstoneKeepMs = Math.max(HOUR_MS, options.retention?.keepAgeMs ?? 0);
+  }
+
+  /** Aborts when `end` is called. */
+  get signal(): AbortSignal {
+    return this.#ended.signal;
+  }
+
+  get isOver(): boolean {
+    return this.signal.aborted || this.options.leadership.heldLease()?.token !== this.lease.token;
+  }
+
+  end(): void {
+    this.#ended.abort(new HedgerowError("not_leader", "the term has ended"));
+  }
+
+  /** The newest versions of these keys, and the log's time. */
+  async lookUpNewest(
+    versions: readonly DueVersion[],
+  ): Promise<{ readonly newest: ReadonlyMap<string, VersionHead>; readonly time: number }> {
+    const keys = versions.map(({ key }) => key);
+    const { newest, time } = await this.store.lookUp({ keys, ids: [], locks: [] });
+    const heads = newest.filter((head) => head !== null);
+    return { newest: new Map(heads.map((head) => [head.key, head])), time };
+  }
+
+  /**
+   * Purges each key whose newest version is still the given one. Its due row goes with the purged versions. Deletes the
+   * due rows of the other keys, unless they were written meanwhile. Each key fails alone.
+   */
+  async expireVersions<Version extends DueVersion>(
+    kind: "ttl" | "ephemeral",
+    versions: readonly Version[],
+    newest: ReadonlyMap<string, VersionHead>,
+  ): Promise<ExpiryFailure<Version>[]> {
+    const id = this.options.runtime.random.id();
+    const replaced: Version[] = [];
+    const failures: ExpiryFailure<Version>[] = [];
+    const expire = async (version: Version) => {
+      const { key } = version;
+      const head = newest.get(key);
+      if (head === undefined || !isSameVersion(version, head)) return void replaced.push(version);
+      const changes = [{ key, value: "", mark: "purged" as const }];
+      const conditions = [{ key, version: versionOf(head) }];
+      try {
+        if (await this.#writeIf({ id, changes, conditions })) this.counts.expiredKeys[kind]++;
+        else replaced.push(version);
+      } catch (error) {
+        failures.push({ version, error });
+      }
+    };
+    await Promise.all(versions.map(expire));
+    while (replaced.length > 0) await this.deleteDueRows([kind], replaced.splice(0, TRIM_KEYS));
+    return failures;
+  }
+
+  /** Deletes each key's versions before its timestamp, but keeps the newest `keep`. */
+  async deleteVersions(keys: readonly Trim[], keep: number): Promise<void> {
+    const deleted = await this.#trim(keys, keep);
+    this.counts.deletedVersions += deleted;
+  }
+
+  /** Erases deleted keys up to their tombstones. Later versions stay. */
+  async eraseKeys(tombstones: readonly RowsUpTo[]): Promise<void> {
+    if (tombstones.length === 0) return;
+    await this.#raiseFloor(Math.max(...tombstones.map(({ timestamp }) => timestamp)));
+    const keys = tombstones.map(({ key, timestamp }) => ({ key, before: timestamp + 1 }));
+    await this.deleteVersions(keys, 0);
+    this.counts.erasedKeys += keys.length;
+  }
+
+  /** Deletes the keys' due rows of these kinds. */
+  async deleteDueRows(kinds: readonly DueKind[], keys: readonly RowsUpTo[]): Promise<void> {
+    const rows = kinds.flatMap((kind) =>
+      keys.map(({ key, timestamp }) => ({ key: dueKey(kind, key), before: timestamp + 1 })),
+    );
+    await this.#trim(rows, 0);
+  }
+
+  /** The condition keeps the leader of another cluster from lowering the floor. */
+  async #raiseFloor(floor: number): Promise<void> {
+    const changes = [{ key: FLOOR_KEY, value: String(floor), mark: "" as const }];
+    for (;;) {
+      const row = await readFloorRow(this.store);
+      if (floorOf(row) >= floor) return;
+      const conditions = [{ key: FLOOR_KEY, version: row === null ? "" : versionOf(row) }];
+      if (await this.#writeIf({ id: NO_APPEND_ID, changes, conditions })) return;
+    }
+  }
+
+  /** Resolves to false if a condition does not hold. */
+  async #writeIf(write: Omit<Write, "fence">): Promise<boolean> {
+    const attempt = () => this.options.write({ ...write, fence: null });
+    try {
+      // `expired` only shows a stale estimate of the log's time, which that attempt has corrected.
+      await attempt().catch((error: unknown) => {
+        if (HedgerowError.is(error, "expired")) return attempt();
+        throw error;
+      });
+      return true;
+    } catch (error) {
+      if (HedgerowError.is(error, "conflict")) return false;
+      throw error;
+    }
+  }
+
+  /** Deletes versions as `LogStore.trim` does, in as many transactions as it takes. Returns their number. */
+  async #trim(keys: readonly Trim[], keep: number): Promise<number> {
+    if (keys.length === 0) return 0;
+    for (let total = 0; ;) {
+      const startedAt = this.clock.now();
+      const deleted = await this.store.trim(keys, keep, TRIM_LIMIT, this.lease.fence);
+      total += deleted;
+      if (deleted < TRIM_LIMIT) return total;
+      await sleep(this.clock, Math.max(TRIM_PAUSE_MS, this.clock.now() - startedAt), this.signal);
+    }
+  }
+}

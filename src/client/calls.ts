@@ -1,6 +1,7 @@
 import {
   create,
   type DescMessage,
+  type DescMethod,
   type DescMethodStreaming,
   type DescMethodUnary,
   isMessage,
@@ -24,6 +25,7 @@ import { Operation, sleep } from "../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../runtime/runtime.ts";
 import { connectionTo, failureOf } from "./connection.ts";
 import { fillVersions } from "./fill-versions.ts";
+import { withIdleTimeout } from "./idle-timeout.ts";
 import type { CheckedClientOptions } from "./options.ts";
 import { needsPages, wholeHistory } from "./pages.ts";
 import {
@@ -60,6 +62,12 @@ const LIMITED: ReadonlySet<DescMethodUnary> = new Set([
   HedgerowService.method.list,
   HedgerowService.method.send,
   HedgerowService.method.sendToOwner,
+]);
+
+/** Streams for which the client always asks for heartbeats. */
+const WITH_HEARTBEATS: ReadonlySet<DescMethod> = new Set([
+  HedgerowService.method.watchLog,
+  HedgerowService.method.watchPrefix,
 ]);
 
 /** Makes calls to any node that responds. */
@@ -130,8 +138,11 @@ export class Calls {
     const retries = again === null ? 0 : this.#retriesOf(operation, defaultRetries);
     const idempotency = again === null ? "twice" : idempotencyOf(method, again[0]);
     let url = "";
-    const open = async (connection: Transport, _: number, opened: string) => {
+    const open = async (shared: Transport, _: number, opened: string) => {
       url = opened;
+      const connection = WITH_HEARTBEATS.has(method)
+        ? this.#connectionWithIdleTimeout(url)
+        : shared;
       const input = Symbol.asyncIterator in requests ? requests : fromArray(requests);
       const headers = new Headers(options.headers);
       // The node ends the stream by this deadline. Connect gets none: its timer would outlast a stream that is left.
@@ -156,6 +167,11 @@ export class Calls {
     } finally {
       operation.abandon(); // also disposes the operation
     }
+  }
+
+  #connectionWithIdleTimeout(url: string): Transport {
+    const fetch = withIdleTimeout(this.options.fetch, this.runtime.clock);
+    return connectionTo({ ...this.options, url, fetch });
   }
 
   async #ask<I extends DescMessage, O extends DescMessage>(

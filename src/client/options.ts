@@ -3,7 +3,7 @@ import { HedgerowError, messageOf, usageError } from "../errors.ts";
 import { isLoopbackUrl } from "../runtime/hosts.ts";
 import { settingText, shownUrl } from "../runtime/text.ts";
 
-type Fetch = (url: string, init: RequestInit) => Promise<Response>;
+export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
 export interface ClientOptions {
   /**

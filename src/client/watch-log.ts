@@ -10,7 +10,7 @@ import {
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { Calls } from "./calls.ts";
-import { mayRepeat } from "./retry.ts";
+import { resumedStream } from "./resumed-stream.ts";
 
 /**
  * Yields each version of a key once. If a stream breaks off, the watch continues after the last version, at any node
@@ -24,51 +24,54 @@ export async function* watchLog(
 ): AsyncGenerator<WatchLogResponse, void, undefined> {
   const { key, fromId } = create(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
-  const remaining = () =>
-    deadline === Infinity ? {} : { timeoutMs: Math.max(1, deadline - clock.now()) };
-  const place = new WatchPlace(fromId ?? null);
-  if (fromId === undefined) {
+  /** Two versions include an appended one, if the key has any. */
+  const readNewest = async () => {
     const { signal, headers } = options;
-    const call = { ...remaining(), ...(signal && { signal }), ...(headers && { headers }) };
-    place.begin((await calls.get({ key, limit: 2n }, call)).entries);
-  }
-  // Once the key has been read, retries are unlimited, so the watch outlasts any outage.
-  let retries = fromId === undefined ? Infinity : undefined;
-  for (;;) {
-    const request = { key, fromId: place.after ?? "", heartbeats: true };
-    const call = { ...options, ...remaining() };
-    let hasCome = false;
+    const limit = deadline < Infinity && { timeoutMs: Math.max(1, deadline - clock.now()) };
+    const call = { ...limit, ...(signal && { signal }), ...(headers && { headers }) };
+    return (await calls.get({ key, limit: 2n }, call)).entries;
+  };
+  const position = new WatchPosition(fromId ?? "");
+  if (fromId === undefined) position.begin(await readNewest());
+  const method = HedgerowService.method.watchLog;
+  const request = () => ({ key, fromId: position.after, heartbeats: true });
+  for (let isEstablished = fromId === undefined; ; isEstablished = true) {
+    const watch = { method, request, deadline, isEstablished };
     try {
-      for await (const message of calls.stream(
-        HedgerowService.method.watchLog,
-        [request],
-        call,
-        retries,
-      )) {
-        hasCome = true;
-        if (message.entry !== undefined && place.pass(message.entry)) yield message;
+      for await (const response of resumedStream(calls, clock, watch, options)) {
+        if (response.entry !== undefined && position.pass(response.entry)) yield response;
       }
       return;
     } catch (error) {
-      // A stream that opened without a message has used up its retries.
-      if (!hasCome || !mayRepeat(HedgerowError.from(error), "none")) throw error;
-      retries = Infinity;
+      // A node refuses a version that no longer exists.
+      if (!HedgerowError.is(error, "invalid_argument") || !position.isAfterSeenVersion) throw error;
+      if (!position.skipErased(await readNewest())) throw expiredError(key, position.after);
     }
   }
+}
+
+function expiredError(key: string, after: string): HedgerowError {
+  const versions = `versions of ${JSON.stringify(key)} after ${JSON.stringify(after)}`;
+  return new HedgerowError(
+    "expired",
+    `watch: ${versions} may have been deleted: start a new watch`,
+  );
 }
 
 /** Id of a key's `-` row. No stream can start after it, since the row is overwritten. */
 const NO_APPEND_ID = "-";
 
 /** Position of a watch in its key's versions, for continuing in another stream. */
-class WatchPlace {
+class WatchPosition {
   #newest: Entry | null = null;
 
-  /**
-   * `after`: id of the version after which the next stream starts; "": with the oldest version; null: with new
-   * versions only.
-   */
-  constructor(public after: string | null) {}
+  /** `after`: id of the version after which the next stream starts; "": with the oldest version. */
+  constructor(public after: string) {}
+
+  /** Whether the next stream starts after a version that did exist. */
+  get isAfterSeenVersion(): boolean {
+    return this.#newest !== null && this.after !== "";
+  }
 
   /**
    * Sets the position from the versions at the start of the watch, newest first. If the first stream breaks off, the
@@ -81,14 +84,25 @@ class WatchPlace {
 
   /** Moves the position to this version. Returns whether the version is new. */
   pass(entry: Entry): boolean {
-    if (this.#newest !== null && !isBehind(entry, this.#newest)) return false;
+    if (this.#newest !== null && !isLater(entry, this.#newest)) return false;
     this.#newest = entry;
     if (entry.id !== NO_APPEND_ID) this.after = entry.id;
     return true;
   }
+
+  /**
+   * Called when the version `after` has been erased, as each purge's tombstone is in the end. `newest` are the key's
+   * versions now. Returns false if the watch may have missed a later version.
+   */
+  skipErased(newest: readonly Entry[]): boolean {
+    const hasMissedDeletion = newest.length === 0 && this.#newest?.deleted !== true;
+    if (hasMissedDeletion || newest.some(({ id }) => id !== NO_APPEND_ID)) return false;
+    this.after = "";
+    return true;
+  }
 }
 
-function isBehind(entry: Entry, other: Entry): boolean {
+function isLater(entry: Entry, other: Entry): boolean {
   const order = compare(entry.timestamp, other.timestamp);
   return order > 0 || (order === 0 && entry.id > other.id);
 }

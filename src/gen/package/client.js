@@ -1098,6 +1098,38 @@ function versionsIn(response) {
   return isMessage(response, WatchLogResponseSchema) && response.entry ? [response.entry] : [];
 }
 
+// src/client/idle-timeout.ts
+var IDLE_TIMEOUT_MS = 12000;
+function withIdleTimeout(fetch2, clock) {
+  function unlessIdle(url, arrival) {
+    return new Promise((resolve, reject) => {
+      const timer = clock.schedule(IDLE_TIMEOUT_MS, () => reject(idleError(url)));
+      arrival.finally(() => timer.cancel()).then(resolve, reject);
+    });
+  }
+  return async (url, init) => {
+    const response = await unlessIdle(url, fetch2(url, init));
+    if (!response.ok || response.body === null)
+      return response;
+    const reader = response.body.getReader();
+    const source = {
+      async pull(controller) {
+        const { done, value } = await unlessIdle(url, reader.read());
+        if (done)
+          controller.close();
+        else
+          controller.enqueue(value);
+      },
+      cancel: (reason) => reader.cancel(reason)
+    };
+    return new Response(new ReadableStream(source, { highWaterMark: 0 }), response);
+  };
+}
+function idleError(url) {
+  const problem = `${shownUrl(new URL(url).origin)} has sent nothing for ${IDLE_TIMEOUT_MS / 1000} s`;
+  return new HedgerowError("timeout", `${problem}: check the node and the network`);
+}
+
 // src/client/pages.ts
 function needsPages({ limit, pageToken }) {
   return pageToken === undefined && (limit > 1n || limit === -1n);
@@ -1232,6 +1264,10 @@ var LIMITED = new Set([
   HedgerowService.method.send,
   HedgerowService.method.sendToOwner
 ]);
+var WITH_HEARTBEATS = new Set([
+  HedgerowService.method.watchLog,
+  HedgerowService.method.watchPrefix
+]);
 
 class Calls {
   options;
@@ -1271,8 +1307,9 @@ class Calls {
     const retries = again === null ? 0 : this.#retriesOf(operation, defaultRetries);
     const idempotency = again === null ? "twice" : idempotencyOf(method, again[0]);
     let url = "";
-    const open = async (connection, _, opened) => {
+    const open = async (shared, _, opened) => {
       url = opened;
+      const connection = WITH_HEARTBEATS.has(method) ? this.#connectionWithIdleTimeout(url) : shared;
       const input = Symbol.asyncIterator in requests ? requests : fromArray(requests);
       const headers = new Headers(options.headers);
       if (operation.deadline !== Infinity)
@@ -1297,6 +1334,10 @@ class Calls {
     } finally {
       operation.abandon();
     }
+  }
+  #connectionWithIdleTimeout(url) {
+    const fetch2 = withIdleTimeout(this.options.fetch, this.runtime.clock);
+    return connectionTo({ ...this.options, url, fetch: fetch2 });
   }
   async#ask(method, request, options, operation) {
     const idempotency = idempotencyOf(method, request);
@@ -1425,90 +1466,21 @@ class Addresses {
 
 // src/client/watch-log.ts
 import { create as create4 } from "@bufbuild/protobuf";
-async function* watchLog(calls, clock, given, { timeoutMs = Infinity, ...options }) {
-  const { key, fromId } = create4(WatchLogRequestSchema, given);
-  const deadline = clock.now() + timeoutMs;
-  const remaining = () => deadline === Infinity ? {} : { timeoutMs: Math.max(1, deadline - clock.now()) };
-  const place = new WatchPlace(fromId ?? null);
-  if (fromId === undefined) {
-    const { signal, headers } = options;
-    const call = { ...remaining(), ...signal && { signal }, ...headers && { headers } };
-    place.begin((await calls.get({ key, limit: 2n }, call)).entries);
-  }
-  let retries = fromId === undefined ? Infinity : undefined;
-  for (;; ) {
-    const request = { key, fromId: place.after ?? "", heartbeats: true };
-    const call = { ...options, ...remaining() };
-    let hasCome = false;
-    try {
-      for await (const message of calls.stream(HedgerowService.method.watchLog, [request], call, retries)) {
-        hasCome = true;
-        if (message.entry !== undefined && place.pass(message.entry))
-          yield message;
-      }
-      return;
-    } catch (error) {
-      if (!hasCome || !mayRepeat(HedgerowError.from(error), "none"))
-        throw error;
-      retries = Infinity;
-    }
-  }
-}
-var NO_APPEND_ID2 = "-";
 
-class WatchPlace {
-  after;
-  #newest = null;
-  constructor(after) {
-    this.after = after;
-  }
-  begin(newest) {
-    this.#newest = newest[0] ?? null;
-    this.after = newest.find(({ id }) => id !== NO_APPEND_ID2)?.id ?? "";
-  }
-  pass(entry) {
-    if (this.#newest !== null && !isBehind(entry, this.#newest))
-      return false;
-    this.#newest = entry;
-    if (entry.id !== NO_APPEND_ID2)
-      this.after = entry.id;
-    return true;
-  }
-}
-function isBehind(entry, other) {
-  const order = compare(entry.timestamp, other.timestamp);
-  return order > 0 || order === 0 && entry.id > other.id;
-}
-function compare(a, b) {
-  return Number((a?.seconds ?? 0n) - (b?.seconds ?? 0n)) || (a?.nanos ?? 0) - (b?.nanos ?? 0);
-}
-
-// src/client/watch-prefix.ts
-import { create as create5 } from "@bufbuild/protobuf";
+// src/client/resumed-stream.ts
 var REOPEN_PAUSE_MS = 50;
-async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...options }) {
-  const { prefix, cursor, heartbeats } = create5(WatchPrefixRequestSchema, given);
-  const deadline = clock.now() + timeoutMs;
-  let last = null;
-  for (let retries;; retries = Infinity) {
-    const request = { prefix, cursor: last?.cursor ?? cursor, heartbeats: true };
+async function* resumedStream(calls, clock, { method, request, failureIn, deadline, isEstablished = false }, options) {
+  for (let retries = isEstablished ? Infinity : undefined;; retries = Infinity) {
     const call = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
-    const responses = calls.stream(HedgerowService.method.watchPrefix, [request], call, retries);
+    const responses = calls.stream(method, [request()], call, retries);
     let hasResponded = false;
-    let collected = [];
     try {
       for await (const response of responses) {
         hasResponded = true;
-        collected = collected.concat(response.entries);
-        if (response.partial)
-          continue;
-        const batch = { ...response, entries: collected };
-        const state = stateOf(response);
-        const isNews = collected.length > 0 || last === null || !isSameState(state, last);
-        collected = [];
-        last = state;
-        if (isNews || heartbeats)
-          yield batch;
+        yield response;
+        const failure = failureIn?.(response);
+        if (failure)
+          await responses.throw(failure);
       }
       return;
     } catch (error) {
@@ -1518,6 +1490,112 @@ async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...opti
         throw error;
     }
     await sleep(clock, REOPEN_PAUSE_MS, options.signal).catch(() => {});
+  }
+}
+
+// src/client/watch-log.ts
+async function* watchLog(calls, clock, given, { timeoutMs = Infinity, ...options }) {
+  const { key, fromId } = create4(WatchLogRequestSchema, given);
+  const deadline = clock.now() + timeoutMs;
+  const readNewest = async () => {
+    const { signal, headers } = options;
+    const limit = deadline < Infinity && { timeoutMs: Math.max(1, deadline - clock.now()) };
+    const call = { ...limit, ...signal && { signal }, ...headers && { headers } };
+    return (await calls.get({ key, limit: 2n }, call)).entries;
+  };
+  const position = new WatchPosition(fromId ?? "");
+  if (fromId === undefined)
+    position.begin(await readNewest());
+  const method = HedgerowService.method.watchLog;
+  const request = () => ({ key, fromId: position.after, heartbeats: true });
+  for (let isEstablished = fromId === undefined;; isEstablished = true) {
+    const watch = { method, request, deadline, isEstablished };
+    try {
+      for await (const response of resumedStream(calls, clock, watch, options)) {
+        if (response.entry !== undefined && position.pass(response.entry))
+          yield response;
+      }
+      return;
+    } catch (error) {
+      if (!HedgerowError.is(error, "invalid_argument") || !position.isAfterSeenVersion)
+        throw error;
+      if (!position.skipErased(await readNewest()))
+        throw expiredError(key, position.after);
+    }
+  }
+}
+function expiredError(key, after) {
+  const versions = `versions of ${JSON.stringify(key)} after ${JSON.stringify(after)}`;
+  return new HedgerowError("expired", `watch: ${versions} may have been deleted: start a new watch`);
+}
+var NO_APPEND_ID2 = "-";
+
+class WatchPosition {
+  after;
+  #newest = null;
+  constructor(after) {
+    this.after = after;
+  }
+  get isAfterSeenVersion() {
+    return this.#newest !== null && this.after !== "";
+  }
+  begin(newest) {
+    this.#newest = newest[0] ?? null;
+    this.after = newest.find(({ id }) => id !== NO_APPEND_ID2)?.id ?? "";
+  }
+  pass(entry) {
+    if (this.#newest !== null && !isLater(entry, this.#newest))
+      return false;
+    this.#newest = entry;
+    if (entry.id !== NO_APPEND_ID2)
+      this.after = entry.id;
+    return true;
+  }
+  skipErased(newest) {
+    const hasMissedDeletion = newest.length === 0 && this.#newest?.deleted !== true;
+    if (hasMissedDeletion || newest.some(({ id }) => id !== NO_APPEND_ID2))
+      return false;
+    this.after = "";
+    return true;
+  }
+}
+function isLater(entry, other) {
+  const order = compare(entry.timestamp, other.timestamp);
+  return order > 0 || order === 0 && entry.id > other.id;
+}
+function compare(a, b) {
+  return Number((a?.seconds ?? 0n) - (b?.seconds ?? 0n)) || (a?.nanos ?? 0) - (b?.nanos ?? 0);
+}
+
+// src/client/watch-prefix.ts
+import { create as create5 } from "@bufbuild/protobuf";
+async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...options }) {
+  const { prefix, cursor, heartbeats } = create5(WatchPrefixRequestSchema, given);
+  let last = null;
+  let collected = [];
+  let outages = 0;
+  const request = () => {
+    collected = [];
+    outages = 0;
+    return { prefix, cursor: last?.cursor ?? cursor, heartbeats: true };
+  };
+  const failureIn = ({ outage }) => {
+    outages = outage === undefined ? 0 : outages + 1;
+    return outage && outages > 1 ? new HedgerowError("unavailable", outage.message) : null;
+  };
+  const method = HedgerowService.method.watchPrefix;
+  const watch = { method, request, failureIn, deadline: clock.now() + timeoutMs };
+  for await (const response of resumedStream(calls, clock, watch, options)) {
+    collected = collected.concat(response.entries);
+    if (response.partial)
+      continue;
+    const batch = { ...response, entries: collected };
+    const state = stateOf(response);
+    const isNews = collected.length > 0 || last === null || !isSameState(state, last);
+    collected = [];
+    last = state;
+    if (isNews || heartbeats)
+      yield batch;
   }
 }
 function stateOf({ cursor, synced, outage }) {

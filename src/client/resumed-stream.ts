@@ -1,0 +1,57 @@
+import type {
+  DescMessage,
+  DescMethodStreaming,
+  MessageInitShape,
+  MessageShape,
+} from "@bufbuild/protobuf";
+import type { CallOptions } from "@connectrpc/connect";
+import { HedgerowError } from "../errors.ts";
+import { sleep } from "../runtime/operation.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import type { Calls } from "./calls.ts";
+import { mayRepeat } from "./retry.ts";
+
+/** Pause before the next stream, in milliseconds. A stream may respond at once, and break right after that. */
+const REOPEN_PAUSE_MS = 50;
+
+/** A stream that another stream can continue. */
+export interface Resumable<I extends DescMessage, O extends DescMessage> {
+  readonly method: DescMethodStreaming<I, O>;
+  /** Creates the request of each stream, with the position at that time. */
+  request(): MessageInitShape<I>;
+  /** The failure that a response reveals, if another node may do better. */
+  failureIn?(response: MessageShape<O>): HedgerowError | null;
+  /** Time by the client's clock at which all streams end. */
+  readonly deadline: number;
+  /** Whether a node has responded to an earlier call of this watch. Default false. */
+  readonly isEstablished?: boolean;
+}
+
+/** Yields the responses of a stream. If it breaks off or falls silent, the next node continues it. */
+export async function* resumedStream<I extends DescMessage, O extends DescMessage>(
+  calls: Calls,
+  clock: Clock,
+  { method, request, failureIn, deadline, isEstablished = false }: Resumable<I, O>,
+  options: CallOptions,
+): AsyncGenerator<MessageShape<O>, void, undefined> {
+  // Once a node has responded, retries are unlimited, so the watch outlasts any outage.
+  for (let retries = isEstablished ? Infinity : undefined; ; retries = Infinity) {
+    const call = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
+    const responses = calls.stream(method, [request()], call, retries);
+    let hasResponded = false;
+    try {
+      for await (const response of responses) {
+        hasResponded = true;
+        yield response;
+        const failure = failureIn?.(response);
+        if (failure) await responses.throw(failure); // the stream leaves its node, and throws the failure
+      }
+      return;
+    } catch (error) {
+      // A stream that ends without a response has used up its retries.
+      if (!hasResponded || !mayRepeat(HedgerowError.from(error), "none")) throw error;
+      if (clock.now() >= deadline) throw error;
+    }
+    await sleep(clock, REOPEN_PAUSE_MS, options.signal).catch(() => {}); // the next stream reports an abort
+  }
+}

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import type { DescMessage } from "@bufbuild/protobuf";
 import fc from "fast-check";
 import { HedgerowError } from "../../../src/errors.ts";
+import { CommitRequestSchema, CommitResponseSchema } from "../../../src/gen/hedgerow/v1/log_pb.ts";
 import {
   AppendRequestSchema,
   BatchReplySchema,
@@ -19,10 +20,24 @@ const number = fc.oneof(fc.nat(300), fc.integer({ min: 0, max: 2 ** 32 - 1 }));
 const some = (fields: Record<string, fc.Arbitrary<unknown>>) =>
   fc.record(fields, { requiredKeys: [] });
 
+const long = fc.nat(1_024).map((length) => "x".repeat(length));
+const change = some({ key: fc.string(), value: fc.oneof({ weight: 20, arbitrary: long }, text) });
+/** Copies make a write long enough for a length of three bytes, and a request too long for a plain message. */
+const copies = fc.tuple(change, fc.nat(70)).map(([one, count]) => Array(count).fill(one));
+const write = some({
+  id: fc.string(),
+  changes: fc.oneof({ weight: 4, arbitrary: fc.array(change, { maxLength: 3 }) }, copies),
+  timeoutMs: number,
+  validUntil: fc.double(),
+});
+const failure = some({ index: number, key: text });
+
 const MESSAGES: [DescMessage, fc.Arbitrary<Record<string, unknown>>][] = [
   [DeliverRequestSchema, some({ data, id: text, attempt: number, from: text })],
   [AppendRequestSchema, some({ key: text, ifVersion: text, fenceToken: fc.bigInt(0n, 9n) })],
   [BatchReplySchema, some({ outcome: fc.record({ case: fc.constant("message"), value: data }) })],
+  [CommitRequestSchema, some({ id: fc.double(), writes: fc.array(write, { maxLength: 4 }) })],
+  [CommitResponseSchema, some({ timestamps: fc.array(fc.double()), failures: fc.array(failure) })],
 ];
 
 /** The result of `run`, or the code of its error. */

@@ -13,12 +13,13 @@ interface Setting {
 
 const RAW = "raw TCP frames";
 const OURS = "ours, mTLS";
+const OURS_COMMIT = "ours, mTLS, a nested message (Commit)";
 
 function rpcCase(title: string, setting: Setting, targets: readonly Target[]): Case {
   const between = (name: string, role: Contender["role"], file: string, options: Info = {}) => {
     const script = join(import.meta.dir, "contenders", file);
     const server = () => roleServer(script, options, setting.core);
-    return pair({ ...setting, name, role, client: script, server });
+    return pair({ ...setting, name, role, client: script, options, server });
   };
   return {
     title,
@@ -27,6 +28,7 @@ function rpcCase(title: string, setting: Setting, targets: readonly Target[]): C
       between(RAW, "limit", "raw-tcp.ts"),
       between("raw TCP frames, each written apart", "peer", "raw-tcp.ts", { apart: true }),
       between(OURS, "ours", "peers.ts", { tls: true }),
+      between(OURS_COMMIT, "ours", "peers.ts", { tls: true, nested: true }),
       between("ours, plain text", "ours", "peers.ts"),
       between("connect-node", "peer", "connect-node.ts"),
       between("grpc-js", "peer", "grpc-js.ts"),
@@ -64,9 +66,13 @@ function besideLargeCase(): Case {
 export const benchmark: Benchmark = {
   summary: "unary echo of 64 B between two processes",
   cases: [
-    rpcCase("64 callers", { callers: 64 }, [atLeastOf(OURS, 0.3, RAW)]),
+    rpcCase("64 callers", { callers: 64 }, [
+      atLeastOf(OURS, 0.3, RAW),
+      atLeastOf(OURS_COMMIT, 0.3, RAW),
+    ]),
     rpcCase("1 caller, both processes on one core", { callers: 1, core: sharedCore }, [
       atLeastOf(OURS, 0.5, RAW),
+      atLeastOf(OURS_COMMIT, 0.5, RAW),
     ]),
     besideLargeCase(),
   ],

@@ -91,6 +91,7 @@ export async function takeClaim(
   const { clock, random } = runtime;
   const since = clock.now();
   const remainingMs = () => Math.max(0, since + waitMs - clock.now());
+  let refusal: HedgerowError | null = null;
   for (;;) {
     const wholeMs = remainingMs();
     const nextMs = Math.min(LONGEST_WAIT_MS, wholeMs);
@@ -114,6 +115,9 @@ export async function takeClaim(
         return takeByStream(context, calls, client, servers, wholeMs);
       });
     } catch (error) {
+      // A last call with almost no time says less than the refusal before it.
+      if (wholeMs < PAUSE_MS && HedgerowError.is(error, "not_acquired")) throw refusal ?? error;
+      refusal = HedgerowError.is(error, "already_held") ? error : null;
       const leftMs = remainingMs();
       const isOver = leftMs < 1 || stop.aborted; // timers may fire a little early
       if (isOver || !(error instanceof HedgerowError) || !mayWaitOn(error)) throw error;

@@ -64,6 +64,12 @@ test.each([
   });
 });
 
+test("the last call of an owner whose permit stays held has no time: the error names the owner", async () => {
+  const late = new HedgerowError("not_acquired", "jobs: no response within 1 ms");
+  const { stderr } = await hold(400, (call) => Promise.reject(call === 1 ? held : late));
+  expect(stderr).toEndWith("use another owner (already_held)\n");
+});
+
 test("the error names the whole wait, not that of the last call", async () => {
   const { code, stderr } = await hold(300, async (_, { wait }) => {
     await Bun.sleep(100);

@@ -143,16 +143,20 @@ function storedOutcome(
   candidate: Candidate,
   snapshot: BatchSnapshot,
 ): number | HedgerowError | null {
-  const { write, rows } = candidate;
+  const { write, rows, validUntil } = candidate;
   if (!isRepeatable(write)) return replacedOutcome(candidate, snapshot);
-  let timestamp: number | null = null;
+  let found: StoredEntry | null = null;
+  let missing: Entry | null = null;
   for (const row of rows.slice(0, write.changes.length)) {
     const stored = snapshot.stored(row);
-    if (stored === null) continue;
-    if (!isSameContent(stored, row)) return usedIdError(write, row.key);
-    timestamp = stored.timestamp;
+    if (stored === null) missing = row;
+    else if (isSameContent(stored, row)) found = stored;
+    else return usedIdError(write, row.key, "with another value");
   }
-  return timestamp;
+  if (found === null || missing === null) return found?.timestamp ?? null;
+  // The missing row of a late attempt may have been erased. `refusalOf` refuses such an attempt.
+  if (snapshot.time > validUntil) return null;
+  return usedIdError(write, found.key, `but not for ${JSON.stringify(missing.key)}`);
 }
 
 /**
@@ -283,8 +287,8 @@ class CommitDraft {
   };
 }
 
-function usedIdError(write: Write, key: string): HedgerowError {
-  const problem = `id ${JSON.stringify(write.id)} exists for key ${JSON.stringify(key)} with another value`;
+function usedIdError(write: Write, key: string, difference: string): HedgerowError {
+  const problem = `id ${JSON.stringify(write.id)} exists for key ${JSON.stringify(key)} ${difference}`;
   return new HedgerowError("conflict", `${callOf(write)}: ${problem}: use a new id`, { key });
 }
 

@@ -80,6 +80,18 @@ describe.each(["any", "rising-ids", "one"] as const)("versions per key: %s", (ve
     expect(story.outcome(other).error).toMatchObject({ code: "conflict", key: "b" });
   });
 
+  test("an id exists for only some keys of a transaction: it fails, and writes nothing", () => {
+    const [, node] = start();
+    story.value(node.core.log.put("order", "paid", { id: "o7" }));
+    const put = [
+      { key: "order", value: "paid" },
+      { key: "shipment", value: "go" },
+    ];
+    const { error } = story.outcome(transact(node, { put }, { id: "o7" }));
+    expect(error).toMatchObject({ code: "conflict", key: "order" });
+    expect(values("shipment")).toEqual([]);
+  });
+
   test("30 callers replace one version of a noAppend key: one succeeds", () => {
     const [, { core }] = start();
     const { version } = story.value(core.log.put("count", "0", { noAppend: true }));

@@ -81,6 +81,9 @@ const BARE = "bare Bun.serve";
 const OURS = "hedgerow serve";
 const SQLITE_ALONE = "hedgerow serve, SQLite alone";
 
+const LIBRARY = "program with the library";
+const LIBRARY_WITH_HTTP = "the same with the option http";
+
 const sqliteNode = (folder: string, httpPort: number) =>
   serveArguments({
     store: `sqlite:${join(folder, "hedgerow.db")}`,
@@ -89,16 +92,20 @@ const sqliteNode = (folder: string, httpPort: number) =>
   });
 
 const bareServe = join(import.meta.dir, "contenders/bare-serve.ts");
+const libraryProgram = (folder: string) =>
+  compiled(join(import.meta.dir, "contenders/library-program.ts"), folder);
+
+const METRICS = [
+  { key: "startMs", title: "ms", digits: 1 },
+  { key: "residentMb", title: "RSS MB", digits: 1 },
+];
 
 export const benchmark: Benchmark = {
   summary: `compiled binary from exec to its first HTTP answer, and memory after ${IDLE_MS / 1000} s`,
   cases: [
     {
       title: "start",
-      metrics: [
-        { key: "startMs", title: "ms", digits: 1 },
-        { key: "residentMb", title: "RSS MB", digits: 1 },
-      ],
+      metrics: METRICS,
       warmUpSeconds: 0.1,
       contenders: [
         starter(
@@ -116,6 +123,16 @@ export const benchmark: Benchmark = {
         atMostTimes(OURS, 1.05, SQLITE_ALONE, "startMs"),
         atMostTimes(OURS, 1.05, SQLITE_ALONE, "residentMb"),
       ],
+    },
+    {
+      title: "library",
+      metrics: METRICS,
+      warmUpSeconds: 0.1,
+      contenders: [
+        starter(LIBRARY, "ours", libraryProgram, (_, port) => [`${port}`]),
+        starter(LIBRARY_WITH_HTTP, "peer", libraryProgram, (_, port) => [`${port}`, "127.0.0.1:0"]),
+      ],
+      targets: [],
     },
   ],
 };

@@ -8,14 +8,14 @@ import type { PrefixWatchOptions, WatchBatch } from "./log/watch/api.ts";
 import { outsideTraces } from "./observe/trace-context.ts";
 import { PEER_BASE } from "./rpc/base-route.ts";
 import type { Isolation } from "./peers/isolation.ts";
-import type { CallOptions } from "./runtime/runtime.ts";
+import type { CallOptions, Clock } from "./runtime/runtime.ts";
 import type { SpillLimits, SpillStore } from "./spill/api.ts";
 import type * as api from "./node/api.ts";
 import * as given from "./node/arguments.ts";
 import type { Core } from "./node/core.ts";
 import type { NodeCall } from "./node/counts.ts";
 import { OptionPasswords } from "./node/options/option-passwords.ts";
-import { checkOptions, type HedgerowOptions } from "./node/options/options.ts";
+import { type CheckedOptions, checkOptions, type HedgerowOptions } from "./node/options/options.ts";
 import { type NodeParts, startNode } from "./node/start.ts";
 import { startLog } from "./node/start-log.ts";
 import { traceStream } from "./node/tracing.ts";
@@ -40,6 +40,7 @@ export class Hedgerow implements api.HedgerowNode {
 
   private constructor(private readonly parts: NodeParts) {
     this.core = parts.core;
+    outsideTraces(() => parts.http?.serve(this, this.core));
   }
 
   /**
@@ -59,7 +60,9 @@ export class Hedgerow implements api.HedgerowNode {
       const settings = { ...checked, isDefaultStore: options.store === undefined };
       const logger = startLog(settings, passwords.maskLogger(checked.logger));
       const isQuiet = options.logger === undefined;
-      return await startNode({ ...checked, logger, isQuiet }, call, (parts) => new Hedgerow(parts));
+      const openHttp = (clock: Clock) => openListener({ ...checked, logger }, clock);
+      const starting = { ...checked, logger, isQuiet, openHttp };
+      return await startNode(starting, call, (parts) => new Hedgerow(parts));
     } catch (error) {
       throw passwords.maskError(error);
     }
@@ -84,6 +87,11 @@ export class Hedgerow implements api.HedgerowNode {
 
   get address(): string {
     return this.core.config.address;
+  }
+
+  /** URL of the option `http`, with the bound port, such as `http://127.0.0.1:9090`; null without the option. */
+  get httpUrl(): string | null {
+    return this.parts.http?.url ?? null;
   }
 
   get isLeader(): boolean {
@@ -465,10 +473,16 @@ export class Hedgerow implements api.HedgerowNode {
     this.parts.route?.checkReady();
   }
 
-  /** Releases the lease first, then waits up to 2 s for calls in progress. */
+  /**
+   * Releases the lease first, then waits up to 2 s for calls in progress. With `http` the node serves for 0.2 s more before
+   * that, and asks its clients to close their connections.
+   */
   stop(): Promise<void> {
-    this.#stopping ??= this.#stop();
-    return this.#stopping;
+    const stopNow = () => {
+      this.#stopping ??= this.#stop();
+      return this.#stopping;
+    };
+    return this.parts.http?.sendClientsAway().then(stopNow) ?? stopNow();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -477,7 +491,7 @@ export class Hedgerow implements api.HedgerowNode {
 
   async #stop(): Promise<void> {
     await using _ = this.parts.opened; // closed even if another step fails
-    await this.core.resign();
+    await Promise.all([this.core.resign(), this.parts.http?.drain()]);
     await this.parts.inFlight.drained(this.parts.runtime.clock, DRAIN_MS);
   }
 
@@ -498,6 +512,15 @@ export class Hedgerow implements api.HedgerowNode {
     // One async function around all calls: thousands of calls may wait, and each layer costs memory.
     return counts.calls.track(kind, call, inFlight.enter());
   }
+}
+
+/** Opens the listener of the option `http`. Its code is loaded only with the option. */
+async function openListener(options: CheckedOptions, clock: Clock) {
+  const { http } = options;
+  if (http === undefined) return undefined;
+  const { openLibraryListener } = await import("./http/library-listener.ts");
+  // The listener keeps the context of its creation, which may be a span of the program.
+  return outsideTraces(() => openLibraryListener(http, options, clock));
 }
 
 function stopped(): HedgerowError {

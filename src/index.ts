@@ -50,7 +50,7 @@ export type { PageOptions, VersionPage } from "./log/read/page.ts";
 export type { ListOptions, ListPage } from "./log/read/snapshot.ts";
 export type { PrefixWatchOptions, WatchBatch } from "./log/watch/api.ts";
 export { type MemoryNetwork, memoryNetwork } from "./peers/memory-network.ts";
-export type { HedgerowOptions } from "./node/options/options.ts";
+export type { HedgerowOptions, HttpOptions } from "./node/options/options.ts";
 export { type LogFields, type Logger, silentLogger } from "./observe/logger.ts";
 export type { CallOptions } from "./runtime/runtime.ts";
 export {

@@ -5,6 +5,7 @@ import { pathOfUrl } from "../rpc/base-route.ts";
 import { RenewableServer } from "../rpc/renewable.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
+import { FLAG_NAMES } from "./setting-names.ts";
 import { line } from "./text-response.ts";
 
 /** A certificate, optionally followed by its chain, and its key, both PEM. */
@@ -49,8 +50,9 @@ export class HttpListener {
   readonly #startup: Startup<Served>;
   #isLeaving = false;
 
-  /** Opens the listener. If that fails, throws a HedgerowError in one line with the fix. */
-  constructor({ address, tls, clock }: ListenerOptions) {
+  /** Opens the listener. If that fails, throws a HedgerowError in one line with the setting's `name` and the fix. */
+  constructor(options: ListenerOptions & { readonly name?: string }) {
+    const { address, tls, clock, name = FLAG_NAMES.httpAddr } = options;
     const { host, port } = splitAddress(address);
     this.host = host === "" ? "0.0.0.0" : host;
     this.#clock = clock;
@@ -68,7 +70,7 @@ export class HttpListener {
       });
     } catch (error) {
       const { code, message } = HedgerowError.from(error);
-      throw new HedgerowError(code, `--http-addr ${address}: ${message}`, { cause: error });
+      throw new HedgerowError(code, `${name} ${address}: ${message}`, { cause: error });
     }
     this.address = joinAddress(this.host, this.#server.port);
     this.url = `${tls === undefined ? "http" : "https"}://${this.address}`;

@@ -8,14 +8,15 @@ import type { Isolation } from "../peers/isolation.ts";
 import { connectPeers } from "../peers/peer-clients.ts";
 import { Operation } from "../runtime/operation.ts";
 import { processLimits } from "../runtime/process-limits.ts";
-import type { CallOptions, Runtime } from "../runtime/runtime.ts";
+import type { CallOptions, Clock, Runtime } from "../runtime/runtime.ts";
 import { systemRuntime } from "../runtime/system.ts";
 import { systemScratch } from "../runtime/system-scratch.ts";
 import { resolveAll } from "./address.ts";
+import type { HedgerowNode } from "./api.ts";
 import * as given from "./arguments.ts";
 import { findCluster } from "./find-cluster.ts";
 import type { NodeConfig } from "./config.ts";
-import { Core } from "./core.ts";
+import { type ClientParts, Core } from "./core.ts";
 import { NodeCounts } from "./counts.ts";
 import type { CheckedOptions } from "./options/options.ts";
 import { NodeRoute } from "./node-route.ts";
@@ -25,6 +26,16 @@ import { checkSpillDir, warnOfMemory } from "./spill-room.ts";
 import { limitedRoutes } from "./routes.ts";
 import { openTracer, tracedRoutes, tracedStreamRoutes } from "./tracing.ts";
 import { findAddress, openTo } from "./transport.ts";
+
+/** The listener of the option `http`. The caller of `startNode` opens it, since its code stands above this folder. */
+export interface ClientListener extends AsyncDisposable {
+  readonly url: string;
+  serve(node: HedgerowNode, parts: ClientParts): void;
+  /** Asks clients to close their connections, while the node still takes their calls. */
+  sendClientsAway(): Promise<void>;
+  /** Accepts no more connections, and waits for requests in progress. */
+  drain(): Promise<void>;
+}
 
 /** Parts of a node on this machine. */
 export interface NodeParts {
@@ -37,6 +48,7 @@ export interface NodeParts {
   readonly tracer: Tracer | null;
   readonly endpoint: PeerEndpoint;
   readonly route: NodeRoute | undefined;
+  readonly http: ClientListener | undefined;
   /** Resources to close in reverse order when the node stops. */
   readonly opened: AsyncDisposableStack;
 }
@@ -44,6 +56,8 @@ export interface NodeParts {
 interface StartOptions extends CheckedOptions {
   /** Whether to leave out advice on settings that work, since a healthy start prints nothing. Default false. */
   readonly isQuiet?: boolean;
+  /** Opens the listener of the option `http`. */
+  readonly openHttp?: (clock: Clock) => Promise<ClientListener | undefined>;
 }
 
 declare const HEDGEROW_UNPROTECTED: boolean | undefined;
@@ -68,6 +82,7 @@ export async function startNode<N extends { stop(): Promise<void> }>(
   using starting = new Operation(runtime.clock, "start", call, Infinity, processNode.signal);
   const { signal } = starting;
   await starting.race(processNode.replaceFormer());
+  const http = opening.use(await checked.openHttp?.(runtime.clock));
   const peerAddress = await findAddress(checked);
   const { address } = peerAddress;
   const incarnation = Math.floor(runtime.clock.wallMicros() / 1e3);
@@ -150,7 +165,7 @@ export async function startNode<N extends { stop(): Promise<void> }>(
   await starting.race(outsideTraces(() => core.start()));
   logger.info("started", { address, name: config.name, label: config.label });
   const { endpoint } = listener;
-  const parts = { core, runtime, inFlight, counts, tracer, endpoint, route: nodeRoute };
+  const parts = { core, runtime, inFlight, counts, tracer, endpoint, route: nodeRoute, http };
   node = make({ ...parts, opened: opening.move() });
   return processNode.started(node);
 }

@@ -1,19 +1,10 @@
-import { networkInterfaces } from "node:os";
 import { usageError } from "../../errors.ts";
-import type { ClientTokens } from "../../http/access/access.ts";
-import type { ListenerTls } from "../../http/listener.ts";
-import {
-  advertisedIp,
-  DEFAULT_PEER_PORT,
-  resolvePeerAddress,
-  splitAddress,
-} from "../../node/address.ts";
+import { DEFAULT_PEER_PORT, resolvePeerAddress, splitAddress } from "../../node/address.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { isLoopback, isWildcard } from "../../runtime/hosts.ts";
-import type { Clock } from "../../runtime/runtime.ts";
 import type { ServeConfig } from "../flags.ts";
 
-// Addresses, TLS and tokens of serve's listeners. Loads the code for files only if flags name files.
+// Checks of the addresses of serve's listeners.
 
 type Addresses = Pick<ServeConfig, "peerAddr" | "httpAddr" | "grpcAddr">;
 
@@ -29,20 +20,6 @@ function listenersOf({ peerAddr, httpAddr, grpcAddr }: Addresses): Listener[] {
     { flag: "--http-addr", address: httpAddr },
     ...(grpcAddr === null ? [] : [{ flag: "--grpc-addr", address: grpcAddr }]),
   ];
-}
-
-/**
- * The addresses to bind for clients. On a node whose peer address is IPv6, `:port` includes the IPv6 interfaces, since
- * probes and clients use that address, too.
- */
-export function clientAddresses({ peerAddr, httpAddr, grpcAddr }: Addresses) {
-  const isIpv6 = () => {
-    const host = peerAddr === "" ? "" : splitAddress(peerAddr).host;
-    return (host || advertisedIp(networkInterfaces()))?.includes(":") === true;
-  };
-  const widened = (address: string) =>
-    address.startsWith(":") && isIpv6() ? `[::]${address}` : address;
-  return { httpAddr: widened(httpAddr), grpcAddr: grpcAddr && widened(grpcAddr) };
 }
 
 /** Throws `invalid_argument` if two listeners would need the same port of the same address. */
@@ -75,47 +52,14 @@ function isOnAll({ flag, address }: Listener): boolean {
   return host === "" || isWildcard(host);
 }
 
-interface Context {
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
-
-/**
- * The certificate of the client listeners; undefined for plain text. `follow` reloads changed files, until
- * the caller calls the returned function. Throws `invalid_argument`.
- */
-export async function clientTls(config: ServeConfig, clock: Clock) {
-  const { clientTlsCert: cert, clientTlsKey: key } = config;
-  if (cert === null && key === null) return undefined;
-  if (cert === null || key === null) {
-    throw usageError("--client-tls-cert and --client-tls-key go together: give both");
-  }
-  const files = { cert, key };
-  const { readClientTls, followClientTls } = await import("../../http/access/client-tls.ts");
-  const { warning, ...tls } = await readClientTls(files, clock);
-  const follow = (context: Context, renew: (tls: ListenerTls) => void) => {
-    if (warning !== null) context.logger.warn(warning);
-    return followClientTls(files, tls, context, renew);
-  };
-  return { ...tls, follow };
-}
-
-/** The client tokens; undefined if none are required. Throws `invalid_argument`. */
-export async function clientTokens(
-  config: ServeConfig,
-  context: Context,
-): Promise<(ClientTokens & { close(): void }) | undefined> {
-  if (config.clientTokenFile !== null) {
-    const { openTokenFile } = await import("../../http/access/tokens.ts");
-    return openTokenFile(config.clientTokenFile, context);
-  }
+/** Warns if other machines can reach a listener for clients, and the node has no tokens. */
+export function warnOfOpenListeners(config: ServeConfig, logger: Logger): void {
+  if (config.clientTokenFile !== null) return;
   const [, ...listeners] = listenersOf(config);
   const open = listeners
-    .filter(({ address }) => !isLoopback(splitAddress(address).host)) // other machines can reach it
+    .filter(({ address }) => !isLoopback(splitAddress(address).host))
     .map(({ flag, address }) => `${flag} ${address}`);
-  if (open.length > 0) {
-    const fix = "give --client-token-file, or listen on 127.0.0.1";
-    context.logger.warn(`anyone who reaches ${open.join(" or ")} may read and write: ${fix}`);
-  }
-  return undefined;
+  if (open.length === 0) return;
+  const fix = "give --client-token-file, or listen on 127.0.0.1";
+  logger.warn(`anyone who reaches ${open.join(" or ")} may read and write: ${fix}`);
 }

@@ -1,8 +1,8 @@
 import { fullGC } from "bun:jsc";
 import { hostname } from "node:os";
 import { HedgerowError, usageError } from "../../errors.ts";
-import type { ToldSettings } from "../../http/api/client-api.ts";
-import { HttpListener, type ListenerTls } from "../../http/listener.ts";
+import { ClientListeners } from "../../http/client-listeners.ts";
+import { FLAG_NAMES } from "../../http/setting-names.ts";
 import type { HedgerowNode } from "../../node/api.ts";
 import { optionsOf } from "../../node/options/settings.ts";
 import { startLog } from "../../node/start-log.ts";
@@ -15,7 +15,6 @@ import { EventLoopBudget } from "../../flow/event-loop-budget.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { processBurden } from "../../runtime/system.ts";
-import { findAdapter, shownStore } from "../../store/open.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { CONTROL_VARIABLE, followOrders } from "../dev/orders.ts";
@@ -23,7 +22,7 @@ import { stoppable } from "../exit.ts";
 import { flagName } from "../flag.ts";
 import { CLIENT_FLAGS, SERVE_FLAGS, type ServeConfig, typedFlags, values } from "../flags.ts";
 import { collectUnderStreams, giveBackAfterBursts } from "./garbage-collection.ts";
-import { checkListeners, clientAddresses, clientTls, clientTokens } from "./listeners.ts";
+import { checkListeners, warnOfOpenListeners } from "./listeners.ts";
 import { openSidecar } from "./sidecar.ts";
 import { keepSpareDescriptors } from "./spare-descriptors.ts";
 import { variableWarnings } from "./unknown-variables.ts";
@@ -56,8 +55,6 @@ export default command({
   }),
 });
 
-/** Milliseconds for probes that have waited for the port. The next import blocks the event loop for 50 ms. */
-const FIRST_PROBES_MS = 2;
 /** Milliseconds after which the start, including its first probes, is over. */
 const SETTLED_MS = 200;
 
@@ -74,17 +71,6 @@ async function serve(
   const { clock } = context.runtime;
   await checkListeners(config);
   await using closing = new AsyncDisposableStack();
-  const tls = await clientTls(config, clock);
-  const { httpAddr, grpcAddr } = clientAddresses(config);
-  const listener = new HttpListener({ address: httpAddr, tls, clock });
-  closing.defer(() => listener.stop());
-  const grpc = grpcAddr === null ? null : await openGrpc(grpcAddr, tls, clock);
-  // In parallel, since each gives its work in progress some time.
-  const stopListeners = async () =>
-    void (await Promise.all([grpc?.listener.stop(), listener.stop()]));
-  closing.defer(stopListeners);
-
-  const { Hedgerow, createClientApi, createHttpApp, demoHandlers } = await loadParts(clock);
   const lines = createLogger({
     clock,
     level: config.logLevel,
@@ -92,17 +78,13 @@ async function serve(
     write: boundedWrite(context.stderr),
   });
   const logger = startLog({ ...config, isDefaultStore: !isStoreGiven(context) }, lines);
+  const listeners = closing.use(
+    await ClientListeners.open(config, { clock, logger, names: FLAG_NAMES }),
+  );
+  const { Hedgerow, demoHandlers } = await loadParts(clock);
   const known = { ...SERVE_FLAGS, ...CLIENT_FLAGS };
   for (const warning of variableWarnings(context.environment, known)) logger.warn(warning);
-  const tokens = await clientTokens(config, { clock, logger });
-  closing.defer(() => tokens?.close());
-  if (tls !== undefined) {
-    const renew = (renewed: ListenerTls) => {
-      listener.renew(renewed);
-      grpc?.listener.renew(renewed);
-    };
-    closing.defer(tls.follow({ clock, logger }, renew));
-  }
+  warnOfOpenListeners(config, logger);
   const started = Promise.withResolvers<HedgerowNode>();
   const sidecar = await openSidecar(config, started.promise, { runtime: context.runtime, logger });
   closing.defer(() => sidecar.close());
@@ -127,62 +109,34 @@ async function serve(
   started.resolve(node);
   closing.defer(() => node.stop());
 
-  const api = createClientApi(node, clock, config, node.core, toldSettings(config));
-  const served = { node, api, tokens, maxMessageBytes: config.maxMessage, logger, clock };
-  const rules = {
-    boundHost: listener.host,
-    hosts: [host.toLowerCase(), ...config.httpHosts],
-    origins: config.corsOrigin,
-  };
   // Drains the listeners before the node stops, so a load balancer sends calls to other nodes instead of getting
   // rejections. The node's stop ends calls that take longer, for example because of a silent store.
-  closing.defer(async () => void (await Promise.all([grpc?.listener.drain(), listener.drain()])));
+  closing.defer(() => listeners.drain());
   // Releases the lease before slow calls have ended, so the other nodes need not wait for a new leader. The node's
   // stop reports failures.
   closing.defer(() => void node.core.resign().catch(() => {}));
   // Comes first: the node still takes every call that arrives meanwhile.
-  closing.defer(() => listener.sendClientsAway());
-  const controlUrl = isolation && context.environment[CONTROL_VARIABLE];
-  listener.serve(createHttpApp({ ...served, hostname: host, rules, controlUrl }));
-  grpc?.listener.serve(grpc.createGrpcService(served));
-  logger.info("serving", {
-    http: listener.url,
-    ...(grpc !== null && { grpc: grpc.listener.address }),
-    peer: node.address,
-  });
+  closing.defer(() => listeners.sendClientsAway());
+  listeners.serve(node, node.core, isolation && context.environment[CONTROL_VARIABLE]);
   // Frees 2 MB that only the start needed. This takes 5 ms at a time when no caller waits.
   let settled = clock.schedule(SETTLED_MS, () => {
     Bun.shrink();
     settled = giveBackAfterBursts(clock, processBurden, () => Bun.shrink());
   });
   closing.defer(() => settled.cancel());
-  const listeners = grpc === null ? [listener] : [listener, grpc.listener];
-  const spare = keepSpareDescriptors(clock, listeners, logger);
+  const spare = keepSpareDescriptors(clock, listeners.all, logger);
   closing.defer(() => spare.cancel());
   closing.use(collectUnderStreams(EventLoopBudget.of(clock), processBurden, fullGC));
   await ended.promise;
   logger.info("stopping");
 }
 
-/**
- * Loads the modules after the port is bound. Each import blocks the event loop for milliseconds, so the event loop can
- * answer probes before each import.
- */
+/** Loads the modules after the port is bound. That blocks the event loop for milliseconds, so probes get a turn first. */
 async function loadParts(clock: Clock) {
-  await sleep(clock, FIRST_PROBES_MS);
-  const { Hedgerow } = await import("../../hedgerow.ts");
   await sleep(clock, 0);
-  const { createHttpApp } = await import("../../http/app.ts");
-  const { createClientApi } = await import("../../http/api/client-api.ts");
+  const { Hedgerow } = await import("../../hedgerow.ts");
   const { demoHandlers } = await import("../../http/demo.ts");
-  return { Hedgerow, createClientApi, createHttpApp, demoHandlers };
-}
-
-/** Loads 2 MB of modules, which only a node with gRPC needs. */
-async function openGrpc(address: string, tls: ListenerTls | undefined, clock: Clock) {
-  const { GrpcListener } = await import("../../http/grpc/listener.ts");
-  const { createGrpcService } = await import("../../http/grpc/service.ts");
-  return { listener: await GrpcListener.open({ address, tls, clock }), createGrpcService };
+  return { Hedgerow, demoHandlers };
 }
 
 /** Adds the flag to the error for a used peer port, as the HTTP listener does. */
@@ -250,10 +204,4 @@ function refuseRouteDetails(config: ServeConfig, logger: Logger): void {
   for (const [key, value] of Object.entries(details)) {
     if (value !== null) throw usageError(`${flagName(key)} ${value}: ${problem}`);
   }
-}
-
-/** The settings that a node reports to `doctor`, which may run in another directory. */
-function toldSettings({ store, lockTable, lockName, logTable }: ServeConfig): ToldSettings {
-  const absolute = findAdapter(store)?.absolute ?? shownStore;
-  return { store: absolute(store), lockTable, lockName, logTable: logTable ?? "" };
 }

@@ -1490,6 +1490,29 @@ declare const COMPRESSIONS: readonly ["none", "zstd"];
 type Compression = (typeof COMPRESSIONS)[number];
 
 type GossipPace = "fast" | "lan" | "wan";
+/** The listener for the dashboard, the client API, probes and metrics. */
+interface HttpOptions {
+    /** `host:port`, or `:port` for all interfaces. An address that other machines can reach needs `tokenFile` or `open`. */
+    readonly listen: string;
+    /** File of client tokens, one per line: `rw TOKEN` or `ro TOKEN`. Reloaded on change. Probes need no token. */
+    readonly tokenFile?: string | undefined;
+    /** true: anyone who reaches the address may read and write, without a token. Default false. */
+    readonly open?: boolean | undefined;
+    /**
+     * Host names by which clients call, such as those of a Service: an array, or names joined by commas. The listener also
+     * accepts its own address, `localhost` and the machine's name.
+     */
+    readonly hosts?: string | readonly string[] | undefined;
+    /** Web origins whose pages may call the listener, such as `https://app.example`. */
+    readonly corsOrigins?: readonly string[] | undefined;
+    /** Addresses and networks of proxies, such as `10.0.0.0/8`, whose `X-Forwarded-For` names the client. */
+    readonly trustedProxies?: readonly string[] | undefined;
+    /** PEM files of a certificate with its chain, and of its key. Reloaded on change. Default: plain text. */
+    readonly tls?: {
+        readonly cert: string;
+        readonly key: string;
+    } | undefined;
+}
 /** Options of `Hedgerow.start`. All are optional. */
 interface HedgerowOptions {
     /**
@@ -1516,6 +1539,11 @@ interface HedgerowOptions {
      * sockets, ports and TLS. `address` can be any `host:port`. Default address: `memory:1`, `memory:2` and so on.
      */
     readonly network?: MemoryNetwork | undefined;
+    /**
+     * Serves the dashboard, the client API, `/livez`, `/readyz` and `/metrics`, as `hedgerow serve` does: an address such as
+     * "127.0.0.1:9090", or an address with tokens and host names. Default: no listener for clients.
+     */
+    readonly http?: string | HttpOptions | undefined;
     /** Name of the node, unique in the cluster. Default: the address. */
     readonly name?: string | undefined;
     /** Label that keeps clusters apart. Default: `lockTable/lockName`. */
@@ -1684,6 +1712,8 @@ declare class Hedgerow implements HedgerowNode {
     static start(options?: HedgerowOptions, call?: CallOptions): Promise<Hedgerow>;
     get name(): string;
     get address(): string;
+    /** URL of the option `http`, with the bound port, such as `http://127.0.0.1:9090`; null without the option. */
+    get httpUrl(): string | null;
     get isLeader(): boolean;
     get leader(): string | null;
     get token(): string | null;
@@ -1770,7 +1800,10 @@ declare class Hedgerow implements HedgerowNode {
     status(): NodeStatus;
     metrics(options?: MetricsOptions): Promise<string>;
     ready(options?: CallOptions): Promise<void>;
-    /** Releases the lease first, then waits up to 2 s for calls in progress. */
+    /**
+     * Releases the lease first, then waits up to 2 s for calls in progress. With `http` the node serves for 0.2 s more before
+     * that, and asks its clients to close their connections.
+     */
     stop(): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
 }
@@ -1797,4 +1830,4 @@ declare class ShardError extends Error {
 }
 
 export { Hedgerow, HedgerowError, ShardError, Sharder, maglev, memoryNetwork, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger };
-export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClusterTasks, DeleteOptions, GetOptions, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeysOptions, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LogEntry, LogFields, Logger, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Tier, TierStats, Transaction, TransactionOptions, VersionPage, WatchBatch, WatchOptions };
+export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClusterTasks, DeleteOptions, GetOptions, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HttpOptions, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeysOptions, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LogEntry, LogFields, Logger, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Tier, TierStats, Transaction, TransactionOptions, VersionPage, WatchBatch, WatchOptions };

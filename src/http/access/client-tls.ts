@@ -4,6 +4,7 @@ import { readKeyPair, unusable } from "../../tls/pem.ts";
 import { pollForChanges } from "../../runtime/poll-for-changes.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { ListenerTls } from "../listener.ts";
+import { FLAG_NAMES, type SettingNames } from "../setting-names.ts";
 
 /** Interval at which the files are read again, in milliseconds. */
 export const RELOAD_TLS_MS = 5_000;
@@ -13,6 +14,8 @@ export interface ListenerTlsFiles {
   /** The certificate of the client listeners, optionally followed by its chain. */
   readonly cert: string;
   readonly key: string;
+  /** Default: the flags. */
+  readonly names?: SettingNames;
 }
 
 /** Reads the files. Throws `invalid_argument` if the files are invalid. */
@@ -20,8 +23,9 @@ export async function readClientTls(
   files: ListenerTlsFiles,
   clock: Clock,
 ): Promise<ListenerTls & { readonly warning: string | null }> {
-  const certFile = { flag: "--client-tls-cert", path: files.cert };
-  const keyFile = { flag: "--client-tls-key", path: files.key };
+  const { names = FLAG_NAMES } = files;
+  const certFile = { flag: names.clientTlsCert, path: files.cert };
+  const keyFile = { flag: names.clientTlsKey, path: files.key };
   const { chain, cert, key, warning } = await readKeyPair(certFile, keyFile);
   const [own] = chain;
   if (Date.parse(own.validTo) < clock.wallMicros() / 1e3) {

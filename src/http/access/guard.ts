@@ -1,5 +1,6 @@
 import { cors as connectCors } from "@connectrpc/connect";
 import { isIpAddress, isLoopback, isWildcard } from "../../runtime/hosts.ts";
+import { FLAG_NAMES, type SettingNames } from "../setting-names.ts";
 
 /** Rules against requests that malicious pages make browsers send. */
 export interface GuardRules {
@@ -9,6 +10,8 @@ export interface GuardRules {
   readonly hosts: readonly string[];
   /** Origins whose pages may call the listener. */
   readonly origins: readonly string[];
+  /** Default: the flags. */
+  readonly names?: SettingNames;
 }
 
 interface Refusal {
@@ -27,10 +30,11 @@ export function guard(
 ): Refusal | null {
   const host = headers.get("host") ?? new URL(url).host;
   const origin = headers.get("origin");
+  const { names = FLAG_NAMES } = rules;
   if (!isOwnHost(rules, hostnameOf(host))) {
     return {
       status: 421,
-      reason: `Host ${host} is not this listener's: call it as localhost or by the address that it is bound to, or list the name with --http-hosts`,
+      reason: `Host ${host} is not this listener's: call it as localhost or by the address that it is bound to, or list the name with ${names.httpHosts}`,
     };
   }
   const isGet = method === "GET" || method === "HEAD"; // links and images can cause these
@@ -45,7 +49,7 @@ export function guard(
   if (!isVisit && !isOwnOrigin(rules, host, origin, headers.get("sec-fetch-site"))) {
     return {
       status: 403,
-      reason: `pages of ${origin ?? "other sites"} may not call this listener: list the origin with --cors-origin`,
+      reason: `pages of ${origin ?? "other sites"} may not call this listener: list the origin with ${names.corsOrigin}`,
     };
   }
   return null;

@@ -4,6 +4,7 @@ import { pollForChanges } from "../../runtime/poll-for-changes.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { readSecretFile } from "../../runtime/secret-file.ts";
 import { contentLines, unquoted } from "../../runtime/text.ts";
+import { FLAG_NAMES } from "../setting-names.ts";
 import type { Permission, ClientTokens } from "./access.ts";
 
 /** Minimum length, so tokens cannot be guessed. `openssl rand -hex 32` prints 64 characters. */
@@ -72,21 +73,24 @@ function digestOf(token: string): Uint8Array {
   return new Bun.CryptoHasher("sha256").update(token).digest();
 }
 
-const FLAG = "--client-token-file";
 /** Interval at which the file is read again, in milliseconds. A removed token is valid for at most that time. */
 export const RELOAD_TOKENS_MS = 1_000;
 
-/** Reads the tokens of a file. Its changes take effect until `close`. Throws `invalid_argument` for an invalid file. */
+/**
+ * Reads the tokens of a file. Its changes take effect until `close`. Throws `invalid_argument` for an invalid file, with
+ * the setting's `name`.
+ */
 export async function openTokenFile(
   path: string,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  name = FLAG_NAMES.clientTokenFile,
 ): Promise<ClientTokens & { close(): void }> {
   let warned: string | null = null;
   const read = async () => {
-    const { text, warning } = await readSecretFile(FLAG, path);
+    const { text, warning } = await readSecretFile(name, path);
     if (warning !== null && warning !== warned) logger.warn(warning);
     warned = warning;
-    return parseTokens(text, `${FLAG} ${path}`);
+    return parseTokens(text, `${name} ${path}`);
   };
   const first = await read();
   let current = tokensOf(first);

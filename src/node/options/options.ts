@@ -23,9 +23,30 @@ import { isLoopback, isWildcard } from "../../runtime/hosts.ts";
 import { settingText } from "../../runtime/text.ts";
 import { splitAddress } from "../address.ts";
 import type { Route } from "../config.ts";
-import { duration, requestPath } from "./setting-kinds.ts";
+import * as kinds from "./setting-kinds.ts";
 
 export type GossipPace = "fast" | "lan" | "wan";
+
+/** The listener for the dashboard, the client API, probes and metrics. */
+export interface HttpOptions {
+  /** `host:port`, or `:port` for all interfaces. An address that other machines can reach needs `tokenFile` or `open`. */
+  readonly listen: string;
+  /** File of client tokens, one per line: `rw TOKEN` or `ro TOKEN`. Reloaded on change. Probes need no token. */
+  readonly tokenFile?: string | undefined;
+  /** true: anyone who reaches the address may read and write, without a token. Default false. */
+  readonly open?: boolean | undefined;
+  /**
+   * Host names by which clients call, such as those of a Service: an array, or names joined by commas. The listener also
+   * accepts its own address, `localhost` and the machine's name.
+   */
+  readonly hosts?: string | readonly string[] | undefined;
+  /** Web origins whose pages may call the listener, such as `https://app.example`. */
+  readonly corsOrigins?: readonly string[] | undefined;
+  /** Addresses and networks of proxies, such as `10.0.0.0/8`, whose `X-Forwarded-For` names the client. */
+  readonly trustedProxies?: readonly string[] | undefined;
+  /** PEM files of a certificate with its chain, and of its key. Reloaded on change. Default: plain text. */
+  readonly tls?: { readonly cert: string; readonly key: string } | undefined;
+}
 
 /** Options of `Hedgerow.start`. All are optional. */
 export interface HedgerowOptions {
@@ -53,6 +74,11 @@ export interface HedgerowOptions {
    * sockets, ports and TLS. `address` can be any `host:port`. Default address: `memory:1`, `memory:2` and so on.
    */
   readonly network?: MemoryNetwork | undefined;
+  /**
+   * Serves the dashboard, the client API, `/livez`, `/readyz` and `/metrics`, as `hedgerow serve` does: an address such as
+   * "127.0.0.1:9090", or an address with tokens and host names. Default: no listener for clients.
+   */
+  readonly http?: string | HttpOptions | undefined;
   /** Name of the node, unique in the cluster. Default: the address. */
   readonly name?: string | undefined;
   /** Label that keeps clusters apart. Default: `lockTable/lockName`. */
@@ -216,9 +242,11 @@ const OPTION_SCHEMAS = Object.fromEntries(
 /** Units of the numbers that programs pass, by placeholder. */
 const UNITS: Readonly<Record<string, string>> = { DURATION: "ms", N: "", SIZE: "" };
 
+type SettingKind<T> = Omit<Setting<T>, "help" | "section">;
+
 /** Reads an option as if it were typed as a flag. */
-function schemaOf(setting: Setting<unknown>) {
-  const read = z.transform((given: unknown, context): unknown => {
+function schemaOf<T>(setting: SettingKind<T>) {
+  const read = z.transform((given: unknown, context): T => {
     const text = textOf(setting, given);
     const found =
       text === null ? { problem: `give ${wanted(setting)}` } : readSetting(setting, text);
@@ -230,7 +258,7 @@ function schemaOf(setting: Setting<unknown>) {
 }
 
 /** The text of an option's value; null if the value has the wrong type. */
-function textOf({ value = "", fallback }: Setting<unknown>, given: unknown): string | null {
+function textOf({ value = "", fallback }: SettingKind<unknown>, given: unknown): string | null {
   if (given === undefined) return fallback;
   if (typeof given === "string") return given;
   if (typeof given === "number" && value in UNITS) return `${given}${UNITS[value]}`;
@@ -238,7 +266,7 @@ function textOf({ value = "", fallback }: Setting<unknown>, given: unknown): str
   return isList && given.every((item) => typeof item === "string") ? given.join(",") : null;
 }
 
-function wanted({ value = "" }: Setting<unknown>): string {
+function wanted({ value = "" }: SettingKind<unknown>): string {
   if (value.endsWith(",...")) return "an array of strings";
   return value in UNITS ? "a number" : "a string";
 }
@@ -275,8 +303,8 @@ const givenRoute = z
     to: hostPort,
     key: z.optional(parsedText(parseKeySources)),
     header: z.optional(parsedText((name) => [headerOrQuery(name)])),
-    health: z.optional(z.pipe(z.string(), requestPath.schema)),
-    drain: z.optional(z.pipe(durationAsText, duration(0).schema)),
+    health: z.optional(z.pipe(z.string(), kinds.requestPath.schema)),
+    drain: z.optional(z.pipe(durationAsText, kinds.duration(0).schema)),
   })
   .check(
     z.refine(({ to }) => to.port !== 0, "to (--route-to) has port 0: give your service's port"),
@@ -311,6 +339,41 @@ function isServedBy(to: HostPort, listener: HostPort): boolean {
 
 /** A path, URL or address, without surrounding white space and quotes. */
 const trimmedText = z.string().check(z.overwrite(settingText));
+
+const givenHttp = z
+  .strictObject(
+    {
+      listen: z.pipe(
+        z.string("give host:port").check(z.overwrite(settingText)),
+        kinds.listenAddress.schema,
+      ),
+      tokenFile: schemaOf({ ...kinds.optionalPath, fallback: "" }),
+      open: z._default(z.boolean(), false),
+      hosts: schemaOf({ ...kinds.hostList, fallback: "" }),
+      corsOrigins: schemaOf({ ...kinds.originList, fallback: "" }),
+      trustedProxies: z.optional(z.array(z.string())),
+      tls: z.optional(z.strictObject({ cert: trimmedText, key: trimmedText })),
+    },
+    {
+      error: ({ code }) => (code === "invalid_type" ? "give host:port, or { listen }" : undefined),
+    },
+  )
+  .check(
+    z.refine(
+      ({ listen, tokenFile, open }) =>
+        open || tokenFile !== null || isLoopback(splitAddress(listen).host),
+      "other machines can reach this address: give { listen, tokenFile }, listen on 127.0.0.1, or let anyone read and write with { listen, open: true }",
+    ),
+    z.refine(
+      ({ tokenFile, open }) => !open || tokenFile === null,
+      "open: true admits clients without a token: leave out open or tokenFile",
+    ),
+  );
+
+const httpSchema = z.pipe(
+  z.transform((given: unknown) => (typeof given === "string" ? { listen: given } : given)),
+  givenHttp,
+);
 
 function isLogger(given: unknown): given is Logger {
   return ["debug", "info", "warn", "error"].every(
@@ -380,6 +443,7 @@ const schema = z.strictObject({
   ),
   gossip: z._default(z.union([profileSchema, gossipSchema]), "fast"),
   state: z._default(z.enum(["viewer", "participant"]), "participant"),
+  http: z.optional(httpSchema),
   route: z.optional(routeSchema),
   sharder: z.optional(sharderSchema),
   tls: z.optional(tlsSchema),

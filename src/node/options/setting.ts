@@ -52,7 +52,7 @@ export function inSection<const S extends SectionSettings, const C = unknown>(
 
 /** Parses typed text. Returns a `problem` for invalid text. */
 export function readSetting<T>(
-  { schema, verbatim }: Setting<T>,
+  { schema, verbatim }: Pick<Setting<T>, "schema" | "verbatim">,
   typed: string,
 ): { readonly value: T } | { readonly problem: string } {
   const parsed = schema.safeParse(cleaned(typed, verbatim));

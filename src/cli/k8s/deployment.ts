@@ -1,5 +1,5 @@
 import { headOf, type Names, SECRET_KEYS, storeValue } from "./names.ts";
-import type { ManifestConfig } from "./options.ts";
+import { type ManifestConfig, servesClients } from "./options.ts";
 
 const SECRET_FOLDER = "/etc/hedgerow/clients";
 /** Address at which a service beside its node receives the cluster's messages. */
@@ -41,7 +41,7 @@ ${istioAnnotations(config)}
           type: RuntimeDefault
       topologySpreadConstraints:
 ${spread("topology.kubernetes.io/zone", names)}${spread("kubernetes.io/hostname", names)}      containers:
-${containers(config, names)}${config.mode === "library" ? "" : volumes(names)}`;
+${containers(config, names)}${servesClients(config) ? volumes(config, names) : ""}`;
 }
 
 /** Annotations that only Istio's sidecar reads. */
@@ -71,7 +71,8 @@ function spread(topologyKey: string, { labels }: Names): string {
 /** The pod's containers: the node, the user's service, or both. */
 function containers(config: ManifestConfig, names: Names): string {
   if (config.mode === "binary") return nodeContainer(config, names);
-  if (config.mode === "library") return libraryContainer(config, names);
+  if (config.mode === "library")
+    return config.http ? libraryWithHttpContainer(config, names) : libraryContainer(config, names);
   return nodeContainer(config, names) + besideNodeContainer(config);
 }
 
@@ -84,10 +85,7 @@ function nodeContainer(config: ManifestConfig, names: Names): string {
               valueFrom:
                 fieldRef:
                   fieldPath: status.podIP
-            - name: POD_NAMESPACE
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.namespace
+${NAMESPACE_VARIABLE}
 ${clusterVariables(config, names)}
             - name: HEDGEROW_LOG_FORMAT
               value: json
@@ -99,12 +97,7 @@ ${clusterVariables(config, names)}
             # A quarter of the container's memory limit.
             - name: HEDGEROW_SPILL_MEMORY
               value: 128MiB
-            # The names of the Service. The listener rejects requests for other host names.
-            - name: HEDGEROW_HTTP_HOSTS
-              value: ${JSON.stringify(serviceNames(config.name).join(","))}
-            # Clients need one of these tokens. Probes need no token.
-            - name: HEDGEROW_CLIENT_TOKEN_FILE
-              value: ${SECRET_FOLDER}/${SECRET_KEYS.tokens}
+${clientVariables(config)}
 ${config.mode === "sidecar" ? CALLBACK_VARIABLES : ""}          ports:
 ${port("peer", 8080)}
 ${port("http", 9090)}${config.grpc ? `\n${port("grpc", 8081)}` : ""}
@@ -142,6 +135,28 @@ ${SERVICE_RIGHTS}
 `;
 }
 
+/** The same with the option `http`, whose listener answers the probes. */
+function libraryWithHttpContainer(config: ManifestConfig, names: Names): string {
+  return `        # Your service, which passes these variables to Hedgerow.start: docs/DEPLOY.md has the program.
+        - name: service
+          image: ${JSON.stringify(config.serviceImage)}
+          env:
+${NAMESPACE_VARIABLE}
+${clusterVariables(config, names)}
+${clientVariables(config)}
+          ports:
+${port("peer", 8080)}
+${port("http", 9090)}
+${port("service", 3000)}
+${probe("liveness", "http")}
+${probe("readiness", "http")}
+${PAUSE_AND_RESOURCES}
+${SERVICE_RIGHTS}
+          volumeMounts:
+${CLIENTS_MOUNT}
+`;
+}
+
 /** A service in any language, which calls the node of its pod. */
 function besideNodeContainer({ serviceImage }: ManifestConfig): string {
   return `        # Your service, which calls the cluster at http://127.0.0.1:9090 and receives messages at ${CALLBACKS}.
@@ -166,6 +181,21 @@ function clusterVariables({ store, name }: ManifestConfig, names: Names): string
             # Nodes with the same lock in the same database form one cluster.
             - name: HEDGEROW_LOCK_NAME
               value: ${JSON.stringify(name)}`;
+}
+
+const NAMESPACE_VARIABLE = `            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace`;
+
+/** Settings of the listener for clients. They need NAMESPACE_VARIABLE before them. */
+function clientVariables(config: ManifestConfig): string {
+  return `            # The names of the Service. The listener rejects requests for other host names.
+            - name: HEDGEROW_HTTP_HOSTS
+              value: ${JSON.stringify(serviceNames(config.name).join(","))}
+            # Clients need one of these tokens. Probes need no token.
+            - name: HEDGEROW_CLIENT_TOKEN_FILE
+              value: ${SECRET_FOLDER}/${SECRET_KEYS.tokens}`;
 }
 
 function port(name: string, number: number): string {
@@ -207,18 +237,20 @@ const CLIENTS_MOUNT = `            - name: clients
               mountPath: ${SECRET_FOLDER}
               readOnly: true`;
 
-function volumes({ secret }: Names): string {
+function volumes({ mode }: ManifestConfig, { secret }: Names): string {
   return `      volumes:
         # The key ${SECRET_KEYS.tokens} of the Secret has lines "rw TOKEN" and "ro TOKEN". The pods wait for the Secret.
         - name: clients
           secret:
             secretName: ${secret}
             defaultMode: 288 # 0440: the group of fsGroup can read the files
-        - name: data
+${mode === "library" ? "" : DATA_VOLUME}`;
+}
+
+const DATA_VOLUME = `        - name: data
           emptyDir:
             sizeLimit: 1Gi
 `;
-}
 
 const CALLBACK_VARIABLES = `            # URLs at which your service receives messages to the leader and to all members. Remove unused ones.
             - name: HEDGEROW_ON_SEND

@@ -22,15 +22,26 @@ export default command({
 });
 
 /** Throws `invalid_argument` for flags that mean nothing in the mode. */
-function checkMode({ mode, grpc, newTokens, serviceImage }: ManifestConfig): void {
+function checkMode({ mode, http, grpc, newTokens, serviceImage }: ManifestConfig): void {
   if (mode === "binary" && serviceImage !== SERVICE_TO_EDIT) {
     const fix = "whose pods run no service: give --mode sidecar or library";
     throw usageError(`--service-image does not fit --mode binary, ${fix}`);
   }
-  if (mode === "library" && (grpc || newTokens)) {
-    const flag = grpc ? "--grpc" : "--new-tokens";
-    const fix = "which has no listener for clients: leave it out";
-    throw usageError(`${flag} does not fit --mode library, ${fix}`);
+  if (mode !== "library") {
+    if (!http) return;
+    throw usageError(
+      `--http does not fit --mode ${mode}, which always has that listener: leave it out`,
+    );
+  }
+  if (grpc) {
+    throw usageError(
+      "--grpc does not fit --mode library, which has no listener for gRPC: leave it out",
+    );
+  }
+  if (newTokens && !http) {
+    throw usageError(
+      "--new-tokens does not fit --mode library, which has no listener for clients: give --http, too",
+    );
   }
 }
 

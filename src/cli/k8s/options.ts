@@ -69,6 +69,10 @@ export const MANIFEST_FLAGS = {
       fallback: "hedgerow",
       help: "name of the Deployment, of what goes with it, and of the cluster's lock",
     },
+    http: {
+      ...values.SWITCH,
+      help: "with --mode library: your program has the option http at port 9090, which answers clients, probes and Prometheus; without it port 3000 answers the probes",
+    },
     grpc: { ...values.SWITCH, help: "serve native gRPC too, at port 8081" },
     newTokens: {
       ...values.SWITCH,
@@ -90,6 +94,11 @@ export const MANIFEST_FLAGS = {
 };
 
 export type ManifestConfig = Config<typeof MANIFEST_FLAGS>;
+
+/** Whether the pods have a listener for clients, at port 9090. */
+export function servesClients({ mode, http }: ManifestConfig): boolean {
+  return mode !== "library" || http;
+}
 
 /** The problem of a store that pods cannot share, with its fix; null if there is none. */
 function storeProblem(store: string): string | null {

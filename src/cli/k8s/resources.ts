@@ -3,7 +3,7 @@ import { usageError } from "../../errors.ts";
 import { findAdapter, mayHavePassword } from "../../store/open.ts";
 import { deployment } from "./deployment.ts";
 import { headOf, type Names, namesOf, SECRET_KEYS } from "./names.ts";
-import type { ManifestConfig } from "./options.ts";
+import { type ManifestConfig, servesClients } from "./options.ts";
 
 /** The default manifest is also deploy/kubernetes/hedgerow.yaml. A test compares them. */
 export function manifestOf(config: ManifestConfig): string {
@@ -48,14 +48,15 @@ function accountOf({ store, name }: ManifestConfig): string | null {
   return `${name}@${project.split(":").reverse().join(".")}.iam.gserviceaccount.com`;
 }
 
-function service({ mode, grpc }: ManifestConfig, { metadata, labels }: Names): string {
+function service(config: ManifestConfig, { metadata, labels }: Names): string {
+  const { mode, grpc } = config;
   return `# For clients. The nodes find each other through the database.
 ${headOf("v1", "Service", metadata)}
 spec:
   selector:
     ${labels(4)}
   ports:
-${mode === "library" ? "" : portOf("http", 9090)}${grpc ? `${portOf("grpc", 8081)}      appProtocol: grpc\n` : ""}${mode === "binary" ? "" : portOf("service", 80)}`;
+${servesClients(config) ? portOf("http", 9090) : ""}${grpc ? `${portOf("grpc", 8081)}      appProtocol: grpc\n` : ""}${mode === "binary" ? "" : portOf("service", 80)}`;
 }
 
 function portOf(name: string, port: number): string {
@@ -78,8 +79,8 @@ spec:
 }
 
 function networkPolicy(config: ManifestConfig, { metadata, labels }: Names): string {
-  const isLibrary = config.mode === "library";
-  return `# ${isLibrary ? "Only pods of this Deployment reach the peer port." : "Only pods of this namespace reach the client listeners."}
+  const hasClients = servesClients(config);
+  return `# ${hasClients ? "Only pods of this namespace reach the client listeners." : "Only pods of this Deployment reach the peer port."}
 ${headOf("networking.k8s.io/v1", "NetworkPolicy", metadata)}
 spec:
   podSelector:
@@ -93,7 +94,7 @@ spec:
               ${labels(14)}
       ports:
         - port: peer
-${AMBIENT_PORT}${isLibrary ? "" : clientRules(config)}${config.mode === "binary" ? "" : SERVICE_RULE}${AMBIENT_PROBES_RULE}`;
+${AMBIENT_PORT}${hasClients ? clientRules(config) : ""}${config.mode === "binary" ? "" : SERVICE_RULE}${AMBIENT_PROBES_RULE}`;
 }
 
 function clientRules({ grpc, serviceMonitor }: ManifestConfig): string {
@@ -131,7 +132,7 @@ const AMBIENT_PROBES_RULE = `    # In Istio's ambient mode the kubelet's probes 
 `;
 
 /** The resource by which the Prometheus operator finds the metrics of each pod. */
-function serviceMonitor({ mode }: ManifestConfig, { secret, metadata, labels }: Names): string {
+function serviceMonitor(config: ManifestConfig, { secret, metadata, labels }: Names): string {
   const credentials = `      # The read-only token.
       authorization:
         credentials:
@@ -144,7 +145,7 @@ spec:
     matchLabels:
       ${labels(6)}
   endpoints:
-${mode === "library" ? "    # Your service returns node.metrics() at /metrics.\n    - port: service\n" : `    - port: http\n${credentials}`}`;
+${servesClients(config) ? `    - port: http\n${credentials}` : "    # Your service returns node.metrics() at /metrics.\n    - port: service\n"}`;
 }
 
 /** The Secret with the store's URL, including its password. */

@@ -103,6 +103,27 @@ test("--mode library runs the service alone, with the peer port closed to others
   ]);
 });
 
+test("--mode library --http has the client port, tokens, probes and monitor of the binary", async () => {
+  const flags = ["--store", STORE, "--new-tokens", "--service-monitor"];
+  const binary = await manifest(...flags);
+  const library = await manifest("--mode", "library", "--http", ...SERVICE, ...flags);
+  const { pod, container, env } = podOf(library);
+  const expected = podOf(binary);
+  const { livenessProbe, readinessProbe, ports, volumeMounts } = expected.container;
+  expect(container).toMatchObject({ livenessProbe, readinessProbe });
+  expect(container.ports).toEqual(expect.arrayContaining([...ports]));
+  expect(container.volumeMounts).toEqual(volumeMounts.filter(({ name }) => name === "clients"));
+  expect(pod.volumes).toEqual(expected.pod.volumes.filter(({ name }) => name === "clients"));
+  expect(expected.env).toMatchObject(env);
+  expect(library.ServiceMonitor).toEqual(binary.ServiceMonitor);
+  expect(library.Service.spec.ports).toEqual(
+    expect.arrayContaining([...binary.Service.spec.ports]),
+  );
+  expect(library.NetworkPolicy.spec.ingress).toEqual(
+    expect.arrayContaining([...binary.NetworkPolicy.spec.ingress]),
+  );
+});
+
 test("--service-monitor shows Prometheus the port, with a token that may only read", async () => {
   const { ServiceMonitor, Secret, Service, NetworkPolicy } = await manifest(
     ...["--store", STORE, "--service-monitor", "--new-tokens"],
@@ -351,7 +372,8 @@ test.each([
   [["--replicas", "0"], "give a whole number from 1 to 1000"],
   [["--mode", "pod"], "give binary, sidecar or library"],
   [["--service-image", "a"], "whose pods run no service"],
-  [["--grpc", "--mode", "library"], "which has no listener for clients"],
+  [["--http"], "which always has that listener"],
+  [["--grpc", "--mode", "library"], "which has no listener for gRPC"],
   [["--new-tokens", "--mode", "library"], "which has no listener for clients"],
 ])("%p is refused", async (flags, fix) => {
   const { code, stdout, stderr } = await cli(["k8s", "manifest", ...flags]);

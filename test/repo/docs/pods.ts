@@ -23,7 +23,12 @@ export class DocumentedPods implements AsyncDisposable {
   }
 
   /** Starts the program behind the comment `<!-- name -->`, on another port than 3000. `edit` changes its source. */
-  async start(name: string, port = 3000, edit = (source: string) => source): Promise<Process> {
+  async start(
+    name: string,
+    port = 3000,
+    edit = (source: string) => source,
+    env: Readonly<Record<string, string>> = {},
+  ): Promise<Process> {
     const text = await Bun.file(join(ROOT, "docs", this.page)).text();
     const source = new RegExp(`<!-- ${name} -->\n\n\`\`\`ts\n(.*?)\`\`\``, "s").exec(text)?.[1];
     if (source === undefined) throw new Error(`${this.page} has no program ${name}`);
@@ -37,7 +42,7 @@ export class DocumentedPods implements AsyncDisposable {
     const path = join(this.#folder, `${name}-${this.#started++}.ts`);
     const own = edit(source).replace('"hedgerow"', '"./hedgerow.ts"').replaceAll("3000", `${port}`);
     await Bun.write(path, own);
-    const program = new Process([path], this.#folder, {}, [process.execPath]);
+    const program = new Process([path], this.#folder, env, [process.execPath]);
     this.#running.push(program);
     return program;
   }

@@ -16,6 +16,7 @@ import type { Core } from "./node/core.ts";
 import type { NodeCall } from "./node/counts.ts";
 import { OptionPasswords } from "./node/options/option-passwords.ts";
 import { type CheckedOptions, checkOptions, type HedgerowOptions } from "./node/options/options.ts";
+import { passiveError } from "./node/passive.ts";
 import { type NodeParts, startNode } from "./node/start.ts";
 import { startLog } from "./node/start-log.ts";
 import { traceStream } from "./node/tracing.ts";
@@ -69,7 +70,8 @@ export class Hedgerow implements api.HedgerowNode {
   }
 
   /**
-   * As `start`, for `hedgerow serve`, which calls `startLog` itself. `isolation` can cut the node off.
+   * As `start`, for `hedgerow serve`, which calls `startLog` itself. `isolation` can cut the node off. `demoHandlers`
+   * names the handlers that are no program's.
    *
    * @internal
    */
@@ -77,8 +79,10 @@ export class Hedgerow implements api.HedgerowNode {
     options: HedgerowOptions,
     call: CallOptions,
     isolation: Isolation | undefined,
+    demoHandlers?: readonly string[],
   ): Promise<Hedgerow> {
-    return startNode(checkOptions(options), call, (parts) => new Hedgerow(parts), isolation);
+    const checked = { ...checkOptions(options), demoHandlers };
+    return startNode(checked, call, (parts) => new Hedgerow(parts), isolation);
   }
 
   get name(): string {
@@ -330,6 +334,37 @@ export class Hedgerow implements api.HedgerowNode {
     return { name, limit, acquire: take("acquire"), tryAcquire: take("tryAcquire") };
   }
 
+  locks(options?: api.ClaimListOptions): Promise<api.ClaimsInfo> {
+    return this.#call("get", async () => {
+      given.check("locks", {}, options, given.CLAIM_LIST_OPTIONS);
+      const { claimsInfo } = await import("./node/claims/claim-info.ts");
+      return claimsInfo(await this.core.claims.list(options?.name ?? "", options ?? {}));
+    });
+  }
+
+  revokeLock(name: string, options?: api.RevokeLockOptions): Promise<api.Revocation> {
+    return this.#call("revoke", async () => {
+      given.check("revokeLock", { name }, options, given.REVOKE_LOCK_OPTIONS);
+      const { revocationOf } = await import("./node/claims/claim-info.ts");
+      return revocationOf(await this.core.claims.revokeLock(name, options ?? {}));
+    });
+  }
+
+  revokePermit(name: string, owner: string, options?: CallOptions): Promise<api.Revocation> {
+    return this.#call("revoke", async () => {
+      given.check("revokePermit", { name, owner }, options, given.CALL_OPTIONS);
+      const { revocationOf } = await import("./node/claims/claim-info.ts");
+      return revocationOf(await this.core.claims.revokePermit(name, owner, options ?? {}));
+    });
+  }
+
+  stepDown(options?: api.StepDownOptions): Promise<api.StepDownResult> {
+    return this.#call("step_down", () => {
+      given.check("stepDown", {}, options, given.STEP_DOWN_OPTIONS);
+      return this.core.handover.stepDown(options);
+    });
+  }
+
   spill(name: string, limits?: SpillLimits): SpillStore {
     if (this.#stopping !== null) throw stopped();
     given.check("spill", { name }, limits, given.SPILL_LIMITS);
@@ -383,12 +418,14 @@ export class Hedgerow implements api.HedgerowNode {
   whileOwner(key: string, task: (owned: OwnedKey) => unknown): () => void {
     if (this.#stopping !== null) throw stopped();
     given.check("whileOwner", { key, task });
+    if (this.core.config.passive === true) throw passiveError("whileOwner");
     return outsideTraces(() => this.core.tasks.whileOwner(key, task));
   }
 
   whileLeader(task: (term: LeaderTerm) => unknown): () => void {
     if (this.#stopping !== null) throw stopped();
     given.check("whileLeader", { task });
+    if (this.core.config.passive === true) throw passiveError("whileLeader");
     return outsideTraces(() => this.core.tasks.whileLeader(task));
   }
 

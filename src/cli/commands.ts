@@ -83,6 +83,16 @@ export const COMMANDS: Readonly<Record<string, Listed | Group>> = {
     summary: "run a command while holding a lock",
     load: () => import("./commands/lock.ts"),
   },
+  locks: {
+    summary: "list the locks and permits with their holders and waiters",
+    load: () => import("./locks/list.ts"),
+    commands: {
+      revoke: {
+        summary: "take a lock or permit from its holder; the next begins when the lease is over",
+        load: () => import("./locks/revoke.ts"),
+      },
+    },
+  },
   semaphore: {
     summary: "run commands under a shared limit",
     commands: {
@@ -142,7 +152,16 @@ export const COMMANDS: Readonly<Record<string, Listed | Group>> = {
     summary: "print the address of a key's owner",
     load: () => import("./commands/owner.ts"),
   },
-  leader: { summary: "print the leader's address", load: () => import("./commands/leader.ts") },
+  leader: {
+    summary: "print the leader's address",
+    load: () => import("./commands/leader.ts"),
+    commands: {
+      "step-down": {
+        summary: "move the leadership to another node",
+        load: () => import("./commands/leader-step-down.ts"),
+      },
+    },
+  },
   status: { summary: "print what a node knows", load: () => import("./commands/status.ts") },
   doctor: {
     summary: "check store, clock, ports and peers, and print a fix for each failure",

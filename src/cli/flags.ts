@@ -48,6 +48,13 @@ export const SERVE_FLAGS = {
     clientTlsKey: { ...values.optionalPath, help: "PEM private key of that certificate" },
   }),
   ...NODE_FLAGS,
+  ...inSection("Cluster", {
+    passive: {
+      ...values.SWITCH,
+      similarOption: "passive",
+      help: "a node for the command line and the dashboard: it never leads, owns no keys, keeps no spilled records of others, and gets no broadcasts",
+    },
+  }),
   ...inSection("Sidecar", {
     onSend: {
       ...values.callbackUrl,

@@ -165,6 +165,28 @@ type MethodExamples = {
   claims: Methods["claims"];
   /**
    * @example
+   * const [lock] = (await client.claims({ name: "billing" })).locks;
+   * if (lock) await client.revokeLock({ name: lock.name, token: lock.token });
+   */
+  revokeLock: Methods["revokeLock"];
+  /**
+   * @example
+   * await client.revokePermit({ name: "exports", owner: "orders" });
+   */
+  revokePermit: Methods["revokePermit"];
+  /**
+   * @example
+   * const { former, leader } = await client.stepDown({});
+   * console.log(`${leader} leads instead of ${former}`);
+   */
+  stepDown: Methods["stepDown"];
+  /**
+   * @example
+   * for (const { address, shards } of (await client.shards({})).owners) console.log(address, shards.length);
+   */
+  shards: Methods["shards"];
+  /**
+   * @example
    * const { schedules } = await client.schedules({});
    * for (const { name, runs } of schedules) console.log(name, runs[0]?.outcome);
    */

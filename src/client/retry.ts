@@ -28,6 +28,7 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   spillRead: "none",
   spillStats: "none",
   claims: "none",
+  shards: "none",
   schedules: "none",
   scheduleRuns: "none",
   keepHold: "same",
@@ -42,6 +43,10 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   renewRun: "same",
   finishRun: "same",
   runSchedule: "twice",
+  // A repeated call could hit the next holder, or the next leader.
+  revokeLock: "twice",
+  revokePermit: "twice",
+  stepDown: "twice",
   send: "twice",
   sendToOwner: "twice",
   broadcast: "twice",

@@ -8,7 +8,7 @@ import type { Address } from "../rpc/port.ts";
 import { isAddress } from "../runtime/hosts.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { LockRow, LockStore } from "../store/ports.ts";
-import type { LeaderAccess } from "./call-leader.ts";
+import { LeaderHandover, type LeaderHandoverOptions } from "./leader-handover.ts";
 import { LeaderMonitor } from "./leader-monitor.ts";
 import { mustYield, readAskers } from "./yield-requests.ts";
 
@@ -16,17 +16,18 @@ const ANNOUNCE_TIMEOUT_MS = 500;
 /** Minimum milliseconds between two reads of the lock row for callers that cannot reach the leader. */
 const RECHECK_INTERVAL_MS = 200;
 
-export interface ElectionOptions extends Omit<LeaderAccess, "leadership"> {
+export interface ElectionOptions extends Omit<LeaderHandoverOptions, "leadership" | "release"> {
   readonly store: LockStore;
   readonly lockName: string;
-  readonly leaseMs: number;
+  /** Whether this node only learns who leads. It neither contends nor asks a leader to yield. */
+  readonly passive?: boolean | undefined;
   /** Lease to assume for a leader whose row has none. Default: `leaseMs`. */
   readonly untoldLeaseMs?: number | undefined;
   /** false only in the tests' control binary: no deadline checks and no fencing. */
   readonly protections: boolean;
   /** Addresses of all members. */
   readonly members: () => readonly Address[];
-  /** Addresses of the members that respond. */
+  /** Addresses of the members that respond and are not passive. */
   readonly reached: () => readonly Address[];
   /** Called after each read of the row while another node leads. `isCertain`: the row itself names that node. */
   readonly onOtherLeader: (address: Address, isCertain: boolean) => void;
@@ -39,11 +40,12 @@ export interface ElectionOptions extends Omit<LeaderAccess, "leadership"> {
  *
  * The `Lease` on the cluster's lock row decides whether this node leads. Each read of the row updates the
  * `LeaderDirectory`, and each change of this node's leadership is announced to the members. `LeaderMonitor` asks a
- * leader that this node cannot reach to yield.
+ * leader that this node cannot reach to yield. `LeaderHandover` moves the leadership at an operator's request.
  */
 export class Election {
   /** The `leadership` of the parts that do the leader's work. */
   readonly lease: Lease;
+  readonly handover: LeaderHandover;
   readonly #monitor: LeaderMonitor;
   #recheckedAt = Number.NEGATIVE_INFINITY;
   #isAskedToYield = false;
@@ -59,7 +61,13 @@ export class Election {
       onChange: (leads, token, why) => this.#onLeaseChange(leads, token, why),
       onRow: (row) => this.#onRow(row),
       mustYield: (call) => this.#mustYield(call),
+      stayOutMs: () => (options.passive === true ? Infinity : this.handover.stayOutMs),
       fenced: protections,
+    });
+    this.handover = new LeaderHandover({
+      ...options,
+      leadership: this.lease,
+      release: async () => this.#announceRelease(await this.lease.release("asked to step down")),
     });
     // A node contends at once when it learns that the lease is free.
     directory.onChange(() => {
@@ -89,7 +97,7 @@ export class Election {
 
   start(): void {
     this.lease.start();
-    this.#monitor.start();
+    if (this.options.passive !== true) this.#monitor.start();
   }
 
   /** Throws `no_leader` if no leader is known, and `unavailable` if the leader is not a member yet. */
@@ -123,8 +131,11 @@ export class Election {
 
   /** Stops contending. A leader releases its lease and tells the members. */
   async resign(): Promise<void> {
-    const released = await this.lease.stop();
-    if (released !== null) await this.#announce(released, true);
+    await this.#announceRelease(await this.lease.stop());
+  }
+
+  async #announceRelease(token: number | null): Promise<void> {
+    if (token !== null) await this.#announce(token, true);
   }
 
   /** Whether this node reaches fewer nodes than there are nodes that reach the store, but not this one. */

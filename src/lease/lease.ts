@@ -43,6 +43,8 @@ export interface LeaseOptions {
   readonly onMiss?: (error: HedgerowError | null) => void;
   /** Whether this node must leave the lock to others. Checked at each renewal, and after a yield before a take-over. */
   readonly mustYield?: (options: CallOptions) => Promise<boolean>;
+  /** Milliseconds for which this node must leave a free lock to others. Default 0. */
+  readonly stayOutMs?: () => number;
   /** false only in the control binary: the database checks no token. */
   readonly fenced: boolean;
   /** Ends when the lease is lost, instead of contending again. Default false. */
@@ -69,6 +71,7 @@ export class Lease implements Leadership {
   readonly #renewals = new Set<Promise<void>>();
   /** Whether this node leaves the lock to others. */
   #yields = false;
+  #isReleasing = false;
   /** Events since the node's start. `failures` are failed calls to the store, `iterations` turns of the loop. */
   readonly stats = { iterations: 0, gains: 0, losses: 0, renewals: 0, failures: 0 };
   #over = false;
@@ -94,6 +97,7 @@ export class Lease implements Leadership {
   heldLease(): HeldLease | null {
     const state = this.#state;
     if (state.kind !== "leading" || this.#stopping || this.#yields) return null;
+    if (this.#isReleasing) return null;
     if (this.#now() >= state.deadline) return null;
     const { fenced, rowName } = this.options;
     return { token: state.token, fence: fenced ? { name: rowName, token: state.token } : null };
@@ -146,6 +150,15 @@ export class Lease implements Leadership {
     await this.#running;
     const released = await this.#release("stopping");
     giveUp.cancel();
+    return released;
+  }
+
+  /** Releases the lease, and contends again. Resolves to the released token, or null. */
+  async release(why: string): Promise<number | null> {
+    this.#isReleasing = true;
+    const released = await this.#release(why);
+    this.#isReleasing = false;
+    this.#wake?.();
     return released;
   }
 
@@ -252,8 +265,13 @@ export class Lease implements Leadership {
     }
   }
 
-  /** Whether this node has yielded and must still leave the lock to others. */
+  /** Whether this node must leave the free lock to others. */
   async #staysOut(): Promise<boolean> {
+    const stayOutMs = this.options.stayOutMs?.() ?? 0;
+    if (stayOutMs > 0) {
+      this.#postpone(Math.min(stayOutMs, this.options.timing.renewEveryMs));
+      return true;
+    }
     if (!this.#yields) return false;
     this.#yields = await this.#mustYield();
     if (this.#yields) this.#postpone(this.options.timing.renewEveryMs);

@@ -15,6 +15,7 @@ export interface LeaseTiming {
   readonly untoldLeaseMs: number;
 }
 
+export const DEFAULT_LOCK_LEASE_MS = 10_000;
 const MIN_LOCK_LEASE_MS = 1_000;
 /** Maximum lease of a claim: a day. */
 export const MAX_LEASE_MS = 86_400_000;

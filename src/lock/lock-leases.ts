@@ -11,6 +11,13 @@ import type { HeldLock } from "./held-lock.ts";
 /** Maximum leases to remember. The node reads others from the store. */
 const MAX_KNOWN = 10_000;
 
+export interface LockOptions {
+  /** Lease in milliseconds, the same for all users of the lock. Default 10,000, minimum 1,000. */
+  readonly leaseMs?: number | undefined;
+  /** The holder's name in `hedgerow locks` and on the dashboard, maximum 200 bytes. Default: none. */
+  readonly label?: string | undefined;
+}
+
 export interface AcquireOptions extends CallOptions {
   /** Milliseconds that the caller has already waited. The caller gets its queue position back. Default 0. */
   readonly waitedMs?: number | undefined;
@@ -23,7 +30,7 @@ export interface NamedLock {
   tryAcquire(options?: CallOptions): Promise<HeldLock>;
 }
 
-export interface LockLeaseRequest {
+export interface LockLeaseRequest extends LockOptions {
   readonly name: string;
   readonly leaseMs: number;
   /** Maximum wait in milliseconds; 0: try once; undefined: until the call's deadline. */
@@ -60,13 +67,13 @@ export class LockLeases {
   /** `onReleased` informs the waiters of a released lock. */
   constructor(
     private readonly options: LocksOptions,
-    private readonly lock: (name: string, leaseMs: number) => NamedLock,
+    private readonly lock: (name: string, options: LockOptions) => NamedLock,
     private readonly onReleased: (name: string, token: number) => Promise<void>,
   ) {}
 
   async acquire(request: LockLeaseRequest, call: CallOptions): Promise<LeasedLock> {
     const { name, leaseMs, waitMs, waitedMs } = request;
-    const lock = this.lock(name, leaseMs);
+    const lock = this.lock(name, request);
     const held =
       waitMs !== undefined && waitMs <= 0
         ? await lock.tryAcquire(call)

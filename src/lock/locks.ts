@@ -13,12 +13,14 @@ import type { Fence } from "../store/ports.ts";
 import { withReason } from "../lease/held-claim.ts";
 import { Lease } from "../lease/lease.ts";
 import { nameOfRow, namedRowName } from "../lease/row-name.ts";
-import { type LeaseTiming, lockTiming } from "../lease/timing.ts";
+import { DEFAULT_LOCK_LEASE_MS, type LeaseTiming, lockTiming } from "../lease/timing.ts";
 import { Acquisition, type LeaseEvents, LockQueueClient } from "./acquisition.ts";
 import { HeldLock } from "./held-lock.ts";
+import { writerOf } from "./lock-holder.ts";
 import {
   type AcquireOptions,
   LockLeases,
+  type LockOptions,
   type LocksOptions,
   type NamedLock,
 } from "./lock-leases.ts";
@@ -33,7 +35,6 @@ import { KeyedMutex } from "../flow/keyed-mutex.ts";
 
 const { awaitLock, leaveLock, lockReleased, lockNext, lockTurn } = ClaimService.method;
 
-const DEFAULT_LEASE_MS = 10_000;
 const TRY_TIMEOUT_MS = 10_000;
 /** Milliseconds that a stopping node tries to inform waiters that its locks are free. */
 const TELL_AT_STOP_MS = 300;
@@ -41,6 +42,12 @@ const TELL_AT_STOP_MS = 300;
 const RELEASE_BOUNDS = { ...CALL_BOUNDS, running: 32, waiting: Infinity };
 /** Limits of concurrent first reads of a lock. Each may need several calls to the store, which block the event loop. */
 const FIRST_LOOK_BOUNDS = { ...CALL_BOUNDS, running: 16 };
+
+/** A contender's lease, and its text in the lock's row. */
+interface LockTerms {
+  readonly timing: LeaseTiming;
+  readonly writer: string;
+}
 
 /**
  * One node's named locks: those that it holds and those that it waits for.
@@ -87,7 +94,7 @@ export class Locks {
     this.#warner = new RateLimitedWarner(clock, options.logger);
     this.leases = new LockLeases(
       options,
-      (name, leaseMs) => this.lock(name, { leaseMs }),
+      (name, given) => this.lock(name, given),
       (name, token) => this.#client.released(name, token, ""),
     );
     options.directory.onChange(() => void deleteReleasedLocks(options));
@@ -116,20 +123,18 @@ export class Locks {
     held.lose("another caller has taken it");
   }
 
-  /** Returns the lock of this name. Throws `invalid_argument` or `too_large` for an invalid name or lease. */
-  lock(
-    name: string,
-    { leaseMs = DEFAULT_LEASE_MS }: { leaseMs?: number | undefined } = {},
-  ): NamedLock {
+  /** Returns the lock of this name. Throws `invalid_argument` or `too_large` for an invalid name, lease or label. */
+  lock(name: string, { leaseMs = DEFAULT_LOCK_LEASE_MS, label }: LockOptions = {}): NamedLock {
     namedRowName(name);
-    const timing = lockTiming(leaseMs, this.options.protections);
+    const { protections, self } = this.options;
+    const terms = { timing: lockTiming(leaseMs, protections), writer: writerOf(self, label) };
     return {
       name,
       acquire: ({ timeoutMs, ...options } = {}) =>
         timeoutMs !== undefined && timeoutMs <= 0
-          ? this.#tryAcquire(name, timing, options) // a single read takes longer than a zero timeout
-          : this.#acquire(name, timing, { ...options, timeoutMs }),
-      tryAcquire: (options = {}) => this.#tryAcquire(name, timing, options),
+          ? this.#tryAcquire(name, terms, options) // a single read takes longer than a zero timeout
+          : this.#acquire(name, terms, { ...options, timeoutMs }),
+      tryAcquire: (options = {}) => this.#tryAcquire(name, terms, options),
     };
   }
 
@@ -166,7 +171,7 @@ export class Locks {
     this.queues.close();
   }
 
-  async #acquire(name: string, timing: LeaseTiming, call: AcquireOptions): Promise<HeldLock> {
+  async #acquire(name: string, terms: LockTerms, call: AcquireOptions): Promise<HeldLock> {
     const { runtime } = this.options;
     const { clock, random } = runtime;
     const since = clock.now() - (call.waitedMs ?? 0);
@@ -182,7 +187,7 @@ export class Locks {
       name,
       contender,
       since,
-      openLease: (contending) => this.#openLease(name, timing, contending),
+      openLease: (contending) => this.#openLease(name, terms, contending),
     });
     this.#acquisitions.set(contender, acquisition);
     try {
@@ -201,14 +206,14 @@ export class Locks {
     }
   }
 
-  async #tryAcquire(name: string, timing: LeaseTiming, call: CallOptions): Promise<HeldLock> {
+  async #tryAcquire(name: string, terms: LockTerms, call: CallOptions): Promise<HeldLock> {
     const { clock } = this.options.runtime;
     const stopped = this.#stopped.signal;
     using operation = new Operation(clock, quoted(name), call, TRY_TIMEOUT_MS, stopped);
     return await this.#firstLooks.run(operation, 0, async () => {
       const { promise, resolve, reject } = Promise.withResolvers<HeldLock>();
       const problem = `${quoted(name)} is held: wait for it, or try again later`;
-      const lease = this.#openLease(name, timing, {
+      const lease = this.#openLease(name, terms, {
         onHeld: resolve,
         onMiss: (error) => reject(error ?? new HedgerowError("taken", problem)),
       });
@@ -222,8 +227,8 @@ export class Locks {
     });
   }
 
-  #openLease(name: string, timing: LeaseTiming, events: LeaseEvents): Lease {
-    const { store, runtime, logger, self, protections } = this.options;
+  #openLease(name: string, terms: LockTerms, events: LeaseEvents): Lease {
+    const { store, runtime, logger, protections } = this.options;
     /** Forgotten once the lock is held, since thousands of held locks would keep as many waiters in memory. */
     let contending: LeaseEvents | null = events;
     let held: HeldLock | null = null;
@@ -231,9 +236,8 @@ export class Locks {
       store,
       runtime,
       logger,
-      timing,
+      ...terms,
       rowName: namedRowName(name),
-      writer: self,
       fenced: protections,
       once: true,
       warner: this.#warner,

@@ -20,6 +20,8 @@ export interface MemberRecord {
   readonly accusers?: readonly string[];
   /** Release that the member runs. Nodes of the first release do not tell it, and leave it out of what they pass on. */
   readonly release?: string | undefined;
+  /** Set if the member never leads. Nodes of earlier releases leave it out of what they pass on. */
+  readonly passive?: true | undefined;
 }
 
 /** Upper limit against forged values. Wall clocks reach it in the year 10889. */
@@ -74,6 +76,7 @@ export function toWire(record: MemberRecord): Member {
     state,
     accusers: [...(record.accusers ?? [])],
     release: record.release ?? "",
+    passive: record.passive ?? false,
   });
   wire.set(record, message);
   return message;
@@ -99,6 +102,7 @@ export function fromWire(member: Member): MemberRecord {
   const { address, version, liveness, state, accusers } = member;
   const release = member.release.slice(0, MAX_RELEASE_LENGTH) || undefined;
   const name = member.name || address;
-  const record = { name, address, incarnation, version, liveness, state, release };
+  const own = { release, ...(member.passive && { passive: member.passive }) };
+  const record = { name, address, incarnation, version, liveness, state, ...own };
   return isAccused(record) ? { ...record, accusers } : record;
 }

@@ -14,7 +14,7 @@ import { SortedNames } from "./peer-selection.ts";
 import { type GossipTiming, MAX_MEMBERS, retransmits, suspicionMs } from "./timing.ts";
 
 interface Known {
-  /** Replaced in place only to add the release. */
+  /** Replaced in place only to add traits. */
   record: MemberRecord;
   /** Time of the last change of liveness, by this node's clock in milliseconds. */
   since: number;
@@ -118,7 +118,7 @@ export class MemberTable {
   /** Merges a record. Returns whether it was new. Refutes a wrong record about this node. */
   merge(said: MemberRecord, now: number, source: RecordSource = "news"): boolean {
     if (said.name === this.#self.name) return this.#mergeOwn(said, now, source);
-    this.#learnRelease(said);
+    this.#learnTraits(said);
     const known = this.find(said.name);
     if (known !== undefined && this.#addsNothing(said, known)) return false;
     if (known !== undefined && isNamesake(said, known)) return false;
@@ -223,12 +223,13 @@ export class MemberTable {
     return this.#changes.take(() => this.all());
   }
 
-  /** The first release passes statements on without the member's release, which the member itself tells later. */
-  #learnRelease({ name, incarnation, release }: MemberRecord): void {
-    const known = this.#known.get(name);
-    if (release === undefined || known === undefined) return;
-    if (known.record.release !== undefined || known.record.incarnation !== incarnation) return;
-    known.record = { ...known.record, release };
+  /** Earlier releases pass statements on without some traits of the member, which the member itself tells later. */
+  #learnTraits(said: MemberRecord): void {
+    const known = this.#known.get(said.name);
+    if (known?.record.incarnation !== said.incarnation) return;
+    const completed = withTraits(known.record, said);
+    if (completed === known.record) return;
+    known.record = completed;
     this.#present = null;
   }
 
@@ -254,9 +255,8 @@ export class MemberTable {
       .slice(0, this.timing.confirmations + 1);
     const known = this.#known.get(said.name);
     const isSameProcess = known?.record.incarnation === said.incarnation;
-    const release = said.release ?? (isSameProcess ? known?.record.release : undefined);
-    const isWhole = accusers === undefined && release === said.release;
-    const heard = isWhole ? said : { ...said, release, ...(accusers && { accusers }) };
+    const whole = isSameProcess ? withTraits(said, known.record) : said;
+    const heard = accusers === undefined ? whole : { ...whole, accusers };
     if (said.liveness !== Liveness.DEAD || known === undefined || !isPresent(known.record)) {
       return heard;
     }
@@ -377,4 +377,11 @@ function isContinued(was: MemberRecord, is: MemberRecord): boolean {
 
 function hashOf({ name, address, incarnation, version, state }: MemberRecord): number {
   return Bun.hash.xxHash32(`${name}\n${address}\n${incarnation}\n${version}\n${state}`);
+}
+
+/** Adds the traits that only another record of the same process has. Returns `record` itself if there are none. */
+function withTraits(record: MemberRecord, other: MemberRecord): MemberRecord {
+  const { release = other.release, passive = other.passive } = record;
+  if (release === record.release && passive === record.passive) return record;
+  return { ...record, release, ...(passive && { passive }) };
 }

@@ -3,6 +3,10 @@ import type { MaglevOptions, RingHashOptions } from "../hashing/algorithms.ts";
 import type { ShardKey } from "../hashing/key.ts";
 import type { ShardView } from "../hashing/node.ts";
 
+export type { StepDownOptions, StepDownResult } from "../leader/leader-handover.ts";
+export type { LockOptions } from "../lock/lock-leases.ts";
+export type { RevokeLockOptions } from "../lock/revoke-lock.ts";
+export type * from "./claims/api.ts";
 export type * from "../log/api.ts";
 export type * from "../messaging/api.ts";
 
@@ -12,11 +16,6 @@ export interface MetricsOptions {
    * `# EOF`, which your application adds. Default false: Prometheus text.
    */
   readonly openMetrics?: boolean | undefined;
-}
-
-export interface LockOptions {
-  /** Lease in milliseconds, the same for all users of the lock. Default 10,000, minimum 1,000. */
-  readonly leaseMs?: number | undefined;
 }
 
 export interface Lock {
@@ -163,6 +162,8 @@ export interface MemberInfo {
   readonly suspect: boolean;
   /** Release that it runs, such as 0.1.0; undefined while unknown, as for members of the first release. */
   readonly release?: string | undefined;
+  /** true if the member never leads, owns no keys and gets no broadcasts; else absent. */
+  readonly passive?: true | undefined;
 }
 
 export interface MembersChange {

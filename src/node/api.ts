@@ -276,6 +276,43 @@ export interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
    */
   semaphore(name: string, limit: number): types.Semaphore;
   /**
+   * Lists the locks and semaphores of the cluster, with their holders and waiters. Without `name` the holders of locks
+   * may be a second old. Throws `no_leader`.
+   *
+   * @example
+   * for (const { name, holders, waiting } of (await node.locks()).locks) console.log(name, holders[0]?.since, waiting);
+   */
+  locks(options?: types.ClaimListOptions): Promise<types.ClaimsInfo>;
+  /**
+   * Takes a lock from its holder. The holder's fenced writes fail at once, and its signal aborts at its next renewal.
+   * The next holder begins when the lease has run out, so there are never two. Throws `not_found` if nobody holds the
+   * lock, and `conflict` if its holder has another `token`.
+   *
+   * @example
+   * const [lock] = (await node.locks({ name: "billing" })).locks;
+   * if (lock?.token) await node.revokeLock("billing", { token: lock.token });
+   */
+  revokeLock(name: string, options?: types.RevokeLockOptions): Promise<types.Revocation>;
+  /**
+   * Takes a permit from its owner, whose signal aborts at its next renewal. The permit counts until its lease has run
+   * out, so the limit holds. If the leader changes before that renewal, the owner keeps the permit. Throws `not_found`
+   * if the owner holds none, and `not_supported` under a leader of an earlier release.
+   *
+   * @example
+   * await using permit = await node.semaphore("exports", 3).acquire({ owner: "orders" });
+   * const { freeInMs } = await node.revokePermit("exports", "orders");
+   */
+  revokePermit(name: string, owner: string, options?: CallOptions): Promise<types.Revocation>;
+  /**
+   * Makes the cluster's leader give up the leadership, and resolves when another node leads. The former leader first
+   * ends its `whileLeader` tasks, and keeps its locks, permits and keys. Throws `not_enough_nodes` if no other member
+   * may lead, `conflict` if the leader has another `token`, and `not_supported` for a leader of an earlier release.
+   *
+   * @example
+   * if (node.isLeader && node.members().length > 1) console.log((await node.stepDown()).leader);
+   */
+  stepDown(options?: types.StepDownOptions): Promise<types.StepDownResult>;
+  /**
    * Returns this node's spill store of this name, and creates it if necessary. Later calls return the same object
    * until the store is closed. Throws `other_limit` if the store exists with limits other than the given ones,
    * `invalid_argument`, `stopped`.

@@ -56,6 +56,7 @@ const KINDS = {
   ],
   job: CALLBACK,
   key: TEXT,
+  label: TEXT,
   leaseMs: MILLISECONDS,
   limit: ["a whole number", Number.isSafeInteger],
   memoryBytes: NUMBER,
@@ -85,6 +86,8 @@ const KINDS = {
   task: CALLBACK,
   timeoutMs: MILLISECONDS,
   timeZone: TEXT,
+  to: TEXT,
+  token: TEXT,
   transaction: ["an object with if, put, delete", isObject],
   ttl: [
     'a text such as "30s", or a number of milliseconds',
@@ -113,7 +116,10 @@ export const SEND_TO_LEADER_OPTIONS: Names = [...CALL_OPTIONS, "retries"];
 export const BROADCAST_OPTIONS: Names = [...CALL_OPTIONS, "skipSelf", "onlySendTo"];
 export const STREAM_OPTIONS: Names = [...CALL_OPTIONS, "metadata"];
 export const STREAM_BROADCAST_OPTIONS: Names = [...STREAM_OPTIONS, "skipSelf", "onlySendTo"];
-export const LOCK_OPTIONS: Names = ["leaseMs"];
+export const LOCK_OPTIONS: Names = ["leaseMs", "label"];
+export const CLAIM_LIST_OPTIONS: Names = [...CALL_OPTIONS, "name"];
+export const REVOKE_LOCK_OPTIONS: Names = [...CALL_OPTIONS, "token"];
+export const STEP_DOWN_OPTIONS: Names = [...CALL_OPTIONS, "to", "token"];
 export const PERMIT_OPTIONS: Names = [...CALL_OPTIONS, "owner", "detached"];
 export const SPILL_LIMITS: Names = ["memoryBytes", "diskBytes", "expiryMs"];
 export const SCHEDULE_OPTIONS: Names = [

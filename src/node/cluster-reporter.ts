@@ -25,10 +25,12 @@ export interface ClusterReporterOptions {
   readonly runtime: Runtime;
   readonly peers: Peers;
   readonly gossip: Gossip;
-  readonly config: Pick<NodeConfig, "address" | "sharedSettings">;
+  readonly config: Pick<NodeConfig, "address" | "sharedSettings" | "passive">;
   readonly node: {
     /** Address of the known leader. */
     readonly leader: string | null;
+    /** Names of the program's handlers that run only on the leader. */
+    readonly leaderHandlers: readonly string[];
     /** Rejects with the reason why this node is not ready. */
     ready(): Promise<void>;
   };
@@ -92,6 +94,7 @@ export class ClusterReporter {
         memoryBytes: BigInt(memoryBytes),
       },
       wallMicros: runtime.clock.wallMicros(),
+      role: { passive: config.passive ?? false, leaderHandlers: [...node.leaderHandlers] },
     };
   }
 

@@ -2,6 +2,7 @@ import { HedgerowError, messageOf } from "../errors.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import { LeaderDirectory } from "../leader/directory.ts";
 import { Election } from "../leader/election.ts";
+import type { LeaderHandover } from "../leader/leader-handover.ts";
 import { otherLocks } from "../lease/row-name.ts";
 import { leaderCallTimeoutMs, leaseTiming, withoutDeadline } from "../lease/timing.ts";
 import { Locks } from "../lock/locks.ts";
@@ -15,6 +16,7 @@ import type { TableChange } from "../members/change-collector.ts";
 import { Messaging } from "../messaging/messaging.ts";
 import { Streams } from "../messaging/streams.ts";
 import type { Family } from "../observe/families.ts";
+import type { Logger } from "../observe/logger.ts";
 import type { PeerRoute, Peers, StreamRoute } from "../rpc/port.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { ProcessLimits } from "../runtime/process-limits.ts";
@@ -30,11 +32,12 @@ import { Schedules } from "../tasks/schedules.ts";
 import type * as api from "./api.ts";
 import type { NodeConfig } from "./config.ts";
 import { ClusterReporter } from "./cluster-reporter.ts";
-import { ClaimList } from "./claims/claim-list.ts";
+import { ClusterClaims } from "./claims/cluster-claims.ts";
 import { HoldDirectory } from "./claims/hold-directory.ts";
 import { SeedJoiner, type ResolveAddress } from "../members/seed-joiner.ts";
 import { memberInfo, newRecord, peerState, stateName } from "./member-info.ts";
 import { MemberSharder } from "./member-sharder.ts";
+import { passiveError } from "./passive.ts";
 import { missingPart, needsStoreError, NO_LEADERSHIP, NoLeaders } from "./no-store.ts";
 
 const CHANGE_STATE_TIMEOUT_MS = 10_000;
@@ -74,7 +77,15 @@ const LOG_FEATURES: Readonly<Record<string, string>> = {
 /** The parts that the client API uses beside the library's methods. */
 export interface ClientParts extends Pick<
   Core,
-  "claims" | "holds" | "locks" | "logFormat" | "owners" | "schedules" | "semaphores"
+  | "claims"
+  | "handover"
+  | "holds"
+  | "locks"
+  | "logFormat"
+  | "logger"
+  | "owners"
+  | "schedules"
+  | "semaphores"
 > {
   readonly reporter: Pick<ClusterReporter, "report">;
 }
@@ -95,7 +106,8 @@ export class Core {
   readonly log: Log;
   readonly locks: Locks;
   readonly semaphores: Semaphores;
-  readonly claims: ClaimList;
+  readonly claims: ClusterClaims;
+  readonly handover: LeaderHandover;
   readonly messaging: Messaging;
   readonly streams: Streams;
   readonly tasks: NodeTasks;
@@ -159,11 +171,14 @@ export class Core {
         ...access,
         store: store.lock,
         members,
-        reached: () => this.#reached(),
+        reached: () => this.#voters().map((member) => member.address),
+        candidates: () => this.#voters().filter(({ state }) => state !== PeerState.TERMINATING),
+        endLeaderWork: () => this.tasks.endTerm(),
         onOtherLeader: (leader, isCertain) => gossip.rejoin(leader, isCertain),
         onLeaderChange: (leads) => this.#onLeaderChange(leads),
       });
     this.election = election;
+    this.handover = election === null ? missingPart("a leader") : this.#add(election.handover);
     const leadership = election?.lease ?? NO_LEADERSHIP;
     const leaderTimeoutMs = leaderCallTimeoutMs(leaseMs);
     const shared = { ...access, leadership, protections, members, leaderTimeoutMs };
@@ -228,9 +243,8 @@ export class Core {
       store === null || election === null
         ? missingPart("a list of locks")
         : this.#add(
-            new ClaimList({
+            new ClusterClaims({
               ...shared,
-              clock,
               store: store.lock,
               lease: election.lease,
               queues: this.locks.queues,
@@ -240,8 +254,14 @@ export class Core {
           );
     this.#owners = this.#createOwners(shared);
 
-    this.messaging = this.#add(new Messaging({ ...config, ...shared }));
-    this.streams = this.#add(new Streams({ ...config, ...shared }));
+    const receivers = () =>
+      gossip
+        .members()
+        .filter(isActive)
+        .map((member) => member.address);
+    const messaging = { ...config, ...shared, members: receivers };
+    this.messaging = this.#add(new Messaging(messaging));
+    this.streams = this.#add(new Streams(messaging));
     const { locks, log } = this;
     this.tasks = this.#add(new NodeTasks({ ...shared, lockName, owners: () => this.owners }));
     this.schedules =
@@ -255,6 +275,7 @@ export class Core {
         clock,
         logger,
         ...config.spill,
+        passive: config.passive,
         files: dependencies.scratch ?? null,
         cluster: {
           peers,
@@ -296,7 +317,9 @@ export class Core {
         timing: config.protections ? timing : withoutDeadline(timing),
         // Only nodes with a route know whether the application accepts requests, and where.
         endpoint: config.route === undefined ? config.address : null,
-        reached: () => this.#reached(),
+        reached: () => this.#voters().map((member) => member.address),
+        isPassive: (at) =>
+          this.#gossip.members().some((each) => each.address === at && each.passive),
         maxMessageBytes: config.limits?.maxMessageBytes,
       }),
     );
@@ -323,6 +346,19 @@ export class Core {
   /** Fencing token of that leader. */
   get token(): string | null {
     return this.election?.leader?.token.toString() ?? null;
+  }
+
+  get logger(): Logger {
+    return this.config.logger;
+  }
+
+  /** Names of the program's handlers that run only on the leader. */
+  get leaderHandlers(): string[] {
+    const { config, tasks } = this;
+    const given = (["onSend", "onStream"] as const).filter(
+      (name) => config[name] !== undefined && config.demoHandlers?.includes(name) !== true,
+    );
+    return tasks.hasLeaderTasks ? [...given, "whileLeader"] : given;
   }
 
   get running(): boolean {
@@ -380,6 +416,7 @@ export class Core {
     const { signal } = this.#shutdown;
     using operation = new Operation(clock, "changeState", options, CHANGE_STATE_TIMEOUT_MS, signal);
     operation.check();
+    if (this.config.passive === true) throw passiveError("changeState");
     this.#become(peerState(state));
     await operation.race(this.#gossip.announced());
   }
@@ -503,6 +540,12 @@ export class Core {
     return alive.map(({ address }) => address);
   }
 
+  /** Members that respond and are not passive. Only they count for or against a leader or an owner. */
+  #voters(): MemberRecord[] {
+    const alive = this.#gossip.members().filter(({ liveness }) => liveness === Liveness.ALIVE);
+    return alive.filter(isActive);
+  }
+
   /** Members that may store this node's segments: those that are alive and not terminating. */
   #spillNodes(): string[] {
     const stay = ({ liveness, state }: MemberRecord) =>
@@ -553,4 +596,8 @@ export class Core {
     if (this.#resigning !== null && HedgerowError.is(error, "stopped", "not_enough_nodes")) return;
     this.config.logger.error("callback failed", { name, error: messageOf(error) });
   }
+}
+
+function isActive({ passive }: MemberRecord): boolean {
+  return passive !== true;
 }

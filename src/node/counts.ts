@@ -17,6 +17,8 @@ const NODE_CALLS = [
   "lock",
   "semaphore",
   "run_schedule",
+  "revoke",
+  "step_down",
   "join",
   "change_state",
 ] as const;

@@ -12,15 +12,17 @@ export function stateName(state: PeerState): PeerStateName {
 }
 
 /** This node's member record at its start. */
-export function newRecord({ name, address, incarnation }: NodeConfig): MemberRecord {
+export function newRecord({ name, address, incarnation, passive }: NodeConfig): MemberRecord {
   const { ALIVE } = Liveness;
   const { VIEWER } = PeerState;
-  return { name, address, incarnation, version: 0, liveness: ALIVE, state: VIEWER, release };
+  const traits = { release, ...(passive === true && { passive }) };
+  return { name, address, incarnation, version: 0, liveness: ALIVE, state: VIEWER, ...traits };
 }
 
 /** A member as library users see it. */
 export function memberInfo(record: MemberRecord): MemberInfo {
-  const { name, address, incarnation, liveness } = record;
+  const { name, address, incarnation, liveness, passive } = record;
   const [state, suspect] = [stateName(record.state), liveness === Liveness.SUSPECT];
-  return { name, address, incarnation, state, suspect, release: record.release };
+  const traits = { release: record.release, ...(passive && { passive }) };
+  return { name, address, incarnation, state, suspect, ...traits };
 }

@@ -53,7 +53,7 @@ export interface NodeParts {
   readonly opened: AsyncDisposableStack;
 }
 
-interface StartOptions extends CheckedOptions {
+interface StartOptions extends CheckedOptions, Pick<NodeConfig, "demoHandlers"> {
   /** Whether to leave out advice on settings that work, since a healthy start prints nothing. Default false. */
   readonly isQuiet?: boolean;
   /** Opens the listener of the option `http`. */

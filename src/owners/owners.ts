@@ -25,6 +25,7 @@ interface OwnersOptions
   readonly incarnation: number;
   /** Addresses of the members that respond to this node. */
   readonly reached: () => Iterable<string>;
+  readonly isPassive?: ((address: string) => boolean) | undefined;
   readonly onKey: KeyHandler | undefined;
   readonly maxMessageBytes?: number | undefined;
   readonly maxCalls?: number | undefined;
@@ -166,6 +167,16 @@ export class Owners {
       token: claim?.token ?? null,
       maglevOwner: this.#placement.maglevOwnerOf(shard)?.address ?? null,
     };
+  }
+
+  /** The shards that each node should own, sorted by address. Needs no I/O. */
+  shardsByNode(): { shards: number; owners: { address: string; shards: number[] }[] } {
+    const { shards } = this.options;
+    const all = Array.from({ length: shards }, (_, shard) => shard);
+    const byNode = Map.groupBy(all, (shard) => this.#placement.ownerOf(shard)?.address ?? "");
+    const addresses = [...byNode.keys()].filter((address) => address !== "").toSorted();
+    const owners = addresses.map((address) => ({ address, shards: byNode.get(address) ?? [] }));
+    return { shards, owners };
   }
 
   /** Hands all shards over. */

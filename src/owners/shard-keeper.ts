@@ -38,6 +38,8 @@ interface ShardKeeperOptions extends Omit<
   readonly placement: ShardPlacement;
   readonly self: Omit<Participant, "missing">;
   readonly reached: () => Iterable<string>;
+  /** Whether a member is passive, and so has no vote on who is cut off. Default: none is. */
+  readonly isPassive?: ((address: string) => boolean) | undefined;
   /** Asks a node to release shards. Returns the shards that are free now. Without shards: reports a changed session. */
   readonly ask: (
     address: string,
@@ -210,7 +212,11 @@ export class ShardKeeper {
       .filter(({ id }) => id !== sessionId)
       .flatMap(({ info }) => decodeParticipant(info) ?? []);
     this.#addresses = others.map(({ address }) => address);
-    const isCutOff = this.#reachability.update(others);
+    const { self, isPassive = () => false } = this.options;
+    const voters = isPassive(self.address)
+      ? []
+      : others.filter(({ address }) => !isPassive(address));
+    const isCutOff = this.#reachability.update(voters);
     if (isCutOff && !this.#isCutOff) {
       this.options.logger.warn(
         "more nodes fail to reach this one than it reaches: it owns no keys",

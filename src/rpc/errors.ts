@@ -261,3 +261,9 @@ function retryDelayToWire(ms: number | undefined): number {
 function retryDelayFromWire(ms: number): number | undefined {
   return ms === 0 ? undefined : ms;
 }
+
+/** Whether a node lacks the called method. The code alone does not tell, since handlers throw the same codes. */
+export function isUnknownMethod(error: unknown): boolean {
+  const hasCode = HedgerowError.is(error, "not_supported", "not_found");
+  return hasCode && /nothing is served at |cannot be called in a batch/.test(error.message);
+}

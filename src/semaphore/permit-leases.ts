@@ -9,19 +9,17 @@ import { backoffMs, type CallOptions } from "../runtime/runtime.ts";
 import { checkName } from "../store/limits.ts";
 import { checkSemaphore, checkSemaphoreName } from "./check.ts";
 import type { PermitClaim, PermitRequest } from "./held-permit.ts";
+import { isOfHold, LEASE_PREFIX, SUFFIX_LENGTH } from "./lease-grants.ts";
 import { keyOf } from "./local-permits.ts";
 import type { SemaphoreContext } from "./context.ts";
 import type { FoundGrant } from "./leader/state.ts";
 
 const { findPermit, releasePermit, renewPermits } = ClaimService.method;
 
-/** Prefix of grants that no node renews. Their owners renew them through any node. */
-const LEASE_PREFIX = "lease-";
 /** Maximum length of `hold`, which is part of a grant. The leader limits the length of grants to 64. */
 const MAX_HOLD_LENGTH = 58;
-/** Maximum length of a `hold` whose grant can have a suffix, and the suffix's length after its `/`. */
+/** Maximum length of a `hold` whose grant can have a suffix. */
 const MAX_SUFFIXED_LENGTH = 45;
-const SUFFIX_LENGTH = 12;
 /** Maximum grants to remember. The node asks the leader for others. */
 const MAX_KNOWN = 10_000;
 /** Pauses in milliseconds while another call of the same owner waits for the permit. */
@@ -177,10 +175,4 @@ export class PermitLeases {
     const leaseMs = reportedLeaseMs(heldUntil - this.options.runtime.clock.now());
     return leaseMs > 0 ? leaseMs : null;
   }
-}
-
-/** Whether the grant is for this hold; without a hold, whether it is one that no node renews. */
-function isOfHold(grant: string, hold: string): boolean {
-  if (hold === "") return grant.startsWith(LEASE_PREFIX);
-  return grant === LEASE_PREFIX + hold || grant.startsWith(`${LEASE_PREFIX}${hold}/`);
 }

@@ -27,7 +27,7 @@ const { acquirePermit, awaitPermits, findPermit, releasePermit, renewPermits } =
 const WITHDRAW_TIMEOUT_MS = 3_000;
 const RELEASE_TIMEOUT_MS = 10_000;
 const STOP_TIMEOUT_MS = 1_000;
-/** Milliseconds between requests to a leader of the first release, which rejects a different limit. */
+/** Milliseconds between the requests of a waiter that the leader does not queue yet: see OUTCOME_OTHER_LIMIT. */
 const OTHER_LIMIT_PAUSE_MS = 500;
 /** Limits concurrent requests, since a batch of responses blocks the event loop for some milliseconds. */
 const REQUEST_BOUNDS = { ...CALL_BOUNDS, running: 128 };
@@ -199,8 +199,14 @@ export class Semaphores {
       return onAcquired(local, await this.#askFor(local, operation));
     } catch (error) {
       this.#poller.forget(wanted.grant);
-      // These errors prove that the grant is neither held nor queued.
-      const tookNothing = HedgerowError.is(error, "taken", "already_held", "other_limit");
+      // These errors prove that the grant is neither held nor queued, or must count until it expires.
+      const tookNothing = HedgerowError.is(
+        error,
+        "taken",
+        "already_held",
+        "other_limit",
+        "claim_lost",
+      );
       if (!local.asked || tookNothing) this.#permits.delete(local);
       else void this.#giveBack(local, this.#options.self);
       throw error;

@@ -31,6 +31,8 @@ export interface SpillOptions {
   readonly cluster?: SpillPeers | undefined;
   /** Compression of segments for other nodes. Default none. */
   readonly compression?: Compression | undefined;
+  /** Whether this node keeps no segments of other nodes. Default false. */
+  readonly passive?: boolean | undefined;
 }
 
 /**
@@ -66,7 +68,13 @@ export class Spill {
       warner: new RateLimitedWarner(clock, logger),
       leases: cluster ? new RemoteLeases({ clock, logger, compression, ...cluster }) : null,
     };
-    this.host = new SegmentServer({ ...this.#shared, logger, cluster: cluster ?? null });
+    const noCapacity = options.passive === true && { memory: new Budget(0), disk: new Budget(0) };
+    this.host = new SegmentServer({
+      ...this.#shared,
+      ...noCapacity,
+      logger,
+      cluster: cluster ?? null,
+    });
   }
 
   /** Number of stores. */

@@ -33,12 +33,22 @@ export class NodeTasks {
     this.#abandoned = new AbandonedHandlers(options);
   }
 
+  get hasLeaderTasks(): boolean {
+    return this.#leaderTasks.size > 0;
+  }
+
   /**
    * Aborts the signals of leader tasks. Resolves when they have ended, or after LONGEST_WORK_MS. Returns null if none
    * runs. Tasks of owners end with their keys' hand-over.
    */
   stop(): Promise<void> | null {
     for (const task of this.#leaderTasks) task.end();
+    return this.endTerm();
+  }
+
+  /** Like `stop`, but the tasks run again in this node's next term. */
+  endTerm(): Promise<void> | null {
+    this.#term?.abort();
     return untilEnded(this.options.runtime.clock, [...this.#leaderRuns], LONGEST_WORK_MS);
   }
 

@@ -1,9 +1,15 @@
+import { hostname } from "node:os";
+import { oneLine } from "../../observe/format.ts";
 import { MAX_NAME_BYTES } from "../../store/limits.ts";
 import { command } from "../command.ts";
 import { HOLD_EXIT_HELP } from "../exit.ts";
 import { SERVER_FLAGS, typedFlags, values } from "../flags.ts";
 import { RELEASE_FLAG } from "../hold/claim.ts";
 import { runWhileHeld } from "../hold/run-while-held.ts";
+
+/** Names that a user may mean as a subcommand, as in `hedgerow lock release billing`. */
+const VERBS =
+  /^(acquire|break|clear|delete|drop|free|get|info|list|ls|release|remove|revoke|rm|show|status|unlock)$/;
 
 export default command({
   operands: {
@@ -22,12 +28,22 @@ export default command({
         fallback: "10s",
         help: "give up if the lock is not acquired within this time; 0s: try once",
       },
+      label: {
+        ...values.anyText("TEXT"),
+        help: 'your name in "hedgerow locks", maximum 200 bytes; empty: host name and process id',
+      },
     }),
     ...RELEASE_FLAG,
     ...SERVER_FLAGS,
   },
-  async run(context, { lease, wait, release, ...servers }, [name = "", ...argv]) {
-    const lock = { name, leaseMs: Math.round(lease) };
+  async run(context, { lease, wait, label, release, ...servers }, [name = "", ...argv]) {
+    if (VERBS.test(name) && !context.argv.includes("--")) {
+      const runs = `runs ${JSON.stringify(argv.join(" "))} while it holds a lock named "${name}"`;
+      const fix = 'to list or free locks, use "hedgerow locks" and "hedgerow locks revoke NAME"';
+      context.stderr.write(`hedgerow lock: warning: this ${oneLine(runs)}: ${fix}\n`);
+    }
+    const holder = label || `${hostname()} pid ${process.pid}`;
+    const lock = { name, leaseMs: Math.round(lease), label: holder };
     return runWhileHeld(context, {
       called: "hedgerow lock",
       releaseWords: ["lock"],

@@ -14,7 +14,7 @@ export default command({
 });
 
 /** Empty while no leader is known. */
-export type MemberRole = "leader" | "follower" | "";
+export type MemberRole = "leader" | "follower" | "passive" | "";
 
 export function roleOf(leader: string, leads: boolean): MemberRole {
   if (leader === "") return "";
@@ -31,10 +31,10 @@ export function memberRows(status: StatusResponse): string[][] {
 }
 
 export function membersJson({ members, leader }: StatusResponse) {
-  return members.map(({ address, name, state, incarnation, release }) => ({
+  return members.map(({ address, name, state, incarnation, release, passive }) => ({
     address,
     name,
-    role: roleOf(leader, address === leader),
+    role: passive ? "passive" : roleOf(leader, address === leader),
     state,
     // Milliseconds since the epoch, which JSON parsers can represent exactly.
     incarnation: Number(incarnation),

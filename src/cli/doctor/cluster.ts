@@ -35,6 +35,7 @@ export function checkCluster(
     checkClocks(asked.address, nodes),
     checkSettings(answers),
     checkReleases(nodes),
+    ...(holder === undefined ? [] : checkHandlers(answers)),
     ...checkLimits(answers),
   ];
 }
@@ -109,6 +110,19 @@ function checkReleases(nodes: readonly NodeReport[]): Finding {
   const views = [...releases].map(([release, running]) => `${release} at ${addressesOf(running)}`);
   if (releases.size === 1) return fine("releases", `${[...releases.keys()].join()} everywhere`);
   return fine("releases", `warning: ${views.join(", ")}: finish the update`);
+}
+
+/** Warns of nodes that may lead, and lack a handler that others have. Nodes of earlier releases do not tell theirs. */
+function checkHandlers(answers: readonly Answer[]): Finding[] {
+  const candidates = answers.filter(({ role }) => role?.passive === false);
+  const names = new Set(candidates.flatMap(({ role }) => role?.leaderHandlers ?? []));
+  const gaps = [...names].flatMap((name) => {
+    const lacking = candidates.filter(({ role }) => role?.leaderHandlers.includes(name) !== true);
+    return lacking.length === 0 ? [] : [`${addressesOf(lacking)} may lead without ${name}`];
+  });
+  if (gaps.length === 0) return [];
+  const fix = "run the same program on all nodes, and start nodes for tools with --passive";
+  return [fine("handlers", `warning: ${gaps.join("; ")}, which other nodes have: ${fix}`)];
 }
 
 function checkLimits(answers: readonly Answer[]): Finding[] {

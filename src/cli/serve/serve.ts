@@ -90,18 +90,23 @@ async function serve(
   closing.defer(() => sidecar.close());
   const host = hostname();
   let address = config.peerAddr;
+  const demo = config.passive
+    ? {}
+    : demoHandlers({ hostname: host, address: () => address, clock }, config.shards !== null);
   const options = {
     ...optionsOf(config),
     route: routeOf(config, logger),
     tls: tlsOf(config),
-    ...demoHandlers({ hostname: host, address: () => address, clock }, config.shards !== null),
+    passive: config.passive,
+    ...demo,
     ...sidecar.handlers,
     logger,
     onFatal: ended.reject,
   };
   // If the store does not respond, a canceled start cannot close its resources. The end of the process does.
   using starting = new Operation(clock, "serve", { signal: context.stop }, Infinity);
-  const start = Hedgerow.startIsolable(options, { signal: context.stop }, isolation);
+  const demoNames = Object.keys(demo).filter((name) => !(name in sidecar.handlers));
+  const start = Hedgerow.startIsolable(options, { signal: context.stop }, isolation, demoNames);
   const node = await starting.race(start).catch((error: unknown) => {
     throw withPeerFlag(error, config.peerAddr);
   });

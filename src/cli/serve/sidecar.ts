@@ -1,9 +1,11 @@
 import { usageError } from "../../errors.ts";
 import type { HedgerowNode } from "../../node/api.ts";
+import { passiveError } from "../../node/passive.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import { fetchLimit } from "../../runtime/system.ts";
 import type { Callbacks } from "../../sidecar/callbacks.ts";
+import { flagName } from "../flag.ts";
 import { DEFAULT_CALLBACK_GRACE_MS, type ServeConfig } from "../flags.ts";
 
 /**
@@ -22,6 +24,9 @@ export async function openSidecar(
     callbackKeyFile: keyFile,
     callbackConcurrency: concurrency,
   } = config;
+  for (const [key, url] of Object.entries({ onSend, onBroadcast, onKey })) {
+    if (config.passive && url !== null) throw passiveError(flagName(key));
+  }
   if (onKey !== null && config.shards === null) {
     const message = `--on-key ${onKey.href}: keys have no owners: give all nodes --shards, such as 251`;
     throw usageError(message);

@@ -195,12 +195,43 @@ type NodeCondition = Message<"hedgerow.v1.NodeCondition"> & {
      * @generated from field: double wall_micros = 7;
      */
     wallMicros: number;
+    /**
+     * Absent on nodes of earlier releases.
+     *
+     * @generated from field: hedgerow.v1.NodeRole role = 8;
+     */
+    role?: NodeRole | undefined;
 };
 /**
  * Describes the message hedgerow.v1.NodeCondition.
  * Use `create(NodeConditionSchema)` to create a new message.
  */
 declare const NodeConditionSchema: GenMessage<NodeCondition>;
+/**
+ * The work that a node can do.
+ *
+ * @generated from message hedgerow.v1.NodeRole
+ */
+type NodeRole = Message<"hedgerow.v1.NodeRole"> & {
+    /**
+     * Whether the node runs with `--passive`.
+     *
+     * @generated from field: bool passive = 1;
+     */
+    passive: boolean;
+    /**
+     * The program's handlers that run only on the leader: `onSend`, `onStream`, `whileLeader`. The demo's handlers of
+     * `hedgerow serve` do not count.
+     *
+     * @generated from field: repeated string leader_handlers = 2;
+     */
+    leaderHandlers: string[];
+};
+/**
+ * Describes the message hedgerow.v1.NodeRole.
+ * Use `create(NodeRoleSchema)` to create a new message.
+ */
+declare const NodeRoleSchema: GenMessage<NodeRole>;
 /**
  * Resources of a node's process. 0 means unknown.
  *
@@ -317,6 +348,12 @@ type MemberStatus = Message<"hedgerow.v1.MemberStatus"> & {
      * @generated from field: string release = 5;
      */
     release: string;
+    /**
+     * Whether the member runs with `--passive`. It never leads, owns no keys, and gets no broadcasts.
+     *
+     * @generated from field: bool passive = 6;
+     */
+    passive: boolean;
 };
 /**
  * Describes the message hedgerow.v1.MemberStatus.
@@ -1561,6 +1598,12 @@ type HoldLockRequest = Message<"hedgerow.v1.HoldLockRequest"> & {
      * @generated from field: string hold = 4;
      */
     hold: string;
+    /**
+     * Your name in Claims, such as a host and a process, maximum 200 bytes.
+     *
+     * @generated from field: string label = 5;
+     */
+    label: string;
 };
 /**
  * Describes the message hedgerow.v1.HoldLockRequest.
@@ -1729,6 +1772,12 @@ type AcquireLockRequest = Message<"hedgerow.v1.AcquireLockRequest"> & {
      * @generated from field: google.protobuf.Duration waited = 5;
      */
     waited?: Duration | undefined;
+    /**
+     * Your name in Claims, such as a host and a process, maximum 200 bytes. Ignored in renewals.
+     *
+     * @generated from field: string label = 6;
+     */
+    label: string;
 };
 /**
  * Describes the message hedgerow.v1.AcquireLockRequest.
@@ -1907,7 +1956,14 @@ declare const ReleaseSemaphoreResponseSchema: GenMessage<ReleaseSemaphoreRespons
 /**
  * @generated from message hedgerow.v1.ClaimsRequest
  */
-type ClaimsRequest = Message<"hedgerow.v1.ClaimsRequest"> & {};
+type ClaimsRequest = Message<"hedgerow.v1.ClaimsRequest"> & {
+    /**
+     * Lists only the lock and the semaphore of this name. Empty: all.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+};
 /**
  * Describes the message hedgerow.v1.ClaimsRequest.
  * Use `create(ClaimsRequestSchema)` to create a new message.
@@ -2030,12 +2086,220 @@ type Claimant = Message<"hedgerow.v1.Claimant"> & {
      * @generated from field: google.protobuf.Duration waited = 3;
      */
     waited?: Duration | undefined;
+    /**
+     * The `label` that the holder of a lock gave. Empty for a waiter and for a permit.
+     *
+     * @generated from field: string label = 4;
+     */
+    label: string;
+    /**
+     * Time of the acquisition. Absent for a waiter, and for a permit that an earlier leader granted.
+     *
+     * @generated from field: google.protobuf.Timestamp since = 5;
+     */
+    since?: Timestamp | undefined;
+    /**
+     * Whether the lock or permit was revoked. It still counts until its lease has run out.
+     *
+     * @generated from field: bool revoked = 6;
+     */
+    revoked: boolean;
 };
 /**
  * Describes the message hedgerow.v1.Claimant.
  * Use `create(ClaimantSchema)` to create a new message.
  */
 declare const ClaimantSchema: GenMessage<Claimant>;
+/**
+ * @generated from message hedgerow.v1.RevokeLockRequest
+ */
+type RevokeLockRequest = Message<"hedgerow.v1.RevokeLockRequest"> & {
+    /**
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * The `token` that Claims showed. Empty: revokes the lock of its current holder.
+     *
+     * @generated from field: string token = 2;
+     */
+    token: string;
+};
+/**
+ * Describes the message hedgerow.v1.RevokeLockRequest.
+ * Use `create(RevokeLockRequestSchema)` to create a new message.
+ */
+declare const RevokeLockRequestSchema: GenMessage<RevokeLockRequest>;
+/**
+ * @generated from message hedgerow.v1.RevokeLockResponse
+ */
+type RevokeLockResponse = Message<"hedgerow.v1.RevokeLockResponse"> & {
+    /**
+     * The former holder.
+     *
+     * @generated from field: hedgerow.v1.Claimant holder = 1;
+     */
+    holder?: Claimant | undefined;
+    /**
+     * Time until the next holder can begin.
+     *
+     * @generated from field: google.protobuf.Duration free_in = 2;
+     */
+    freeIn?: Duration | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.RevokeLockResponse.
+ * Use `create(RevokeLockResponseSchema)` to create a new message.
+ */
+declare const RevokeLockResponseSchema: GenMessage<RevokeLockResponse>;
+/**
+ * @generated from message hedgerow.v1.RevokePermitRequest
+ */
+type RevokePermitRequest = Message<"hedgerow.v1.RevokePermitRequest"> & {
+    /**
+     * Name of the semaphore.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * The `owner` that Claims showed.
+     *
+     * @generated from field: string owner = 2;
+     */
+    owner: string;
+};
+/**
+ * Describes the message hedgerow.v1.RevokePermitRequest.
+ * Use `create(RevokePermitRequestSchema)` to create a new message.
+ */
+declare const RevokePermitRequestSchema: GenMessage<RevokePermitRequest>;
+/**
+ * @generated from message hedgerow.v1.RevokePermitResponse
+ */
+type RevokePermitResponse = Message<"hedgerow.v1.RevokePermitResponse"> & {
+    /**
+     * The former holder.
+     *
+     * @generated from field: hedgerow.v1.Claimant holder = 1;
+     */
+    holder?: Claimant | undefined;
+    /**
+     * Time until the next holder can begin.
+     *
+     * @generated from field: google.protobuf.Duration free_in = 2;
+     */
+    freeIn?: Duration | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.RevokePermitResponse.
+ * Use `create(RevokePermitResponseSchema)` to create a new message.
+ */
+declare const RevokePermitResponseSchema: GenMessage<RevokePermitResponse>;
+/**
+ * @generated from message hedgerow.v1.StepDownRequest
+ */
+type StepDownRequest = Message<"hedgerow.v1.StepDownRequest"> & {
+    /**
+     * Address or name of the member that should lead next. Another member leads if that one does not take over within a
+     * second. If that member leads already, nothing changes. Empty: any other member.
+     *
+     * @generated from field: string to = 1;
+     */
+    to: string;
+    /**
+     * The leader's `token` that Status showed. Empty: the current leader steps down.
+     *
+     * @generated from field: string token = 2;
+     */
+    token: string;
+};
+/**
+ * Describes the message hedgerow.v1.StepDownRequest.
+ * Use `create(StepDownRequestSchema)` to create a new message.
+ */
+declare const StepDownRequestSchema: GenMessage<StepDownRequest>;
+/**
+ * @generated from message hedgerow.v1.StepDownResponse
+ */
+type StepDownResponse = Message<"hedgerow.v1.StepDownResponse"> & {
+    /**
+     * Address of the node that led before.
+     *
+     * @generated from field: string former = 1;
+     */
+    former: string;
+    /**
+     * Address of the node that leads now.
+     *
+     * @generated from field: string leader = 2;
+     */
+    leader: string;
+    /**
+     * Fencing token of that leader.
+     *
+     * @generated from field: string token = 3;
+     */
+    token: string;
+};
+/**
+ * Describes the message hedgerow.v1.StepDownResponse.
+ * Use `create(StepDownResponseSchema)` to create a new message.
+ */
+declare const StepDownResponseSchema: GenMessage<StepDownResponse>;
+/**
+ * @generated from message hedgerow.v1.ShardsRequest
+ */
+type ShardsRequest = Message<"hedgerow.v1.ShardsRequest"> & {};
+/**
+ * Describes the message hedgerow.v1.ShardsRequest.
+ * Use `create(ShardsRequestSchema)` to create a new message.
+ */
+declare const ShardsRequestSchema: GenMessage<ShardsRequest>;
+/**
+ * @generated from message hedgerow.v1.ShardsResponse
+ */
+type ShardsResponse = Message<"hedgerow.v1.ShardsResponse"> & {
+    /**
+     * Number of the cluster's shards.
+     *
+     * @generated from field: uint32 shards = 1;
+     */
+    shards: number;
+    /**
+     * Nodes with shards, sorted by address. A shard that no node lists has no owner.
+     *
+     * @generated from field: repeated hedgerow.v1.ShardOwner owners = 2;
+     */
+    owners: ShardOwner[];
+};
+/**
+ * Describes the message hedgerow.v1.ShardsResponse.
+ * Use `create(ShardsResponseSchema)` to create a new message.
+ */
+declare const ShardsResponseSchema: GenMessage<ShardsResponse>;
+/**
+ * @generated from message hedgerow.v1.ShardOwner
+ */
+type ShardOwner = Message<"hedgerow.v1.ShardOwner"> & {
+    /**
+     * `host:port` of the node's peer listener.
+     *
+     * @generated from field: string address = 1;
+     */
+    address: string;
+    /**
+     * Numbers of the shards that the node should own, from 0, rising. It takes a moved shard shortly after.
+     *
+     * @generated from field: repeated uint32 shards = 2;
+     */
+    shards: number[];
+};
+/**
+ * Describes the message hedgerow.v1.ShardOwner.
+ * Use `create(ShardOwnerSchema)` to create a new message.
+ */
+declare const ShardOwnerSchema: GenMessage<ShardOwner>;
 /**
  * @generated from message hedgerow.v1.SchedulesRequest
  */
@@ -3123,7 +3387,8 @@ declare const HedgerowService: GenService<{
         output: typeof AcquireLockResponseSchema;
     };
     /**
-     * Releases a lock of AcquireLock. A renewal that arrives after the release fails with `claim_lost`.
+     * Releases a lock of AcquireLock. A renewal that arrives after the release fails with `claim_lost`. The next holder
+     * begins at once, so only the holder may call this, after its work. To free another's lock, use RevokeLock.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.ReleaseLock
      */
@@ -3139,6 +3404,7 @@ declare const HedgerowService: GenService<{
      * - `taken`: no permit is free, and `wait` is 0. Try again later.
      * - `not_acquired`: `wait` is over. Try again with `waited`, or wait longer.
      * - `already_held`: the owner has a permit with another `hold`, or from HoldSemaphore. Use another `owner`.
+     * - `claim_lost`: the permit was revoked. Stop the work, and acquire a permit with a new `hold`.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.AcquireSemaphore
      */
@@ -3167,6 +3433,64 @@ declare const HedgerowService: GenService<{
         methodKind: "unary";
         input: typeof ClaimsRequestSchema;
         output: typeof ClaimsResponseSchema;
+    };
+    /**
+     * Takes a lock from its holder. The holder's writes with its fence fail at once, and so does its next renewal. The
+     * next holder begins when the lease has run out, so there are never two. Safe to repeat with the same `token`.
+     *
+     * - `not_found`: nobody holds the lock.
+     * - `conflict`: the lock has another holder than `token` says. Call Claims and decide again.
+     * - `invalid_argument`: the name is that of the leader's or a shard's lock. Use StepDown, or stop the node.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.RevokeLock
+     */
+    revokeLock: {
+        methodKind: "unary";
+        input: typeof RevokeLockRequestSchema;
+        output: typeof RevokeLockResponseSchema;
+    };
+    /**
+     * Takes a permit from its owner. The owner's next renewal fails with `claim_lost`; without a `hold`, with `taken`. The
+     * permit counts until its lease has run out, so the limit holds. If the leader changes before that renewal, the owner
+     * keeps the permit.
+     *
+     * - `not_found`: the owner holds no permit of this semaphore.
+     * - `not_supported`: the leader is of an earlier release, or the permit belongs to another cluster.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.RevokePermit
+     */
+    revokePermit: {
+        methodKind: "unary";
+        input: typeof RevokePermitRequestSchema;
+        output: typeof RevokePermitResponseSchema;
+    };
+    /**
+     * Makes the leader give up the leadership, and responds when another node leads. The former leader keeps its locks,
+     * permits and keys, and leaves the leadership to others for one lease.
+     *
+     * - `not_enough_nodes`: no other member may lead. Start another node.
+     * - `invalid_argument`: `to` is no member that may lead.
+     * - `conflict`: the leader has another token than `token` says. Call Status and decide again.
+     * - `not_supported`: the leader is of an earlier release. Restart that node instead.
+     * - `timeout`, `outcome_unknown`, `stopped`: the leader may have stepped down. Check with Status.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.StepDown
+     */
+    stepDown: {
+        methodKind: "unary";
+        input: typeof StepDownRequestSchema;
+        output: typeof StepDownResponseSchema;
+    };
+    /**
+     * Returns the shards of each node, as the called node knows them. Needs nodes with the option `--shards`, else
+     * `not_supported`.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.Shards
+     */
+    shards: {
+        methodKind: "unary";
+        input: typeof ShardsRequestSchema;
+        output: typeof ShardsResponseSchema;
     };
     /**
      * Lists the schedules of the cluster, each with its next time and its last 10 runs.
@@ -3472,6 +3796,28 @@ type MethodExamples = {
     claims: Methods["claims"];
     /**
      * @example
+     * const [lock] = (await client.claims({ name: "billing" })).locks;
+     * if (lock) await client.revokeLock({ name: lock.name, token: lock.token });
+     */
+    revokeLock: Methods["revokeLock"];
+    /**
+     * @example
+     * await client.revokePermit({ name: "exports", owner: "orders" });
+     */
+    revokePermit: Methods["revokePermit"];
+    /**
+     * @example
+     * const { former, leader } = await client.stepDown({});
+     * console.log(`${leader} leads instead of ${former}`);
+     */
+    stepDown: Methods["stepDown"];
+    /**
+     * @example
+     * for (const { address, shards } of (await client.shards({})).owners) console.log(address, shards.length);
+     */
+    shards: Methods["shards"];
+    /**
+     * @example
      * const { schedules } = await client.schedules({});
      * for (const { name, runs } of schedules) console.log(name, runs[0]?.outcome);
      */
@@ -3577,5 +3923,5 @@ interface ClientOptions {
  */
 declare function createClient(options: ClientOptions): HedgerowClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BroadcastRequestSchema, BroadcastResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, createClient, file_hedgerow_v1_hedgerow };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BroadcastRequest, BroadcastResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, DeleteRequest, DeleteResponse, Entry, ErrorDetail, Fence, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BroadcastRequestSchema, BroadcastResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, createClient, file_hedgerow_v1_hedgerow };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BroadcastRequest, BroadcastResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, DeleteRequest, DeleteResponse, Entry, ErrorDetail, Fence, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };

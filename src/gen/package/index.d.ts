@@ -685,6 +685,86 @@ interface MaglevOptions {
  */
 declare function maglev<T extends ShardNode = ShardNode>(options?: MaglevOptions): Sharder<T>;
 
+interface StepDownOptions extends CallOptions {
+    /**
+     * Address or name of the member that should lead next. Another member leads if that one does not take over within a
+     * second. If that member leads already, nothing changes. Default: any other member.
+     */
+    readonly to?: string | undefined;
+    /** Only the leader with this fencing token steps down. Default: the current leader. */
+    readonly token?: string | undefined;
+}
+interface StepDownResult {
+    /** Address of the node that led before. */
+    readonly former: string;
+    /** Address of the node that leads now. */
+    readonly leader: string;
+    /** Fencing token of that leader. */
+    readonly token: string;
+}
+
+interface LockOptions {
+    /** Lease in milliseconds, the same for all users of the lock. Default 10,000, minimum 1,000. */
+    readonly leaseMs?: number | undefined;
+    /** The holder's name in `hedgerow locks` and on the dashboard, maximum 200 bytes. Default: none. */
+    readonly label?: string | undefined;
+}
+
+interface RevokeLockOptions extends CallOptions {
+    /** Revokes the lock only from the holder with this fencing token. Default: from the current holder. */
+    readonly token?: string | undefined;
+}
+
+interface ClaimListOptions extends CallOptions {
+    /** Lists only the lock and the semaphore of this name. Default: all. */
+    readonly name?: string | undefined;
+}
+/** The locks and semaphores with holders or waiters. Those with the most waiters come first. */
+interface ClaimsInfo {
+    /** Maximum 100. */
+    readonly locks: readonly ClaimInfo[];
+    /** Maximum 100. */
+    readonly semaphores: readonly ClaimInfo[];
+    /** Minimum number of locks and semaphores that the lists leave out. */
+    readonly leftOut: number;
+}
+interface ClaimInfo {
+    readonly name: string;
+    /** 1 for a lock. */
+    readonly limit: number;
+    /** Fencing token of a lock's holder; null for a semaphore, and without a holder. */
+    readonly token: string | null;
+    /** Number of all holders. */
+    readonly held: number;
+    /** The first 20 holders. */
+    readonly holders: readonly HolderInfo[];
+    /** Number of all waiters. A node's waiters for one lock count as one. */
+    readonly waiting: number;
+    /** The first 20 waiters, in the order of the queue. */
+    readonly waiters: readonly WaiterInfo[];
+}
+interface HolderInfo {
+    /** Address of the node through which the caller holds. */
+    readonly node: string;
+    /** Owner of a permit; null for a lock. */
+    readonly owner: string | null;
+    /** The `label` that a lock's holder gave, or null. */
+    readonly label: string | null;
+    /** Time of the acquisition; null for a permit that an earlier leader granted. */
+    readonly since: Date | null;
+    /** A revoked lock or permit still counts until its lease has run out. */
+    readonly revoked: boolean;
+}
+interface WaiterInfo extends Pick<HolderInfo, "node" | "owner"> {
+    readonly waitedMs: number;
+}
+interface Revocation {
+    /** The former holder. */
+    readonly holder: HolderInfo;
+    /** Milliseconds until the next holder can begin. */
+    readonly freeInMs: number;
+}
+
 interface TransactionOptions extends CallOptions {
     /** Writes from this node, without the leader's fencing token. Conditions are still checked. */
     readonly directWrite?: boolean | undefined;
@@ -763,10 +843,6 @@ interface MetricsOptions {
      * `# EOF`, which your application adds. Default false: Prometheus text.
      */
     readonly openMetrics?: boolean | undefined;
-}
-interface LockOptions {
-    /** Lease in milliseconds, the same for all users of the lock. Default 10,000, minimum 1,000. */
-    readonly leaseMs?: number | undefined;
 }
 interface Lock {
     readonly name: string;
@@ -900,6 +976,8 @@ interface MemberInfo {
     readonly suspect: boolean;
     /** Release that it runs, such as 0.1.0; undefined while unknown, as for members of the first release. */
     readonly release?: string | undefined;
+    /** true if the member never leads, owns no keys and gets no broadcasts; else absent. */
+    readonly passive?: true | undefined;
 }
 interface MembersChange {
     readonly joined: readonly MemberInfo[];
@@ -1192,6 +1270,43 @@ interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
      * await using permit = await running.acquire({ owner: "orders" });
      */
     semaphore(name: string, limit: number): Semaphore;
+    /**
+     * Lists the locks and semaphores of the cluster, with their holders and waiters. Without `name` the holders of locks
+     * may be a second old. Throws `no_leader`.
+     *
+     * @example
+     * for (const { name, holders, waiting } of (await node.locks()).locks) console.log(name, holders[0]?.since, waiting);
+     */
+    locks(options?: ClaimListOptions): Promise<ClaimsInfo>;
+    /**
+     * Takes a lock from its holder. The holder's fenced writes fail at once, and its signal aborts at its next renewal.
+     * The next holder begins when the lease has run out, so there are never two. Throws `not_found` if nobody holds the
+     * lock, and `conflict` if its holder has another `token`.
+     *
+     * @example
+     * const [lock] = (await node.locks({ name: "billing" })).locks;
+     * if (lock?.token) await node.revokeLock("billing", { token: lock.token });
+     */
+    revokeLock(name: string, options?: RevokeLockOptions): Promise<Revocation>;
+    /**
+     * Takes a permit from its owner, whose signal aborts at its next renewal. The permit counts until its lease has run
+     * out, so the limit holds. If the leader changes before that renewal, the owner keeps the permit. Throws `not_found`
+     * if the owner holds none, and `not_supported` under a leader of an earlier release.
+     *
+     * @example
+     * await using permit = await node.semaphore("exports", 3).acquire({ owner: "orders" });
+     * const { freeInMs } = await node.revokePermit("exports", "orders");
+     */
+    revokePermit(name: string, owner: string, options?: CallOptions): Promise<Revocation>;
+    /**
+     * Makes the cluster's leader give up the leadership, and resolves when another node leads. The former leader first
+     * ends its `whileLeader` tasks, and keeps its locks, permits and keys. Throws `not_enough_nodes` if no other member
+     * may lead, `conflict` if the leader has another `token`, and `not_supported` for a leader of an earlier release.
+     *
+     * @example
+     * if (node.isLeader && node.members().length > 1) console.log((await node.stepDown()).leader);
+     */
+    stepDown(options?: StepDownOptions): Promise<StepDownResult>;
     /**
      * Returns this node's spill store of this name, and creates it if necessary. Later calls return the same object
      * until the store is closed. Throws `other_limit` if the store exists with limits other than the given ones,
@@ -1573,6 +1688,11 @@ interface HedgerowOptions {
      */
     readonly state?: "viewer" | "participant" | undefined;
     /**
+     * true: a node for tools. It never leads, owns no keys, keeps no spilled records of other nodes, and gets no
+     * broadcasts. It can make all calls. Default false.
+     */
+    readonly passive?: boolean | undefined;
+    /**
      * Number of newest versions to keep per key, 1 to 10,000. The leader deletes older versions, at the earliest a
      * minute after they were written. With `keepAge` it deletes only versions that are also older than that. The same
      * on all nodes. Default: keep all.
@@ -1778,6 +1898,10 @@ declare class Hedgerow implements HedgerowNode {
     streamBroadcast(input: StreamInput, options?: StreamBroadcastOptions): AsyncIterableIterator<BroadcastReply>;
     lock(name: string, options?: LockOptions): Lock;
     semaphore(name: string, limit: number): Semaphore;
+    locks(options?: ClaimListOptions): Promise<ClaimsInfo>;
+    revokeLock(name: string, options?: RevokeLockOptions): Promise<Revocation>;
+    revokePermit(name: string, owner: string, options?: CallOptions): Promise<Revocation>;
+    stepDown(options?: StepDownOptions): Promise<StepDownResult>;
     spill(name: string, limits?: SpillLimits): SpillStore;
     findSpill(name: string): SpillStore;
     spillStores(): SpillStore[];
@@ -1830,4 +1954,4 @@ declare class ShardError extends Error {
 }
 
 export { Hedgerow, HedgerowError, ShardError, Sharder, maglev, memoryNetwork, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger };
-export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClusterTasks, DeleteOptions, GetOptions, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HttpOptions, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeysOptions, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LogEntry, LogFields, Logger, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Tier, TierStats, Transaction, TransactionOptions, VersionPage, WatchBatch, WatchOptions };
+export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, ClusterTasks, DeleteOptions, GetOptions, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeysOptions, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LogEntry, LogFields, Logger, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Tier, TierStats, Transaction, TransactionOptions, VersionPage, WaiterInfo, WatchBatch, WatchOptions };

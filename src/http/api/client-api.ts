@@ -38,6 +38,7 @@ import { claimRoutes, holdLock, holdSemaphore } from "./hold.ts";
 import { apiBytesFor } from "../limits.ts";
 import { getVersions, listEntries, listKeys } from "./log-reads.ts";
 import { loadOf, writeRoutes } from "./log-writes.ts";
+import { operatorRoutes } from "./operator.ts";
 import { withReservation } from "../reply-reservations.ts";
 import { scheduleRoutes } from "./schedules.ts";
 import { spillRead, spillStats, spillWrite } from "./spill.ts";
@@ -118,7 +119,7 @@ export function createClientApi(
       return {};
     }),
     serve(methods.spillStats, async (request) => spillStats(node, request)),
-    serve(methods.claims, (_, call) => parts.claims.list(call)),
+    ...operatorRoutes(parts, (call) => callerOf(call, limits)),
     ...claimRoutes(node.address, parts),
     ...scheduleRoutes(parts.schedules, (call) => callerOf(call, limits)),
   ].map((route) => {

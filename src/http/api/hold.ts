@@ -10,6 +10,7 @@ import {
   type HoldSemaphoreResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { acquireWithin } from "../../lease/held-claim.ts";
+import { DEFAULT_LOCK_LEASE_MS } from "../../lease/timing.ts";
 import type { HedgerowNode } from "../../node/api.ts";
 import type { ClientParts } from "../../node/core.ts";
 import type { SessionClaim, HoldDirectory, HoldSession } from "../../node/claims/hold-directory.ts";
@@ -21,15 +22,15 @@ import { HEARTBEAT_MS } from "./watches.ts";
 
 const { acquireLock, releaseLock, acquireSemaphore, releaseSemaphore } = HedgerowService.method;
 
-const DEFAULT_LEASE_MS = 10_000;
 const MAX_WAITED_MS = 86_400_000;
 
 /** Handlers for locks and permits of callers without a stream. `address`: this node's address. */
 export function claimRoutes(address: string, { locks, semaphores }: ClientParts): PeerRoute[] {
   return [
-    serve(acquireLock, async ({ name, leaseMs: given, wait, token, waited }, call) => {
-      const leaseMs = given || DEFAULT_LEASE_MS;
-      const request = { name, leaseMs, waitMs: wait && durationMs(wait), waitedMs: msOf(waited) };
+    serve(acquireLock, async ({ name, leaseMs: given, wait, token, waited, label }, call) => {
+      const leaseMs = given || DEFAULT_LOCK_LEASE_MS;
+      const times = { leaseMs, waitMs: wait && durationMs(wait), waitedMs: msOf(waited) };
+      const request = { name, label, ...times };
       const held =
         token === ""
           ? await locks.leases.acquire(request, call)
@@ -63,11 +64,14 @@ export async function* holdLock(
   node: HedgerowNode,
   clock: Clock,
   holds: HoldDirectory,
-  { name, leaseMs, wait, hold }: HoldLockRequest,
+  { name, leaseMs, wait, hold, label }: HoldLockRequest,
   { signal }: HandlerContext,
 ): AsyncGenerator<MessageInitShape<typeof HoldLockResponseSchema>> {
   using holder = holds.listen(hold);
-  const lock = node.lock(name, leaseMs === 0 ? {} : { leaseMs });
+  const lock = node.lock(name, {
+    ...(leaseMs !== 0 && { leaseMs }),
+    ...(label !== "" && { label }),
+  });
   const held = await acquire(lock, wait, { signal });
   const { token } = held;
   yield* whileHeld(clock, held, { node, signal, holder }, (heldForMs) => ({

@@ -101,11 +101,12 @@ export function watchMembers(
 }
 
 export function memberToWire(member: MemberInfo) {
-  const { address, name, incarnation, state, suspect, release = "" } = member;
+  const { address, name, incarnation, state, suspect, release = "", passive = false } = member;
   return {
     address,
     name,
     release,
+    passive,
     incarnation: BigInt(incarnation),
     state: suspect ? "suspect" : state,
   };

@@ -14,6 +14,7 @@ import type { TlsFiles } from "../../tls/tls.ts";
 import type { Compression } from "../../spill/limits.ts";
 import { NO_STORE } from "../../store/open.ts";
 import type { MembersChange, MessageHandler, SharderChoice, StreamHandler } from "../api.ts";
+import { PASSIVE_HANDLERS, passiveError } from "../passive.ts";
 import { readSetting, type Setting } from "./setting.ts";
 import { type OptionValues, SETTINGS, sharedSettings } from "./settings.ts";
 import { DEFAULT_DISK_BYTES, defaultMemoryBytes } from "../spill-room.ts";
@@ -106,6 +107,11 @@ export interface HedgerowOptions {
    * `changeState` changes it later. Default "participant".
    */
   readonly state?: "viewer" | "participant" | undefined;
+  /**
+   * true: a node for tools. It never leads, owns no keys, keeps no spilled records of other nodes, and gets no
+   * broadcasts. It can make all calls. Default false.
+   */
+  readonly passive?: boolean | undefined;
   /**
    * Number of newest versions to keep per key, 1 to 10,000. The leader deletes older versions, at the earliest a
    * minute after they were written. With `keepAge` it deletes only versions that are also older than that. The same
@@ -444,6 +450,7 @@ const schema = z.strictObject({
   gossip: z._default(z.union([profileSchema, gossipSchema]), "fast"),
   state: z._default(z.enum(["viewer", "participant"]), "participant"),
   http: z.optional(httpSchema),
+  passive: z._default(z.boolean(), false),
   route: z.optional(routeSchema),
   sharder: z.optional(sharderSchema),
   tls: z.optional(tlsSchema),
@@ -503,7 +510,17 @@ export function checkOptions(options: HedgerowOptions) {
     sharding: shardingOf(data),
     sharder: typeof sharder === "string" ? { algorithm: sharder } : sharder,
     tls: tlsOf(data),
+    ...(data.passive && passiveOptions(options)),
   };
+}
+
+/** Throws `invalid_argument` for an option that has no effect on a passive node. */
+function passiveOptions(given: HedgerowOptions) {
+  const idle = ["onSend", "onStream", "onBroadcast", "onStreamBroadcast", "onKey"] as const;
+  const name = idle.find((handler) => given[handler] !== undefined);
+  if (name !== undefined) throw passiveError(name);
+  if (given.state === "participant") throw passiveError("state");
+  return { ...PASSIVE_HANDLERS, state: "viewer" as const };
 }
 
 /** Throws `invalid_argument` for an invalid number of shards, and for options that need `shards` without it. */

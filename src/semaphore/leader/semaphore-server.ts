@@ -14,6 +14,7 @@ import { checkSemaphore, checkSemaphoreName } from "../check.ts";
 import type { SemaphoreContext } from "../context.ts";
 import type { PermitClaim } from "../held-permit.ts";
 import { SemaphoreTerm, notLeading } from "./semaphore-term.ts";
+import type { PermitHolder } from "./state.ts";
 
 /** Maximum claims in one request. */
 export const MAX_CLAIMS = 1_000;
@@ -24,6 +25,7 @@ const OUTCOMES = {
   waiting: Outcome.WAITING,
   full: Outcome.FULL,
   held: Outcome.HELD,
+  later: Outcome.OTHER_LIMIT,
 };
 
 /**
@@ -61,7 +63,10 @@ export class SemaphoreServer {
     const { limit, wait: waits, waitedMs, detached } = request;
     const permit = { ...claim, ...checkHolder(request), detached, cluster: this.options.cluster };
     const waiter = { permit, limit, waits, since: arrivedAt - waitedMs };
-    const { answer, at } = await this.#inTerm((term) => term.allocator(semaphore).apply(waiter));
+    const { answer, at } = await this.#inTerm((term) => {
+      term.checkNotRevoked({ semaphore, ...claim });
+      return term.allocator(semaphore).apply(waiter);
+    });
     return { outcome: OUTCOMES[answer], leaseMs: this.#leaseMs(at - arrivedAt) };
   }
 
@@ -102,6 +107,13 @@ export class SemaphoreServer {
       return allocator.state.grantOf(owner);
     });
     return found ?? {};
+  }
+
+  /** Revokes an owner's permit for an operator. */
+  revoke(semaphore: string, owner: string): Promise<PermitHolder> {
+    checkSemaphoreName(semaphore);
+    checkName(owner, "owner");
+    return this.#inTerm((term) => term.revoke(semaphore, owner));
   }
 
   /** The current term. Ends a term with an older token. */

@@ -1,4 +1,4 @@
-import { errorFields, type HedgerowError } from "../../errors.ts";
+import { errorFields, HedgerowError } from "../../errors.ts";
 import { type LeaderRole, notLeaderError } from "../../leader/call-leader.ts";
 import type { HeldLease } from "../../lease/lease.ts";
 import { lockRowName } from "../../lease/row-name.ts";
@@ -8,13 +8,18 @@ import { sleep } from "../../runtime/operation.ts";
 import { RecentMap } from "../../runtime/recent-map.ts";
 import type { Permit, SemaphoreStore } from "../../store/ports.ts";
 import type { SemaphoreContext } from "../context.ts";
+import type { PermitClaim } from "../held-permit.ts";
+import { withoutSuffix } from "../lease-grants.ts";
 import { type AllocatorTerm, PermitAllocator, PermitCommitter } from "./permit-allocator.ts";
 import type { PermitRef } from "./permit-queue.ts";
+import type { PermitHolder } from "./state.ts";
 import { WaiterRegistry } from "./waiter-registry.ts";
 import { GO_PATIENCE_MS, permitTiming } from "../timing.ts";
 
 /** Maximum released grants to remember. Beyond it, a duplicate request may take a permit, which then expires. */
 const MAX_RELEASED = 20_000;
+/** Maximum revoked holds to remember. Beyond it, a renewal acquires a new permit. */
+const MAX_REVOKED = 10_000;
 
 /** Timeout of a read, in milliseconds. */
 const READ_TIMEOUT_MS = 2_000;
@@ -77,6 +82,8 @@ export class SemaphoreTerm implements AllocatorTerm {
   readonly #allocators = new Map<string, PermitAllocator>();
   /** Time of each release. A request for one of these grants arrived late, and must not take a permit. */
   readonly #released = new RecentMap<string, number>(MAX_RELEASED);
+  /** Holds whose permits an operator has revoked. */
+  readonly #revoked = new RecentMap<string, true>(MAX_REVOKED);
   readonly #others: OtherClusters;
   readonly #since: number;
   /**
@@ -113,6 +120,7 @@ export class SemaphoreTerm implements AllocatorTerm {
   /** `withdrawnBy`: node that withdraws its own request; empty if the holder releases the permit. */
   async release(semaphore: string, permit: PermitRef, withdrawnBy: string): Promise<void> {
     const allocator = this.allocator(semaphore);
+    if (allocator.state.isRevoked(permit)) return;
     if (withdrawnBy !== "") {
       await allocator.open();
       if (allocator.state.isOfOther(permit, withdrawnBy)) return;
@@ -120,6 +128,33 @@ export class SemaphoreTerm implements AllocatorTerm {
     this.#released.set(permit.grant, this.options.runtime.clock.now());
     this.waiters.delete(permit.grant);
     await allocator.release(permit);
+  }
+
+  /** Revokes an owner's permit for an operator. Throws `not_found` and `not_supported`. */
+  async revoke(semaphore: string, owner: string): Promise<PermitHolder> {
+    await this.allocator(semaphore).open();
+    const state = this.#allocators.get(semaphore)?.state;
+    const holder = state?.holderOf(owner) ?? null;
+    const what = `permit of ${JSON.stringify(semaphore)}`;
+    if (state === undefined || holder === null) {
+      const message = `${JSON.stringify(owner)} holds no ${what}: see \`hedgerow locks\``;
+      throw new HedgerowError("not_found", message);
+    }
+    const { permit } = holder;
+    if (this.#others.hold(permit)) {
+      const message = `this ${what} belongs to the cluster ${permit.cluster}: revoke it there`;
+      throw new HedgerowError("not_supported", message);
+    }
+    state.markRevoked(permit);
+    this.#revoked.set(holdKey({ semaphore, ...permit }), true);
+    return holder;
+  }
+
+  /** Throws `claim_lost` for a revoked hold. Its client's renewal would otherwise acquire a new permit. */
+  checkNotRevoked(claim: PermitClaim): void {
+    if (this.#revoked.get(holdKey(claim)) === undefined) return;
+    const message = `permit of ${claim.semaphore} is lost: it was revoked: stop the work`;
+    throw new HedgerowError("claim_lost", message);
   }
 
   /** Semaphores with holders or waiters, by name. */
@@ -131,7 +166,8 @@ export class SemaphoreTerm implements AllocatorTerm {
   /** Called when a member joins. A new process may run at its address, which frees the permits of the old one. */
   memberJoined(address: string): void {
     const held = this.#allocators.values().flatMap(({ state }) => state.holders(Infinity));
-    if (held.some(this.#isGoneAt(address))) void this.#revokeAt(address);
+    const isGone = this.#isGoneAt(address);
+    if (held.some(({ permit }) => isGone(permit))) void this.#revokeAt(address);
   }
 
   /**
@@ -235,6 +271,10 @@ export class SemaphoreTerm implements AllocatorTerm {
     const present = this.options.incarnationsAt(holder);
     return !present.includes(incarnation) && present.some((other) => other > incarnation);
   }
+}
+
+function holdKey({ semaphore, owner, grant }: PermitClaim): string {
+  return `${semaphore} ${owner} ${withoutSuffix(grant)}`;
 }
 
 /** The error of a node without a term. */

@@ -1,8 +1,11 @@
 import type { AcquireOutcome, Permit, PermitChange, SemaphoreRows } from "../../store/ports.ts";
 import { type PermitWaiter, type PermitRef, PermitQueue } from "./permit-queue.ts";
 
-/** `held`: the owner has a permit, or waits for one, with another grant. */
-export type Answer = "acquired" | "waiting" | "full" | "held";
+/**
+ * `held`: the owner has a permit, or waits for one, with another grant. `later`: the owner's revoked permit still
+ * counts, so the waiter cannot queue yet.
+ */
+export type Answer = "acquired" | "waiting" | "full" | "held" | "later";
 
 /** `due`: the next change grants the permit. */
 export type RequestStatus = Answer | "due";
@@ -13,9 +16,19 @@ export interface FoundGrant {
   readonly waiting: boolean;
 }
 
-/** A permit in the table that is to stay there. */
-interface Held {
+/** A permit that counts, as operators see it. */
+export interface PermitHolder {
   readonly permit: Permit;
+  /** Time of the grant; null if an earlier leader granted the permit. */
+  readonly since: number | null;
+  readonly expiresAt: number | null;
+  /** Whether an operator has revoked the permit. Neither a renewal nor a release changes its expiry then. */
+  readonly isRevoked: boolean;
+}
+
+/** A permit in the table that is to stay there. */
+interface Held extends PermitHolder {
+  isRevoked: boolean;
   /** Node that requested the permit last. A client may repeat a call with the same grant at another node. */
   node: string;
   /** When the permit is revoked unless its holder renews it; null: the leader of another cluster revokes it. */
@@ -62,9 +75,22 @@ export class SemaphoreState {
   }
 
   /** The first `count` held permits. */
-  holders(count: number): Permit[] {
-    const held = this.#held.values().take(count);
-    return held.map(({ permit }) => permit).toArray();
+  holders(count: number): PermitHolder[] {
+    return this.#held.values().take(count).toArray();
+  }
+
+  holderOf(owner: string): PermitHolder | null {
+    return this.#held.get(owner) ?? null;
+  }
+
+  /** Ends the renewals of a permit. It counts until it expires, since its holder may still be working. */
+  markRevoked(ref: PermitRef): void {
+    const held = this.#heldBy(ref);
+    if (held !== null) held.isRevoked = true;
+  }
+
+  isRevoked(ref: PermitRef): boolean {
+    return this.#heldBy(ref)?.isRevoked === true;
   }
 
   /** The first `count` waiters. */
@@ -104,7 +130,8 @@ export class SemaphoreState {
       if (before?.permit.grant === grant && !isOthers(before)) this.#held.set(owner, before);
       else if (leaving.get(owner)?.grant === grant) this.#leaving.set(owner, permit);
       else if (!this.#grant(permit, now)) {
-        this.#held.set(owner, { permit, node: holder, expiresAt: expiryOf(permit), told: true });
+        const times = { since: null, expiresAt: expiryOf(permit) };
+        this.#held.set(owner, { permit, node: holder, ...times, told: true, isRevoked: false });
       }
     }
     this.#others = this.#held.values().filter(isOthers).toArray().length;
@@ -119,6 +146,7 @@ export class SemaphoreState {
     if (held !== undefined) {
       const superseded = !isOthers(held) && isSuperseded(held.permit, waiter.permit);
       if (superseded) this.#giveBack(held.permit);
+      else if (held.isRevoked) return waiter.waits ? "later" : "full";
       else if (held.permit.grant !== grant) return "held";
       else {
         held.node = waiter.permit.holder;
@@ -168,7 +196,7 @@ export class SemaphoreState {
   /** Renews a permit, or marks it as known to its holder. Returns false if the permit is not held. */
   confirm(ref: PermitRef, now: number): boolean {
     const held = this.#heldBy(ref);
-    if (held === null || isOthers(held)) return false;
+    if (held === null || isOthers(held) || held.isRevoked) return false;
     held.told = true;
     held.expiresAt = now + this.revokeAfterMs;
     return true;
@@ -243,7 +271,14 @@ export class SemaphoreState {
     if (waiter === null) return false;
     const expiresAt = now + this.revokeAfterMs;
     const { holder: node } = waiter.permit;
-    this.#held.set(permit.owner, { permit, node, expiresAt, told: false });
+    this.#held.set(permit.owner, {
+      permit,
+      node,
+      since: now,
+      expiresAt,
+      told: false,
+      isRevoked: false,
+    });
     this.#nextExpiry = Math.min(this.#nextExpiry, expiresAt);
     this.#news.push(permit);
     return true;

@@ -28,13 +28,15 @@ export async function serve(
   folder: string,
   flags: readonly string[] = [],
   program?: readonly string[],
+  env: Readonly<Record<string, string>> = {},
 ): Promise<ServedNode> {
   const argv = ["serve", ...ANY_PORTS, "--lease", "2s", ...flags];
-  const process = startProcess(argv, folder, {}, program);
+  const process = startProcess(argv, folder, env, program);
   const [, url = "", peer = ""] = await until("the node serves", () => {
     if (process.child.exitCode !== null) throw new Error(`the node ended: ${process.stderr}`);
     return /serving.*?(https?:[^\s"]+).*?peer\W+([^\s"]+)/.exec(process.stderr);
   });
+  if (flags.includes("--passive")) return { process, url, peer }; // not ready before another node leads
   const tls = { rejectUnauthorized: false };
   await until("the node is ready", async () => (await fetch(`${url}/readyz`, { tls })).ok);
   return { process, url, peer };

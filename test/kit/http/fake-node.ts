@@ -101,6 +101,10 @@ export function fakeNode(replaced: FakeMethods = {}): api.HedgerowNode {
       return notFaked();
     },
     join: async () => {},
+    locks: () => Promise.reject(new Error("the fake node lists no locks")),
+    revokeLock: () => Promise.reject(new Error("the fake node revokes nothing")),
+    revokePermit: () => Promise.reject(new Error("the fake node revokes nothing")),
+    stepDown: () => Promise.reject(new Error("the fake node always leads")),
     changeState: async () => {},
     status: () => ({
       node: self,

@@ -4,6 +4,7 @@ import type { HedgerowNode } from "../../../src/node/api.ts";
 import { missingPart } from "../../../src/node/no-store.ts";
 import type { ClientParts } from "../../../src/node/core.ts";
 import { HoldDirectory } from "../../../src/node/claims/hold-directory.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
 import type { Peers } from "../../../src/rpc/port.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
 
@@ -17,6 +18,8 @@ export function loneParts(clock: Clock): ClientParts {
   return {
     holds: loneHolds(clock),
     claims: missingPart("a list of locks"),
+    handover: missingPart("a leader"),
+    logger: silentLogger,
     locks: missingPart("a lock"),
     logFormat: async () => 0,
     owners: missingPart("an owner of keys"),

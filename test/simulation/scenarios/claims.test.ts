@@ -16,7 +16,7 @@ test("every node lists the leader's lease, and locks and semaphores with holders
   }
   story.pass(1_000);
   for (const { core } of [leader, holder, other]) {
-    const list = story.value(core.claims.list({ timeoutMs: 1_000, signal: undefined }));
+    const list = story.value(core.claims.list("", { timeoutMs: 1_000, signal: undefined }));
     expect(list).toMatchObject({
       locks: [
         {
@@ -43,7 +43,7 @@ test("every node lists the leader's lease, and locks and semaphores with holders
 });
 
 function locksOf(story: LockStory, { core }: SimulatedNode) {
-  return story.value(core.claims.list({ timeoutMs: 1_000, signal: undefined })).locks;
+  return story.value(core.claims.list("", { timeoutMs: 1_000, signal: undefined })).locks;
 }
 
 test("a waiter whose node has crashed is soon not listed any more", () => {

@@ -67,6 +67,7 @@ const VALUES: Record<keyof typeof SERVE_FLAGS, [fallback: unknown, text: string,
     callbackGrace: [60_000, "5s", 5_000],
     callbackKeyFile: [null, "/f", "/f"],
     logLevel: ["info", "debug", "debug"],
+    passive: [false, "true", true],
     logFormat: ["pretty", "json", "json"],
   };
 

@@ -20,6 +20,7 @@ const READING: ReadonlySet<Method> = new Set([
   "list",
   "owner",
   "claims",
+  "shards",
   "schedules",
   "scheduleRuns",
   "watchLog",

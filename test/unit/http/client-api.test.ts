@@ -50,7 +50,7 @@ describe("requests as curl sends them", () => {
         members: [
           { address: self, name: self, state: "participant", incarnation, release: "0.2.0" },
           { address: other, name: other, state: "suspect", incarnation, release: "" },
-        ],
+        ].map((member) => ({ ...member, passive: false })),
       },
     });
   });

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/peer.proto.
  */
 export const file_hedgerow_v1_peer: GenFile = /*@__PURE__*/
-  fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUitgEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCI+CgpMZWFkZXJIaW50Eg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSEAoIcmVsZWFzZWQYAyABKAgiiAEKDUFwcGVuZFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARISCgpmZW5jZV9uYW1lGAUgASgJEhMKC2ZlbmNlX3Rva2VuGAYgASgEQg0KC19pZl92ZXJzaW9uIiMKDkFwcGVuZFJlc3BvbnNlEhEKCXRpbWVzdGFtcBgBIAEoASJiCg5EZWxpdmVyUmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iHwoPRGVsaXZlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiawoXRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIigKGERlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRIMCgRkYXRhGAEgASgMIjoKD0Fubm91bmNlUmVxdWVzdBInCgZsZWFkZXIYASABKAsyFy5oZWRnZXJvdy52MS5MZWFkZXJIaW50IhIKEEFubm91bmNlUmVzcG9uc2UiEAoORXhhbWluZVJlcXVlc3QiQAoPRXhhbWluZVJlc3BvbnNlEi0KCWNvbmRpdGlvbhgBIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24iOAoMQ2FycnlSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIjkKDUNhcnJ5UmVzcG9uc2USKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUiXgoLTGlua1JlcXVlc3QSKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUSJQoFY2FsbHMYAiADKAsyFi5oZWRnZXJvdy52MS5DYWxsRnJhbWUiXwoMTGlua1Jlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIoMCCglDYWxsRnJhbWUSCgoCaWQYASABKA0SDgoGbWV0aG9kGAIgASgNEhIKCnRpbWVvdXRfbXMYAyABKA0SDwoHbWVzc2FnZRgEIAEoDBImCgVlcnJvchgFIAEoCzIXLmhlZGdlcm93LnYxLkJhdGNoRXJyb3ISDAoEbmFtZRgGIAEoCRIOCgZjYW5jZWwYByABKAgSDwoHbGVhdmluZxgIIAEoCBIQCghmaW5pc2hlZBgJIAEoCBITCgt0b3RhbF9ieXRlcxgKIAEoDRIOCgZjcmVkaXQYCyABKA0SEwoLdHJhY2VwYXJlbnQYDCABKAkSEgoKdHJhY2VzdGF0ZRgNIAEoCSKaAQoLU3RyZWFtRnJhbWUSDgoGc3RyZWFtGAEgASgNEhAKCG1lc3NhZ2VzGAIgAygMEg4KBmNyZWRpdBgDIAEoDRIlCgRvcGVuGAQgASgLMhcuaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbhINCgV0YWtlbhgFIAEoCBIjCgNlbmQYBiABKAsyFi5oZWRnZXJvdy52MS5TdHJlYW1FbmQiVAoKU3RyZWFtT3BlbhIMCgRraW5kGAEgASgJEg8KB29wZW5pbmcYAiABKAwSEwoLdHJhY2VwYXJlbnQYAyABKAkSEgoKdHJhY2VzdGF0ZRgEIAEoCSIzCglTdHJlYW1FbmQSJgoFZXJyb3IYASABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yIooBCg1TdHJlYW1PcGVuaW5nEjoKCG1ldGFkYXRhGAEgAygLMiguaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbmluZy5NZXRhZGF0YUVudHJ5EgwKBGZyb20YAiABKAkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBMssECgtQZWVyU2VydmljZRI+CgVCYXRjaBIZLmhlZGdlcm93LnYxLkJhdGNoUmVxdWVzdBoaLmhlZGdlcm93LnYxLkJhdGNoUmVzcG9uc2USQQoGQXBwZW5kEhouaGVkZ2Vyb3cudjEuQXBwZW5kUmVxdWVzdBobLmhlZGdlcm93LnYxLkFwcGVuZFJlc3BvbnNlEkQKB0RlbGl2ZXISGy5oZWRnZXJvdy52MS5EZWxpdmVyUmVxdWVzdBocLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXNwb25zZRJfChBEZWxpdmVyQnJvYWRjYXN0EiQuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QaJS5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USRwoIQW5ub3VuY2USHC5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlcXVlc3QaHS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlc3BvbnNlEkQKB0V4YW1pbmUSGy5oZWRnZXJvdy52MS5FeGFtaW5lUmVxdWVzdBocLmhlZGdlcm93LnYxLkV4YW1pbmVSZXNwb25zZRJCCgVDYXJyeRIZLmhlZGdlcm93LnYxLkNhcnJ5UmVxdWVzdBoaLmhlZGdlcm93LnYxLkNhcnJ5UmVzcG9uc2UoATABEj8KBExpbmsSGC5oZWRnZXJvdy52MS5MaW5rUmVxdWVzdBoZLmhlZGdlcm93LnYxLkxpbmtSZXNwb25zZSgBMAFiBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUitgEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCI+CgpMZWFkZXJIaW50Eg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSEAoIcmVsZWFzZWQYAyABKAgiiAEKDUFwcGVuZFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARISCgpmZW5jZV9uYW1lGAUgASgJEhMKC2ZlbmNlX3Rva2VuGAYgASgEQg0KC19pZl92ZXJzaW9uIiMKDkFwcGVuZFJlc3BvbnNlEhEKCXRpbWVzdGFtcBgBIAEoASJiCg5EZWxpdmVyUmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iHwoPRGVsaXZlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiawoXRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIigKGERlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRIMCgRkYXRhGAEgASgMIjoKD0Fubm91bmNlUmVxdWVzdBInCgZsZWFkZXIYASABKAsyFy5oZWRnZXJvdy52MS5MZWFkZXJIaW50IhIKEEFubm91bmNlUmVzcG9uc2UiMAoTUmVzaWduTGVhZGVyUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoBCJFChRSZXNpZ25MZWFkZXJSZXNwb25zZRIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEg0KBXN0YXlzGAMgASgIIicKFlByZWZlclN1Y2Nlc3NvclJlcXVlc3QSDQoFdG9rZW4YASABKAQiGQoXUHJlZmVyU3VjY2Vzc29yUmVzcG9uc2UiEAoORXhhbWluZVJlcXVlc3QiQAoPRXhhbWluZVJlc3BvbnNlEi0KCWNvbmRpdGlvbhgBIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24iOAoMQ2FycnlSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIjkKDUNhcnJ5UmVzcG9uc2USKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUiXgoLTGlua1JlcXVlc3QSKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUSJQoFY2FsbHMYAiADKAsyFi5oZWRnZXJvdy52MS5DYWxsRnJhbWUiXwoMTGlua1Jlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIoMCCglDYWxsRnJhbWUSCgoCaWQYASABKA0SDgoGbWV0aG9kGAIgASgNEhIKCnRpbWVvdXRfbXMYAyABKA0SDwoHbWVzc2FnZRgEIAEoDBImCgVlcnJvchgFIAEoCzIXLmhlZGdlcm93LnYxLkJhdGNoRXJyb3ISDAoEbmFtZRgGIAEoCRIOCgZjYW5jZWwYByABKAgSDwoHbGVhdmluZxgIIAEoCBIQCghmaW5pc2hlZBgJIAEoCBITCgt0b3RhbF9ieXRlcxgKIAEoDRIOCgZjcmVkaXQYCyABKA0SEwoLdHJhY2VwYXJlbnQYDCABKAkSEgoKdHJhY2VzdGF0ZRgNIAEoCSKaAQoLU3RyZWFtRnJhbWUSDgoGc3RyZWFtGAEgASgNEhAKCG1lc3NhZ2VzGAIgAygMEg4KBmNyZWRpdBgDIAEoDRIlCgRvcGVuGAQgASgLMhcuaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbhINCgV0YWtlbhgFIAEoCBIjCgNlbmQYBiABKAsyFi5oZWRnZXJvdy52MS5TdHJlYW1FbmQiVAoKU3RyZWFtT3BlbhIMCgRraW5kGAEgASgJEg8KB29wZW5pbmcYAiABKAwSEwoLdHJhY2VwYXJlbnQYAyABKAkSEgoKdHJhY2VzdGF0ZRgEIAEoCSIzCglTdHJlYW1FbmQSJgoFZXJyb3IYASABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yIooBCg1TdHJlYW1PcGVuaW5nEjoKCG1ldGFkYXRhGAEgAygLMiguaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbmluZy5NZXRhZGF0YUVudHJ5EgwKBGZyb20YAiABKAkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBMv4FCgtQZWVyU2VydmljZRI+CgVCYXRjaBIZLmhlZGdlcm93LnYxLkJhdGNoUmVxdWVzdBoaLmhlZGdlcm93LnYxLkJhdGNoUmVzcG9uc2USQQoGQXBwZW5kEhouaGVkZ2Vyb3cudjEuQXBwZW5kUmVxdWVzdBobLmhlZGdlcm93LnYxLkFwcGVuZFJlc3BvbnNlEkQKB0RlbGl2ZXISGy5oZWRnZXJvdy52MS5EZWxpdmVyUmVxdWVzdBocLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXNwb25zZRJfChBEZWxpdmVyQnJvYWRjYXN0EiQuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QaJS5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USRwoIQW5ub3VuY2USHC5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlcXVlc3QaHS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlc3BvbnNlElMKDFJlc2lnbkxlYWRlchIgLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlcXVlc3QaIS5oZWRnZXJvdy52MS5SZXNpZ25MZWFkZXJSZXNwb25zZRJcCg9QcmVmZXJTdWNjZXNzb3ISIy5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuUHJlZmVyU3VjY2Vzc29yUmVzcG9uc2USRAoHRXhhbWluZRIbLmhlZGdlcm93LnYxLkV4YW1pbmVSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRXhhbWluZVJlc3BvbnNlEkIKBUNhcnJ5EhkuaGVkZ2Vyb3cudjEuQ2FycnlSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQ2FycnlSZXNwb25zZSgBMAESPwoETGluaxIYLmhlZGdlcm93LnYxLkxpbmtSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlua1Jlc3BvbnNlKAEwAWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
 
 /**
  * @generated from message hedgerow.v1.BatchRequest
@@ -440,6 +440,97 @@ export const AnnounceResponseSchema: GenMessage<AnnounceResponse> = /*@__PURE__*
   messageDesc(file_hedgerow_v1_peer, 13);
 
 /**
+ * @generated from message hedgerow.v1.ResignLeaderRequest
+ */
+export type ResignLeaderRequest = Message<"hedgerow.v1.ResignLeaderRequest"> & {
+  /**
+   * As StepDownRequest.to.
+   *
+   * @generated from field: string to = 1;
+   */
+  to: string;
+
+  /**
+   * Fencing token of the leader that must resign. 0: any.
+   *
+   * @generated from field: uint64 token = 2;
+   */
+  token: bigint;
+};
+
+/**
+ * Describes the message hedgerow.v1.ResignLeaderRequest.
+ * Use `create(ResignLeaderRequestSchema)` to create a new message.
+ */
+export const ResignLeaderRequestSchema: GenMessage<ResignLeaderRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_peer, 14);
+
+/**
+ * @generated from message hedgerow.v1.ResignLeaderResponse
+ */
+export type ResignLeaderResponse = Message<"hedgerow.v1.ResignLeaderResponse"> & {
+  /**
+   * Address of the responding leader.
+   *
+   * @generated from field: string address = 1;
+   */
+  address: string;
+
+  /**
+   * Fencing token of that leader.
+   *
+   * @generated from field: uint64 token = 2;
+   */
+  token: bigint;
+
+  /**
+   * Whether the leader keeps its lease, since `to` names the leader itself.
+   *
+   * @generated from field: bool stays = 3;
+   */
+  stays: boolean;
+};
+
+/**
+ * Describes the message hedgerow.v1.ResignLeaderResponse.
+ * Use `create(ResignLeaderResponseSchema)` to create a new message.
+ */
+export const ResignLeaderResponseSchema: GenMessage<ResignLeaderResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_peer, 15);
+
+/**
+ * @generated from message hedgerow.v1.PreferSuccessorRequest
+ */
+export type PreferSuccessorRequest = Message<"hedgerow.v1.PreferSuccessorRequest"> & {
+  /**
+   * Fencing token of the leader.
+   *
+   * @generated from field: uint64 token = 1;
+   */
+  token: bigint;
+};
+
+/**
+ * Describes the message hedgerow.v1.PreferSuccessorRequest.
+ * Use `create(PreferSuccessorRequestSchema)` to create a new message.
+ */
+export const PreferSuccessorRequestSchema: GenMessage<PreferSuccessorRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_peer, 16);
+
+/**
+ * @generated from message hedgerow.v1.PreferSuccessorResponse
+ */
+export type PreferSuccessorResponse = Message<"hedgerow.v1.PreferSuccessorResponse"> & {
+};
+
+/**
+ * Describes the message hedgerow.v1.PreferSuccessorResponse.
+ * Use `create(PreferSuccessorResponseSchema)` to create a new message.
+ */
+export const PreferSuccessorResponseSchema: GenMessage<PreferSuccessorResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_peer, 17);
+
+/**
  * @generated from message hedgerow.v1.ExamineRequest
  */
 export type ExamineRequest = Message<"hedgerow.v1.ExamineRequest"> & {
@@ -450,7 +541,7 @@ export type ExamineRequest = Message<"hedgerow.v1.ExamineRequest"> & {
  * Use `create(ExamineRequestSchema)` to create a new message.
  */
 export const ExamineRequestSchema: GenMessage<ExamineRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 14);
+  messageDesc(file_hedgerow_v1_peer, 18);
 
 /**
  * @generated from message hedgerow.v1.ExamineResponse
@@ -467,7 +558,7 @@ export type ExamineResponse = Message<"hedgerow.v1.ExamineResponse"> & {
  * Use `create(ExamineResponseSchema)` to create a new message.
  */
 export const ExamineResponseSchema: GenMessage<ExamineResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 15);
+  messageDesc(file_hedgerow_v1_peer, 19);
 
 /**
  * @generated from message hedgerow.v1.CarryRequest
@@ -484,7 +575,7 @@ export type CarryRequest = Message<"hedgerow.v1.CarryRequest"> & {
  * Use `create(CarryRequestSchema)` to create a new message.
  */
 export const CarryRequestSchema: GenMessage<CarryRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 16);
+  messageDesc(file_hedgerow_v1_peer, 20);
 
 /**
  * @generated from message hedgerow.v1.CarryResponse
@@ -501,7 +592,7 @@ export type CarryResponse = Message<"hedgerow.v1.CarryResponse"> & {
  * Use `create(CarryResponseSchema)` to create a new message.
  */
 export const CarryResponseSchema: GenMessage<CarryResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 17);
+  messageDesc(file_hedgerow_v1_peer, 21);
 
 /**
  * @generated from message hedgerow.v1.LinkRequest
@@ -523,7 +614,7 @@ export type LinkRequest = Message<"hedgerow.v1.LinkRequest"> & {
  * Use `create(LinkRequestSchema)` to create a new message.
  */
 export const LinkRequestSchema: GenMessage<LinkRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 18);
+  messageDesc(file_hedgerow_v1_peer, 22);
 
 /**
  * @generated from message hedgerow.v1.LinkResponse
@@ -545,7 +636,7 @@ export type LinkResponse = Message<"hedgerow.v1.LinkResponse"> & {
  * Use `create(LinkResponseSchema)` to create a new message.
  */
 export const LinkResponseSchema: GenMessage<LinkResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 19);
+  messageDesc(file_hedgerow_v1_peer, 23);
 
 /**
  * A request, a response, or a notice about the calls of a link.
@@ -647,7 +738,7 @@ export type CallFrame = Message<"hedgerow.v1.CallFrame"> & {
  * Use `create(CallFrameSchema)` to create a new message.
  */
 export const CallFrameSchema: GenMessage<CallFrame> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 20);
+  messageDesc(file_hedgerow_v1_peer, 24);
 
 /**
  * A part of one stream.
@@ -702,7 +793,7 @@ export type StreamFrame = Message<"hedgerow.v1.StreamFrame"> & {
  * Use `create(StreamFrameSchema)` to create a new message.
  */
 export const StreamFrameSchema: GenMessage<StreamFrame> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 21);
+  messageDesc(file_hedgerow_v1_peer, 25);
 
 /**
  * @generated from message hedgerow.v1.StreamOpen
@@ -740,7 +831,7 @@ export type StreamOpen = Message<"hedgerow.v1.StreamOpen"> & {
  * Use `create(StreamOpenSchema)` to create a new message.
  */
 export const StreamOpenSchema: GenMessage<StreamOpen> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 22);
+  messageDesc(file_hedgerow_v1_peer, 26);
 
 /**
  * @generated from message hedgerow.v1.StreamEnd
@@ -759,7 +850,7 @@ export type StreamEnd = Message<"hedgerow.v1.StreamEnd"> & {
  * Use `create(StreamEndSchema)` to create a new message.
  */
 export const StreamEndSchema: GenMessage<StreamEnd> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 23);
+  messageDesc(file_hedgerow_v1_peer, 27);
 
 /**
  * Opens a stream to the leader's stream handler, or to the broadcast stream handler of a member.
@@ -787,7 +878,7 @@ export type StreamOpening = Message<"hedgerow.v1.StreamOpening"> & {
  * Use `create(StreamOpeningSchema)` to create a new message.
  */
 export const StreamOpeningSchema: GenMessage<StreamOpening> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 24);
+  messageDesc(file_hedgerow_v1_peer, 28);
 
 /**
  * @generated from service hedgerow.v1.PeerService
@@ -842,6 +933,26 @@ export const PeerService: GenService<{
     methodKind: "unary";
     input: typeof AnnounceRequestSchema;
     output: typeof AnnounceResponseSchema;
+  },
+  /**
+   * Makes the leader release its lease. Responds after the release.
+   *
+   * @generated from rpc hedgerow.v1.PeerService.ResignLeader
+   */
+  resignLeader: {
+    methodKind: "unary";
+    input: typeof ResignLeaderRequestSchema;
+    output: typeof ResignLeaderResponseSchema;
+  },
+  /**
+   * The leader tells a member to leave the lock to another member for a second, since it is about to release it.
+   *
+   * @generated from rpc hedgerow.v1.PeerService.PreferSuccessor
+   */
+  preferSuccessor: {
+    methodKind: "unary";
+    input: typeof PreferSuccessorRequestSchema;
+    output: typeof PreferSuccessorResponseSchema;
   },
   /**
    * Returns the condition of the called node, for `hedgerow doctor`.

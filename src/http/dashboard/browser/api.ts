@@ -44,6 +44,7 @@ type Claims = Json<api.ClaimsResponse>;
 export type EntryJson = Json<api.Entry>;
 export type ScheduleJson = Json<api.ScheduleStatus>;
 export type RunJson = Json<api.RunStatus>;
+export type ShardsJson = Json<api.ShardsResponse>;
 
 interface Methods {
   Status: Status;
@@ -54,7 +55,11 @@ interface Methods {
   Delete: Json<api.DeleteResponse>;
   SpillStats: Json<api.SpillStatsResponse>;
   Claims: Claims;
+  RevokeLock: Json<api.RevokeLockResponse>;
+  RevokePermit: Json<api.RevokePermitResponse>;
+  StepDown: Json<api.StepDownResponse>;
   Owner: Json<api.OwnerResponse>;
+  Shards: ShardsJson;
   Schedules: Json<api.SchedulesResponse>;
   ScheduleRuns: Json<api.ScheduleRunsResponse>;
   RunSchedule: Json<api.RunScheduleResponse>;

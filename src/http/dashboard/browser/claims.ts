@@ -2,8 +2,8 @@ import { call, type Claimant, type ClaimStatus, hasCode, NOT_SUPPORTED, reasonOf
 import { type Concern, showConcerns } from "./attention.ts";
 import { byId, element, keyed, show, showText } from "./dom.ts";
 import { Poller } from "./poller.ts";
-import { hrefOf, parameter } from "./route.ts";
-import { duration, now } from "./time.ts";
+import { currentView, hrefOf, parameter } from "./route.ts";
+import { age, clockTime, duration, now } from "./time.ts";
 
 const EVERY_MS = 1_000;
 /** Short, since the page must show the next leader soon if the current one hangs. */
@@ -23,9 +23,14 @@ export const claimsPoller = new Poller(async () => {
     const { locks = [], semaphores = [], leaseLeft = "0s" } = all;
     leaseEndsAt = now() + Number.parseFloat(leaseLeft) * 1e3;
     leftOut = all.leftOut ?? 0;
-    listed = { locks, semaphores };
+    const name = leftOut > 0 && currentView() === "locks" ? parameter("name") : "";
+    const named = name === "" ? null : await call("Claims", { name }, TIMEOUT_MS);
+    listed = {
+      locks: merged(named?.locks, locks),
+      semaphores: merged(named?.semaphores, semaphores),
+    };
     showConcerns("locks", [...locks, ...semaphores].flatMap(concernsOf));
-    const more = `At least ${leftOut} more are not listed.`;
+    const more = `At least ${leftOut} more are not listed: type the whole name to find one.`;
     showText("claims-note", leftOut === 0 ? "" : more);
     showClaims();
   } catch (error) {
@@ -57,6 +62,10 @@ export function showLease(lease: string): void {
   bar.hidden = leftMs === null;
   bar.max = lengthMs;
   bar.value = leftMs ?? 0;
+}
+
+function merged(first: readonly ClaimStatus[] = [], rest: readonly ClaimStatus[] = []) {
+  return [...first, ...rest.filter(({ name }) => !first.some((each) => each.name === name))];
 }
 
 function concernsOf({ name, waiters = [], waiting = 0 }: ClaimStatus): Concern[] {
@@ -95,10 +104,13 @@ function claimItem(
   note: string,
 ): HTMLLIElement {
   const holderRows = holders.map((holder) => {
+    const since = holder.since === undefined ? null : Date.parse(holder.since);
     const line = element(
       "div",
       { class: "holder" },
       element("span", {}, element("small", {}, "Held by "), nameOf(holder)),
+      element("small", {}, since === null ? "" : `for ${age(since)}, since ${clockTime(since)}`),
+      holder.revoked ? element("span", { class: "state warn" }, "revoked") : null,
     );
     return keyed(`${holder.node} ${holder.owner}`, line);
   });
@@ -118,7 +130,7 @@ function claimItem(
   return keyed(name, item);
 }
 
-function nameOf({ node, owner }: Claimant): string {
-  const name = owner || node;
+function nameOf({ node, owner, label }: Claimant): string {
+  const name = label || owner || node;
   return name === node ? node : `${name} on ${node}`;
 }

@@ -37,7 +37,7 @@ export function isHealthy({ state }: Member): boolean {
 }
 
 function memberRow(member: Member, leader: string) {
-  const { address, name, state, incarnation, release } = member;
+  const { address, name, state, incarnation, release, passive } = member;
   const health = isHealthy(member) ? "good" : "bad";
   return row(
     element(
@@ -47,7 +47,7 @@ function memberRow(member: Member, leader: string) {
       address === leader ? element("span", { class: "badge" }, "leader") : null,
       name && name !== address ? element("small", { class: "address" }, address) : null,
     ),
-    element("span", { class: `state ${health}` }, state),
+    element("span", { class: `state ${health}` }, passive && health === "good" ? "passive" : state),
     release || "unknown",
     age(Number(incarnation)),
   );

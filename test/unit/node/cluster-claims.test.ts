@@ -1,5 +1,8 @@
 import { expect, test } from "bun:test";
-import { ClaimList, type ClaimListOptions } from "../../../src/node/claims/claim-list.ts";
+import {
+  ClusterClaims,
+  type ClusterClaimsOptions,
+} from "../../../src/node/claims/cluster-claims.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import type { ListedLock } from "../../../src/store/ports.ts";
 import { expectCode } from "../../kit/errors.ts";
@@ -11,17 +14,17 @@ const signal = undefined;
 function claimList(
   listHeld: (limit: number) => Promise<ListedLock[]>,
   clock = systemRuntime().clock,
-): ClaimList {
+): ClusterClaims {
   const queue = { length: 3, first: () => [] };
-  return new ClaimList({
-    clock,
+  return new ClusterClaims({
+    runtime: { clock },
     store: { listHeld, read: async () => ROW },
     lease: { heldLease: () => ({}), heldForMs: 1_000 },
     queues: { queues: new Map([["wanted", queue]]) },
     semaphoreServer: { semaphores: new Map() },
     leader: () => "a:1",
     self: "a:1",
-  } as unknown as ClaimListOptions);
+  } as unknown as ClusterClaimsOptions);
 }
 
 test("a caller with a short deadline does not fail the other callers that share its read", async () => {
@@ -31,8 +34,8 @@ test("a caller with a short deadline does not fail the other callers that share 
     reads++;
     return read.promise;
   });
-  const short = list.list({ timeoutMs: 1, signal });
-  const long = list.list({ timeoutMs: 10_000, signal });
+  const short = list.list("", { timeoutMs: 1, signal });
+  const long = list.list("", { timeoutMs: 10_000, signal });
   await expectCode(short, "timeout");
   read.resolve([{ name: "job", row: ROW }]);
   expect((await long).locks).toHaveLength(2);
@@ -48,7 +51,7 @@ test("after a failed read the store is asked again a second later", async () => 
   const list = claimList(fail, { ...systemRuntime().clock, now: () => now });
   for (const at of [0, 1, 999, 1_000]) {
     now = at;
-    await expect(list.list({ timeoutMs: 1_000, signal })).rejects.toThrow("no store");
+    await expect(list.list("", { timeoutMs: 1_000, signal })).rejects.toThrow("no store");
   }
   expect(reads).toBe(2);
 });
@@ -57,7 +60,7 @@ test("with more locks than a read lists, the list still names the holders of loc
   const list = claimList(async (limit) =>
     Array.from({ length: limit }, (_, n) => ({ name: `job ${n}`, row: ROW })),
   );
-  const { locks, leftOut } = await list.list({ timeoutMs: 1_000, signal });
+  const { locks, leftOut } = await list.list("", { timeoutMs: 1_000, signal });
   expect(locks?.[0]).toMatchObject({ name: "wanted", holders: [{ node: "b:1" }], waiting: 3 });
   expect([locks?.length, leftOut]).toEqual([100, 901]);
 });

@@ -1,0 +1,40 @@
+import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { ClientParts } from "../../node/core.ts";
+import type { LogFields } from "../../observe/logger.ts";
+import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
+import { MAX_NAME_BYTES } from "../../store/limits.ts";
+
+const { method } = HedgerowService;
+
+/** Handlers for the operator's calls about locks, permits, the leader and shards. `callerOf` gives a client's address. */
+export function operatorRoutes(
+  parts: ClientParts,
+  callerOf: (call: ServedCall) => string,
+): PeerRoute[] {
+  // Logged before the call, whose outcome may stay unknown. As a warning, since the library prints nothing lower.
+  const log = (action: string, call: ServedCall, fields: LogFields) =>
+    parts.logger.warn(`a client asks ${action}`, { ...fields, caller: callerOf(call) });
+  return [
+    serve(method.claims, ({ name }, call) => parts.claims.list(name, call)),
+    serve(method.revokeLock, ({ name, token }, call) => {
+      log("to revoke a lock", call, { lock: shortened(name) });
+      const { timeoutMs, signal } = call;
+      return parts.claims.revokeLock(name, { token: token || undefined, timeoutMs, signal });
+    }),
+    serve(method.revokePermit, ({ name, owner }, call) => {
+      log("to revoke a permit", call, { semaphore: shortened(name), owner: shortened(owner) });
+      return parts.claims.revokePermit(name, owner, call);
+    }),
+    serve(method.stepDown, ({ to, token }, call) => {
+      log("the leader to step down", call, { to: shortened(to) || undefined });
+      const { timeoutMs, signal } = call;
+      return parts.handover.stepDown({ to, token: token || undefined, timeoutMs, signal });
+    }),
+    serve(method.shards, async () => parts.owners.shardsByNode()),
+  ];
+}
+
+/** Bounds a text that is logged before it is checked. */
+function shortened(text: string): string {
+  return text.slice(0, MAX_NAME_BYTES);
+}

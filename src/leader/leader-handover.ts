@@ -1,0 +1,164 @@
+import { HedgerowError, type LeaderHint, messageOf, usageError } from "../errors.ts";
+import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
+import { parseToken } from "../lease/row-name.ts";
+import { leaderCallTimeoutMs } from "../lease/timing.ts";
+import { isUnknownMethod } from "../rpc/errors.ts";
+import { type Address, type PeerRoute, serve } from "../rpc/port.ts";
+import { Operation } from "../runtime/operation.ts";
+import type { CallOptions } from "../runtime/runtime.ts";
+import { askLeader, type LeaderAccess, notLeaderError } from "./call-leader.ts";
+
+const { resignLeader, preferSuccessor } = PeerService.method;
+
+/** Milliseconds for which the other nodes leave the free lock to the preferred successor. */
+const HEAD_START_MS = 1_000;
+const TELL_TIMEOUT_MS = 500;
+
+export interface StepDownOptions extends CallOptions {
+  /**
+   * Address or name of the member that should lead next. Another member leads if that one does not take over within a
+   * second. If that member leads already, nothing changes. Default: any other member.
+   */
+  readonly to?: string | undefined;
+  /** Only the leader with this fencing token steps down. Default: the current leader. */
+  readonly token?: string | undefined;
+}
+
+export interface StepDownResult {
+  /** Address of the node that led before. */
+  readonly former: string;
+  /** Address of the node that leads now. */
+  readonly leader: string;
+  /** Fencing token of that leader. */
+  readonly token: string;
+}
+
+/** A member that may lead. */
+interface Candidate {
+  readonly name: string;
+  readonly address: Address;
+}
+
+export interface LeaderHandoverOptions extends LeaderAccess {
+  readonly leaseMs: number;
+  /** Members that respond, and are neither passive nor stopping. */
+  readonly candidates: () => readonly Candidate[];
+  /** Ends the application's work as the leader. Returns null if there is none. */
+  readonly endLeaderWork: () => Promise<void> | null;
+  /** Releases the lease, and tells the members. */
+  readonly release: () => Promise<void>;
+}
+
+/** Moves the leadership to another node at an operator's request: DESIGN.md. */
+export class LeaderHandover {
+  /** Handlers for requests from all nodes, including this one. */
+  readonly routes: readonly PeerRoute[] = [
+    serve(resignLeader, ({ to, token }) => this.#serveResign(to, Number(token))),
+    serve(preferSuccessor, async ({ token }) => {
+      this.#stayOut(Number(token), HEAD_START_MS);
+      return {};
+    }),
+  ];
+  /** The term after which this node leaves the lock to others, and until when. */
+  #out = { token: 0, until: 0 };
+  #resigning: Promise<void> | null = null;
+
+  constructor(private readonly options: LeaderHandoverOptions) {}
+
+  /** Milliseconds for which this node must still leave the free lock to others. The next leader's term ends them. */
+  get stayOutMs(): number {
+    const { directory, runtime } = this.options;
+    if ((directory.newest?.token ?? 0) > this.#out.token) return 0;
+    return Math.max(0, this.#out.until - runtime.clock.now());
+  }
+
+  /** Asks the leader to step down, and waits for the next leader. */
+  async stepDown({ to = "", token, ...call }: StepDownOptions = {}): Promise<StepDownResult> {
+    const { runtime, leaseMs, shutdown } = this.options;
+    const timeoutMs = leaderCallTimeoutMs(leaseMs);
+    const request = { to, token: BigInt(token === undefined ? 0 : parseToken("token", token)) };
+    using operation = new Operation(runtime.clock, "stepDown", call, timeoutMs, shutdown);
+    // A repeated request could reach the next leader.
+    const asked = askLeader(this.options, operation, resignLeader, () => request, { repeats: 0 });
+    const { reply } = await asked.catch((error: unknown) => {
+      if (!isUnknownMethod(error)) throw error;
+      const message = "the leader's release cannot step down: restart that node instead";
+      throw new HedgerowError("not_supported", message, { cause: error });
+    });
+    const { address: former } = reply;
+    if (reply.stays) return { former, leader: former, token: String(reply.token) };
+    const next = await this.#leaderAfter(Number(reply.token), operation);
+    if (next.address !== former) return { former, leader: next.address, token: String(next.token) };
+    const message = `no other node took over, so ${former} leads again: see \`hedgerow doctor\``;
+    throw new HedgerowError("not_enough_nodes", message);
+  }
+
+  async #leaderAfter(token: number, operation: Operation): Promise<LeaderHint> {
+    const { directory } = this.options;
+    const { promise, resolve } = Promise.withResolvers<LeaderHint>();
+    const check = () => {
+      const { newest } = directory;
+      if (newest !== null && newest.token > token) resolve(newest);
+    };
+    check();
+    return await operation.race(promise).finally(directory.onChange(check));
+  }
+
+  /** `expected`: 0 for any token. */
+  async #serveResign(to: string, expected: number) {
+    const { leadership, self } = this.options;
+    const token = leadership.heldLease()?.token;
+    if (token === undefined) throw notLeaderError("this node does not lead", this.options);
+    if (expected !== 0 && expected !== token) {
+      const problem = `${self} leads now, with the token ${token}`;
+      throw new HedgerowError("conflict", `${problem}: look again with \`hedgerow status\``);
+    }
+    const successor = this.#findSuccessor(to);
+    const stays = successor === self;
+    if (!stays) {
+      this.#resigning ??= this.#resign(token, successor).finally(() => (this.#resigning = null));
+      await this.#resigning;
+    }
+    return { address: self, token: BigInt(token), stays };
+  }
+
+  /** The preferred successor; null: any. Throws if there is none. */
+  #findSuccessor(to: string): Address | null {
+    const candidates = this.options.candidates();
+    const named = candidates.find(({ name, address }) => to === name || to === address);
+    if (named !== undefined) return named.address;
+    const others = candidates.filter(({ address }) => address !== this.options.self);
+    if (others.length === 0) {
+      const message = "no other member may lead: start another node, without --passive";
+      throw new HedgerowError("not_enough_nodes", message);
+    }
+    if (to === "") return null;
+    const names = others.map(({ name }) => name).join(", ");
+    throw usageError(`${JSON.stringify(to)} is no member that may lead: choose among ${names}`);
+  }
+
+  async #resign(token: number, successor: Address | null): Promise<void> {
+    const { endLeaderWork, leaseMs, release } = this.options;
+    await endLeaderWork();
+    if (successor !== null) await this.#holdBackOthers(token, successor);
+    this.#stayOut(token, leaseMs);
+    await release();
+  }
+
+  /** A candidate that misses the message contends as usual. */
+  async #holdBackOthers(token: number, successor: Address): Promise<void> {
+    const { candidates, self, peers, logger } = this.options;
+    const others = candidates().filter(({ address }) => address !== self && address !== successor);
+    const tell = ({ address }: Candidate) =>
+      peers
+        .unary(address, preferSuccessor, { token: BigInt(token) }, { timeoutMs: TELL_TIMEOUT_MS })
+        .catch((error: unknown) =>
+          logger.debug("preference missed", { member: address, error: messageOf(error) }),
+        );
+    await Promise.all(others.map(tell));
+  }
+
+  #stayOut(token: number, forMs: number): void {
+    this.#out = { token, until: this.options.runtime.clock.now() + forMs };
+  }
+}

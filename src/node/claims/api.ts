@@ -1,0 +1,56 @@
+import type { CallOptions } from "../../runtime/runtime.ts";
+
+export interface ClaimListOptions extends CallOptions {
+  /** Lists only the lock and the semaphore of this name. Default: all. */
+  readonly name?: string | undefined;
+}
+
+/** The locks and semaphores with holders or waiters. Those with the most waiters come first. */
+export interface ClaimsInfo {
+  /** Maximum 100. */
+  readonly locks: readonly ClaimInfo[];
+  /** Maximum 100. */
+  readonly semaphores: readonly ClaimInfo[];
+  /** Minimum number of locks and semaphores that the lists leave out. */
+  readonly leftOut: number;
+}
+
+export interface ClaimInfo {
+  readonly name: string;
+  /** 1 for a lock. */
+  readonly limit: number;
+  /** Fencing token of a lock's holder; null for a semaphore, and without a holder. */
+  readonly token: string | null;
+  /** Number of all holders. */
+  readonly held: number;
+  /** The first 20 holders. */
+  readonly holders: readonly HolderInfo[];
+  /** Number of all waiters. A node's waiters for one lock count as one. */
+  readonly waiting: number;
+  /** The first 20 waiters, in the order of the queue. */
+  readonly waiters: readonly WaiterInfo[];
+}
+
+export interface HolderInfo {
+  /** Address of the node through which the caller holds. */
+  readonly node: string;
+  /** Owner of a permit; null for a lock. */
+  readonly owner: string | null;
+  /** The `label` that a lock's holder gave, or null. */
+  readonly label: string | null;
+  /** Time of the acquisition; null for a permit that an earlier leader granted. */
+  readonly since: Date | null;
+  /** A revoked lock or permit still counts until its lease has run out. */
+  readonly revoked: boolean;
+}
+
+export interface WaiterInfo extends Pick<HolderInfo, "node" | "owner"> {
+  readonly waitedMs: number;
+}
+
+export interface Revocation {
+  /** The former holder. */
+  readonly holder: HolderInfo;
+  /** Milliseconds until the next holder can begin. */
+  readonly freeInMs: number;
+}

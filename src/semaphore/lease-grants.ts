@@ -1,0 +1,17 @@
+// Grants of permits that no node renews: `lease-HOLD`, or `lease-HOLD/SUFFIX` if that grant was withdrawn.
+
+export const LEASE_PREFIX = "lease-";
+export const SUFFIX_LENGTH = 12;
+
+const SUFFIX = new RegExp(`/.{${SUFFIX_LENGTH}}$`);
+
+/** Whether the grant is for this hold; without a hold, whether it is one that no node renews. */
+export function isOfHold(grant: string, hold: string): boolean {
+  if (hold === "") return grant.startsWith(LEASE_PREFIX);
+  return grant === LEASE_PREFIX + hold || grant.startsWith(`${LEASE_PREFIX}${hold}/`);
+}
+
+/** The part that all grants of one hold have in common. */
+export function withoutSuffix(grant: string): string {
+  return grant.replace(SUFFIX, "");
+}

@@ -30,13 +30,13 @@ type MethodExamples = {
   transact: Methods["transact"];
   /**
    * @example
-   * await client.delete({ target: { case: "key", value: "greeting" } });
-   * const { count } = await client.delete({ target: { case: "prefix", value: "sessions/" } });
+   * await client.delete({ key: "greeting" });
+   * const { count } = await client.delete({ prefix: "sessions/" });
    */
   delete: Methods["delete"];
   /**
    * @example
-   * const { count } = await client.purge({ target: { case: "prefix", value: "customers/7/" } });
+   * const { count } = await client.purge({ prefix: "customers/7/" });
    */
   purge: Methods["purge"];
   /**

@@ -78,11 +78,11 @@ export function lacksId({ parent, localName }: DescMethod, request: unknown): bo
 interface WriteRequest {
   readonly id: string;
   readonly noAppend?: boolean;
-  readonly target?: { readonly case: string | undefined };
+  readonly prefix?: string;
 }
 
-function allowsId({ noAppend, target }: WriteRequest): boolean {
-  return noAppend !== true && target?.case !== "prefix";
+function allowsId({ noAppend, prefix }: WriteRequest): boolean {
+  return noAppend !== true && !prefix;
 }
 
 /** Whether the client may retry a failed call: nothing was done, or a repetition changes nothing. */

@@ -27,8 +27,8 @@ export function removalCommand(what: "delete" | "purge"): AnyCommandSpec {
       if (prefix && (id !== "" || ifVersion !== undefined)) {
         throw usageError("--id and --if-version are for one key: drop them, or drop --prefix");
       }
-      const target = { case: prefix ? "prefix" : "key", value: key } as const;
-      const request = { target, id, ifVersion, directWrite, fence: fence ?? undefined };
+      const target = prefix ? { prefix: key } : { key };
+      const request = { ...target, id, ifVersion, directWrite, fence: fence ?? undefined };
       const { count, ...written } = await withClient(
         context,
         config,

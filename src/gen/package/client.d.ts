@@ -654,28 +654,17 @@ declare const TransactResponseSchema: GenMessage<TransactResponse>;
  */
 type DeleteRequest = Message<"hedgerow.v1.DeleteRequest"> & {
     /**
-     * Required.
+     * The key to delete. Give either `key` or `prefix`.
      *
-     * @generated from oneof hedgerow.v1.DeleteRequest.target
+     * @generated from field: string key = 1;
      */
-    target: {
-        /**
-         * @generated from field: string key = 1;
-         */
-        value: string;
-        case: "key";
-    } | {
-        /**
-         * All keys that begin with this prefix, which must not be empty. Excludes `id` and `if_version`.
-         *
-         * @generated from field: string prefix = 2;
-         */
-        value: string;
-        case: "prefix";
-    } | {
-        case: undefined;
-        value?: undefined;
-    };
+    key: string;
+    /**
+     * Deletes all keys that begin with this prefix. Excludes `key`, `id` and `if_version`.
+     *
+     * @generated from field: string prefix = 2;
+     */
+    prefix: string;
     /**
      * Your id for the deletion, as in PutRequest. A repeated call with the same id does not delete a newer value.
      *
@@ -747,24 +736,13 @@ declare const DeleteResponseSchema: GenMessage<DeleteResponse>;
  */
 type PurgeRequest = Message<"hedgerow.v1.PurgeRequest"> & {
     /**
-     * @generated from oneof hedgerow.v1.PurgeRequest.target
+     * @generated from field: string key = 1;
      */
-    target: {
-        /**
-         * @generated from field: string key = 1;
-         */
-        value: string;
-        case: "key";
-    } | {
-        /**
-         * @generated from field: string prefix = 2;
-         */
-        value: string;
-        case: "prefix";
-    } | {
-        case: undefined;
-        value?: undefined;
-    };
+    key: string;
+    /**
+     * @generated from field: string prefix = 2;
+     */
+    prefix: string;
     /**
      * @generated from field: string id = 3;
      */
@@ -3661,13 +3639,13 @@ type MethodExamples = {
     transact: Methods["transact"];
     /**
      * @example
-     * await client.delete({ target: { case: "key", value: "greeting" } });
-     * const { count } = await client.delete({ target: { case: "prefix", value: "sessions/" } });
+     * await client.delete({ key: "greeting" });
+     * const { count } = await client.delete({ prefix: "sessions/" });
      */
     delete: Methods["delete"];
     /**
      * @example
-     * const { count } = await client.purge({ target: { case: "prefix", value: "customers/7/" } });
+     * const { count } = await client.purge({ prefix: "customers/7/" });
      */
     purge: Methods["purge"];
     /**

@@ -83,21 +83,17 @@ async function remove(
   request: DeleteRequest | PurgeRequest,
   call: ServedCall,
 ): Promise<Omit<MessageInitShape<typeof DeleteResponseSchema>, "$typeName">> {
-  const { target, id, ifVersion } = request;
+  const { key, prefix, id, ifVersion } = request;
   const options = optionsOf(request, call);
-  switch (target.case) {
-    case "key":
-      return resultToWire(await node[what](target.value, { ifVersion, ...options }));
-    case "prefix":
-      if (id !== "" || ifVersion !== undefined) {
-        throw usageError(
-          `${what}: a prefix takes no id and no if_version: drop them, or give a key`,
-        );
-      }
-      return { count: await node[what]({ prefix: target.value }, options) };
-    default:
-      throw usageError(`${what}: the request names no keys: give key or prefix`);
+  if ((key === "") === (prefix === "")) {
+    const problem = key === "" ? "the request names no keys" : "the request has key and prefix";
+    throw usageError(`${what}: ${problem}: give either a key, or a prefix that is not empty`);
   }
+  if (key !== "") return resultToWire(await node[what](key, { ifVersion, ...options }));
+  if (id !== "" || ifVersion !== undefined) {
+    throw usageError(`${what}: a prefix takes no id and no if_version: drop them, or give a key`);
+  }
+  return { count: await node[what]({ prefix }, options) };
 }
 
 /** The options that all writes share. The gate alone limits the writes of clients. */

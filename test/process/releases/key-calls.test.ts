@@ -18,11 +18,10 @@ for (const release of RELEASES) {
     const { id, version } = await client.put({ key: "k", value: "stays" });
     expect(version).toBe(id);
 
-    const target = { case: "key", value: "k" } as const;
     const calls = [
       () => client.transact({ puts: [{ key: "k", value: "v", ttl: { seconds: 5n } }] }),
-      () => client.delete({ target }),
-      () => client.purge({ target }),
+      () => client.delete({ key: "k" }),
+      () => client.purge({ key: "k" }),
       () => client.list({}),
       () => Array.fromAsync(client.watchPrefix({})),
     ];

@@ -153,7 +153,7 @@ export function testKeyCommands(start: () => Promise<ServedCluster>): void {
     ["put refused/a v --ttl 999ms", "", "--ttl 999ms: give 1s to 3650d"],
     ["put refused/a v --ttl 30", "", "--ttl 30: give 1s to 3650d"],
     ["put refused/a v --ttl=", "", "leave the flag out"],
-    ["delete --prefix ", "", "the prefix is empty"],
+    ["delete --prefix ", "", "a prefix that is not empty"],
     ["purge --prefix refused/ --if-version none", "", "are for one key"],
     ["get refused/a --raw --json", "", "--raw prints one value"],
     ["get --prefix refused/ --limit -2", "", "is for one key"],

@@ -27,8 +27,8 @@ async function loseResponse<T>(key: string, write: (client: HedgerowClient) => P
 
 const WRITES: Record<string, (client: HedgerowClient, key: string) => Promise<unknown>> = {
   transact: (client, key) => client.transact({ puts: [{ key, value: "mine" }] }),
-  delete: (client, value) => client.delete({ target: { case: "key", value } }),
-  purge: (client, value) => client.purge({ target: { case: "key", value } }),
+  delete: (client, key) => client.delete({ key }),
+  purge: (client, key) => client.purge({ key }),
 };
 
 test.each(Object.entries(WRITES))(
@@ -43,7 +43,7 @@ test.each(Object.entries(WRITES))(
 const WITHOUT_ID: typeof WRITES = {
   "noAppend transaction": (client, key) =>
     client.transact({ puts: [{ key, ttl: { seconds: 60n } }], noAppend: true }),
-  "delete by prefix": (client, value) => client.delete({ target: { case: "prefix", value } }),
+  "delete by prefix": (client, prefix) => client.delete({ prefix }),
 };
 
 test.each(Object.entries(WITHOUT_ID))(

@@ -10,8 +10,6 @@ import type { PROTOCOLS } from "./client-listeners.ts";
 
 const textsOf = (entries: readonly Entry[]) =>
   entries.map(({ key, value, deleted }) => (deleted ? `${key} deleted` : `${key}=${value}`));
-const byKey = (value: string) => ({ case: "key", value }) as const;
-const byPrefix = (value: string) => ({ case: "prefix", value }) as const;
 
 async function errorOf(call: Promise<unknown>): Promise<HedgerowError> {
   return fromConnectError(ConnectError.from(await failureOf(call)));
@@ -119,24 +117,24 @@ export function testKeyCalls(
       const history = async () => textsOf((await client.get({ key: a, limit: -1n })).entries);
       const { version } = await client.put({ key: a, value: "1" });
       for (const remove of [client.delete, client.purge]) {
-        const error = await errorOf(remove({ target: byKey(a), ifVersion: "other" }));
+        const error = await errorOf(remove({ key: a, ifVersion: "other" }));
         expect(error).toMatchObject({ code: "conflict", key: a, current: version });
       }
-      const deleted = await client.delete({ target: byKey(a), ifVersion: version, id: "d" });
+      const deleted = await client.delete({ key: a, ifVersion: version, id: "d" });
       expect([deleted.version, deleted.count]).toEqual(["d", undefined]);
       expect((await client.get({ key: a })).entries).toEqual([]);
       expect(await history()).toEqual([`${a} deleted`, `${a}=1`]);
-      await client.purge({ target: byKey(a) });
+      await client.purge({ key: a });
       expect(await history()).toEqual([`${a} deleted`]);
     });
 
     test("Delete and Purge of a prefix count their keys, and leave other keys", async () => {
       const { client, listed, prefix, a, b } = fresh();
       await client.transact({ puts: [`${a}1`, `${a}2`, b].map((key) => ({ key, value: "v" })) });
-      expect((await client.delete({ target: byPrefix(a) })).count).toBe(2);
-      expect((await client.delete({ target: byPrefix(a) })).count).toBe(0);
+      expect((await client.delete({ prefix: a })).count).toBe(2);
+      expect((await client.delete({ prefix: a })).count).toBe(0);
       expect(await listed()).toEqual([`${b}=v`]);
-      expect((await client.purge({ target: byPrefix(prefix) })).count).toBe(3);
+      expect((await client.purge({ prefix })).count).toBe(3);
     });
 
     test("all pages of List show one moment, and a watch from its cursor sends the later changes", async () => {
@@ -191,9 +189,10 @@ export function testKeyCalls(
         () => client.transact({ puts: [put], noAppend: true, deletes: [c] }),
         () => client.transact({ puts: [put], noAppend: true, conditions: [{ key: b }] }),
         () => client.delete({}),
-        () => client.purge({ target: byPrefix("") }),
-        () => client.delete({ target: byPrefix(prefix), ifVersion: "" }),
-        () => client.purge({ target: byPrefix(prefix), id: "mine" }),
+        () => client.purge({ key: c, prefix }),
+        () => client.purge({ prefix: "" }),
+        () => client.delete({ prefix, ifVersion: "" }),
+        () => client.purge({ prefix, id: "mine" }),
         () => client.list({ prefix, limit: 1_001 }),
         () => client.list({ prefix, pageToken: "nonsense" }),
         () => Array.fromAsync(client.watchPrefix({ prefix, cursor: "nonsense" })),

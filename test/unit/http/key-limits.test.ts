@@ -13,7 +13,6 @@ import { ClientListeners } from "./client-listeners.ts";
 
 const WRITTEN = { id: "1", version: "1", timestamp: 1 };
 const ENTRY: LogEntry = { ...WRITTEN, key: "k", value: "x".repeat(500_000), leader: "a:1" };
-const target = { case: "key", value: "k" } as const;
 
 const codeOf = async (call: Promise<unknown>) =>
   fromConnectError((await failureOf(call)) as never).code;
@@ -36,7 +35,11 @@ test("writes and lists count against --max-calls, and no later limit applies to 
   const api = loneApi(node, systemClock(), { maxCalls: 3, maxStreams: 1 });
   await using listeners = await ClientListeners.open(node, { api });
   const client = listeners.client("Connect");
-  const writes = () => [client.transact({}), client.delete({ target }), client.purge({ target })];
+  const writes = () => [
+    client.transact({}),
+    client.delete({ key: "k" }),
+    client.purge({ key: "k" }),
+  ];
   const busy = writes();
   await until("three writes", () => admitted.length === 3);
   const codes = await Promise.all([...writes(), client.list({})].map(codeOf));

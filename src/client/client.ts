@@ -1,7 +1,8 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import { type CallOptions, makeAnyClient } from "@connectrpc/connect";
-import { HedgerowError } from "../errors.ts";
+import { HedgerowError, usageError } from "../errors.ts";
 import { HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { stderrLogger } from "../observe/format.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { webRuntime } from "../runtime/web.ts";
 import type { HedgerowClient } from "./api.ts";
@@ -9,6 +10,7 @@ import { Calls } from "./calls.ts";
 import { watchLog } from "./watch-log.ts";
 import { watchPrefix } from "./watch-prefix.ts";
 import { checkClientOptions, type ClientOptions } from "./options.ts";
+import { RequestChecker } from "./request-checker.ts";
 
 export type { HedgerowClient };
 
@@ -24,13 +26,17 @@ export type { HedgerowClient };
 export function createClient(options: ClientOptions): HedgerowClient {
   const runtime = webRuntime();
   const calls = new Calls(checkClientOptions(options), runtime);
-  const functions = (method: DescMethod) => functionOf(calls, runtime.clock, method);
+  const checker = new RequestChecker(stderrLogger.warn);
+  const functions = (method: DescMethod) =>
+    checked(checker, method, functionOf(calls, runtime.clock, method));
   return makeAnyClient(HedgerowService, functions) as HedgerowClient;
 }
 
-function functionOf(calls: Calls, clock: Clock, method: DescMethod) {
-  // biome-ignore lint/suspicious/noExplicitAny: the type of HedgerowClient says what each method takes.
-  return (request: any, options: CallOptions = {}) => {
+// biome-ignore lint/suspicious/noExplicitAny: the type of HedgerowClient says what each method takes and returns.
+type Call = (request: any, options: CallOptions) => any;
+
+function functionOf(calls: Calls, clock: Clock, method: DescMethod): Call {
+  return (request, options) => {
     if (method === HedgerowService.method.get) return calls.get(request, options);
     if (method === HedgerowService.method.watchLog) return watchLog(calls, clock, request, options);
     if (method === HedgerowService.method.watchPrefix)
@@ -46,6 +52,44 @@ function functionOf(calls: Calls, clock: Clock, method: DescMethod) {
         return onlyOne(calls.stream(method as never, request, options));
     }
   };
+}
+
+/** Checks the arguments before the call. A fault arrives like any other error: by the promise, or by the stream. */
+function checked(checker: RequestChecker, method: DescMethod, call: Call) {
+  const { methodKind } = method;
+  const takesStream = methodKind === "client_streaming" || methodKind === "bidi_streaming";
+  const givesStream = methodKind === "server_streaming" || methodKind === "bidi_streaming";
+  async function* checkedRequests(requests: AsyncIterable<unknown>) {
+    for await (const request of requests) {
+      checker.check(method, request);
+      yield request;
+    }
+  }
+  return (given: Parameters<Call>[0], options: CallOptions = {}) => {
+    try {
+      checkHeaders(method, options);
+      if (takesStream && Symbol.asyncIterator in Object(given))
+        return call(checkedRequests(given), options);
+      for (const request of takesStream && Array.isArray(given) ? given : [given])
+        checker.check(method, request);
+    } catch (error) {
+      return givesStream ? failingStream(error) : Promise.reject(error);
+    }
+    return call(given, options);
+  };
+}
+
+function checkHeaders({ localName }: DescMethod, { headers }: CallOptions): void {
+  try {
+    if (headers !== undefined) new Headers(headers);
+  } catch {
+    // The runtime's error would show the value, which may be secret.
+    throw usageError(`${localName}: headers are invalid: give names and values of one line each`);
+  }
+}
+
+async function* failingStream(error: unknown): AsyncGenerator<never> {
+  yield await Promise.reject<never>(error);
 }
 
 async function onlyOne<T>(messages: AsyncIterable<T>): Promise<T> {

@@ -92,9 +92,22 @@ export function failureOf(thrown: unknown): HedgerowError {
     const cause = new UnknownMethod(method, error);
     return new HedgerowError("not_supported", `${told.message}: update the node`, { cause });
   }
+  const unsent = unsentError(error);
+  if (unsent !== null) return unsent;
   // The node did not send this error: its response broke off or is unreadable.
   const message = `the response is incomplete or unreadable: ${error.rawMessage}`;
   return new HedgerowError("outcome_unknown", message, { cause: error });
+}
+
+/** The error for a request that Connect could not encode; null for other errors. */
+function unsentError(cause: ConnectError): HedgerowError | null {
+  const { rawMessage } = cause;
+  if (rawMessage.startsWith("serialize binary: ")) {
+    const problem = rawMessage.replace("serialize binary: ", "");
+    return new HedgerowError("invalid_argument", `${problem}: correct the request`, { cause });
+  }
+  if (!rawMessage.includes("larger than configured writeMaxBytes")) return null;
+  return new HedgerowError("too_large", "the request exceeds 64 MiB: split it", { cause });
 }
 
 async function exchange(

@@ -1,5 +1,6 @@
 import { usageError } from "../errors.ts";
 import type { Transaction } from "../log/api.ts";
+import { isObject, kindOf } from "../runtime/value-kinds.ts";
 
 // Checks the arguments of library calls, since callers may not use types. These checks cover only the kind of each
 // value. Ranges and limits are checked where they are known.
@@ -178,15 +179,4 @@ function checkKind(method: string, name: Name, given: unknown): void {
 
 function isObjectArray(given: unknown): boolean {
   return Array.isArray(given) && given.every(isObject);
-}
-
-function isObject(given: unknown): given is object {
-  return typeof given === "object" && given !== null && !Array.isArray(given);
-}
-
-/** The kind of a value. Errors never show the value itself, which may be secret. */
-function kindOf(given: unknown): string {
-  if (given === null || given === undefined || Number.isNaN(given)) return String(given);
-  if (Array.isArray(given)) return "an array";
-  return typeof given === "object" ? "an object" : `a ${typeof given}`;
 }

@@ -186,6 +186,40 @@ var HedgerowService = /* @__PURE__ */ serviceDesc(file_hedgerow_v1_hedgerow, 0);
 // src/client/client.ts
 import { makeAnyClient } from "@connectrpc/connect";
 
+// src/observe/format.ts
+function withFields(message, fields) {
+  const head = oneLine(message);
+  const texts = Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${quoted(String(value))}`);
+  return texts.length === 0 ? head : `${head}  ${texts.join(" ")}`;
+}
+var OWN_NAMES = new Set(["time", "level", "severity", "message"]);
+function quoted(text) {
+  return text === "" || /[\s"=]/.test(text) || hasControl(text) ? oneLine(JSON.stringify(text)) : text;
+}
+function oneLine(text) {
+  return hasControl(text) ? text.replace(CONTROL, escapeCharacter) : text;
+}
+var CONTROL = /[\p{Cc}\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
+function hasControl(text) {
+  return text.search(CONTROL) !== -1;
+}
+function escapeCharacter(character) {
+  if (character === `
+`)
+    return "\\n";
+  if (character === "\t")
+    return "\\t";
+  if (character === "\r")
+    return "\\r";
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+}
+var stderrLogger = {
+  debug() {},
+  info() {},
+  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
+  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
+};
+
 // src/runtime/runtime.ts
 function backoffMs(random, attempt, baseMs, maxMs) {
   const full = Math.min(maxMs, baseMs * 2 ** Math.min(attempt, 30));
@@ -1009,8 +1043,21 @@ function failureOf(thrown) {
     const cause = new UnknownMethod(method, error);
     return new HedgerowError("not_supported", `${told.message}: update the node`, { cause });
   }
+  const unsent = unsentError(error);
+  if (unsent !== null)
+    return unsent;
   const message = `the response is incomplete or unreadable: ${error.rawMessage}`;
   return new HedgerowError("outcome_unknown", message, { cause: error });
+}
+function unsentError(cause) {
+  const { rawMessage } = cause;
+  if (rawMessage.startsWith("serialize binary: ")) {
+    const problem = rawMessage.replace("serialize binary: ", "");
+    return new HedgerowError("invalid_argument", `${problem}: correct the request`, { cause });
+  }
+  if (!rawMessage.includes("larger than configured writeMaxBytes"))
+    return null;
+  return new HedgerowError("too_large", "the request exceeds 64 MiB: split it", { cause });
 }
 async function exchange({ url, fetch: fetch2, headers, graceMs = 0 }, request, isStreamed) {
   const all = await headers().catch((error) => {
@@ -1683,15 +1730,172 @@ function checkUrl(given) {
   throw usageError(`${shownUrl(text)} is not a URL: give one such as http://127.0.0.1:9090`);
 }
 
+// src/client/request-checker.ts
+import { ScalarType } from "@bufbuild/protobuf";
+
+// src/runtime/value-kinds.ts
+function isObject(given) {
+  return typeof given === "object" && given !== null && !Array.isArray(given);
+}
+function kindOf(given) {
+  if (given === null || given === undefined || Number.isNaN(given))
+    return String(given);
+  if (Array.isArray(given))
+    return "an array";
+  return typeof given === "object" ? "an object" : `a ${typeof given}`;
+}
+
+// src/client/request-checker.ts
+var { method: METHODS } = HedgerowService;
+var LENIENT = new Set([
+  METHODS.status,
+  METHODS.put,
+  METHODS.get,
+  METHODS.keys,
+  METHODS.send,
+  METHODS.owner,
+  METHODS.sendToOwner,
+  METHODS.broadcast,
+  METHODS.streamToLeader,
+  METHODS.streamBroadcast,
+  METHODS.watchMembers,
+  METHODS.watchLog,
+  METHODS.holdLock,
+  METHODS.holdSemaphore,
+  METHODS.keepHold,
+  METHODS.acquireLock,
+  METHODS.releaseLock,
+  METHODS.acquireSemaphore,
+  METHODS.releaseSemaphore,
+  METHODS.claims,
+  METHODS.spillWrite,
+  METHODS.spillRead,
+  METHODS.spillClose,
+  METHODS.spillStats
+]);
+var MAX_WARNINGS = 100;
+
+class RequestChecker {
+  warn;
+  #warned = new Set;
+  constructor(warn) {
+    this.warn = warn;
+  }
+  check(method, request) {
+    const faults = [];
+    findInMessage(method.input, request ?? {}, "", faults);
+    for (const { text, isTolerable } of faults) {
+      const message = `${method.localName}: ${text}`;
+      if (!isTolerable || !LENIENT.has(method))
+        throw usageError(message);
+      if (this.#warned.has(message) || this.#warned.size >= MAX_WARNINGS)
+        continue;
+      this.#warned.add(message);
+      this.warn(message);
+    }
+  }
+}
+function findInMessage(schema, given, path, faults) {
+  const subject = path || "the request";
+  if (!isObject(given)) {
+    faults.push(wrongType(subject, given, `an object with ${fieldNames(schema)}`));
+    return;
+  }
+  for (const name of Object.keys(given)) {
+    const value = Reflect.get(given, name);
+    if (value === undefined || value === null || name.startsWith("$"))
+      continue;
+    const member = schema.members.find(({ localName }) => localName === name);
+    const inner = path === "" ? name : `${path}.${name}`;
+    if (member === undefined)
+      faults.push(unknownField(schema, subject, name));
+    else if (member.kind === "oneof")
+      findInOneof(member.fields, value, inner, faults);
+    else
+      findInField(member, value, inner, faults);
+  }
+}
+function findInOneof(fields, given, path, faults) {
+  const { case: chosen, value } = given;
+  const field = fields.find(({ localName }) => localName === chosen);
+  if (field !== undefined)
+    return findInField(field, value, `${path}.value`, faults);
+  if (isObject(given) && chosen === undefined && value === undefined)
+    return;
+  const cases = fields.map(({ localName }) => `"${localName}"`).join(" or ");
+  const text = `${path} has no known case: give { case, value } with the case ${cases}`;
+  faults.push({ text, isTolerable: true });
+}
+function findInField(field, given, path, faults) {
+  if (field.fieldKind === "list") {
+    if (Array.isArray(given))
+      for (const item of given)
+        findInValue(field, item, `${path}[]`, faults);
+    else
+      faults.push(wrongType(path, given, "an array"));
+  } else if (field.fieldKind === "map") {
+    if (!isObject(given))
+      faults.push(wrongType(path, given, "an object"));
+    else
+      for (const item of Object.values(given))
+        findInValue(field, item, `${path}[]`, faults);
+  } else {
+    findInValue(field, given, path, faults);
+  }
+}
+function findInValue(field, given, path, faults) {
+  if (field.message === undefined) {
+    const [fix, is, isConverted] = SCALARS[field.scalar ?? ScalarType.INT32] ?? WHOLE_NUMBER;
+    if (!is(given))
+      faults.push(wrongType(path, given, fix, isConverted(given)));
+  } else {
+    findInMessage(field.message, given, path, faults);
+  }
+}
+var isDigits = (given) => typeof given === "string" && /^-?\d+$/.test(given);
+var isWhole = (given) => typeof given === "bigint" || Number.isSafeInteger(given);
+var WHOLE_NUMBER = ["a whole number", Number.isSafeInteger, isDigits];
+var LONG_NUMBER = ["a bigint", isWhole, isDigits];
+var SCALARS = {
+  [ScalarType.STRING]: [
+    "a string",
+    (given) => typeof given === "string" && !LONE_SURROGATE.test(given),
+    (given) => Object(given).toString !== Object.prototype.toString
+  ],
+  [ScalarType.BYTES]: [
+    "a Uint8Array, such as new TextEncoder().encode(text)",
+    (given) => ArrayBuffer.isView(given) && Reflect.get(given, "BYTES_PER_ELEMENT") === 1,
+    Array.isArray
+  ],
+  [ScalarType.BOOL]: ["true or false", (given) => typeof given === "boolean", () => true],
+  [ScalarType.INT64]: LONG_NUMBER,
+  [ScalarType.UINT64]: LONG_NUMBER
+};
+var LONE_SURROGATE = /\p{Surrogate}/u;
+function wrongType(path, given, fix, isTolerable = false) {
+  const isBrokenText = typeof given === "string" && fix === "a string";
+  const problem = isBrokenText ? `${path} has a lone surrogate: give well-formed text` : `${path} is ${kindOf(given)}: give ${fix}`;
+  return { text: problem, isTolerable };
+}
+function unknownField(schema, subject, name) {
+  const isLifetime = schema === METHODS.put.input && (name === "ttl" || name === "ephemeral");
+  const fix = isLifetime ? "use transact" : `there are ${fieldNames(schema)}`;
+  return { text: `${subject} has no field ${JSON.stringify(name)}: ${fix}`, isTolerable: true };
+}
+function fieldNames({ members }) {
+  return members.map(({ localName }) => localName).join(", ") || "no fields";
+}
+
 // src/client/client.ts
 function createClient2(options) {
   const runtime = webRuntime();
   const calls = new Calls(checkClientOptions(options), runtime);
-  const functions = (method) => functionOf(calls, runtime.clock, method);
+  const checker = new RequestChecker(stderrLogger.warn);
+  const functions = (method) => checked(checker, method, functionOf(calls, runtime.clock, method));
   return makeAnyClient(HedgerowService, functions);
 }
 function functionOf(calls, clock, method) {
-  return (request, options = {}) => {
+  return (request, options) => {
     if (method === HedgerowService.method.get)
       return calls.get(request, options);
     if (method === HedgerowService.method.watchLog)
@@ -1709,6 +1913,40 @@ function functionOf(calls, clock, method) {
         return onlyOne(calls.stream(method, request, options));
     }
   };
+}
+function checked(checker, method, call) {
+  const { methodKind } = method;
+  const takesStream = methodKind === "client_streaming" || methodKind === "bidi_streaming";
+  const givesStream = methodKind === "server_streaming" || methodKind === "bidi_streaming";
+  async function* checkedRequests(requests) {
+    for await (const request of requests) {
+      checker.check(method, request);
+      yield request;
+    }
+  }
+  return (given, options = {}) => {
+    try {
+      checkHeaders(method, options);
+      if (takesStream && Symbol.asyncIterator in Object(given))
+        return call(checkedRequests(given), options);
+      for (const request of takesStream && Array.isArray(given) ? given : [given])
+        checker.check(method, request);
+    } catch (error) {
+      return givesStream ? failingStream(error) : Promise.reject(error);
+    }
+    return call(given, options);
+  };
+}
+function checkHeaders({ localName }, { headers }) {
+  try {
+    if (headers !== undefined)
+      new Headers(headers);
+  } catch {
+    throw usageError(`${localName}: headers are invalid: give names and values of one line each`);
+  }
+}
+async function* failingStream(error) {
+  yield await Promise.reject(error);
 }
 async function onlyOne(messages) {
   for await (const message of messages)

@@ -1,0 +1,13 @@
+// For checks of values from callers that may not use types.
+
+/** Whether the value is an object, and no array. */
+export function isObject(given: unknown): given is object {
+  return typeof given === "object" && given !== null && !Array.isArray(given);
+}
+
+/** The kind of a value. Errors never show the value itself, which may be secret. */
+export function kindOf(given: unknown): string {
+  if (given === null || given === undefined || Number.isNaN(given)) return String(given);
+  if (Array.isArray(given)) return "an array";
+  return typeof given === "object" ? "an object" : `a ${typeof given}`;
+}

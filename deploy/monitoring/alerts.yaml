@@ -11,6 +11,7 @@ groups:
         annotations:
           summary: No node leads {{ $labels.job }}.
           description: Puts, locks and messages to the leader wait or fail. Check that the pods reach the database.
+          runbook: docs/OPERATE.md#the-database-is-away
       - alert: HedgerowLeaderUnknown
         expr: hedgerow_leader_known == 0
         for: 2m
@@ -19,6 +20,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} knows no leader."
           description: Calls that need the leader fail on this node. Check that the node reaches the database.
+          runbook: docs/OPERATE.md#the-database-is-away
       - alert: HedgerowLeaderChangesOften
         expr: sum by (namespace, job) (increase(hedgerow_lease_transitions_total{to="lost"}[1h])) > 3
         labels:
@@ -26,6 +28,7 @@ groups:
         annotations:
           summary: The leader of {{ $labels.job }} changed more than three times in an hour.
           description: Check the latency of the database and hedgerow_cluster_node_stalled_seconds_total.
+          runbook: docs/OPERATE.md#the-leader-is-sick
       - alert: HedgerowStoreFails
         expr: rate(hedgerow_lease_failures_total[5m]) > 0
         for: 5m
@@ -34,6 +37,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot read or renew the lease."
           description: Check the database, and the network between pod and database. Run hedgerow doctor to find the cause.
+          runbook: docs/OPERATE.md#the-database-is-away
       - alert: HedgerowCallsFail
         expr: |
           sum by (namespace, job, call) (
@@ -45,6 +49,7 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls {{ $labels.call }} of {{ $labels.job }} fail."
           description: The label code of hedgerow_calls_total has the error codes. docs/ERRORS.md lists a fix for each code.
+          runbook: docs/OPERATE.md#the-leader-is-sick
       - alert: HedgerowMembersDiffer
         expr: |
           max by (namespace, job) (hedgerow_cluster_node_gossip_alive_peers)
@@ -55,6 +60,7 @@ groups:
         annotations:
           summary: Nodes of {{ $labels.job }} know different members.
           description: Check the NetworkPolicy, and that all pods reach each other's peer port.
+          runbook: docs/OPERATE.md#find-a-fault
       - alert: HedgerowNodeStalls
         expr: rate(hedgerow_cluster_node_stalled_seconds_total[5m]) > 0.05
         for: 5m
@@ -63,6 +69,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} stalls for {{ $value | humanizePercentage }} of the time."
           description: Remove the pod's CPU limit, or the work that blocks the event loop.
+          runbook: docs/OPERATE.md#the-leader-is-sick
       - alert: HedgerowShardSessionsLost
         expr: increase(hedgerow_shard_sessions_lost_total[15m]) > 0
         labels:
@@ -70,6 +77,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lost the keys that it owned."
           description: The node stalled, or the database responded too late. Check the CPU limit and the latency of the database.
+          runbook: docs/OPERATE.md#the-leader-is-sick
       - alert: HedgerowScheduleFails
         expr: |
           max by (namespace, job, schedule) (hedgerow_schedule_last_failure_timestamp_seconds)
@@ -79,6 +87,7 @@ groups:
         annotations:
           summary: The last run of the schedule {{ $labels.schedule }} of {{ $labels.job }} has failed.
           description: '"hedgerow schedules runs NAME" shows the error, and "hedgerow schedules run NAME" runs the job again.'
+          runbook: docs/OPERATE.md#a-job-failed
       - alert: HedgerowTaskFails
         expr: sum by (namespace, job, kind) (increase(hedgerow_task_failures_total[15m])) > 3
         labels:
@@ -86,6 +95,7 @@ groups:
         annotations:
           summary: A task of the {{ $labels.kind }} in {{ $labels.job }} keeps failing.
           description: A function of whileLeader or whileOwner throws. The pod's log has the error, in the lines "task failed".
+          runbook: docs/OPERATE.md#a-job-failed
       - alert: HedgerowSpillNearlyFull
         expr: |
           sum by (namespace, job, medium) (hedgerow_spill_used_bytes)

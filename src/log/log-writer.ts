@@ -18,6 +18,7 @@ import type { WriteSender } from "./commit/write-sender.ts";
 import type { LogFormat } from "./log-format.ts";
 import { type Mark, markOf, versionOf } from "./marks.ts";
 import type { StoredLogOptions } from "./options.ts";
+import { isHiddenFrom } from "./read/prefix-rules.ts";
 import { requireTtl } from "./ttl.ts";
 import {
   type Change,
@@ -86,6 +87,7 @@ export class LogWriter {
       const page = await store.newest(prefix, end, start, PREFIX_PAGE, call);
       // A purge also hides the history of a key that is only deleted.
       const changes = page.entries
+        .filter(({ key }) => !isHiddenFrom(prefix, key))
         .filter(({ leader }) => markOf(leader) !== mark && markOf(leader) !== "purged")
         .map(({ key }) => ({ key, value: "", mark }));
       if (changes.length > 0) await this.#write(what, changes, [], options);

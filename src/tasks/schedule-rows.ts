@@ -1,6 +1,7 @@
 import type { PutOptions } from "../log/api.ts";
 import type { KeyPage } from "../log/read/key-page.ts";
 import type { Log } from "../log/log.ts";
+import { SCHEDULE_ROWS } from "../log/read/prefix-rules.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { SCHEDULE_PREFIX } from "./schedule-definition.ts";
 import {
@@ -12,9 +13,8 @@ import {
   type StoredRun,
 } from "./schedule-state.ts";
 
-// Not under `__hedgerow/`, since leaders of earlier releases refuse to write such keys.
-const STATE_PREFIX = "__schedule/state/";
-const ARCHIVE_PREFIX = "__schedule/runs/";
+const STATE_PREFIX = `${SCHEDULE_ROWS}state/`;
+const ARCHIVE_PREFIX = `${SCHEDULE_ROWS}runs/`;
 
 /** Entries of the history that stay in the state. At twice as many, the older ones move to the archive. */
 export const RECENT_RUNS = 10;

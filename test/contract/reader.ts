@@ -21,6 +21,7 @@ type Put = readonly [key: string, value: string, mark?: Mark];
 const describeEntries = (entries: readonly LogEntry[]) =>
   entries.map(({ key, value, deleted }) => (deleted ? `${key} deleted` : `${key}=${value}`));
 const entriesOf = (batches: readonly WatchBatch[]) => batches.flatMap(({ entries }) => entries);
+const emptyPut = (key: string): Put => [key, ""];
 const numbered = (prefix: string, count: number, value = "v") =>
   Array.from({ length: count }, (_, i): Put => [`${prefix}${`${i}`.padStart(4, "0")}`, value]);
 
@@ -194,6 +195,35 @@ export function readerContract(makeWorld: MakeWorld): void {
         expect(changes).toEqual(["p/c=2", "p/cc=2", "p/d deleted", "p/e deleted"]);
         const all = describeEntries((await reader().list()).entries);
         expect(all).toEqual(["p/a=1", "p/c=2", "p/cc=2", "p/f=1", "q=1"]);
+      },
+    );
+
+    test("keys lists the rows of schedules only for a prefix that names them", async () => {
+      await write(...["__a", "__schedule/state/job", "__schedule0", "schedule/job"].map(emptyPut));
+      const keysOf = async (prefix: string) =>
+        (await reader().keys({ prefix })).keys.map(({ key }) => key);
+      expect(await keysOf("")).toEqual(["__a", "__schedule0", "schedule/job"]);
+      expect(await keysOf("__schedule")).toEqual(["__schedule0"]);
+      expect(await keysOf("__schedule/")).toEqual(["__schedule/state/job"]);
+    });
+
+    testWithOrder(
+      "lists and watches have the rows of schedules only for such a prefix",
+      async () => {
+        const { cursor } = await reader().list();
+        await write(...["__schedule/state/job", "schedule/job"].map(emptyPut));
+        const expected = {
+          "": ["schedule/job="],
+          __s: [],
+          "__schedule/": ["__schedule/state/job="],
+        };
+        for (const [prefix, entries] of Object.entries(expected)) {
+          expect(describeEntries((await reader().list({ prefix })).entries)).toEqual(entries);
+          expect(describeEntries(entriesOf(await watchUntilSynced(prefix)))).toEqual(entries);
+          expect(describeEntries(entriesOf(await watchUntilSynced(prefix, cursor)))).toEqual(
+            entries,
+          );
+        }
       },
     );
 

@@ -1,9 +1,10 @@
 import { usageError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
-import { checkKey, checkUserKey, pastReserved } from "../../store/limits.ts";
+import { checkKey, pastReserved } from "../../store/limits.ts";
 import type { KeyHistory, KeyStart, LogStore } from "../../store/ports.ts";
 import { isDeleted } from "../entry.ts";
 import { readPurgeTombstones } from "./hidden-versions.ts";
+import { isHiddenFrom, PAST_SCHEDULE_ROWS } from "./prefix-rules.ts";
 
 export interface KeysOptions extends CallOptions {
   /** Prefix of the keys. Default: all keys. */
@@ -50,7 +51,7 @@ export async function readKeyPage(
   return { keys: visible, nextPageToken };
 }
 
-/** Skips deleted keys, and Hedgerow's own keys, however many there are. `oldest` may be a hidden version. */
+/** Skips deleted keys, and hidden and reserved keys, however many there are. `oldest` may be a hidden version. */
 async function readStoredKeys(
   store: LogStore,
   { prefix, limit, pageToken }: { prefix: string; limit: number; pageToken: string },
@@ -68,7 +69,7 @@ async function readStoredKeys(
     let next: KeyStart = found.length < wanted ? null : (found.at(-1)?.key ?? null);
     for (const listed of found) {
       const { key } = listed;
-      const past = pastReserved(key);
+      const past = isHiddenFrom(prefix, key) ? PAST_SCHEDULE_ROWS : pastReserved(key);
       if (past !== null) {
         next = { from: past };
         break;
@@ -89,11 +90,6 @@ async function readStoredKeys(
     if (next === null) return { keys, nextPageToken: null };
     start = next;
   }
-}
-
-/** Checks a prefix of users' keys. Empty: all keys. */
-export function checkPrefix(prefix: string): void {
-  if (prefix !== "") checkUserKey(prefix);
 }
 
 export function checkPageLimit(what: string, limit: number): void {

@@ -5,9 +5,10 @@ import { entryBytes, fillPage } from "../../store/store-rules.ts";
 import { type Cursor, cursorExpiredError, formatCursor, parseCursor } from "./cursor.ts";
 import { entryOf, isDeleted, type LogEntry } from "../entry.ts";
 import { checkAboveFloor, SURELY_KEPT_MS, withoutPurged } from "./hidden-versions.ts";
-import { checkPageLimit, checkPrefix, type KeysOptions, MAX_SKIPPED_KEYS } from "./key-page.ts";
+import { checkPageLimit, type KeysOptions, MAX_SKIPPED_KEYS } from "./key-page.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { PAGE_SIZE } from "./page.ts";
+import { checkPrefix, isHiddenFrom } from "./prefix-rules.ts";
 
 export type ListOptions = KeysOptions;
 
@@ -101,11 +102,12 @@ async function readExistingKeys(
   call: CallOptions,
 ): Promise<{ readonly rows: readonly StoredEntry[]; readonly next: string | null }> {
   const size = { ...PAGE_SIZE, count: Math.max(limit, MIN_QUERY_KEYS) };
+  const isListed = (row: StoredEntry) => !isDeleted(row) && !isHiddenFrom(prefix, row.key);
   let rows: StoredEntry[] = [];
   let next = from?.snapshot?.after ?? null;
   for (let scanned = 0; scanned < MAX_SKIPPED_KEYS; scanned += size.count) {
     const page = await store.newest(prefix, at, next, size, call);
-    const found = [...rows, ...page.entries.filter((row) => !isDeleted(row))];
+    const found = [...rows, ...page.entries.filter(isListed)];
     const { taken, more } = fillPage(found, entryBytes, { ...PAGE_SIZE, count: limit });
     rows = taken;
     next = more ? (taken.at(-1) as StoredEntry).key : page.next;

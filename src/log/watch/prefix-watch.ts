@@ -11,6 +11,7 @@ import {
 } from "../read/hidden-versions.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { PAGE_SIZE } from "../read/page.ts";
+import { isHiddenFrom } from "../read/prefix-rules.ts";
 import { readSnapshot } from "../read/snapshot.ts";
 import type { WatchBatch } from "./api.ts";
 import { isOutage, READ_LIMITS, readDespiteOutages, WatchTarget } from "./watch-target.ts";
@@ -39,7 +40,7 @@ async function readVisibleChanges(
     throw cursorExpiredError("watch", "the cursor is beyond the table's end");
   }
   // The last page has the tombstones of all purges that hide one of its versions.
-  const rows = sinceLastPurges(page.entries);
+  const rows = sinceLastPurges(page.entries.filter(({ key }) => !isHiddenFrom(prefix, key)));
   return { ...page, entries: page.more ? await withoutPurged(store, rows, READ_LIMITS) : rows };
 }
 

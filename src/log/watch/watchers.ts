@@ -3,7 +3,7 @@ import { Operation } from "../../runtime/operation.ts";
 import { checkUserKey } from "../../store/limits.ts";
 import type { WatchOptions } from "../api.ts";
 import type { LogEntry } from "../entry.ts";
-import { checkPrefix } from "../read/key-page.ts";
+import { checkPrefix } from "../read/prefix-rules.ts";
 import type { StoredLogOptions } from "../options.ts";
 import type { PrefixWatchOptions, WatchBatch } from "./api.ts";
 import { CommitFeed } from "./commit-feed.ts";

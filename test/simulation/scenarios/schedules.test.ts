@@ -375,6 +375,27 @@ describe("the stored state", () => {
     expect(story.messages).toEqual(["repaired the stored state of a schedule"]);
   });
 
+  test.each([
+    ["delete", "_", 0],
+    ["purge", "__schedule", 0],
+    ["delete", "schedule/", 1],
+    ["purge", "s", 1],
+  ] as const)(
+    "after %s by the prefix %s the history stays, and no time runs twice",
+    (what, prefix, count) => {
+      const story = new ScheduleStory();
+      story.declare();
+      story.untilCalls(1);
+      story.pass(5_000);
+      expect(story.value(story.anyNode.core.log.writer.removePrefix(what, prefix))).toBe(count);
+      story.pass(MINUTE_MS);
+      expect(story.attempts).toEqual(["22:14 #1", "22:15 #1"]);
+      expect(story.history()).toEqual(["22:14 #1 ok", "22:15 #1 ok"]);
+      expect(story.progress()).toMatchObject({ time: Date.parse("2023-11-14T22:15Z") });
+      expect(story.messages).toEqual([]);
+    },
+  );
+
   test("after the clocks were a year ahead, the schedule continues with a warning", () => {
     const story = new ScheduleStory();
     story.declare({ cron: "0 * * * *" });

@@ -4,8 +4,6 @@ import { KeyLevel, type TreeRow } from "./key-level.ts";
 import { hrefOf, link, parameter } from "./route.ts";
 import { relativeTime, sleep } from "./time.ts";
 
-/** Hidden at the top of the tree. The view of schedules shows these rows. */
-const SCHEDULE_ROWS = "__schedule/";
 const TYPING_PAUSE_MS = 150;
 
 interface Branch {
@@ -79,9 +77,7 @@ function branchItems(prefix: string): HTMLLIElement[] {
   const branch = branchOf(prefix);
   const { level, isReading, problem } = branch;
   const nameStart = prefix === top ? 0 : prefix.length;
-  const items = level.rows
-    .filter(({ path }) => prefix !== "" || path !== SCHEDULE_ROWS)
-    .map((row) => keyed(row.path, rowItem(row, row.path.slice(nameStart))));
+  const items = level.rows.map((row) => keyed(row.path, rowItem(row, row.path.slice(nameStart))));
   const none = prefix === "" ? "There are no keys." : "No key has this prefix.";
   const note = isReading ? "Loading…" : problem || (items.length > 0 || level.hasMore ? "" : none);
   if (note !== "") items.push(element("li", { class: "note" }, note));

@@ -1,0 +1,16 @@
+import { checkUserKey } from "../../store/limits.ts";
+
+/** Prefix of the rows of schedules. It is not reserved, since leaders of former releases refuse to write such keys. */
+export const SCHEDULE_ROWS = "__schedule/";
+/** The first key after the rows of schedules. */
+export const PAST_SCHEDULE_ROWS = "__schedule0";
+
+/** Checks a prefix of users' keys. Empty: all keys. */
+export function checkPrefix(prefix: string): void {
+  if (prefix !== "") checkUserKey(prefix);
+}
+
+/** Whether calls by this prefix skip the key. Like hidden files, the rows of schedules match only if they are named. */
+export function isHiddenFrom(prefix: string, key: string): boolean {
+  return key.startsWith(SCHEDULE_ROWS) && !prefix.startsWith(SCHEDULE_ROWS);
+}

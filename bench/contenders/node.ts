@@ -33,7 +33,7 @@ export async function startNodes(count: number, core?: number, store?: NodeStore
   }
 }
 
-async function newFile(stack: AsyncDisposableStack): Promise<NodeStore> {
+export async function newFile(stack: AsyncDisposableStack): Promise<NodeStore> {
   const folder = await scratchFolder();
   stack.defer(() => removeFolder(folder));
   return { store: `sqlite:${join(folder, "hedgerow.db")}`, emulator: "" };

@@ -1,32 +1,42 @@
 // Lists and mirrors of a prefix, on followers in the benchmark's own process. The leader is another process.
 import type { HedgerowNode } from "../../src/index.ts";
+import { systemRuntime } from "../../src/runtime/system.ts";
+import { openStore } from "../../src/store/open.ts";
+import type { LogStore } from "../../src/store/ports.ts";
 import type { Case, Contender, Sample } from "../harness.ts";
 import { Histogram } from "../histogram.ts";
 import { VALUE } from "../keys.ts";
-import type { Server } from "../pair.ts";
 import { atMost } from "../targets.ts";
-import { joined } from "./node.ts";
+import { joined, type NodeStore, startNodes } from "./node.ts";
 
 const OURS = "ours";
 const GROUPS = 10_000;
 const GROUP_KEYS = 100;
-/** Concurrent transactions while the table is filled. */
-const FILLERS = 8;
+/** Groups in one commit while the table is filled. */
+const COMMIT_GROUPS = 10;
 /** Pages between two measurements of the heap. */
 const PAGES_PER_SAMPLE = 100;
 
 const prefixOf = (group: number) => `group-${String(group).padStart(5, "0")}/`;
 
-async function fill(node: HedgerowNode): Promise<void> {
-  let next = 0;
-  const filler = async () => {
-    while (next < GROUPS) {
-      const prefix = prefixOf(next++);
-      const put = Array.from({ length: GROUP_KEYS }, (_, i) => ({ key: prefix + i, value: VALUE }));
-      await node.transaction({ put });
-    }
+/** Creates a database that lasts as long as the stack. */
+type NewStore = (stack: AsyncDisposableStack) => Promise<NodeStore>;
+
+/** Commits each group with an id of its own, like a transaction. It bypasses the nodes, which would take longer. */
+async function fill(url: string): Promise<void> {
+  const runtime = systemRuntime();
+  await using stack = new AsyncDisposableStack();
+  const store = await openStore(url, { lockTable: "locktable", logTable: "logtable", runtime });
+  stack.defer(() => store.close());
+  const rowsOf = (group: number) => {
+    const row = { id: runtime.random.id(), value: VALUE, leader: "127.0.0.1:8080" };
+    return Array.from({ length: GROUP_KEYS }, (_, i) => ({ ...row, key: prefixOf(group) + i }));
   };
-  await Promise.all(Array.from({ length: FILLERS }, filler));
+  for (let first = 0; first < GROUPS; first += COMMIT_GROUPS) {
+    const rows = Array.from({ length: COMMIT_GROUPS }, (_, i) => rowsOf(first + i)).flat();
+    const commit = { rows, expected: [], fences: [], validUntil: Infinity };
+    await (store.log as LogStore).commit(commit, null, { timeoutMs: 60_000 });
+  }
 }
 
 async function medianMs(seconds: number, call: () => Promise<void>): Promise<number> {
@@ -80,16 +90,17 @@ async function mirrorMs(
   });
 }
 
-function contender(startLeader: () => Promise<Server>): Contender {
+function contender(newStore: NewStore): Contender {
   return {
     name: OURS,
     role: "ours",
     async start() {
       await using stack = new AsyncDisposableStack();
-      const { info } = stack.use(await startLeader());
+      const store = await newStore(stack);
+      await fill(store.store);
+      const { info } = stack.use(await startNodes(1, undefined, store));
       const writer = stack.use(await joined(info, 2));
       const reader = stack.use(await joined(info, 3));
-      await fill(writer);
       const running = stack.move();
       return {
         measure: async (seconds) => ({
@@ -103,7 +114,7 @@ function contender(startLeader: () => Promise<Server>): Contender {
   };
 }
 
-export function prefixCase(startLeader: () => Promise<Server>): Case {
+export function prefixCase(newStore: NewStore): Case {
   return {
     title: "1 million keys",
     metrics: [
@@ -112,7 +123,7 @@ export function prefixCase(startLeader: () => Promise<Server>): Case {
       { key: "listSeconds", title: "list all, s", digits: 1 },
       { key: "growthMiB", title: "heap growth, MiB", digits: 1 },
     ],
-    contenders: [contender(startLeader)],
+    contenders: [contender(newStore)],
     targets: [
       atMost(OURS, 10, "firstPageMs"),
       atMost(OURS, 20, "mirrorMs"),

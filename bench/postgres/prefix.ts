@@ -1,9 +1,10 @@
-import { startNodes } from "../contenders/node.ts";
 import { prefixCase } from "../contenders/prefix.ts";
 import type { Benchmark } from "../harness.ts";
-import { onPostgres } from "./server.ts";
+import { startPostgres } from "./server.ts";
 
 export const benchmark: Benchmark = {
   summary: "list and mirror of a prefix on a follower, among 1 million keys",
-  cases: [prefixCase(() => onPostgres((store) => startNodes(1, undefined, store)))],
+  cases: [
+    prefixCase(async (stack) => ({ store: stack.use(await startPostgres()).url, emulator: "" })),
+  ],
 };

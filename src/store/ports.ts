@@ -243,6 +243,8 @@ export interface SnapshotPage {
   readonly entries: readonly StoredEntry[];
   /** Key after which the next page starts; null after the last page. A page may be empty and have a successor. */
   readonly next: string | null;
+  /** The position of the snapshot. */
+  readonly at: number;
 }
 
 export interface LogAbilities {
@@ -337,11 +339,12 @@ export interface LogStore {
   ): Promise<ChangePage>;
   /**
    * For each key with a prefix after the key `start` (null: from the first), its newest version among those up to the
-   * timestamp `at` and its `-` row. Skips keys without such a version. The prefix matches as in `changes`.
+   * timestamp `at` (null: the table's end) and its `-` row. Skips keys without such a version. The prefix matches as
+   * in `changes`.
    */
   newest(
     prefix: string,
-    at: number,
+    at: number | null,
     start: string | null,
     size: PageSize,
     options?: CallOptions,

@@ -175,6 +175,27 @@ export function tableOrderContract(makeWorld: MakeWorld): void {
     );
 
     testWithOrder(
+      "a snapshot without a position is at the table's end, also if it is empty",
+      async () => {
+        await putKeys(["p/a", "p/b"]);
+        const [b] = (await store().log.read("p/b", 0)) as [StoredEntry];
+        const first = await other().log.newest("p/", null, null, { ...LARGE, count: 1 });
+        const empty = await other().log.newest("none/", null, null, LARGE);
+        expect([namesOf(first.entries), first.next]).toEqual([["p/a 1"], "p/a"]);
+        expect([empty.entries, empty.next]).toEqual([[], null]);
+        await putKeys(["p/b"], "2");
+        for (const { at } of [first, empty]) {
+          expect(await other().log.newest("p/", at, "p/a", LARGE)).toEqual({
+            entries: [b],
+            next: null,
+            at,
+          });
+          expect(namesOf((await readChanges("p/", at)).entries)).toEqual(["p/b 2"]);
+        }
+      },
+    );
+
+    testWithOrder(
       "a snapshot has each key's version at its position, in the order of the keys",
       async () => {
         const tombstone = { ...entry("p/deleted", "2", ""), leader: "a:1 deleted" };

@@ -139,7 +139,10 @@ describe("with a database", () => {
   test("that ignores the position of a snapshot: lists mix moments", () =>
     expectFound(
       withLog((real) => ({
-        newest: (prefix, _, ...rest) => real.newest(prefix, 2 ** 52, ...rest),
+        newest: async (prefix, at, ...rest) => {
+          const page = await real.newest(prefix, null, ...rest);
+          return { ...page, at: at ?? page.at };
+        },
       })),
       /^list of .* no state of the table/,
     ));

@@ -1,18 +1,17 @@
 import { HedgerowError, usageError } from "../../errors.ts";
 
-/** A position in the table's order. */
-export interface Cursor {
-  /** The reader knows all versions up to this timestamp, or will when its snapshot is complete. */
-  readonly at: number;
-  /** null: no snapshot is in progress. */
-  readonly snapshot: SnapshotProgress | null;
-}
+/** A position in the table's order. The reader knows all versions up to the timestamp `at`. */
+export type Cursor = { readonly at: number; readonly snapshot: null } | SnapshotCursor;
 
-export interface SnapshotProgress {
-  /** The last key that was read. */
-  readonly after: string;
-  /** The log's time when the snapshot began, in microseconds. */
-  readonly startedAt: number;
+/** A position within the snapshot of the timestamp `at`. */
+export interface SnapshotCursor {
+  readonly at: number;
+  readonly snapshot: {
+    /** The last key that was read. */
+    readonly after: string;
+    /** The log's time when the snapshot began, in microseconds. */
+    readonly startedAt: number;
+  };
 }
 
 /** The text that users get as a cursor or page token. Its characters are safe in URLs and shells. */

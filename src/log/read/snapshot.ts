@@ -1,8 +1,14 @@
 import { usageError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
-import type { StoredEntry } from "../../store/ports.ts";
+import type { SnapshotPage, StoredEntry } from "../../store/ports.ts";
 import { entryBytes, fillPage } from "../../store/store-rules.ts";
-import { type Cursor, cursorExpiredError, formatCursor, parseCursor } from "./cursor.ts";
+import {
+  type Cursor,
+  cursorExpiredError,
+  formatCursor,
+  parseCursor,
+  type SnapshotCursor,
+} from "./cursor.ts";
 import { entryOf, isDeleted, type LogEntry } from "../entry.ts";
 import { checkAboveFloor, SURELY_KEPT_MS, withoutPurged } from "./hidden-versions.ts";
 import { checkPageLimit, type KeysOptions, MAX_SKIPPED_KEYS } from "./key-page.ts";
@@ -38,7 +44,7 @@ interface SnapshotRead {
   readonly prefix: string;
   readonly limit: number;
   /** The position after the previous part. null: starts a snapshot at the table's end. */
-  readonly from: Cursor | null;
+  readonly from: SnapshotCursor | null;
 }
 
 /** See HedgerowNode.list. */
@@ -57,7 +63,7 @@ export async function readListPage(
   };
 }
 
-function parsePageToken(token: string, prefix: string): Cursor {
+function parsePageToken(token: string, prefix: string): SnapshotCursor {
   const cursor = parseCursor("list: the page token", token, prefix);
   if (cursor?.snapshot) return cursor;
   const shown = JSON.stringify(token.slice(0, 100));
@@ -65,53 +71,75 @@ function parsePageToken(token: string, prefix: string): Cursor {
 }
 
 /** Reads the next keys of a snapshot, without deleted ones. Throws `expired` if its versions may be gone. */
-export async function readSnapshot(
-  { store, runtime, retention }: SnapshotOptions,
+export function readSnapshot(
+  options: SnapshotOptions,
   read: SnapshotRead,
   call: CallOptions,
 ): Promise<SnapshotPart> {
-  const { what, from } = read;
+  const { from } = read;
+  return from === null
+    ? readFirstPart(options, read, call)
+    : readLaterPart(options, { ...read, from }, call);
+}
+
+/** A snapshot of one part takes a single read. */
+async function readFirstPart(
+  { store, runtime }: SnapshotOptions,
+  read: SnapshotRead,
+  call: CallOptions,
+): Promise<SnapshotPart> {
   const readAt = runtime.clock.now();
-  const end = await store.end(call);
-  const at = from?.at ?? end;
-  if (at > end) throw cursorExpiredError(what, "the position is beyond the table's end");
-  const { rows, next } = await readExistingKeys(store, read, at, call);
-  const partOf = (rows: readonly StoredEntry[], startedAt: number): SnapshotPart => {
-    return { rows, cursor: { at, snapshot: next === null ? null : { after: next, startedAt } } };
-  };
-  if (!from?.snapshot) {
-    const now = next === null ? 0 : await store.time(call);
-    return partOf(rows, Math.max(0, Math.floor(now - (runtime.clock.now() - readAt) * 1_000)));
-  }
+  const page = await readExistingKeys(store, read, call);
+  const now = page.next === null ? 0 : await store.time(call);
+  return partOf(page, Math.max(0, Math.floor(now - (runtime.clock.now() - readAt) * 1_000)));
+}
+
+async function readLaterPart(
+  { store, retention }: SnapshotOptions,
+  read: SnapshotRead & { readonly from: SnapshotCursor },
+  call: CallOptions,
+): Promise<SnapshotPart> {
+  const { what, from } = read;
+  const { at } = from;
   const { startedAt } = from.snapshot;
+  const end = await store.end(call);
+  if (at > end) throw cursorExpiredError(what, "the position is beyond the table's end");
+  const page = await readExistingKeys(store, read, call);
   // An unchanged table has had no purge since the snapshot began.
-  const visible = end === at ? rows : await withoutPurged(store, rows, call);
+  const entries = end === at ? page.entries : await withoutPurged(store, page.entries, call);
   await checkAboveFloor(what, store, at, call);
   if (retention !== null && (await store.time(call)) - startedAt > SURELY_KEPT_MS * 1_000) {
     const problem = `the snapshot is older than ${SURELY_KEPT_MS / 1_000} s, and its versions may have been deleted`;
     throw cursorExpiredError(what, problem);
   }
-  return partOf(visible, startedAt);
+  return partOf({ ...page, entries }, startedAt);
 }
 
-/** Fills a page. `next` is the key after which the next page starts; null after the last page. */
+function partOf({ entries, next, at }: SnapshotPage, startedAt: number): SnapshotPart {
+  const cursor =
+    next === null ? { at, snapshot: null } : { at, snapshot: { after: next, startedAt } };
+  return { rows: entries, cursor };
+}
+
+/** Fills a page with the keys that users see. */
 async function readExistingKeys(
   store: SnapshotOptions["store"],
   { prefix, limit, from }: SnapshotRead,
-  at: number,
   call: CallOptions,
-): Promise<{ readonly rows: readonly StoredEntry[]; readonly next: string | null }> {
+): Promise<SnapshotPage> {
   const size = { ...PAGE_SIZE, count: Math.max(limit, MIN_QUERY_KEYS) };
   const isListed = (row: StoredEntry) => !isDeleted(row) && !isHiddenFrom(prefix, row.key);
-  let rows: StoredEntry[] = [];
-  let next = from?.snapshot?.after ?? null;
-  for (let scanned = 0; scanned < MAX_SKIPPED_KEYS; scanned += size.count) {
+  let entries: StoredEntry[] = [];
+  let at = from?.at ?? null;
+  let next = from?.snapshot.after ?? null;
+  for (let scanned = size.count; ; scanned += size.count) {
     const page = await store.newest(prefix, at, next, size, call);
-    const found = [...rows, ...page.entries.filter(isListed)];
+    const found = [...entries, ...page.entries.filter(isListed)];
     const { taken, more } = fillPage(found, entryBytes, { ...PAGE_SIZE, count: limit });
-    rows = taken;
+    entries = taken;
+    at = page.at;
     next = more ? (taken.at(-1) as StoredEntry).key : page.next;
-    if (more || next === null || rows.length === limit) break;
+    const isFull = more || entries.length === limit;
+    if (isFull || next === null || scanned >= MAX_SKIPPED_KEYS) return { entries, next, at };
   }
-  return { rows, next };
 }

@@ -19,6 +19,11 @@ const PAUSE_MS = 2_000;
 const GAP_MS = 2;
 /** Milliseconds between scans under a leader of a release that reports no prefixes. */
 const OLD_LEADER_SCAN_MS = 1_000;
+/**
+ * Written keys after which all prefixes are read, about one page of `changes`. A read skips the other keys' rows since
+ * the previous read, so a change of a quiet prefix would otherwise wait for a long scan.
+ */
+const CATCH_UP_KEYS = 5_000n;
 
 /**
  * Tells this node's watch targets when they were written. One request to the leader covers all targets, and the leader
@@ -28,6 +33,8 @@ const OLD_LEADER_SCAN_MS = 1_000;
 export class CommitFeed {
   /** The leader's commits that this node knows. */
   #seen = { token: 0n, since: 0n };
+  /** The leader's count when all prefixes were last signalled. */
+  #caughtUpAt = 0n;
   /** Ends the request in progress. */
   #asking: AbortController | null = null;
   #running = false;
@@ -129,10 +136,18 @@ export class CommitFeed {
     // The response says nothing about targets that were added after its request.
     if (!this.#renewing) this.#seen = { token, since };
     this.targets.markChanged(response);
+    this.#catchUpIfBehind(since);
     this.#leaderKnowsPrefixes = knowsPrefixes;
     this.#isBroken = false;
     this.#scanIfNeeded();
     this.#expectResponse();
+  }
+
+  /** The count falls under a new leader. */
+  #catchUpIfBehind(count: bigint): void {
+    if (count >= this.#caughtUpAt && count < this.#caughtUpAt + CATCH_UP_KEYS) return;
+    this.#caughtUpAt = count;
+    this.targets.markChanged({ keys: [], prefixes: this.targets.names().prefixes });
   }
 
   #expectResponse(): void {

@@ -72,6 +72,8 @@ export class Watchers {
     const left = new AbortController();
     const items = this.#run(signal, left, watch);
     const end = items.return.bind(items);
+    // A caller that aborts between two items may never ask again.
+    left.signal.addEventListener("abort", () => void end(), { once: true });
     items.return = (value) => {
       left.abort();
       return end(value);

@@ -76,7 +76,7 @@ export function postgresLog(
     },
 
     async newest(prefix, at, start, size, options = {}) {
-      checkPrefixRead(prefix, at, size);
+      checkPrefixRead(prefix, at ?? 0, size);
       if (start !== null) checkKey(start);
       return order.require("list a prefix", options, (rest) =>
         prefixReader.newest(prefix, at, start, size, rest),

@@ -70,7 +70,7 @@ export class PrefixReader {
 
   async newest(
     prefix: string,
-    at: number,
+    at: number | null,
     start: string | null,
     { count, bytes }: PageSize,
     options: CallOptions,
@@ -86,23 +86,29 @@ export class PrefixReader {
       conditions.push(`${sortKey("k.key")} < ${bound.add(pastPrefix(stem), "text")}`);
     }
     // Returns a row for each key of the range, without an id if it has no version, and one more if there are more.
-    const text = `SELECT key, id, leader, timestamp, fits, CASE WHEN fits THEN value END AS value FROM (
+    // An empty range has one row without a key.
+    const text = `WITH moment AS MATERIALIZED (SELECT coalesce($2::bigint, ${tableEnd(tables)}) AS position)
+      SELECT position, key, id, leader, timestamp, fits, CASE WHEN fits THEN value END AS value
+      FROM moment LEFT JOIN LATERAL (
         SELECT *, row_number() OVER earlier <= $3::bigint
             AND (count(id) OVER earlier <= 1 OR sum(${ENTRY_BYTES}) OVER earlier <= $4::bigint) AS fits
           FROM (SELECT ${sortKey("key")} AS sorted, hash, key, newest FROM ${tables.keys} AS k
             WHERE ${conditions.join(" AND ")} ORDER BY sorted, hash LIMIT (SELECT $3::bigint + 1)) AS k
           LEFT JOIN LATERAL (SELECT id, value, leader, timestamp FROM (
-              (SELECT * FROM ${tables.log} AS l WHERE l.hash = k.hash AND timestamp <= $2::bigint
+              (SELECT * FROM ${tables.log} AS l WHERE l.hash = k.hash AND timestamp <= position
                 ORDER BY timestamp DESC LIMIT 1)
-              UNION ALL SELECT * FROM (${selectVersion(tables, "'-'", "k.hash")}) AS l WHERE k.newest > $2::bigint) AS l
+              UNION ALL SELECT * FROM (${selectVersion(tables, "'-'", "k.hash")}) AS l WHERE k.newest > position) AS l
             WHERE ${matches(prefix, "$1::text", "k.key")} ORDER BY timestamp DESC LIMIT 1) AS v ON true
-          WHERE starts_with(k.key, ${first}) AND ${quoteText(tables.clock)}::regclass IS NOT NULL
-          WINDOW earlier AS (ORDER BY sorted, hash)) AS page ORDER BY sorted, hash`;
-    const rows = await this.pool.read<Version>("list a prefix", options, text, bound.values);
+          WHERE starts_with(k.key, ${first})
+          WINDOW earlier AS (ORDER BY sorted, hash)) AS page ON true
+      WHERE ${quoteText(tables.clock)}::regclass IS NOT NULL ORDER BY sorted, hash`;
+    type Row = Version & { position: string };
+    const rows = await this.pool.read<Row>("list a prefix", options, text, bound.values);
     const taken = rows.filter(({ fits }) => fits);
     return {
       entries: taken.filter(({ id }) => id !== null).map(entryOf),
-      next: taken.length < rows.length ? (taken.at(-1)?.key as string) : null,
+      next: rows.at(-1)?.fits === false ? (taken.at(-1)?.key as string) : null,
+      at: Number(rows[0]?.position),
     };
   }
 }

@@ -100,7 +100,7 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
     },
 
     async newest(prefix, at, start, size, options = {}) {
-      checkPrefixRead(prefix, at, size);
+      checkPrefixRead(prefix, at ?? 0, size);
       const keys = { prefix, from: firstKeyFrom(start) };
       return connection.readOnly("list", options, (snapshot) =>
         readNewest(snapshot, logTable, keys, at, size),

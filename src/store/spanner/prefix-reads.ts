@@ -1,6 +1,6 @@
 import { RESERVED_PREFIXES } from "../limits.ts";
 import { type ChangePage, NO_APPEND_ID, type PageSize, type SnapshotPage } from "../ports.ts";
-import { fillPage } from "../store-rules.ts";
+import { fillPage, LAST_MICROS } from "../store-rules.ts";
 import { ENTRY_BYTES, ENTRY_COLUMNS, entryOf, NEWEST_ID } from "./log-row.ts";
 import { readByIds } from "./look-up.ts";
 import type { SnapshotReader } from "./transaction.ts";
@@ -48,7 +48,7 @@ export async function readNewest(
   snapshot: SnapshotReader,
   logTable: string,
   { prefix, from }: { readonly prefix: string; readonly from: string },
-  at: number,
+  at: number | null,
   size: PageSize,
 ): Promise<SnapshotPage> {
   const query = statement(
@@ -58,13 +58,13 @@ export async function readNewest(
           AND (timestamp < @until OR id = "${NO_APPEND_ID}" AND timestamp IS NOT NULL)
         GROUP BY key ORDER BY key LIMIT @limit
       ) LEFT JOIN \`${logTable}\` USING (key, id) ORDER BY key`,
-    { prefix, from, until: { micros: at + 1 }, limit: size.count + 1 },
+    { prefix, from, until: { micros: (at ?? LAST_MICROS) + 1 }, limit: size.count + 1 },
   );
   const sizes = await snapshot.query(query, "large");
   const { taken, more } = fillPage(sizes, ([, , bytes]) => Number(bytes), size);
   const ids = taken.map(([key, id]) => ({ key: key ?? "", id: id ?? "" }));
   const entries = (await readByIds(snapshot, logTable, ids)).filter((entry) => entry !== null);
-  return { entries, next: more ? (ids.at(-1)?.key ?? null) : null };
+  return { entries, next: more ? (ids.at(-1)?.key ?? null) : null, at: at ?? snapshot.readMicros };
 }
 
 /** SQL for `matchesPrefix`, with the parameter `@prefix`. */

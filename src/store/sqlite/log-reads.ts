@@ -29,12 +29,17 @@ const MAX_SCANNED_KEYS = 2_000;
 /** Selects keys before the end of the prefix `?1`. No UTF-8 has the byte 0xff. */
 const BEFORE_PREFIX_END = "key < ?1 || x'ff'";
 
+function endReader(connection: Connection, logTable: string): () => number {
+  const findEnd = connection.prepareRead<{ timestamp: number }, []>(endQuery(logTable));
+  return () => findEnd.get()?.timestamp ?? 0;
+}
+
 /** The operations that read one key, or versions by their ids. */
 export function keyReads(
   connection: Connection,
   { lockTable, logTable }: TableNames,
 ): Pick<LogStore, "time" | "lookUp" | "read" | "readPage" | "readAfter"> {
-  const findEnd = connection.prepareRead<{ timestamp: number }, []>(endQuery(logTable));
+  const readEnd = endReader(connection, logTable);
   const findToken = connection.prepareRead<{ token: number | null }, [string]>(
     `SELECT token FROM "${lockTable}" WHERE name = ?`,
   );
@@ -57,7 +62,7 @@ export function keyReads(
      ORDER BY timestamp LIMIT ?`,
   );
   // All users of the file share the machine's clock.
-  const time = () => Math.max(connection.runtime.clock.wallMicros(), findEnd.get()?.timestamp ?? 0);
+  const time = () => Math.max(connection.runtime.clock.wallMicros(), readEnd());
 
   return {
     time: (options = {}) => connection.read("time", options, time),
@@ -107,7 +112,7 @@ export function changeReads(
   connection: Connection,
   logTable: string,
 ): Pick<LogStore, "end" | "changes"> {
-  const findEnd = connection.prepareRead<{ timestamp: number }, []>(endQuery(logTable));
+  const readEnd = endReader(connection, logTable);
   const findScanEnd = connection.prepareRead<{ timestamp: number }, [number]>(
     `SELECT timestamp FROM "${logTable}" NOT INDEXED WHERE timestamp > ?
      ORDER BY timestamp LIMIT 1 OFFSET ${MAX_SCANNED_ROWS - 1}`,
@@ -117,7 +122,6 @@ export function changeReads(
      WHERE key >= ?1 AND ${BEFORE_PREFIX_END} AND timestamp > ?2 AND timestamp <= ?3
      ORDER BY timestamp`,
   );
-  const readEnd = () => findEnd.get()?.timestamp ?? 0;
 
   function readChanges(prefix: string, after: number, size: PageSize): ChangePage {
     const end = readEnd();
@@ -150,6 +154,7 @@ export function keyListReads(
   connection: Connection,
   logTable: string,
 ): Pick<LogStore, "keys" | "newest"> {
+  const readEnd = endReader(connection, logTable);
   // Jumps from key to key in the index. SELECT DISTINCT would read all versions of each key.
   const first = (which: string) =>
     `(SELECT min(key) FROM "${logTable}" WHERE key ${which} AND ${BEFORE_PREFIX_END})`;
@@ -194,7 +199,7 @@ export function keyListReads(
       { ...size, count },
     );
     const entries = taken.filter((row) => row.timestamp !== null);
-    return { entries, next: more ? (taken.at(-1) as SnapshotRow).key : null };
+    return { entries, next: more ? (taken.at(-1) as SnapshotRow).key : null, at };
   }
 
   return {
@@ -205,10 +210,10 @@ export function keyListReads(
     },
 
     async newest(prefix, at, start, size, options = {}) {
-      checkPrefixRead(prefix, at, size);
+      checkPrefixRead(prefix, at ?? 0, size);
       const from = firstKeyFrom(start);
       return connection.readSnapshot("read a snapshot", options, () =>
-        readNewest(prefix, at, from, size),
+        readNewest(prefix, at ?? readEnd(), from, size),
       );
     },
   };

@@ -63,17 +63,19 @@ export function memoryLog(run: Run): LogStore {
       }),
     newest: (prefix, at, start, size, options = {}) =>
       run("read a snapshot", options, (tables) => {
-        checkPrefixRead(prefix, at, size);
+        checkPrefixRead(prefix, at ?? 0, size);
         const from = firstKeyFrom(start);
         checkTableOrder(tables);
         const keys = keysFrom(tables, from).filter((key) => matchesPrefix(key, prefix));
-        const isSeen = ({ id, timestamp }: StoredEntry) => timestamp <= at || id === NO_APPEND_ID;
+        const position = at ?? tables.end;
+        const isSeen = ({ id, timestamp }: StoredEntry) =>
+          timestamp <= position || id === NO_APPEND_ID;
         const found = keys.map((key) => ({ key, version: tables.versions(key).findLast(isSeen) }));
         const bytesOf = ({ version }: (typeof found)[number]) =>
           version ? entryBytes(version) : 0;
         const { taken, more } = fillPage(found, bytesOf, size);
         const entries = taken.flatMap(({ version }) => version ?? []);
-        return { entries, next: more ? (taken.at(-1)?.key ?? null) : null };
+        return { entries, next: more ? (taken.at(-1)?.key ?? null) : null, at: position };
       }),
     read: (key, limit, options = {}) =>
       run("read", options, (tables) => {

@@ -106,11 +106,13 @@ test("watchers of a prefix that started at different positions share one read fo
 
 test("a snapshot with a later `-` row is not synced by another watcher's read from before that row", () => {
   const [leader, node] = start();
+  fill(1_001); // only a later part of a snapshot can have such a row
   untilSynced(new PrefixWatcher(node, "p/"));
   story.pass(100);
   const lateMs: Record<string, number> = { newest: 100, "changes answer": 200 };
   story.cluster.storeFaults.lateMs = (_, what) => lateMs[what] ?? 0;
   const watcher = new PrefixWatcher(node, "p/");
+  story.until("it has the first part", 1_000, () => watcher.entries.length > 0);
   story.pass(20);
   node.core.log.reader.committed(null, ["p/"]); // starts the other watcher's read
   story.pass(20);
@@ -118,6 +120,51 @@ test("a snapshot with a later `-` row is not synced by another watcher's read fr
   story.value(leader.core.log.put("p/second", "v", { noAppend: true }));
   untilSynced(watcher);
   expect(watcher.changes).toContainValues(["p/first=v", "p/second=v"]);
+});
+
+test("a list of one page takes one read of the store", () => {
+  const [leader, node] = start();
+  put(leader, "p/a");
+  const calls: string[] = [];
+  story.cluster.storeFaults.lateMs = (_, what) => {
+    calls.push(what);
+    return 0;
+  };
+  expect(story.value(node.core.log.reader.list({ prefix: "p/" })).entries).toHaveLength(1);
+  expect(calls.filter((what) => /^(end|time|newest|look up)$/.test(what))).toEqual(["newest"]);
+});
+
+test("the watch of a quiet prefix catches up after 5,000 other keys, so no change waits for a long scan", () => {
+  const [leader, node] = start();
+  const watcher = new PrefixWatcher(node, "p/");
+  untilSynced(watcher);
+  story.pass(100);
+  const writeOthers = (count: number) => {
+    const keys = Array.from({ length: 100 }, (_, i) => ({ key: `other/${i}`, value: "" }));
+    for (let n = 0; n < count; n += keys.length) {
+      story.value(leader.core.log.writer.transact({ put: keys }));
+    }
+    story.pass(600);
+  };
+  reads.count = 0;
+  writeOthers(4_000);
+  expect(reads.count).toBe(0);
+  writeOthers(1_000);
+  reads.count = 0;
+  put(leader, "p/a");
+  story.until("the watcher has the change", 100, () => watcher.entries.length === 1);
+  expect(reads.count).toBe(1);
+});
+
+test("a watch whose signal aborts between two batches ends without another call", () => {
+  const [, node] = start();
+  const { reader } = node.core.log;
+  const caller = new AbortController();
+  story.value(reader.watchPrefix({ prefix: "p/", signal: caller.signal }).next());
+  expect(reader.watching).toBe(1);
+  caller.abort();
+  story.pass(1);
+  expect(reader.watching).toBe(0);
 });
 
 test("a consumer that stops makes its watch read nothing, delays no other, and misses nothing", () => {

@@ -96,6 +96,6 @@ test("among 100,000 keys, each read by prefix does bounded work", async () => {
     expect(await fastestMs(call), what).toBeLessThan(scanMs / 5);
   }
   expect(await log.changes("none", 0, all)).toEqual({ entries: [], position: 10_000, more: true });
-  expect(await log.newest("", 0, null, all)).toEqual({ entries: [], next: "key/004000" });
+  expect(await log.newest("", 0, null, all)).toEqual({ entries: [], next: "key/004000", at: 0 });
   await store.close();
 }, 90_000);

@@ -16,7 +16,7 @@ import { DEFAULT_TIMEOUT_MS, MAX_STREAM_TIMEOUT_MS } from "../rpc/limits.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { contentLines, unquoted } from "../runtime/text.ts";
 import type { CliContext } from "./context.ts";
-import { errorLine } from "./exit.ts";
+import { retryLine } from "./exit.ts";
 
 /** Additional milliseconds for the node's own error, which is more specific than a timeout. */
 const GRACE_MS = 500;
@@ -155,7 +155,7 @@ export class OpenServers implements AsyncDisposable {
   }
 
   /** Writes one line after some time of failures. */
-  noteRetry({ message }: HedgerowError): void {
+  noteRetry(error: HedgerowError): void {
     const now = this.context.runtime.clock.now();
     if (now - this.#failedAt > RECOVERED_MS) {
       this.#failingSince = now;
@@ -164,7 +164,7 @@ export class OpenServers implements AsyncDisposable {
     this.#failedAt = now;
     if (this.#isTold || now - this.#failingSince < TELL_AFTER_MS) return;
     this.#isTold = true;
-    this.context.stderr.write(errorLine("hedgerow", `${message}: trying again`));
+    this.context.stderr.write(retryLine(error));
   }
 
   /** The error of a call, with the fix for the command line. */

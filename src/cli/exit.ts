@@ -55,6 +55,11 @@ export function errorLine(program: string, error: unknown): string {
   return `${program}: ${message.slice(named?.length ?? 0)}\n`;
 }
 
+/** The line for a failure that the command outlasts. It drops the message's own advice to try again. */
+export function retryLine({ message }: Pick<Error, "message">): string {
+  return errorLine("hedgerow", `${message.replace(/: try again( later)?$/, "")}: trying again`);
+}
+
 /** The error's code in brackets; empty for invalid usage, and if the message already ends with a code. */
 function codeAfter(error: unknown): string {
   if (!HedgerowError.is(error) || error.code === "invalid_argument") return "";

@@ -62,6 +62,8 @@ export interface Attempt {
   readonly timeoutMs: number;
   /** The caller's signal. */
   readonly signal: AbortSignal | undefined;
+  /** Name of the caller's operation, for errors. */
+  readonly what: string;
 }
 
 export interface LeaderReply<O extends DescMessage> {
@@ -132,7 +134,11 @@ export async function callLeader<T>(
     const remainingMs = operation.remainingMs();
     const timeoutMs = repeatable ? Math.min(remainingMs, attemptTimeoutMs) : remainingMs;
     try {
-      const work = call(leader, { timeoutMs, signal: operation.callerSignal });
+      const work = call(leader, {
+        timeoutMs,
+        signal: operation.callerSignal,
+        what: operation.what,
+      });
       const ends = rules.endsWithTerm === true && leader.address === access.self;
       return await (repeatable && !ends ? unlessLeaderChanges(work, leader, directory) : work);
     } catch (error) {

@@ -14,6 +14,7 @@ export function parseTtl(ttl: string | number): number | null {
 export function requireTtl(what: string, ttl: string | number): number {
   const ms = parseTtl(ttl);
   if (ms !== null) return ms;
-  const fix = 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds';
-  throw usageError(`${what}: ttl ${JSON.stringify(`${ttl}`.slice(0, 40))} is not valid: ${fix}`);
+  const fix = 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds, minimum 1000';
+  const given = typeof ttl === "string" ? JSON.stringify(ttl.slice(0, 40)) : `${ttl} ms`;
+  throw usageError(`${what}: ttl ${given} is not valid: ${fix}`);
 }

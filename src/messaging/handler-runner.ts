@@ -6,6 +6,7 @@ import { iteratorOf, type InputIterator } from "../peers/link/input.ts";
 import { copyBytes } from "../runtime/copy-bytes.ts";
 import { Operation } from "../runtime/operation.ts";
 import { thenNow } from "../runtime/ready-value.ts";
+import { kindOf } from "../runtime/value-kinds.ts";
 import { checkBytes, MAX_MESSAGE_BYTES } from "../store/limits.ts";
 import { AbandonedHandlers, type AbandonedHandlersOptions } from "./abandoned-handlers.ts";
 import type { Bytes, MessageHandler, StreamHandler } from "./api.ts";
@@ -138,7 +139,7 @@ export class HandlerRunner {
   #replyBytes(reply: Bytes | undefined, { maxReplyBytes }: Message): Uint8Array {
     const { what, maxBytes } = this.options;
     if (reply !== undefined && typeof reply !== "string" && !(reply instanceof Uint8Array)) {
-      const message = `the handler of ${what} returned a ${typeof reply}: return a string, a Uint8Array or nothing`;
+      const message = `the handler of ${what} returned ${kindOf(reply)}: return a string, a Uint8Array or nothing`;
       throw new HedgerowError("handler_failed", message);
     }
     return messageBytes(

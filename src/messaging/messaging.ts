@@ -136,7 +136,11 @@ export class Messaging {
     message: Message,
     operation: Operation,
   ): Promise<api.BroadcastReply> {
-    const call = { timeoutMs: operation.remainingMs(), signal: operation.signal };
+    const call = {
+      timeoutMs: operation.remainingMs(),
+      signal: operation.signal,
+      what: operation.what,
+    };
     const sent = this.#messageFor(node, message);
     try {
       const reply = await callNode(this.options, node, deliverBroadcast, sent, call);

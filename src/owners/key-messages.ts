@@ -130,7 +130,11 @@ export class KeyMessages {
     const mayRepeat = (failure: HedgerowError) =>
       HedgerowError.is(failure, "moved", "unavailable", "overloaded");
     return await callOwner({ keeper, shard, runtime, operation, mayRepeat }, async (owner) => {
-      const call = { timeoutMs: operation.remainingMs(), signal: operation.callerSignal };
+      const call = {
+        timeoutMs: operation.remainingMs(),
+        signal: operation.callerSignal,
+        what: operation.what,
+      };
       if (owner === null) throw movedError(message.key);
       if (keeper.claim(shard) !== null || keeper.isOwn(shard)) {
         const own = { ...message, data: new Uint8Array(message.data) };

@@ -55,6 +55,8 @@ export class Call implements Expiring {
     signal: AbortSignal | undefined,
     private readonly resolve: (reply: never) => void,
     private readonly reject: (error: HedgerowError) => void,
+    /** Name of the call in errors. */
+    private readonly name = target.desc.name,
   ) {
     this.deadline = callee.clock.now() + timeoutMs;
     target.traffic.begun++;
@@ -115,7 +117,7 @@ export class Call implements Expiring {
   }
 
   get #what(): string {
-    return `${this.target.desc.name} to ${this.callee.address}`;
+    return `${this.name} to ${this.callee.address}`;
   }
 }
 

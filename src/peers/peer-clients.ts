@@ -16,11 +16,12 @@ import type {
   StreamCallOptions,
   PeerStreamInput,
   StreamKind,
+  PeerCallOptions,
 } from "../rpc/port.ts";
 import { pathOf } from "../rpc/server.ts";
 import { Traffic } from "../rpc/traffic.ts";
 import { sleep } from "../runtime/operation.ts";
-import type { CallOptions, Clock } from "../runtime/runtime.ts";
+import type { Clock } from "../runtime/runtime.ts";
 import type { TlsMaterial } from "../tls/tls.ts";
 import { Call, type Callee, type CallTarget, canceledError } from "./call.ts";
 import { encodeCallMessage } from "./call-codec.ts";
@@ -102,15 +103,15 @@ export class PeerClients implements Peers {
     to: Address,
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
-    { timeoutMs: wanted, signal }: CallOptions = {},
+    { timeoutMs: wanted, signal, what = method.name }: PeerCallOptions = {},
   ): Promise<MessageShape<O>> {
     return new Promise((resolve, reject) => {
       const target = this.#targets.get(method) ?? this.#addTarget(method);
       const peer = this.#peerAt(to);
-      if (signal?.aborted) throw canceledError(`${method.name} to ${to}`, signal);
+      if (signal?.aborted) throw canceledError(`${what} to ${to}`, signal);
       const timeoutMs = Math.min(wanted ?? DEFAULT_TIMEOUT_MS, MAX_TIMEOUT_MS);
       const message = encodeRequest(method.input, request, this.#context.maxCallBytes);
-      peer.send(new Call(peer, target, message, timeoutMs, signal, resolve, reject));
+      peer.send(new Call(peer, target, message, timeoutMs, signal, resolve, reject, what));
     });
   }
 

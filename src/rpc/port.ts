@@ -12,6 +12,11 @@ import type { ReplyReservation } from "./unsent-replies.ts";
 /** `host:port` of a node's peer listener. */
 export type Address = string;
 
+export interface PeerCallOptions extends CallOptions {
+  /** Name of the user's call in errors, as in "send". Default: the method's name. */
+  readonly what?: string | undefined;
+}
+
 /**
  * The interface to other nodes. rpc/ implements it with Connect, the simulation in memory. Throws the other node's
  * HedgerowError, or `unavailable` (not executed), `outcome_unknown` (the connection broke during the call), `timeout`
@@ -22,7 +27,7 @@ export interface Peers {
     to: Address,
     method: DescMethodUnary<I, O>,
     request: MessageInitShape<I>,
-    options?: CallOptions,
+    options?: PeerCallOptions,
   ): Promise<MessageShape<O>>;
   /**
    * Opens a stream. Resolves with the replies when the other node accepts the stream, and reads `input` only after

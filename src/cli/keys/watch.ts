@@ -4,7 +4,7 @@ import { oneLine } from "../../observe/format.ts";
 import { type HedgerowClient, withClient } from "../client.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
-import { errorLine } from "../exit.ts";
+import { retryLine } from "../exit.ts";
 import { JSON_FLAG, SERVER_FLAGS, typedFlags, values } from "../flags.ts";
 import { entryJson, entryText } from "./entry-output.ts";
 
@@ -92,8 +92,7 @@ async function* prefixSteps(
   json: boolean,
 ): AsyncGenerator<Step> {
   for await (const { entries, cursor, synced, outage } of client.watchPrefix(request, ENDLESS)) {
-    if (outage !== undefined)
-      stderr.write(errorLine("hedgerow", `${outage.message}: trying again`));
+    if (outage !== undefined) stderr.write(retryLine(outage));
     if (cursor === "") continue; // the node has not read anything yet
     const lines = json
       ? [JSON.stringify({ entries: entries.map(entryJson), cursor, synced })]

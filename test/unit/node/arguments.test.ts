@@ -3,6 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Hedgerow } from "../../../src/hedgerow.ts";
+import { until } from "../../kit/wait.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: what callers without types do.
 type Untyped = any;
@@ -126,13 +127,41 @@ test("a timeout that is over at the start is reported in one line", async () => 
   }
 });
 
-test("a handler that returns no valid message fails for its caller, who gets the reason", async () => {
+test.each([
+  [5, "a number"],
+  [{}, "an object"],
+  [null, "null"],
+])("a handler that returns %j fails for its caller, who gets the reason", async (reply, kind) => {
   const store = `sqlite:${join(folder, "other.db")}`;
-  const onSend = (() => 5) as Untyped;
+  const onSend = (() => reply) as Untyped;
   await using other = await Hedgerow.start({ store, address: "127.0.0.1:0", tls: "none", onSend });
   const error = await other.sendToLeader("x").catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({
     code: "handler_failed",
-    message: expect.stringContaining("returned a number: return a string, a Uint8Array or nothing"),
+    message: expect.stringContaining(`returned ${kind}: return a string, a Uint8Array or nothing`),
   });
+});
+
+test("a ttl below the minimum is reported in milliseconds, with the minimum", async () => {
+  await expect(node.put("k", "v", { ttl: 60 })).rejects.toThrow(/ttl 60 ms is not .* minimum 1000/);
+});
+
+test("the timeout of a message to another node names the caller's call", async () => {
+  const store = `sqlite:${join(folder, "slow.db")}`;
+  const shared = { store, address: "127.0.0.1:0", tls: "none" } as const;
+  const released = Promise.withResolvers<string>();
+  const hang = () => released.promise;
+  await using leader = await Hedgerow.start({ ...shared, onSend: hang, onBroadcast: hang });
+  await using other = await Hedgerow.start(shared);
+  await until("both are members", () => other.members().length === 2);
+  const call = { timeoutMs: 100 };
+  const sent = await other.send("x", call).catch((thrown: unknown) => thrown);
+  const [reply] = await other.broadcast("x", { ...call, onlySendTo: [leader.address] });
+  released.resolve("");
+  expect(sent).toMatchObject({ code: "timeout", message: expect.stringMatching(/^send\b/) });
+  expect(reply).toMatchObject({ error: { message: expect.stringMatching(/^broadcast\b/) } });
+});
+
+test("a broadcast only to an unknown address has no replies", async () => {
+  expect(await node.broadcast("x", { onlySendTo: ["127.0.0.1:1"] })).toEqual([]);
 });

@@ -9,6 +9,7 @@ import { NO_STORE_FAULTS } from "../world/store.ts";
 const NAMES = ["plain", "retried", "changing", "changing without catchUp"];
 const FAULT_MINUTES = 10;
 const MAX_JUMP_MS = 150_000;
+const FAULTS = ["kill", "stop", "stop", "pause", "outage", "lost replies", "jump"] as const;
 
 /** One call of a job. Times are simulated milliseconds. */
 export interface SeenCall {
@@ -35,6 +36,10 @@ export interface SeenSchedule {
 export interface SeedOptions extends Partial<ClusterOptions> {
   /** Called before each fault. Controls break a rule here. */
   readonly sabotage?: (story: ScheduleStory) => void;
+  /** The faults to choose from. Default: all. */
+  readonly faults?: readonly (typeof FAULTS)[number][];
+  /** Minimum duration of a pause or outage. Default 200. */
+  readonly shortestFaultMs?: number;
 }
 
 /** Four schedules on three nodes through random kills, stops, pauses, outages, clock jumps and changed expressions. */
@@ -102,13 +107,15 @@ export class ScheduleSeed {
   #fault(): void {
     const { cluster } = this.#story;
     const { storeFaults } = cluster;
+    const { faults = FAULTS, shortestFaultMs = 200 } = this.options;
     const prng = this.#prng;
     const node = prng.pick(cluster.nodes);
-    const later = (run: () => void) => cluster.scheduler.after(prng.between(200, 15_000), run);
+    const later = (run: () => void) =>
+      cluster.scheduler.after(prng.between(shortestFaultMs, 15_000), run);
     const { machine } = node;
     if (!machine.alive) cluster.restart(node);
     if (!machine.alive || machine.paused || !node.core.running) return;
-    const kind = prng.pick(["kill", "stop", "stop", "pause", "outage", "lost replies", "jump"]);
+    const kind = prng.pick(faults);
     if (kind === "jump") cluster.jump(machine, prng.between(-MAX_JUMP_MS, MAX_JUMP_MS));
     else if (kind === "stop") cluster.stop(node);
     else this.#disturb();

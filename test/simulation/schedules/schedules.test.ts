@@ -52,10 +52,11 @@ test("control: if the rows forget skipped times, a time that never began is foun
   );
 });
 
-test("control: without the deadlines of locks, attempts that overlap are found", () => {
-  expect(
-    [1, 2, 3].some((seed) => violationsOf(seed, { protections: false }).overlaps.length > 0),
-  ).toBe(true);
+test("control: through long pauses attempts overlap without the deadlines of locks, and not with them", () => {
+  const overlaps = (protections: boolean) =>
+    violationsOf(1, { protections, faults: ["pause"], shortestFaultMs: 12_000 }).overlaps;
+  expect(overlaps(false)).not.toEqual([]);
+  expect(overlaps(true)).toEqual([]);
 });
 
 test("control: if failures are stored as ok, the untrue history is found", () => {

@@ -456,6 +456,13 @@ export class Hedgerow implements api.HedgerowNode {
     });
   }
 
+  deleteSchedule(name: string, options?: CallOptions): Promise<void> {
+    return this.#call("delete", () => {
+      given.check("deleteSchedule", { name }, options, given.CALL_OPTIONS);
+      return this.core.schedules.admin.delete(name, options);
+    });
+  }
+
   handler(): api.NodeHandler {
     return {
       route: `${PEER_BASE}/*`,

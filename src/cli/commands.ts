@@ -118,6 +118,10 @@ export const COMMANDS: Readonly<Record<string, Listed | Group>> = {
         summary: "run a schedule's job once, now",
         load: () => import("./schedules/run-now.ts"),
       },
+      delete: {
+        summary: "delete a schedule that no process declares any more, with its history",
+        load: () => import("./schedules/delete.ts"),
+      },
     },
   },
   spill: {

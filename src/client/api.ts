@@ -193,7 +193,9 @@ type MethodExamples = {
   schedules: Methods["schedules"];
   /**
    * @example
-   * const { runs } = await client.scheduleRuns({ name: "report" });
+   * for (const { name } of (await client.schedules({})).schedules) {
+   *   console.log(name, (await client.scheduleRuns({ name })).runs.length);
+   * }
    */
   scheduleRuns: Methods["scheduleRuns"];
   /**
@@ -203,6 +205,13 @@ type MethodExamples = {
    * }
    */
   runSchedule: Methods["runSchedule"];
+  /**
+   * @example
+   * for (const { name } of (await client.schedules({})).schedules) {
+   *   if (name.startsWith("retired/")) await client.deleteSchedule({ name });
+   * }
+   */
+  deleteSchedule: Methods["deleteSchedule"];
   /**
    * @example
    * const schedule = { name: "report", cron: "30 2 * * *", timeZone: "Europe/Berlin" };

@@ -43,6 +43,7 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   renewRun: "same",
   finishRun: "same",
   runSchedule: "twice",
+  deleteSchedule: "twice",
   // A repeated call could hit the next holder, or the next leader.
   revokeLock: "twice",
   revokePermit: "twice",

@@ -515,7 +515,8 @@ export interface ClusterTasks {
    *
    * The expression and zone of the node that started last count for all nodes, from that start on. The schedule uses a
    * lock and a key, both named `schedule/` plus its name, and keys that begin with `__schedule/`. The returned function
-   * ends the schedule on this node, as a stop does. Throws `invalid_argument`.
+   * ends the schedule on this node, as a stop does. A second declaration of a name on one node logs a warning, and waits
+   * until the first has ended. Throws `invalid_argument`.
    *
    * @example
    * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };
@@ -530,15 +531,17 @@ export interface ClusterTasks {
    */
   schedules(options?: CallOptions): Promise<ScheduleInfo[]>;
   /**
-   * Returns the last 100 entries of a schedule's history, newest first; none for an unknown schedule.
+   * Returns the last 100 entries of a schedule's history, newest first. Throws `not_found` for an unknown schedule.
    *
    * @example
+   * node.schedule("report", "30 2 * * *", () => console.log("the report"));
    * for (const { time, attempt, outcome, error } of await node.runs("report")) console.log(time, attempt, outcome, error);
    */
   runs(name: string, options?: CallOptions): Promise<RunInfo[]>;
   /**
    * Runs a schedule's job once, now, in any process that declares the schedule. Resolves when the run has begun. The
-   * run is not repeated after a failure or a crash, and does not change the schedule's next time.
+   * run is not repeated after a failure or a crash, whatever `retries` and `attempts` are. It does not change the
+   * schedule's next time.
    *
    * Throws `taken` while the job runs, `not_found` for an unknown schedule, `no_handler` if no process begins the run
    * within 5 s, and `not_supported` if the schedule has a `legacyHolder`.
@@ -549,4 +552,16 @@ export interface ClusterTasks {
    * }
    */
   runSchedule(name: string, options?: CallOptions): Promise<RunInfo>;
+  /**
+   * Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
+   *
+   * Throws `taken` while a node declares the schedule, a client waits for its next run, or its job runs. Throws
+   * `not_found` for an unknown schedule, `unavailable` if a member does not respond, and `not_supported` like `delete`.
+   *
+   * @example
+   * for (const { name } of await node.schedules()) {
+   *   if (name.startsWith("retired/")) await node.deleteSchedule(name);
+   * }
+   */
+  deleteSchedule(name: string, options?: CallOptions): Promise<void>;
 }

@@ -64,7 +64,7 @@ export interface RunInfo {
   readonly outcome: RunOutcome | null;
   /** Reason for an outcome other than `ok`, maximum 500 characters; else null. */
   readonly error: string | null;
-  /** Whether the run was requested by hand. */
+  /** Whether the run was requested by hand. Such a run has one attempt, whatever `attempts` and `retries` are. */
   readonly manual: boolean;
 }
 

@@ -56,7 +56,7 @@ export interface LeasedRun {
 export class ClientRuns {
   /** By definition. A worker remembers the next time, so a client's calls cost the database nothing until then. */
   readonly #workers = new RecentMap<string, ScheduleWorker>(MAX_WORKERS);
-  #waiting = 0;
+  readonly #waiting = new Set<RunRequest>();
 
   constructor(
     private readonly parts: ScheduleParts,
@@ -67,19 +67,24 @@ export class ClientRuns {
     return this.#workers.values();
   }
 
+  /** Whether a client waits at this node for a run of the schedule. */
+  hasWaiter(name: string): boolean {
+    return this.#waiting.values().some(({ definition }) => definition.name === name);
+  }
+
   /** Waits for the next attempt, and begins it. Throws the error of the last look if that failed. */
   async acquire(request: RunRequest, { signal }: CallOptions): Promise<RunResponse> {
     checkName(request.worker, "worker");
-    if (this.#waiting >= MAX_WAITING) {
+    if (this.#waiting.size >= MAX_WAITING) {
       const message = `${MAX_WAITING} clients wait for runs at this node already: try again later`;
       throw new HedgerowError("overloaded", message);
     }
     const worker = this.#workerFor(request.definition);
     if (!request.isDeclared) worker.declare();
     const ended = anySignal(signal ?? this.stopping, this.stopping);
-    this.#waiting++;
+    this.#waiting.add(request);
     const begun = await worker.next(request.worker, ended.signal, request.waitMs).finally(() => {
-      this.#waiting--;
+      this.#waiting.delete(request);
       ended.leave();
     });
     const known = { isDeclared: worker.isDeclared, overruledBy: worker.overruledBy };
@@ -153,7 +158,7 @@ export class ClientRuns {
     const ended = endRun(open, end, wallMs(runtime.clock));
     const write = { ...call, fence: { name: `${SCHEDULE_PREFIX}${name}`, token } };
     try {
-      await rows.write(name, await rows.archive(name, ended, write), open.progress, write);
+      await rows.writeEnd(name, ended, write);
     } catch (error) {
       throw HedgerowError.is(error, "fenced") ? runLostError(name) : error;
     }

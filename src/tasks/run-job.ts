@@ -38,9 +38,8 @@ export async function runJob(
   const write = { fence: { name: held.name, token: held.token } };
   while (!schedule.shutdown.aborted) {
     try {
-      const state = await rows.archive(name, ended, write);
-      await rows.write(name, state, begun.state.progress, write);
-      return state.progress.done;
+      await rows.writeEnd(name, ended, write);
+      return ended.progress.done;
     } catch (error) {
       if (HedgerowError.is(error, "fenced", "stopped")) return false;
       monitor.onCallFailed(name, error);

@@ -1,19 +1,28 @@
 import { HedgerowError } from "../errors.ts";
 import { fenceRowName, nameOfRow } from "../lease/row-name.ts";
 import { leaseTiming } from "../lease/timing.ts";
+import type { HeldLock } from "../lock/held-lock.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { ESCAPED_ROW_PREFIX } from "../store/limits.ts";
 import type { LockRow, LockStore } from "../store/ports.ts";
 import type { RunInfo, ScheduleInfo } from "./api.ts";
 import { checkScheduleName, SCHEDULE_PREFIX } from "./schedule-definition.ts";
-import { RECENT_RUNS } from "./schedule-rows.ts";
-import { dateOf, nextTime, runInfo, type ScheduleState, type StoredRun } from "./schedule-state.ts";
+import { type FencedWrite, RECENT_RUNS } from "./schedule-rows.ts";
+import {
+  dateOf,
+  nextTime,
+  openRun,
+  runInfo,
+  type ScheduleState,
+  type StoredRun,
+} from "./schedule-state.ts";
 import { SCHEDULE_LEASE_MS, scheduleLock, type ScheduleParts, wallMs } from "./schedule-worker.ts";
 import { Timetable } from "./timetable.ts";
 
-const DEFAULT_TIMEOUT_MS = 10_000;
-/** Milliseconds that a request waits for the lock, which a process holds briefly to write the rows. */
+/** Covers the lease of a crashed holder, and then BEGIN_WITHIN_MS. */
+const DEFAULT_TIMEOUT_MS = 20_000;
+/** Milliseconds of the first wait for the lock, which a process also holds briefly to write the rows. */
 const LOCK_WAIT_MS = 1_000;
 /** Milliseconds within which a process must begin a requested run. */
 const BEGIN_WITHIN_MS = 5_000;
@@ -23,6 +32,10 @@ const POLL_MS = { first: 10, longest: 500 };
 export interface ScheduleAdminOptions extends ScheduleParts {
   readonly lockRows: Pick<LockStore, "read" | "list">;
   readonly stopping: AbortSignal;
+  /** Names of the schedules that this node's program declares. Their rows may not be written yet. */
+  readonly declaredNames: () => Iterable<string>;
+  /** Expression and zone of such a schedule. */
+  readonly declaredTimetable: (name: string) => Timetable | undefined;
 }
 
 /** The operator's view of all schedules of the cluster, also those that this node does not run. */
@@ -31,43 +44,55 @@ export class ScheduleAdmin {
 
   /** Sorted by name. */
   async list(call: CallOptions = {}): Promise<ScheduleInfo[]> {
-    const { rows } = this.options;
+    const { rows, declaredNames } = this.options;
     const stored = await rows.names(call);
     const legacyHolders = await this.#legacyHolders(call);
-    const names = [...new Set([...stored, ...legacyHolders.keys()])].sort();
-    const states = await Promise.all(names.map((name) => rows.state(name, call)));
-    return names.map((name, i) =>
-      scheduleInfo(name, states[i] ?? null, legacyHolders.get(name) ?? null),
-    );
+    const names = [...new Set([...stored, ...legacyHolders.keys(), ...declaredNames()])].sort();
+    const describe = async (name: string) =>
+      this.#describe(name, await rows.state(name, call), legacyHolders.get(name) ?? null);
+    return await Promise.all(names.map(describe));
   }
 
-  /** Newest first. Returns no runs for an unknown schedule. */
+  /** Newest first. Throws `not_found` unless `list` has the schedule. */
   async runs(name: string, call: CallOptions = {}): Promise<RunInfo[]> {
     checkScheduleName(name);
     const { rows } = this.options;
     const state = await rows.state(name, call);
+    if (state === null && !(await this.#exists(name, call))) throw unknownScheduleError(name);
     return (await rows.history(name, state?.runs ?? [], call)).map(runInfo);
+  }
+
+  /** Deletes a retired schedule with its history. Throws `taken` while a process declares or runs the schedule. */
+  async delete(name: string, call: CallOptions = {}): Promise<void> {
+    using operation = this.#operation(name, call);
+    const { rows, peers } = this.options;
+    const { signal, what } = operation;
+    if (!(await this.#exists(name, { signal }))) throw unknownScheduleError(name);
+    const legacyHolder = await this.#legacyHolder(name, { signal });
+    const declarers = legacyHolder === null ? await peers.declarers(name, signal) : [legacyHolder];
+    if (declarers.length > 0) {
+      const problem = `${what} is still declared at ${declarers.join(", ")}`;
+      throw new HedgerowError("taken", `${problem}: remove it from the programs, or end them`);
+    }
+    {
+      await using held = await this.#lock(name, operation);
+      await rows.delete(name, fencedWrite(held, signal));
+    }
+    // A process that has declared the schedule meanwhile writes the rows again.
+    peers.wakeAll(name, { deleted: true });
   }
 
   /** Stores a request for a run, and waits until a process has begun the run. */
   async runNow(name: string, call: CallOptions = {}): Promise<RunInfo> {
-    checkScheduleName(name);
-    const { runtime, rows, lockRows, stopping } = this.options;
-    const what = `schedule ${JSON.stringify(name)}`;
-    using operation = new Operation(runtime.clock, what, call, DEFAULT_TIMEOUT_MS, stopping);
-    const { signal } = operation;
-    const row = await lockRows.read(fenceRowName(`${SCHEDULE_PREFIX}${name}`), { signal });
-    if (row !== null && this.#isLegacyHeld(row)) {
-      const problem = `${what} is held by ${row.writer}, whose release cannot run it by hand`;
+    using operation = this.#operation(name, call);
+    const { signal, what } = operation;
+    const legacyHolder = await this.#legacyHolder(name, { signal });
+    if (legacyHolder !== null) {
+      const problem = `${what} is held by ${legacyHolder}, whose release cannot run it by hand`;
       throw new HedgerowError("not_supported", `${problem}: update all nodes that run it`);
     }
-    if ((await rows.state(name, { signal })) === null) throw unknownScheduleError(name);
-    const requestedAt = wallMs(runtime.clock);
-    await this.#change(name, operation, (state) => {
-      const isPending = Math.abs(requestedAt - (state.requestedAt ?? 0)) < BEGIN_WITHIN_MS;
-      if (isPending) throw runningError(name);
-      return { ...state, requestedAt };
-    });
+    await this.#awaitState(name, operation);
+    const requestedAt = await this.#request(name, operation);
     const run =
       (await this.#awaitRun(name, requestedAt, operation)) ??
       (await this.#withdraw(name, requestedAt, operation));
@@ -76,12 +101,48 @@ export class ScheduleAdmin {
     throw new HedgerowError("no_handler", `${problem}: start one that declares the schedule`);
   }
 
+  #operation(name: string, call: CallOptions): Operation {
+    checkScheduleName(name);
+    const { runtime, stopping } = this.options;
+    const what = `schedule ${JSON.stringify(name)}`;
+    return new Operation(runtime.clock, what, call, DEFAULT_TIMEOUT_MS, stopping);
+  }
+
+  async #exists(name: string, call: CallOptions): Promise<boolean> {
+    const { rows, declaredTimetable } = this.options;
+    if (declaredTimetable(name) !== undefined || (await rows.hasState(name, call))) return true;
+    return (await this.#legacyHolder(name, call)) !== null;
+  }
+
+  /** Waits for the first state of a schedule that this node has just declared. Throws `not_found` for others without one. */
+  async #awaitState(name: string, { signal }: Operation): Promise<void> {
+    const { runtime, rows, declaredTimetable } = this.options;
+    let pauseMs = POLL_MS.first;
+    while ((await rows.state(name, { signal })) === null) {
+      if (declaredTimetable(name) === undefined) throw unknownScheduleError(name);
+      await sleep(runtime.clock, pauseMs, signal);
+      pauseMs = Math.min(2 * pauseMs, POLL_MS.longest);
+    }
+  }
+
+  /** Stores a request for a run, and returns the request's time. */
+  async #request(name: string, operation: Operation): Promise<number> {
+    const { requestedAt } = await this.#change(name, operation, (state) => {
+      const now = wallMs(this.options.runtime.clock);
+      if (Math.abs(now - (state.requestedAt ?? 0)) >= BEGIN_WITHIN_MS)
+        return { ...state, requestedAt: now };
+      const problem = `${operation.what} has a request for a run that has not begun yet`;
+      throw new HedgerowError("taken", `${problem}: check its history in a few seconds`);
+    });
+    return requestedAt as number;
+  }
+
   async #awaitRun(name: string, requestedAt: number, { signal }: Operation) {
-    const { runtime, rows, wakeAll } = this.options;
+    const { runtime, rows, peers } = this.options;
     const until = runtime.clock.now() + BEGIN_WITHIN_MS;
     for (let pauseMs = POLL_MS.first; runtime.clock.now() < until;) {
       // Repeated, since a message may be lost, and a client may be between two calls.
-      if (pauseMs === POLL_MS.first || pauseMs === POLL_MS.longest) wakeAll(name);
+      if (pauseMs === POLL_MS.first || pauseMs === POLL_MS.longest) peers.wakeAll(name);
       await sleep(runtime.clock, pauseMs, signal);
       const run = requestedRun(await rows.state(name, { signal }), requestedAt);
       if (run !== undefined) return run;
@@ -105,23 +166,57 @@ export class ScheduleAdmin {
     }
   }
 
-  /** Changes the state while holding the schedule's lock. Throws `taken` if a run holds the lock. */
+  /** Changes the state while holding the schedule's lock. */
   async #change(
     name: string,
-    { signal }: Operation,
+    operation: Operation,
     change: (state: ScheduleState) => ScheduleState,
   ): Promise<ScheduleState> {
     const { rows } = this.options;
-    await using held = await scheduleLock(this.options, name)
-      .acquire({ signal, timeoutMs: LOCK_WAIT_MS })
-      .catch((error: unknown) => {
-        throw HedgerowError.is(error, "timeout") && !signal.aborted ? runningError(name) : error;
-      });
+    const { signal } = operation;
+    await using held = await this.#lock(name, operation);
     const state = await rows.state(name, { signal });
     if (state === null) throw unknownScheduleError(name);
     const changed = change(state);
-    await rows.writeState(name, changed, { signal, fence: { name: held.name, token: held.token } });
+    await rows.writeState(name, changed, fencedWrite(held, signal));
     return changed;
+  }
+
+  /** Throws `taken` if an attempt holds the lock. Waits for all other holders until the operation ends. */
+  async #lock(name: string, { signal }: Operation): Promise<HeldLock> {
+    const lock = scheduleLock(this.options, name);
+    for (let timeoutMs = LOCK_WAIT_MS; ; timeoutMs *= 2) {
+      try {
+        return await lock.acquire({ signal, timeoutMs });
+      } catch (error) {
+        if (signal.aborted || !HedgerowError.is(error, "timeout")) throw error;
+      }
+      const state = await this.options.rows.state(name, { signal });
+      if (state !== null && openRun(state) !== undefined) throw runningError(name);
+    }
+  }
+
+  #describe(name: string, state: ScheduleState | null, legacyHolder: string | null): ScheduleInfo {
+    const { runtime, declaredTimetable } = this.options;
+    const timetable =
+      state === null ? declaredTimetable(name) : Timetable.parse(state.cron, state.timeZone);
+    const next =
+      timetable && (state ? nextTime(state, timetable) : timetable.next(wallMs(runtime.clock)));
+    return {
+      name,
+      cron: timetable?.cron ?? "",
+      timeZone: timetable?.timeZone ?? "",
+      next: legacyHolder === null ? dateOf(next) : null,
+      lastSuccess: dateOf(state?.lastSuccess),
+      runs: state?.runs.slice(0, RECENT_RUNS).map(runInfo) ?? [],
+      legacyHolder,
+    };
+  }
+
+  /** Address of the node of an earlier release that holds the schedule's lock; else null. */
+  async #legacyHolder(name: string, call: CallOptions): Promise<string | null> {
+    const row = await this.options.lockRows.read(fenceRowName(`${SCHEDULE_PREFIX}${name}`), call);
+    return row !== null && this.#isLegacyHeld(row) ? row.writer : null;
   }
 
   /** Addresses of the nodes of earlier releases that hold schedules' locks, by the schedule's name. */
@@ -136,26 +231,12 @@ export class ScheduleAdmin {
 
   #isLegacyHeld({ leaseMs, ageMs, writer }: LockRow): boolean {
     if (leaseMs === null || leaseMs === SCHEDULE_LEASE_MS) return false;
-    return (ageMs ?? 0) < leaseTiming(leaseMs).takeOverAgeMs && this.options.isMember(writer);
+    return (ageMs ?? 0) < leaseTiming(leaseMs).takeOverAgeMs && this.options.peers.isMember(writer);
   }
 }
 
-function scheduleInfo(
-  name: string,
-  state: ScheduleState | null,
-  legacyHolder: string | null,
-): ScheduleInfo {
-  const { cron = "", timeZone = "", lastSuccess, runs = [] } = state ?? {};
-  const hasNext = state !== null && legacyHolder === null;
-  return {
-    name,
-    cron,
-    timeZone,
-    next: hasNext ? new Date(nextTime(state, Timetable.parse(cron, timeZone))) : null,
-    lastSuccess: dateOf(lastSuccess),
-    runs: runs.slice(0, RECENT_RUNS).map(runInfo),
-    legacyHolder,
-  };
+function fencedWrite({ name, token }: HeldLock, signal: AbortSignal): FencedWrite {
+  return { signal, fence: { name, token } };
 }
 
 function requestedRun(state: ScheduleState | null, requestedAt: number): StoredRun | undefined {

@@ -1,8 +1,7 @@
-import { HedgerowError } from "../errors.ts";
 import type { LogFields } from "../observe/logger.ts";
 import { withdrawRun } from "./run-end.ts";
-import { SCHEDULE_PREFIX, type ScheduleDefinition } from "./schedule-definition.ts";
-import type { StoredSchedule } from "./schedule-rows.ts";
+import type { ScheduleDefinition } from "./schedule-definition.ts";
+import { isCopyOutdated, type StoredSchedule } from "./schedule-rows.ts";
 import {
   nextTime,
   openRun,
@@ -62,7 +61,7 @@ export class SchedulePlan {
   readonly recorded: StoredRun[] = [];
   readonly notices: ScheduleNotice[] = [];
 
-  /** `token` is the lock's. Throws `conflict` if the schedule's key holds a user's data. */
+  /** `token` is the lock's. */
   constructor(
     readonly stored: StoredSchedule,
     private readonly contender: Contender,
@@ -82,7 +81,7 @@ export class SchedulePlan {
   /** Whether the rows must be written. */
   get isChanged(): boolean {
     const { state, progress } = this.stored;
-    return !Bun.deepEquals(this.state, state) || !Bun.deepEquals(this.state.progress, progress);
+    return !Bun.deepEquals(this.state, state) || isCopyOutdated(progress, this.state);
   }
 
   /** Whether the contender has declared another expression or zone than the one that counts. */
@@ -97,12 +96,7 @@ export class SchedulePlan {
   }
 
   #storedState(): ScheduleState | null {
-    const { state, progress } = this.stored;
-    if (state === null && progress === "foreign") {
-      const key = `${SCHEDULE_PREFIX}${this.contender.definition.name}`;
-      const message = `the key ${key} holds something else than a schedule: use another name`;
-      throw new HedgerowError("conflict", message);
-    }
+    const { state } = this.stored;
     if (state !== "damaged") return state;
     this.#repaired("its state is unreadable");
     return null;
@@ -147,8 +141,8 @@ export class SchedulePlan {
     const theirs = this.#soundProgress();
     if (theirs === null) {
       const { progress } = this.stored;
-      const isOwn = progress === null || Bun.deepEquals(progress, own);
-      if (!isOwn) this.#repaired("its key is unreadable, or has a time in the future");
+      if (progress !== null && isCopyOutdated(progress, this.state))
+        this.#repaired("its key has an impossible time or attempt");
       return false;
     }
     if (!isAhead(theirs, own)) return false;

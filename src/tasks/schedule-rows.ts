@@ -36,7 +36,7 @@ export type FencedWrite = CallOptions & { readonly fence: NonNullable<PutOptions
  * of its progress that nodes of earlier releases use. Each put replaces its row.
  */
 export class ScheduleRows {
-  constructor(private readonly log: Pick<Log, "put" | "reader">) {}
+  constructor(private readonly log: Pick<Log, "put" | "reader" | "writer">) {}
 
   /** Names of all schedules that have a state. */
   async names(call: CallOptions): Promise<string[]> {
@@ -54,12 +54,16 @@ export class ScheduleRows {
   }
 
   async read(name: string, call: CallOptions): Promise<StoredSchedule> {
-    const [state, [entry]] = await Promise.all([
+    const [state, copy] = await Promise.all([
       this.#readState(name, call),
-      this.log.reader.get(`${SCHEDULE_PREFIX}${name}`, call),
+      this.#readCopy(name, call),
     ]);
-    const progress = entry === undefined ? null : parseProgress(entry.value);
-    return { state, progress, progressWrittenAt: (entry?.timestamp ?? 0) / 1e3 };
+    return { state, ...copy };
+  }
+
+  /** A damaged state counts, too. */
+  async hasState(name: string, call: CallOptions): Promise<boolean> {
+    return (await this.#readState(name, call)) !== null;
   }
 
   /** Returns null if the state is missing or damaged. */
@@ -86,7 +90,7 @@ export class ScheduleRows {
     await this.#put(`${STATE_PREFIX}${name}`, state, write);
   }
 
-  /** Writes the state, then its progress unless `stored` is the same. A crash between the two leaves the state ahead. */
+  /** Writes the state, then the copy of its progress if `stored` is outdated. A crash between the two leaves the state ahead. */
   async write(
     name: string,
     state: ScheduleState,
@@ -94,8 +98,22 @@ export class ScheduleRows {
     write: FencedWrite,
   ): Promise<void> {
     await this.writeState(name, state, write);
-    if (Bun.deepEquals(state.progress, stored)) return;
+    if (!isCopyOutdated(stored, state)) return;
     await this.#put(`${SCHEDULE_PREFIX}${name}`, state.progress, write);
+  }
+
+  /** Writes the state after an attempt. Reads the copy again, since a user may have written its key during the attempt. */
+  async writeEnd(name: string, ended: ScheduleState, write: FencedWrite): Promise<void> {
+    const { progress } = await this.#readCopy(name, write);
+    await this.write(name, await this.archive(name, ended, write), progress, write);
+  }
+
+  /** Deletes all three rows in one transaction. A user's value in the copy's key stays. */
+  async delete(name: string, write: FencedWrite): Promise<void> {
+    const { progress } = await this.#readCopy(name, write);
+    const prefixes = [STATE_PREFIX, ARCHIVE_PREFIX];
+    if (progress !== "foreign") prefixes.push(SCHEDULE_PREFIX);
+    await this.log.writer.transact({ delete: prefixes.map((prefix) => prefix + name) }, write);
   }
 
   /** Moves older runs to the archive if the state has too many. Returns the state to write. */
@@ -111,9 +129,20 @@ export class ScheduleRows {
     return entry === undefined ? null : (parseState(entry.value) ?? "damaged");
   }
 
+  async #readCopy(name: string, call: CallOptions): Promise<Omit<StoredSchedule, "state">> {
+    const [entry] = await this.log.reader.get(`${SCHEDULE_PREFIX}${name}`, call);
+    const progress = entry === undefined ? null : parseProgress(entry.value);
+    return { progress, progressWrittenAt: (entry?.timestamp ?? 0) / 1e3 };
+  }
+
   #put(key: string, value: unknown, write: FencedWrite): Promise<unknown> {
     return this.log.put(key, JSON.stringify(value), { ...write, noAppend: true });
   }
+}
+
+/** Whether the copy of the progress must be written. A user's value is never replaced. */
+export function isCopyOutdated(copy: StoredSchedule["progress"], state: ScheduleState): boolean {
+  return copy !== "foreign" && !Bun.deepEquals(copy, state.progress);
 }
 
 function identityOf({ time, attempt, outcome, ended }: StoredRun): string {

@@ -90,6 +90,7 @@ type Checks<T> = Readonly<Record<keyof T, Check>>;
 const LAST_TIME = 253_402_300_799_000;
 
 const isText: Check = (value) => typeof value === "string" && value.isWellFormed();
+const isNumber: Check = (value) => typeof value === "number";
 const isTime: Check = (value) => typeof value === "number" && value >= 0 && value <= LAST_TIME;
 const isCount: Check = (value) =>
   Number.isInteger(value) && isTime(value) && Number(value) < 2 ** 31;
@@ -103,6 +104,7 @@ const PROGRESS: Checks<Progress> = {
   attempt: isCount,
   done: (value) => typeof value === "boolean",
 };
+const PROGRESS_TYPES: Checks<Progress> = { ...PROGRESS, time: isNumber, attempt: isNumber };
 const RUN: Checks<StoredRun> = {
   time: isTime,
   attempt: isCount,
@@ -131,12 +133,12 @@ const STATE: Checks<ScheduleState> = {
   runs: isRuns,
 };
 
-/** "damaged": the text has fields of a progress, but is none. "foreign": the text is something else. */
+/** "damaged": the text has the fields and types of a progress, with impossible values. "foreign": a user's value. */
 export function parseProgress(text: string): Progress | "damaged" | "foreign" {
   const value = parseJson(text);
   if (matches(value, PROGRESS))
     return { time: value.time, attempt: value.attempt, done: value.done };
-  return isObject(value) && ("attempt" in value || "done" in value) ? "damaged" : "foreign";
+  return matches(value, PROGRESS_TYPES) ? "damaged" : "foreign";
 }
 
 /** Returns null for a damaged state. */

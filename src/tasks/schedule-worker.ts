@@ -10,6 +10,7 @@ import { backoffMs, type Clock, type Runtime } from "../runtime/runtime.ts";
 import { withdrawRun } from "./run-end.ts";
 import { SCHEDULE_PREFIX, type ScheduleDefinition } from "./schedule-definition.ts";
 import type { ScheduleMonitor } from "./schedule-monitor.ts";
+import type { SchedulePeers } from "./schedule-peers.ts";
 import { type Contender, SchedulePlan } from "./schedule-plan.ts";
 import type { ScheduleRows } from "./schedule-rows.ts";
 import type { ScheduleState, StoredRun } from "./schedule-state.ts";
@@ -26,6 +27,9 @@ const RANK_DELAY_MS = { each: 40, longest: 120 };
 /** Maximum tokens of failed beginnings to remember. */
 const MAX_UNBEGUN = 100;
 
+const FOREIGN_KEY =
+  "the key of a schedule has another value, so nodes of earlier releases cannot run the job: rename the key or the schedule";
+
 /** The parts of a node that all its schedules share. */
 export interface ScheduleParts {
   readonly runtime: Runtime;
@@ -34,11 +38,7 @@ export interface ScheduleParts {
   readonly monitor: ScheduleMonitor;
   /** Limits the schedules that are read and begun at once. */
   readonly looks: CallLimiter;
-  readonly isMember: (address: string) => boolean;
-  /** This node's place among the members for a schedule, from 0. Each node is first for its share of the schedules. */
-  readonly rankOf: (name: string) => number;
-  /** Tells the workers of all nodes to read a schedule again. */
-  readonly wakeAll: (name: string) => void;
+  readonly peers: SchedulePeers;
 }
 
 /** An attempt that is recorded as running, with the schedule's lock. */
@@ -78,6 +78,8 @@ export class ScheduleWorker {
   #expectsRun = false;
   /** Looks in a row that failed or found the lock held. */
   #misses = 0;
+  /** Whether the schedule's key had a user's value at the last read. */
+  #isKeyForeign = false;
   /** The stored expression and zone while they differ from this worker's; else null. */
   overruledBy: string | null = null;
   /** Error of the last look; null if it succeeded. */
@@ -157,7 +159,7 @@ export class ScheduleWorker {
     const expectsRun = this.#expectsRun;
     this.#expectsRun = false;
     const plan = expectsRun ? null : await this.#plan(name, signal);
-    if (plan?.isChanged === false) return this.#rest(plan);
+    if (plan?.isChanged === false) return this.#scheduleLook(plan);
     const held = await this.#tryLock(signal);
     if (held === null) {
       const isIdle = plan?.run === null && plan.recorded.length === 0;
@@ -167,7 +169,7 @@ export class ScheduleWorker {
     }
     let begun: BegunRun | null = null;
     try {
-      begun = await this.#carryOut(await this.#plan(name, signal, held.token), held, signal);
+      begun = await this.#writePlan(await this.#plan(name, signal, held.token), held, signal);
       return begun;
     } finally {
       if (begun === null) await held.release();
@@ -176,9 +178,10 @@ export class ScheduleWorker {
 
   async #plan(name: string, signal: AbortSignal, token?: string): Promise<SchedulePlan> {
     const { definition, address } = this;
-    const { rows, isMember } = this.parts;
+    const { rows, peers } = this.parts;
     const stored = await rows.read(definition.name, { signal });
     const own = { declaredAt: this.#declaredAt, isNew: this.#isNew, unbegun: this.#unbegun };
+    const isMember = (member: string) => peers.isMember(member);
     const contender: Contender = { ...own, definition, name, address, isMember };
     return new SchedulePlan(stored, contender, this.#now(), token);
   }
@@ -197,9 +200,9 @@ export class ScheduleWorker {
    * Writes the plan. A failed put is not repeated: it may still arrive, and would then replace a later one. The next
    * look has a new token, which refuses the late put.
    */
-  async #carryOut(plan: SchedulePlan, held: HeldLock, signal: AbortSignal) {
-    if (!plan.isChanged) return this.#rest(plan);
-    const { rows, monitor, wakeAll } = this.parts;
+  async #writePlan(plan: SchedulePlan, held: HeldLock, signal: AbortSignal) {
+    if (!plan.isChanged) return this.#scheduleLook(plan);
+    const { rows, monitor, peers } = this.parts;
     const { name } = this.definition;
     const { run, stored } = plan;
     const fence = { name: held.name, token: held.token };
@@ -214,8 +217,8 @@ export class ScheduleWorker {
       });
     }
     monitor.onPlanWritten(name, plan);
-    if (plan.isRedeclared) wakeAll(name);
-    this.#rest(plan);
+    if (plan.isRedeclared) peers.wakeAll(name);
+    this.#scheduleLook(plan);
     if (run === null) return null;
     if (!signal.aborted && held.held) return { run, state: plan.state, held };
     this.wake();
@@ -224,19 +227,30 @@ export class ScheduleWorker {
     return null;
   }
 
-  /** Sleeps until the plan's next time. The rows agree with the plan. */
-  #rest(plan: SchedulePlan): null {
-    const { runtime, monitor, rankOf } = this.parts;
-    const { name, timetable } = this.definition;
+  /** Sets the next read to the plan's next time. The rows agree with the plan. */
+  #scheduleLook(plan: SchedulePlan): null {
+    const { runtime, monitor, peers } = this.parts;
+    const { name } = this.definition;
     this.#isNew = false;
     this.#unbegun.clear();
     this.#misses = 0;
-    const rank = rankOf(name);
+    const rank = peers.rankOf(name);
     const delayMs = Math.min(rank * RANK_DELAY_MS.each, RANK_DELAY_MS.longest);
     // The random part gives each node its own order of many due schedules.
     this.#lookAt = plan.lookAt + delayMs * (1 - runtime.random.next() / 4);
     this.#expectsRun = rank === 0 && !plan.isOverruled;
     monitor.onState(name, plan.state);
+    this.#reportClashes(plan);
+    return null;
+  }
+
+  /** Logs once that another expression counts, and that the schedule's key has a user's value. */
+  #reportClashes(plan: SchedulePlan): void {
+    const { monitor } = this.parts;
+    const { name, timetable } = this.definition;
+    const isKeyForeign = plan.stored.progress === "foreign";
+    if (isKeyForeign && !this.#isKeyForeign) monitor.log(name, ["warn", FOREIGN_KEY, {}]);
+    this.#isKeyForeign = isKeyForeign;
     const overruledBy = plan.isOverruled ? String(plan.timetable) : null;
     if (overruledBy !== null && overruledBy !== this.overruledBy) {
       // Expressions differ during each deployment that changes one. Zones differ by mistake.
@@ -246,7 +260,6 @@ export class ScheduleWorker {
       monitor.log(name, [level, message, { own: String(timetable), stored: overruledBy }]);
     }
     this.overruledBy = overruledBy;
-    return null;
   }
 
   #afterPause(longestMs: number): number {

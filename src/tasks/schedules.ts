@@ -1,10 +1,8 @@
 import { HedgerowError, messageOf } from "../errors.ts";
 import { CALL_BOUNDS, CallLimiter } from "../flow/call-limiter.ts";
-import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import type { Log } from "../log/log.ts";
 import { AbandonedHandlers } from "../messaging/abandoned-handlers.ts";
-import type { Logger } from "../observe/logger.ts";
-import { type Address, type PeerRoute, type Peers, serve } from "../rpc/port.ts";
+import type { PeerRoute } from "../rpc/port.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { ScheduledJob, ScheduleOptions } from "./api.ts";
 import { ClientRuns } from "./client-runs.ts";
@@ -13,30 +11,25 @@ import { type LocalSchedule, runJob } from "./run-job.ts";
 import { ScheduleAdmin, type ScheduleAdminOptions } from "./schedule-admin.ts";
 import { defineSchedule } from "./schedule-definition.ts";
 import { ScheduleMonitor } from "./schedule-monitor.ts";
+import { SchedulePeers, type SchedulePeersOptions } from "./schedule-peers.ts";
 import { ScheduleRows } from "./schedule-rows.ts";
 import { type ScheduleParts, ScheduleWorker } from "./schedule-worker.ts";
 import { runTask, untilEnded } from "./run-task.ts";
 
-const { wakeSchedule } = ClaimService.method;
-
 /** Schedules that are read and begun at once. With few, a node finds those done that other nodes have taken up. */
 const LOOK_BOUNDS = { ...CALL_BOUNDS, running: 64, waiting: Infinity };
-const WAKE_TIMEOUT_MS = 2_000;
 /** Milliseconds that a stop waits for the outcomes of its jobs to be written. */
 const RECORD_MS = 1_000;
 
-export interface SchedulesOptions extends Pick<
-  ScheduleAdminOptions,
-  "runtime" | "locks" | "lockRows"
-> {
-  readonly logger: Logger;
-  readonly log: Pick<Log, "put" | "reader">;
-  readonly peers: Peers;
-  readonly self: Address;
+const EMPTY_NAME = "a schedule has an empty name: give it one";
+const DECLARED_TWICE =
+  "a schedule is declared twice on this node, and only the first job runs: give each job its own name";
+
+export interface SchedulesOptions
+  extends SchedulePeersOptions, Pick<ScheduleAdminOptions, "runtime" | "locks" | "lockRows"> {
+  readonly log: Pick<Log, "put" | "reader" | "writer">;
   /** Name of this node in histories. */
   readonly name: string;
-  /** Addresses of all members. */
-  readonly members: () => readonly Address[];
   readonly shutdown: AbortSignal;
 }
 
@@ -45,26 +38,24 @@ export interface SchedulesOptions extends Pick<
  *
  * Each schedule of the program has a `ScheduleWorker`, which waits for the next attempt and begins it by the rules of
  * `SchedulePlan`. `runJob` then calls the job and records its end. `ClientRuns` does the same for clients' jobs, and
- * `ScheduleAdmin` serves the operator. All share the `ScheduleRows` in the log, and one `ScheduleMonitor`.
+ * `ScheduleAdmin` serves the operator. All share the `ScheduleRows` in the log, the `SchedulePeers`, and one
+ * `ScheduleMonitor`.
  */
 export class Schedules {
-  readonly routes: readonly PeerRoute[] = [
-    serve(wakeSchedule, async ({ name }) => {
-      this.#wake(name);
-      return {};
-    }),
-  ];
+  readonly routes: readonly PeerRoute[];
   readonly admin: ScheduleAdmin;
   readonly clients: ClientRuns;
   readonly monitor: ScheduleMonitor;
   readonly #parts: ScheduleParts;
   /** The workers of the program's schedules, with the promises of their ends. */
   readonly #workers = new Map<ScheduleWorker, Promise<void>>();
+  /** The program's declarations by name, oldest first. Only the first of each name has a worker. */
+  readonly #declared = new Map<string, readonly LocalSchedule[]>();
   readonly #abandoned: AbandonedHandlers;
   readonly #stopping = new AbortController();
 
   constructor(private readonly options: SchedulesOptions) {
-    const { runtime, logger, locks, log, members, lockRows } = options;
+    const { runtime, logger, locks, log, lockRows } = options;
     const stopping = this.#stopping.signal;
     this.monitor = new ScheduleMonitor(runtime.clock, logger);
     this.#parts = {
@@ -73,11 +64,16 @@ export class Schedules {
       rows: new ScheduleRows(log),
       monitor: this.monitor,
       looks: new CallLimiter(runtime.clock, stopping, LOOK_BOUNDS),
-      isMember: (address) => members().includes(address),
-      rankOf: (name) => rankOf(name, options.self, members()),
-      wakeAll: (name) => this.#wakeAll(name),
+      peers: new SchedulePeers(options, ({ name, deleted }) => this.#onWakeUp(name, deleted)),
     };
-    this.admin = new ScheduleAdmin({ ...this.#parts, lockRows, stopping });
+    this.routes = this.#parts.peers.routes;
+    this.admin = new ScheduleAdmin({
+      ...this.#parts,
+      lockRows,
+      stopping,
+      declaredNames: () => this.#declared.keys(),
+      declaredTimetable: (name) => this.#declared.get(name)?.[0]?.definition.timetable,
+    });
     this.clients = new ClientRuns(this.#parts, stopping);
     this.#abandoned = new AbandonedHandlers(options);
   }
@@ -88,24 +84,31 @@ export class Schedules {
     return graces.reduce((a, b) => Math.max(a, b), 0);
   }
 
-  /** The returned function ends the schedule on this node, as a stop does. Throws `invalid_argument`. */
+  /**
+   * The returned function ends the schedule on this node, as a stop does. A second declaration of a name waits until the
+   * first has ended. Throws `invalid_argument`.
+   */
   add(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): () => void {
     const definition = defineSchedule(name, cron, options);
     const end = new AbortController();
-    const { signal: stopping } = this.#stopping;
-    const unfollow = onAbort(stopping, () => end.abort(stopping.reason));
-    const worker = new ScheduleWorker(definition, this.options.self, this.#parts);
     const schedule: LocalSchedule = {
       definition,
       job: (run) => runTask(this.#abandoned, `schedule ${name}`, run.signal, () => job(run)),
       stopping: end.signal,
       shutdown: this.options.shutdown,
     };
-    const ended = this.#work(worker, schedule).finally(() => {
+    const earlier = this.#declared.get(name) ?? [];
+    this.#declared.set(name, [...earlier, schedule]);
+    // Earlier releases accept both mistakes, so neither is an error.
+    if (name === "") this.monitor.log(name, ["warn", EMPTY_NAME, {}]);
+    if (earlier.length > 0) this.monitor.log(name, ["warn", DECLARED_TWICE, { waiting: cron }]);
+    else this.#startWorker(schedule);
+    const { signal: stopping } = this.#stopping;
+    const unfollow = onAbort(stopping, () => end.abort(stopping.reason));
+    onAbort(end.signal, () => {
       unfollow();
-      this.#workers.delete(worker);
+      this.#remove(schedule);
     });
-    this.#workers.set(worker, ended);
     return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
   }
 
@@ -117,6 +120,21 @@ export class Schedules {
     this.#stopping.abort(new HedgerowError("stopped", "the node is stopping"));
     const limitMs = this.graceMs + LINGER_MS + RECORD_MS;
     return untilEnded(this.options.runtime.clock, [...this.#workers.values()], limitMs);
+  }
+
+  #remove(schedule: LocalSchedule): void {
+    const { name } = schedule.definition;
+    const all = this.#declared.get(name) ?? [];
+    const [next, ...later] = all.filter((each) => each !== schedule);
+    if (next === undefined) return void this.#declared.delete(name);
+    this.#declared.set(name, [next, ...later]);
+    if (next !== all[0] && !this.#stopping.signal.aborted) this.#startWorker(next);
+  }
+
+  #startWorker(schedule: LocalSchedule): void {
+    const worker = new ScheduleWorker(schedule.definition, this.options.self, this.#parts);
+    const ended = this.#work(worker, schedule).finally(() => this.#workers.delete(worker));
+    this.#workers.set(worker, ended);
   }
 
   async #work(worker: ScheduleWorker, schedule: LocalSchedule): Promise<void> {
@@ -134,26 +152,12 @@ export class Schedules {
     }
   }
 
-  #wake(name: string): void {
+  /** Returns whether the program or a waiting client declares the schedule. */
+  #onWakeUp(name: string, isDeleted: boolean): boolean {
+    if (isDeleted) this.monitor.stats.delete(name);
     for (const worker of [...this.#workers.keys(), ...this.clients.workers]) {
       if (worker.definition.name === name) worker.wake();
     }
+    return this.#declared.has(name) || this.clients.hasWaiter(name);
   }
-
-  /** A node that misses the message reads the schedule at its next time. */
-  #wakeAll(name: string): void {
-    const { peers, members, self, logger } = this.options;
-    this.#wake(name);
-    for (const member of members()) {
-      if (member === self) continue;
-      peers
-        .unary(member, wakeSchedule, { name }, { timeoutMs: WAKE_TIMEOUT_MS })
-        .catch((error) => logger.debug("wake-up missed", { member, error: messageOf(error) }));
-    }
-  }
-}
-
-/** Nodes that know the same members have different ranks. Members are sorted by address. */
-function rankOf(name: string, self: Address, members: readonly Address[]): number {
-  return (Bun.hash.xxHash32(name) + members.indexOf(self)) % members.length;
 }

@@ -33,7 +33,7 @@ test("a command's exit code is the outcome, which the list, the history, the log
     stdout: "",
     stderr: "there are no schedules\n",
   });
-  for (const word of ["runs", "run"]) {
+  for (const word of ["runs", "run", "delete"]) {
     const unknown = await call("schedules", word, "job");
     expect([unknown.code, unknown.stderr]).toEqual([1, expect.stringContaining("(not_found)")]);
   }
@@ -69,6 +69,22 @@ test("a command's exit code is the outcome, which the list, the history, the log
   expect(metrics).toContain('hedgerow_schedule_runs_total{schedule="job",outcome="failed"} 1');
 });
 
+test("a schedule can be deleted once its process has ended, and then declared again", async () => {
+  const { node, call, runs, declare } = await withNode();
+  const worker = await declare("true");
+  await call("schedules", "run", "job", "--wait");
+  worker.child.kill("SIGTERM");
+  await worker.ended();
+  await until("it is deleted", async () => (await call("schedules", "delete", "job")).code === 0);
+  expect((await call("schedules")).stderr).toBe("there are no schedules\n");
+  await until("the node logs it", () =>
+    /deleted a schedule .*caller=127/.test(node.process.stderr),
+  );
+  expect(await (await fetch(`${node.url}/metrics`)).text()).not.toContain('schedule="job"');
+  await declare("true");
+  expect(await runs()).toEqual([]);
+});
+
 test("after --timeout the command is ended, and the run is timed_out", async () => {
   const { call, declare } = await withNode();
   await declare("sleep 60", "--timeout", "300ms");
@@ -88,6 +104,7 @@ test.each([
   await call("schedules", "run", "job");
   const pid = Number(await until("the command runs", () => worker.stdout));
   expect((await call("schedules", "run", "job")).stderr).toContain("is running: try again");
+  expect((await call("schedules", "delete", "job")).stderr).toContain("(taken)");
   worker.child.kill("SIGTERM");
   if (outcome === "ok") await Bun.write(join(folder, "end"), "");
   expect(await worker.ended()).toBe(0);

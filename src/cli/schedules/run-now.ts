@@ -8,7 +8,7 @@ import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
 import { printJson } from "../output.ts";
 import { runJson, runsTable } from "./run-output.ts";
 
-const LOOK_EVERY_MS = 500;
+const POLL_EVERY_MS = 500;
 
 export default command({
   operands: { NAME: "of the schedule" },
@@ -22,14 +22,14 @@ export default command({
     ...CLIENT_FLAGS,
   },
   async run(context, config, [name = ""]) {
-    let run = found(
+    let run = requireRun(
       (await withClient(context, config, (client) => client.runSchedule({ name }))).run,
     );
     const requestedAt = microsOf(run.time);
     while (config.wait && run.outcome === "") {
-      await sleep(context.runtime.clock, LOOK_EVERY_MS, context.stop);
+      await sleep(context.runtime.clock, POLL_EVERY_MS, context.stop);
       const { runs } = await withClient(context, config, (client) => client.scheduleRuns({ name }));
-      run = found(runs.find(({ manual, time }) => manual && microsOf(time) === requestedAt));
+      run = requireRun(runs.find(({ manual, time }) => manual && microsOf(time) === requestedAt));
     }
     if (config.json) printJson(context.stdout, runJson(run));
     else context.stdout.write(runsTable([run]));
@@ -37,7 +37,7 @@ export default command({
   },
 });
 
-function found(run: RunStatus | undefined): RunStatus {
+function requireRun(run: RunStatus | undefined): RunStatus {
   if (run !== undefined) return run;
   const fix = 'check with "hedgerow schedules runs"';
   throw new HedgerowError("outcome_unknown", `the response does not have the run: ${fix}`);

@@ -2480,6 +2480,31 @@ type RunScheduleResponse = Message<"hedgerow.v1.RunScheduleResponse"> & {
  */
 declare const RunScheduleResponseSchema: GenMessage<RunScheduleResponse>;
 /**
+ * @generated from message hedgerow.v1.DeleteScheduleRequest
+ */
+type DeleteScheduleRequest = Message<"hedgerow.v1.DeleteScheduleRequest"> & {
+    /**
+     * Name of the schedule.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+};
+/**
+ * Describes the message hedgerow.v1.DeleteScheduleRequest.
+ * Use `create(DeleteScheduleRequestSchema)` to create a new message.
+ */
+declare const DeleteScheduleRequestSchema: GenMessage<DeleteScheduleRequest>;
+/**
+ * @generated from message hedgerow.v1.DeleteScheduleResponse
+ */
+type DeleteScheduleResponse = Message<"hedgerow.v1.DeleteScheduleResponse"> & {};
+/**
+ * Describes the message hedgerow.v1.DeleteScheduleResponse.
+ * Use `create(DeleteScheduleResponseSchema)` to create a new message.
+ */
+declare const DeleteScheduleResponseSchema: GenMessage<DeleteScheduleResponse>;
+/**
  * @generated from message hedgerow.v1.AcquireRunRequest
  */
 type AcquireRunRequest = Message<"hedgerow.v1.AcquireRunRequest"> & {
@@ -3481,7 +3506,9 @@ declare const HedgerowService: GenService<{
         output: typeof SchedulesResponseSchema;
     };
     /**
-     * Returns the last 100 runs of a schedule, newest first. Returns no runs for an unknown schedule.
+     * Returns the last 100 runs of a schedule, newest first.
+     *
+     * - `not_found`: there is no such schedule.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.ScheduleRuns
      */
@@ -3495,7 +3522,7 @@ declare const HedgerowService: GenService<{
      * begun. The run is not repeated after a failure or a crash, and does not change the schedule's next time.
      *
      * - `not_found`: there is no such schedule.
-     * - `taken`: the job is running. Try again when the run has ended.
+     * - `taken`: the job is running, or another request has not begun yet. Try again when that run has ended.
      * - `no_handler`: no process has begun the run within 5 seconds, and none will. Start one that declares the schedule.
      * - `not_supported`: the schedule has a `legacy_holder`. Update that node.
      * - `timeout`, `outcome_unknown`, `stopped`: the run may still begin. Check with ScheduleRuns.
@@ -3506,6 +3533,21 @@ declare const HedgerowService: GenService<{
         methodKind: "unary";
         input: typeof RunScheduleRequestSchema;
         output: typeof RunScheduleResponseSchema;
+    };
+    /**
+     * Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
+     *
+     * - `not_found`: there is no such schedule.
+     * - `taken`: a node declares the schedule, a client waits in AcquireRun, or the job is running. End that process.
+     * - `unavailable`: a member did not say whether it declares the schedule. Try again.
+     * - `not_supported`: the log's format has no deletions. The message names the fix.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.DeleteSchedule
+     */
+    deleteSchedule: {
+        methodKind: "unary";
+        input: typeof DeleteScheduleRequestSchema;
+        output: typeof DeleteScheduleResponseSchema;
     };
     /**
      * Declares a schedule, waits for its next attempt, and gives the attempt to you. Of all callers and library nodes
@@ -3802,7 +3844,9 @@ type MethodExamples = {
     schedules: Methods["schedules"];
     /**
      * @example
-     * const { runs } = await client.scheduleRuns({ name: "report" });
+     * for (const { name } of (await client.schedules({})).schedules) {
+     *   console.log(name, (await client.scheduleRuns({ name })).runs.length);
+     * }
      */
     scheduleRuns: Methods["scheduleRuns"];
     /**
@@ -3812,6 +3856,13 @@ type MethodExamples = {
      * }
      */
     runSchedule: Methods["runSchedule"];
+    /**
+     * @example
+     * for (const { name } of (await client.schedules({})).schedules) {
+     *   if (name.startsWith("retired/")) await client.deleteSchedule({ name });
+     * }
+     */
+    deleteSchedule: Methods["deleteSchedule"];
     /**
      * @example
      * const schedule = { name: "report", cron: "30 2 * * *", timeZone: "Europe/Berlin" };
@@ -3901,5 +3952,5 @@ interface ClientOptions {
  */
 declare function createClient(options: ClientOptions): HedgerowClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BroadcastRequestSchema, BroadcastResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, createClient, file_hedgerow_v1_hedgerow };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BroadcastRequest, BroadcastResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, DeleteRequest, DeleteResponse, Entry, ErrorDetail, Fence, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BroadcastRequestSchema, BroadcastResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, createClient, file_hedgerow_v1_hedgerow };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BroadcastRequest, BroadcastResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Entry, ErrorDetail, Fence, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };

@@ -55,6 +55,7 @@ const METHODS: Readonly<Record<keyof typeof HedgerowService.method, Permission>>
   schedules: "read",
   scheduleRuns: "read",
   runSchedule: "write",
+  deleteSchedule: "write",
   acquireRun: "write",
   renewRun: "write",
   finishRun: "write",

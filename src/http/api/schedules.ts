@@ -48,6 +48,12 @@ export function scheduleRoutes(
       schedules.monitor.log(name, ["info", "a client requests a run of a schedule", fields]);
       return { run: runToWire(await schedules.admin.runNow(name, limitsOf(call))) };
     }),
+    serve(method.deleteSchedule, async ({ name }, call) => {
+      await schedules.admin.delete(name, limitsOf(call));
+      const fields = { caller: callerOf(call) };
+      schedules.monitor.log(name, ["info", "a client has deleted a schedule", fields]);
+      return {};
+    }),
     serve(method.acquireRun, async (request, call) => {
       const { name, wait, declared } = request;
       const { leased, isDeclared, overruledBy } = await schedules.clients.acquire(

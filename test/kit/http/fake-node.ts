@@ -78,6 +78,7 @@ export function fakeNode(replaced: FakeMethods = {}): api.HedgerowNode {
     schedule: () => () => {},
     schedules: async () => [],
     runs: async () => [],
+    deleteSchedule: () => Promise.reject(new Error("the fake node has no schedules")),
     runSchedule: () => Promise.reject(new Error("the fake node has no schedules")),
     async *streamToLeader(input) {
       for await (const data of input) yield reply("streamed", data);

@@ -30,10 +30,14 @@ test("through an update and a roll-back each time begins once, and the list name
     { name: "job", next: null, legacyHolder: operator.leader },
   ]);
   await expect(operator.runSchedule("job")).rejects.toMatchObject({ code: "not_supported" });
+  await expect(operator.deleteSchedule("job")).rejects.toMatchObject({ code: "taken" });
+  // The released node does not know the question whether it declares a schedule.
+  operator.schedule("own", "0 0 1 1 *", () => {});
+  await expect(operator.deleteSchedule("own")).rejects.toMatchObject({ code: "taken" });
 
   await stop(old);
   await untilRuns(3, ...current);
-  expect(await operator.schedules()).toMatchObject([{ cron: "* * * * *", legacyHolder: null }]);
+  expect((await operator.schedules())[0]).toMatchObject({ cron: "* * * * *", legacyHolder: null });
 
   const rolledBack = startJob(folder, "returns", {}, released);
   await untilRuns(3, rolledBack);

@@ -362,7 +362,6 @@ describe("the stored state", () => {
       JSON.stringify({ time: Date.parse("2023-11-14T23:30Z"), attempt: 1, done: true }),
     ],
     ["schedule/job", JSON.stringify({ time: 0, attempt: -1, done: false })],
-    ["schedule/job", "garbage"],
     ["__schedule/state/job", "garbage"],
   ])("%s with %s is repaired with one warning, and no time runs twice", (key, value) => {
     const story = new ScheduleStory();
@@ -415,15 +414,6 @@ describe("the stored state", () => {
     story.leap(-HOUR_MS);
     story.pass(MINUTE_MS);
     expect(story.attempts).toEqual(["22:14 #1"]);
-  });
-
-  test("a user's value in the schedule's key is kept, and the log says why the job does not run", () => {
-    const story = new ScheduleStory();
-    story.value(story.anyNode.core.log.put("schedule/job", '"mine"', { noAppend: true }));
-    story.declare();
-    story.pass(50_000);
-    expect([story.attempts, story.progress()]).toEqual([[], "mine"]);
-    expect(story.lines[0]?.fields.error).toContain("holds something else than a schedule");
   });
 });
 

@@ -1,0 +1,77 @@
+import { HedgerowError, messageOf } from "../errors.ts";
+import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
+import type { Logger } from "../observe/logger.ts";
+import { type Address, type PeerRoute, type Peers, serve } from "../rpc/port.ts";
+
+const { wakeSchedule } = ClaimService.method;
+
+const WAKE_TIMEOUT_MS = 2_000;
+
+interface WakeUp {
+  readonly name: string;
+  readonly deleted: boolean;
+}
+
+export interface SchedulePeersOptions {
+  readonly logger: Logger;
+  readonly peers: Peers;
+  readonly self: Address;
+  /** Addresses of all members, sorted. */
+  readonly members: () => readonly Address[];
+}
+
+/** The messages about schedules between this node and all members, including itself. */
+export class SchedulePeers {
+  readonly routes: readonly PeerRoute[] = [
+    serve(wakeSchedule, async (wakeUp) => ({ declared: this.onWakeUp(wakeUp) })),
+  ];
+
+  /** `onWakeUp` returns whether this node or one of its clients declares the schedule. */
+  constructor(
+    private readonly options: SchedulePeersOptions,
+    private readonly onWakeUp: (wakeUp: WakeUp) => boolean,
+  ) {}
+
+  isMember(address: Address): boolean {
+    return this.options.members().includes(address);
+  }
+
+  /** This node's rank among the members for a schedule, from 0. Each node is first for its share of the schedules. */
+  rankOf(name: string): number {
+    const members = this.options.members();
+    return (Bun.hash.xxHash32(name) + members.indexOf(this.options.self)) % members.length;
+  }
+
+  /** Tells the workers of all nodes to read a schedule again. A node that misses the message reads it at its next time. */
+  wakeAll(name: string, { deleted = false } = {}): void {
+    const { members, logger } = this.options;
+    for (const member of members()) {
+      this.#wake(member, { name, deleted }).catch((error) =>
+        logger.debug("wake-up missed", { member, error: messageOf(error) }),
+      );
+    }
+  }
+
+  /** Addresses of the members whose programs or clients declare a schedule. Throws `unavailable` unless all respond. */
+  async declarers(name: string, signal: AbortSignal): Promise<Address[]> {
+    const members = [...new Set(this.options.members())];
+    const declares = (member: Address) =>
+      this.#wake(member, { name, deleted: false }, signal).catch((cause: unknown) => {
+        signal.throwIfAborted();
+        // A node of an earlier release shows its declaration by holding the schedule's lock.
+        if (HedgerowError.is(cause, "not_supported")) return false;
+        const problem = `cannot ask ${member} whether it declares schedule ${JSON.stringify(name)}`;
+        const fix = "try again when that node responds or has left the cluster";
+        throw new HedgerowError("unavailable", `${problem}: ${fix}`, { cause });
+      });
+    const responses = await Promise.all(members.map(declares));
+    return members.filter((_, i) => responses[i]);
+  }
+
+  async #wake(member: Address, wakeUp: WakeUp, signal?: AbortSignal): Promise<boolean> {
+    const { peers, self } = this.options;
+    if (member === self) return this.onWakeUp(wakeUp);
+    const call = { timeoutMs: WAKE_TIMEOUT_MS, signal };
+    return (await peers.unary(member, wakeSchedule, wakeUp, call)).declared;
+  }
+}

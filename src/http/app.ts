@@ -20,7 +20,7 @@ import { expose, guard, type GuardRules, isPreflight, preflight } from "./access
 import { healthRoutes } from "./health.ts";
 import { apiBytesFor, textBytesFor } from "./limits.ts";
 import { isMethodPath, loggedError, noSuchMethod, refuse, wrongMediaType } from "./refuse.ts";
-import { maxReplyBytesFor, roomsByAddress } from "./reply-reservations.ts";
+import { maxReplyBytesFor, reservationsByAddress } from "./reply-reservations.ts";
 import { StreamTerminator } from "./stream-terminator.ts";
 import { answerInText, isWebText } from "./connect/web-text.ts";
 import { CLIENT_WIRES } from "./connect/wires.ts";
@@ -85,7 +85,7 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
     wires: CLIENT_WIRES,
     contextOf: (request: Request, server: IdleControl) =>
       withClientAddress(server.requestIP?.(request)?.address),
-    reservationOf: roomsByAddress(api.unsent),
+    reservationOf: reservationsByAddress(api.unsent),
     endOf: ({ headers, url }: Request) =>
       ends.signalFor({ path: pathOfUrl(url), authorization: headers.get("authorization") }),
   };
@@ -158,7 +158,7 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
   for (const path of DEMO_PATHS) app.use(path, (_, next) => api.calls.run(next));
   app.route("/", healthRoutes(node, clock));
   app.get("/metrics", async (c) => {
-    const { metricsPage } = await import("./metrics.ts");
+    const { metricsPage } = await import("./metrics-page.ts");
     return metricsPage(node, c.req.header("accept"));
   });
   const bodyOf = (request: Request) =>

@@ -1,5 +1,5 @@
 import { HedgerowError } from "../errors.ts";
-import { readBody } from "../rpc/body.ts";
+import { readBody } from "../rpc/read-body.ts";
 import { DEFAULT_TIMEOUT_MS } from "../rpc/limits.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";

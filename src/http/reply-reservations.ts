@@ -46,7 +46,7 @@ export function withReservation(route: PeerRoute): PeerRoute {
 }
 
 /** Limits the unsent replies of Bun's server, which identifies connections only by their remote address. */
-export function roomsByAddress(all: UnsentReplies) {
+export function reservationsByAddress(all: UnsentReplies) {
   const connectionOf = (request: Request, server: IdleControl) => {
     const from = server.requestIP?.(request);
     return all.connection(`${from?.address} ${from?.port}`);

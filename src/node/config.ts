@@ -8,7 +8,7 @@ import type { HostPort } from "../router/application.ts";
 import type { KeySource } from "../router/key-source.ts";
 import { DEFAULT_STREAM_LIMITS, type StreamLimits } from "../peers/link/limits.ts";
 import type { MembersChange, PeerStateName, SharderOptions } from "./api.ts";
-import type { SpillRoom } from "./spill-room.ts";
+import type { SpillCapacity } from "./spill-capacity.ts";
 
 /** Default limits for clients, and for each other node. */
 export const DEFAULT_LIMITS = { maxCalls: 10_000, maxStreams: DEFAULT_STREAM_LIMITS.maxStreams };
@@ -52,7 +52,7 @@ export interface NodeConfig extends Handlers {
   readonly sharder: SharderOptions | undefined;
   /** Versions to keep per key while this node leads; null: all. */
   readonly retention: Retention | null;
-  readonly spill: SpillRoom;
+  readonly spill: SpillCapacity;
   /** Limits for messages and streams. The receiver's limits count, so nodes may have different ones. */
   readonly limits?: StreamLimits | undefined;
   /** Maximum running handlers of each kind of message; undefined: no limit. */

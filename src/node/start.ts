@@ -22,7 +22,7 @@ import type { CheckedOptions } from "./options/options.ts";
 import { NodeRoute } from "./node-route.ts";
 import { openNodeStore } from "./node-store.ts";
 import { ProcessNode } from "./process-nodes.ts";
-import { checkSpillDir, warnOfMemory } from "./spill-room.ts";
+import { checkSpillDir, warnOfMemory } from "./spill-capacity.ts";
 import { limitedRoutes } from "./routes.ts";
 import { openTracer, tracedRoutes, tracedStreamRoutes } from "./tracing.ts";
 import { findAddress, openTo } from "./transport.ts";

@@ -3,7 +3,7 @@ import { HedgerowError } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { pathOfUrl } from "./base-route.ts";
-import { readBody } from "./body.ts";
+import { readBody } from "./read-body.ts";
 import { decode, decodeJson, encode, encodeJson } from "./codec.ts";
 import { Deadlines } from "../flow/deadlines.ts";
 import { errorResponse, handlerError } from "./errors.ts";

@@ -5,7 +5,7 @@ import type { MessageContext } from "../node/api.ts";
 import { CALLERS_HEADER, currentCallersHeader } from "../owners/callers.ts";
 import type { OwnedKey } from "../owners/key-messages.ts";
 import type { Logger } from "../observe/logger.ts";
-import { readBody } from "../rpc/body.ts";
+import { readBody } from "../rpc/read-body.ts";
 import { errorFromFetch, refusedConnection } from "../rpc/errors.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { Operation, sleep } from "../runtime/operation.ts";

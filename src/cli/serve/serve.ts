@@ -25,7 +25,7 @@ import { collectUnderStreams, giveBackAfterBursts } from "./garbage-collection.t
 import { checkListeners, warnOfOpenListeners } from "./listeners.ts";
 import { openSidecar } from "./sidecar.ts";
 import { keepSpareDescriptors } from "./spare-descriptors.ts";
-import { variableWarnings } from "./unknown-variables.ts";
+import { variableWarnings } from "./variable-warnings.ts";
 
 export default command({
   flags: {

@@ -17,7 +17,7 @@ import type { MembersChange, MessageHandler, SharderChoice, StreamHandler } from
 import { PASSIVE_HANDLERS, passiveError } from "../passive.ts";
 import { readSetting, type Setting } from "./setting.ts";
 import { type OptionValues, SETTINGS, sharedSettings } from "./settings.ts";
-import { DEFAULT_DISK_BYTES, defaultMemoryBytes } from "../spill-room.ts";
+import { DEFAULT_DISK_BYTES, defaultMemoryBytes } from "../spill-capacity.ts";
 import type { HostPort } from "../../router/application.ts";
 import { DEFAULT_KEY_SOURCES, headerOrQuery, parseKeySources } from "../../router/key-source.ts";
 import { isLoopback, isWildcard } from "../../runtime/hosts.ts";

@@ -4,7 +4,12 @@ import type { Operation } from "../../runtime/operation.ts";
 import type { Clock, Runtime } from "../../runtime/runtime.ts";
 import { addressName, type PostgresAddress, type PostgresHost } from "./address.ts";
 import { isConnectionLost } from "./errors.ts";
-import { isServerChanged, type PrimaryServer, type ServerReader, type TextRow } from "./server.ts";
+import {
+  isServerChanged,
+  type PrimaryServer,
+  type ServerReader,
+  type TextRow,
+} from "./server-reader.ts";
 import { DURABLE, fromStored, TIMELINE, toStored } from "./sql.ts";
 
 export type Value = string | number | boolean | null | readonly (string | number | null)[];

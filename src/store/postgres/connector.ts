@@ -5,7 +5,7 @@ import type { Runtime, Timer } from "../../runtime/runtime.ts";
 import { addressName, type PostgresAddress, type PostgresHost } from "./address.ts";
 import { Connection, type ConnectOptions } from "./connection.ts";
 import { isRefusedParameter, isTransient, isRefusedAnyway } from "./errors.ts";
-import type { PrimaryServer, ServerReader } from "./server.ts";
+import type { PrimaryServer, ServerReader } from "./server-reader.ts";
 import { UsedServers } from "./used-servers.ts";
 
 /** Milliseconds without a response after which the next host is also tried. */

@@ -6,7 +6,7 @@ import { type DatabaseCatalog, readCatalog } from "./catalog.ts";
 import { connectorOf, smallPool } from "./open.ts";
 import type { ConnectionPool } from "./pool.ts";
 import { findProblems, type SetupProblem } from "./schema.ts";
-import { lostPromises, type PrimaryServer } from "./server.ts";
+import { lostPromises, type PrimaryServer } from "./server-reader.ts";
 import { APPLY_AS_OWNER, type OrderState, readOrderState } from "./table-order.ts";
 import { qualifyTables } from "./tables.ts";
 import { findLongLocks, tryWrites } from "./trial.ts";

@@ -1,7 +1,7 @@
 import type { ServerHistory } from "../ports.ts";
 import type { Connector } from "./connector.ts";
 import type { ConnectionPool } from "./pool.ts";
-import { STARTED } from "./server.ts";
+import { STARTED } from "./server-reader.ts";
 import { TIMELINE } from "./sql.ts";
 
 /** Milliseconds for which a message of another node waits for this node's server. */

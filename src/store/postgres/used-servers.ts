@@ -1,6 +1,6 @@
 import { HedgerowError } from "../../errors.ts";
 import { RecentMap } from "../../runtime/recent-map.ts";
-import type { PrimaryServer } from "./server.ts";
+import type { PrimaryServer } from "./server-reader.ts";
 
 /** Maximum number of servers to remember, and of their copies. */
 const MAX_SERVERS = 8;

@@ -9,7 +9,7 @@ import type { Fence, ListedLock, LockRow, LockStore, TakeOver, TakeOverResult } 
 import { mayTakeOver, soundAge, soundLease, soundToken } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
 import { HeartbeatWriter } from "./heartbeats.ts";
-import { FencingTokens } from "./tokens.ts";
+import { FencingTokens } from "./fencing-tokens.ts";
 
 interface Row {
   readonly name: string;

@@ -3,7 +3,7 @@ import type { SessionRow, ShardStore, ShardToken } from "../shard-ports.ts";
 import { ShardRowNames } from "../shard-rows.ts";
 import { soundToken } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
-import { FencingTokens } from "./tokens.ts";
+import { FencingTokens } from "./fencing-tokens.ts";
 
 /** A shard with the session that took it last. The session's columns are null if the session has ended. */
 type StoredShard = { readonly token: number | null } & (SessionRow | { readonly id: null });

@@ -2,7 +2,7 @@ import type { Logger } from "../../observe/logger.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { settingRow } from "../limits.ts";
 import type { ConnectionPool } from "./pool.ts";
-import type { PrimaryServer } from "./server.ts";
+import type { PrimaryServer } from "./server-reader.ts";
 import { DURABLE, TIMELINE } from "./sql.ts";
 import type { Tables } from "./tables.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { CLIENT_FLAGS, SERVE_FLAGS } from "../../../src/cli/flags.ts";
-import { variableWarnings } from "../../../src/cli/serve/unknown-variables.ts";
+import { variableWarnings } from "../../../src/cli/serve/variable-warnings.ts";
 
 const flags = { ...SERVE_FLAGS, ...CLIENT_FLAGS };
 const warnings = (...names: string[]) =>

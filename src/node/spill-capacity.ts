@@ -6,7 +6,7 @@ import type { Logger } from "../observe/logger.ts";
 import type { Compression } from "../spill/limits.ts";
 
 /** Resources that spilled records may use on this node. */
-export interface SpillRoom {
+export interface SpillCapacity {
   readonly folder: string;
   readonly memoryBytes: number;
   readonly diskBytes: number;
@@ -48,7 +48,7 @@ export async function checkSpillDir(spillDir: string): Promise<void> {
  * memory.
  */
 export async function warnOfMemory(
-  { folder, diskBytes }: Pick<SpillRoom, "folder" | "diskBytes">,
+  { folder, diskBytes }: Pick<SpillCapacity, "folder" | "diskBytes">,
   logger: Logger,
 ): Promise<void> {
   if (diskBytes === 0 || !(await isInMemory(folder))) return;

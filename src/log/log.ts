@@ -110,6 +110,7 @@ function openParts(options: StoredLogOptions): LogParts {
   const shared: CommitterOptions = {
     ...options,
     clock,
+    random: options.runtime.random,
     format,
     logClock,
     onCommit: (token, rows, timestamps) => {

@@ -41,6 +41,7 @@ async function expectNoRows(store: Store, keysOfRows: () => Promise<string[]>): 
     store: log,
     format: { versionsPerKey: "one", forgetOrder: () => false },
     clock,
+    random: runtime.random,
     logClock: new LogClock(clock, () => fence.token),
     onCommit() {},
     onKeyFailure() {},

@@ -10,6 +10,7 @@ test("a write has a due row for each ttl, ephemeral key and purge", () => {
   const marks = ["", "deleted", "ttl=1000", "ephemeral", "purged"] as const;
   const changes = marks.map((mark, i) => ({ key: `"\0${i}`, value: "", mark }));
   const rows = dueRows({ id: "id", changes, conditions: [], fence });
+  expect(rows.map(({ isAppended }) => isAppended)).toEqual([false, false, true]);
   expect(rows.map(({ key, value }) => parseDueRow(stored(key, value)))).toEqual([
     { kind: "ttl", key: '"\x002', id: "id", timestamp: 7, ttlMs: 1_000 },
     { kind: "ephemeral", key: '"\x003', id: "id", timestamp: 7, fence },

@@ -3,7 +3,7 @@ import { Deadlines, type Expiring } from "../../flow/deadlines.ts";
 import type { HeldLease, Leadership } from "../../lease/lease.ts";
 import { currentParents, type Parents, withParents } from "../../observe/trace-context.ts";
 import { sleep } from "../../runtime/operation.ts";
-import type { Clock } from "../../runtime/runtime.ts";
+import type { Clock, Random } from "../../runtime/runtime.ts";
 import {
   type Commit,
   type CommitOutcome,
@@ -72,6 +72,7 @@ export interface CommitterOptions {
   /** null: the committer writes without the leader's fence. */
   readonly leadership: Leadership | null;
   readonly clock: Clock;
+  readonly random: Pick<Random, "id">;
   readonly logClock: LogClock;
   /** This node's address. */
   readonly self: string;
@@ -110,9 +111,9 @@ export class Committer {
    */
   write(write: Write, limits: WriteLimits = this.#defaultLimits()): Promise<number> {
     if (this.#authority() === null) return Promise.reject(this.#inactiveError(write));
-    const { self, clock } = this.options;
+    const { self, clock, random } = this.options;
     return new Promise((resolve, reject) => {
-      const queued = new QueuedWrite(write, rowsOf(write, self), limits, resolve, reject);
+      const queued = new QueuedWrite(write, rowsOf(write, self, random), limits, resolve, reject);
       this.#deadlines.add(queued);
       this.#queue.push(queued);
       if (this.#isFlushing) return;
@@ -357,7 +358,7 @@ export function notLeaderError(what: string): HedgerowError {
   return new HedgerowError("not_leader", `${what}: this node does not lead`);
 }
 
-function rowsOf(write: Write, address: string): Entry[] {
+function rowsOf(write: Write, address: string, random: Pick<Random, "id">): Entry[] {
   const rowOf = ({ key, value, mark }: Change, id: string): Entry => ({
     key,
     id,
@@ -365,7 +366,9 @@ function rowsOf(write: Write, address: string): Entry[] {
     leader: withMark(address, mark),
   });
   const rows = write.changes.map((change) => rowOf(change, write.id));
-  for (const change of dueRows(write)) rows.push(rowOf(change, NO_APPEND_ID));
+  for (const due of dueRows(write)) {
+    rows.push(rowOf(due, due.isAppended ? random.id() : NO_APPEND_ID));
+  }
   return rows;
 }
 

@@ -1,10 +1,10 @@
 import { DUE_PREFIX } from "../../store/limits.ts";
-import type { Fence, StoredEntry, VersionHead } from "../../store/ports.ts";
+import { type Fence, NO_APPEND_ID, type StoredEntry, type VersionHead } from "../../store/ports.ts";
 import { type Mark, ttlOf } from "../marks.ts";
 import type { Change, Write } from "../write.ts";
 
-// A due row tells the leader that a version needs work later. A key has at most one row of each kind, so a put with a
-// ttl never replaces the record of a pending purge.
+// A due row tells the leader that a version needs work later. A key has one `-` row for its ttl, and one for
+// its lock. The rows of its purges are appended: the next purge would move a `-` row away from the leader's cursor.
 
 /** Characters of a key that its due row's key repeats. A longer key adds its hash. */
 const MAX_PLAIN_LENGTH = 128;
@@ -38,14 +38,21 @@ export function dueKey(kind: DueKind, key: string): string {
   return duePrefix(kind) + beginning + Bun.SHA256.hash(key, "base64url");
 }
 
-/** The `-` rows that are committed with a write. They must directly follow the write's own rows. */
-export function dueRows({ id, changes, fence }: Write): Change[] {
-  const rows: Change[] = [];
+export interface DueChange extends Change {
+  /** Whether the row needs a new id; otherwise it is a `-` row. The write's id is free again before the row is gone. */
+  readonly isAppended: boolean;
+}
+
+/** The rows that are committed with a write. They must directly follow the write's own rows. */
+export function dueRows({ id, changes, fence }: Write): DueChange[] {
+  const rows: DueChange[] = [];
   for (const { key, mark } of changes) {
     const kind = kindOf(mark);
     if (kind === null) continue;
     const details = { ttl: { ttlMs: ttlOf(mark) }, ephemeral: { fence }, purge: {} }[kind];
-    rows.push({ key: dueKey(kind, key), value: JSON.stringify({ key, id, ...details }), mark: "" });
+    const value = JSON.stringify({ key, id, ...details });
+    const isAppended = kind === "purge" && id !== NO_APPEND_ID;
+    rows.push({ key: dueKey(kind, key), value, mark: "", isAppended });
   }
   return rows;
 }

@@ -1,7 +1,7 @@
 import { BackgroundLoop } from "./background-loop.ts";
 import { DelayedReader } from "./delayed-reader.ts";
 import { DueScan } from "./due-feed.ts";
-import { duePrefix, type DueVersion, isSameVersion, parseDueRow } from "./due-rows.ts";
+import { DUE_KINDS, duePrefix, type DueVersion, isSameVersion, parseDueRow } from "./due-rows.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 import { MIN_KEEP_MS, type Timeline } from "./timeline.ts";
 
@@ -30,13 +30,13 @@ export class PurgeEraser {
         ...rows,
         what: "erase purged versions",
         ageMs: MIN_KEEP_MS,
-        handle: (purges) => this.#eraseHidden(purges),
+        handle: (purges) => this.#eraseHidden(lastOfEachKey(purges)),
       }),
       new DelayedReader<DueVersion>(term, timeline, {
         ...rows,
         what: "erase purged keys",
         ageMs: term.tombstoneKeepMs,
-        handle: (purges) => this.#eraseTombstones(purges),
+        handle: (purges) => this.#eraseTombstones(lastOfEachKey(purges)),
       }),
     ];
     this.#scan = new DueScan(term.store, "purge", timeline.position);
@@ -75,7 +75,8 @@ export class PurgeEraser {
       return { key: purge.key, before: isPresent ? tombstone.timestamp : purge.timestamp };
     });
     await term.deleteVersions(keys, 0);
-    await term.deleteDueRows(["ttl", "ephemeral"], purges);
+    const earlier = purges.map(({ key, timestamp }) => ({ key, timestamp: timestamp - 1 }));
+    await term.deleteDueRows(DUE_KINDS, earlier);
     this.#recent.push({ upTo: lastOf(purges), at: term.clock.now() });
     this.#settle();
     return true;
@@ -104,6 +105,11 @@ export class PurgeEraser {
   }
 }
 
+/** A purge hides all that the key's earlier purges hide. */
+function lastOfEachKey(purges: readonly DueVersion[]): DueVersion[] {
+  return [...new Map(purges.map((purge) => [purge.key, purge])).values()];
+}
+
 function lastOf(purges: readonly DueVersion[]): number {
-  return purges.at(-1)?.timestamp ?? 0;
+  return Math.max(...purges.map(({ timestamp }) => timestamp));
 }

@@ -1,11 +1,6 @@
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { MAX_BATCH_ENTRIES } from "../../store/limits.ts";
-import {
-  type LogStore,
-  NO_APPEND_ID,
-  type StoredEntry,
-  type VersionHead,
-} from "../../store/ports.ts";
+import type { LogStore, StoredEntry, VersionHead } from "../../store/ports.ts";
 import { MIN_KEEP_MS } from "../expiry/timeline.ts";
 import { cursorExpiredError } from "./cursor.ts";
 import { dueKey, type DueVersion, isSameVersion, parseDueRow } from "../expiry/due-rows.ts";
@@ -82,9 +77,13 @@ async function readPurges(
   keys: readonly string[],
   call: CallOptions,
 ): Promise<Map<string, DueVersion>> {
-  const ids = keys.map((key) => ({ key: dueKey("purge", key), id: NO_APPEND_ID }));
+  const heads: VersionHead[] = [];
+  for (const batch of batchesOf(keys.map((key) => dueKey("purge", key)))) {
+    const { newest } = await store.lookUp({ keys: batch, ids: [], locks: [] }, call);
+    heads.push(...newest.filter((head) => head !== null));
+  }
   const purges = new Map<string, DueVersion>();
-  for (const row of await readVersions(store, ids, call)) {
+  for (const row of await readVersions(store, heads, call)) {
     const purge = row && parseDueRow(row);
     if (purge) purges.set(purge.key, purge);
   }
@@ -97,9 +96,14 @@ async function readVersions(
   call: CallOptions,
 ): Promise<(StoredEntry | null)[]> {
   const rows: (StoredEntry | null)[] = [];
-  for (let start = 0; start < versions.length; start += MAX_BATCH_ENTRIES) {
-    const ids = versions.slice(start, start + MAX_BATCH_ENTRIES);
+  for (const ids of batchesOf(versions)) {
     rows.push(...(await store.lookUp({ keys: [], ids, locks: [] }, call)).versions);
   }
   return rows;
+}
+
+function* batchesOf<Item>(items: readonly Item[]): Generator<Item[]> {
+  for (let start = 0; start < items.length; start += MAX_BATCH_ENTRIES) {
+    yield items.slice(start, start + MAX_BATCH_ENTRIES);
+  }
 }

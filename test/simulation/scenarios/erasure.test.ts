@@ -1,7 +1,7 @@
 // The erasure of purged and deleted keys.
 import { expect, test } from "bun:test";
 import type { Retention } from "../../../src/log/options.ts";
-import type { Commit } from "../../../src/store/ports.ts";
+import type { Commit, StoredEntry } from "../../../src/store/ports.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import {
   ERASURE_LATE_MS,
@@ -64,6 +64,43 @@ test("a key that is purged twice a minute does not grow", () => {
     story.pass(MINUTE_MS / 2);
     expect(story.history().length).toBeLessThanOrEqual(7);
   }
+});
+
+test("a key that is purged again and again is erased while the leader is far behind", () => {
+  const leader = start();
+  story.putMany(leader, 11_000, () => ({ ttl: "10s" })); // more than the leader reads ahead
+  story.pass(11_000);
+  story.put(leader, "key", "secret");
+  story.purge(leader, "key");
+  for (let i = 0; i < 8; i++) {
+    story.put(leader, "key", `v${i}`);
+    story.pass(10_000);
+    story.purge(leader, "key");
+  }
+  expect(story.history()).not.toContain("secret");
+});
+
+test("a key that is purged 20 times a second keeps only its rows of the last minute", () => {
+  const leader = start();
+  for (let i = 0; i < 90 * 20; i++) {
+    story.purge(leader, "key");
+    story.pass(50);
+  }
+  expect(story.marked("purged")).toBeGreaterThan(1_000);
+  const { timestamp: first } = story.rows[0] as StoredEntry;
+  const { timestamp: last } = story.rows.at(-1) as StoredEntry;
+  expect((last - first) / 1e3).toBeLessThan(MINUTE_MS + ERASURE_LATE_MS);
+});
+
+test("a purge whose id was erased is written again, while the due row of the first one stays", () => {
+  const leader = start({ keepVersions: 1, keepAgeMs: null });
+  const purge = () => story.value(leader.core.log.writer.remove("purge", "key", { id: "own" }));
+  purge();
+  story.put(leader, "key", "secret");
+  story.pass(2 * MINUTE_MS);
+  expect(story.history()).toEqual(["secret"]);
+  purge();
+  expectErasureIn(MINUTE_MS, ["purged"]);
 });
 
 test("a next leader erases what its predecessor purged, a minute after it learned of it", () => {

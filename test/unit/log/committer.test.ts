@@ -30,6 +30,7 @@ function start(versionsPerKey: LogAbilities["versionsPerKey"] = "any") {
     format: { versionsPerKey, forgetOrder: () => false },
     leadership: { heldLease: () => ({ token: 1, fence: null }), invalidate() {} },
     clock,
+    random: { id: () => "due" },
     logClock: new LogClock(clock, () => 1),
     self: "a:1",
     onCommit() {},

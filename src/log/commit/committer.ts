@@ -4,6 +4,7 @@ import type { HeldLease, Leadership } from "../../lease/lease.ts";
 import { currentParents, type Parents, withParents } from "../../observe/trace-context.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
+import { MAX_BATCH_ENTRIES } from "../../store/limits.ts";
 import {
   type Commit,
   type CommitOutcome,
@@ -26,7 +27,7 @@ import { type Candidate, judge, type Plan, BatchSnapshot } from "./judge.ts";
 import type { LogClock } from "./log-clock.ts";
 
 /** Limits of one batch. Rows and conditions count as items. A larger write goes alone. */
-const BATCH = { items: 512, bytes: 4 * 1024 * 1024 } as const;
+const BATCH = { items: MAX_BATCH_ENTRIES, bytes: 4 * 1024 * 1024 } as const;
 /** Maximum writes of one key in a batch if the store commits them one by one. Other keys then take turns with it. */
 const WRITES_PER_KEY = 16;
 

@@ -6,10 +6,13 @@ import { TtlSchedule, type TtlVersion } from "./ttl-schedule.ts";
 
 /** Memory for the schedule: about 110,000 short keys. */
 const SCHEDULE_BYTES = 32 * 1024 * 1024;
-/** Maximum keys that one step expires. */
-const BATCH_KEYS = 340;
-/** Maximum due keys that are sorted together. A commit of neighbouring keys writes few pages of the index. */
-const SORTED_KEYS = 25_000;
+/**
+ * Maximum keys of a batch, and batches in flight. A batch and some puts fill one commit. The next batch is looked up
+ * and queued meanwhile, so the database does not wait for the leader.
+ */
+const BATCH = { keys: 300, inFlight: 2 } as const;
+/** Maximum due keys that one step sorts and expires. A commit of neighbouring keys writes few pages of the index. */
+const STEP_KEYS = 25_000;
 /** Minimum milliseconds between steps with less than a full batch. */
 const COLLECT_MS = 50;
 /** Milliseconds before the schedule's horizon at which the forgotten versions are read again. */
@@ -24,7 +27,7 @@ export class TtlExpirer {
   readonly loop: BackgroundLoop;
   readonly #schedule = new TtlSchedule(SCHEDULE_BYTES);
   /** Versions that have left the schedule, sorted by key, and when the first of them was due. */
-  #due = { versions: [] as TtlVersion[], since: Infinity };
+  #due: { readonly versions: TtlVersion[]; readonly since: number } | null = null;
   /** Fills the schedule: at the start of the term, and before its horizon. */
   #scan: DueScan<"ttl"> | null;
   /** While purges fail: when the first of them was due, and when the last is repeated. */
@@ -52,20 +55,36 @@ export class TtlExpirer {
   async #step(): Promise<number> {
     await this.#refill();
     const now = this.term.clock.now();
-    if (this.#due.versions.length === 0) {
-      const since = this.#schedule.nextAt;
-      const versions = this.#schedule.take(now, SORTED_KEYS);
-      this.#due = { versions: versions.sort((a, b) => (a.key < b.key ? -1 : 1)), since };
+    this.#due ??= {
+      since: this.#schedule.nextAt,
+      versions: this.#schedule.take(now, STEP_KEYS).sort((a, b) => (a.key < b.key ? -1 : 1)),
+    };
+    const { versions } = this.#due;
+    const pauseMs = versions.length < BATCH.keys ? COLLECT_MS : 0;
+    const workers = Array.from({ length: BATCH.inFlight }, () => this.#expireBatches(versions));
+    for (const worker of await Promise.allSettled(workers)) {
+      if (worker.status === "rejected") throw worker.reason;
     }
-    const batch = this.#due.versions.slice(0, BATCH_KEYS);
-    if (batch.length > 0) await this.#expire(batch);
-    this.#due.versions.splice(0, batch.length);
+    this.#due = null;
     if (this.#failing !== null && this.#failing.retryAt <= now) this.#failing = null;
-    return this.#scan === null ? this.#nextStepAt(batch.length < BATCH_KEYS ? COLLECT_MS : 0) : 0;
+    return this.#scan === null ? this.#nextStepAt(pauseMs) : 0;
+  }
+
+  /** Takes batches from the list until it is empty. A batch that throws returns to the list. */
+  async #expireBatches(versions: TtlVersion[]): Promise<void> {
+    while (versions.length > 0 && !this.term.isOver) {
+      const batch = versions.splice(0, BATCH.keys);
+      try {
+        await this.#expire(batch);
+      } catch (error) {
+        versions.unshift(...batch);
+        throw error;
+      }
+    }
   }
 
   get #nextDueAt(): number {
-    return this.#due.versions.length > 0 ? this.#due.since : this.#schedule.nextAt;
+    return this.#due?.since ?? this.#schedule.nextAt;
   }
 
   #nextStepAt(minPauseMs: number): number {

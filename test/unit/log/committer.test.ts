@@ -110,10 +110,10 @@ test("the node stops: only puts in flight may be written", async () => {
 
 test("many versions of a key share a commit, in their order of arrival", async () => {
   const { batches, put, pass } = start();
-  const values = Array.from({ length: 600 }, (_, i) => `${i}`);
+  const values = Array.from({ length: 1_100 }, (_, i) => `${i}`);
   for (const value of values) put(value, { key: "hot" });
   await pass(0);
-  expect(batches).toEqual([values.slice(0, 512)]);
+  expect(batches).toEqual([values.slice(0, 1_000)]);
 });
 
 test("a store takes one version of a key per commit: a hot key delays no other, and keeps its order", async () => {

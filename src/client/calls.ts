@@ -170,8 +170,8 @@ export class Calls {
   }
 
   #connectionWithIdleTimeout(url: string): Transport {
-    const fetch = withIdleTimeout(this.options.fetch, this.runtime.clock);
-    return connectionTo({ ...this.options, url, fetch });
+    const http = withIdleTimeout(this.options.http, this.runtime.clock);
+    return connectionTo({ ...this.options, url, http });
   }
 
   async #ask<I extends DescMessage, O extends DescMessage>(

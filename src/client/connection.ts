@@ -1,9 +1,5 @@
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
-import {
-  type UniversalClientRequest,
-  type UniversalClientResponse,
-  universalClientResponseFromFetch,
-} from "@connectrpc/connect/protocol";
+import type { UniversalClientRequest, UniversalClientResponse } from "@connectrpc/connect/protocol";
 import { createTransport } from "@connectrpc/connect/protocol-connect";
 import { HedgerowError } from "../errors.ts";
 import {
@@ -13,11 +9,12 @@ import {
   toConnectError,
 } from "../rpc/errors.ts";
 import { shownUrl } from "../runtime/text.ts";
+import { bytesOf } from "./http-client.ts";
 import type { CheckedClientOptions } from "./options.ts";
 
 interface ConnectionOptions
   extends
-    Pick<CheckedClientOptions, "fetch" | "headers">,
+    Pick<CheckedClientOptions, "http" | "headers">,
     Partial<Pick<CheckedClientOptions, "interceptors" | "graceMs">> {
   /** URL of the node's listener, such as `http://127.0.0.1:9090`. */
   readonly url: string;
@@ -26,10 +23,7 @@ interface ConnectionOptions
 /** Maximum bytes of a message: the maximum that a node accepts, plus the message's other fields. */
 const MAX_BYTES = 64 * 1024 * 1024 + 64 * 1024;
 
-/**
- * A Connect transport to one node, over the platform's fetch. Only requests that are streams are streamed: browsers
- * must send all others in one piece.
- */
+/** A Connect transport to one node. */
 export function connectionTo(options: ConnectionOptions): Transport {
   const transportWith = (isStreamed: boolean) =>
     createTransport({
@@ -52,7 +46,7 @@ export function connectionTo(options: ConnectionOptions): Transport {
   };
 }
 
-/** The `cause` of a call's error if `fetch` failed. The call's code is `unavailable` if nothing was sent. */
+/** The `cause` of a call's error if its connection failed. The call's code is `unavailable` if nothing was sent. */
 export class FetchFailure extends Error {
   /** `url`: the node's listener. `cause`: the runtime's error. */
   constructor(
@@ -111,7 +105,7 @@ function unsentError(cause: ConnectError): HedgerowError | null {
 }
 
 async function exchange(
-  { url, fetch, headers, graceMs = 0 }: ConnectionOptions,
+  { url, http, headers, graceMs = 0 }: ConnectionOptions,
   request: UniversalClientRequest,
   isStreamed: boolean,
 ): Promise<UniversalClientResponse> {
@@ -123,25 +117,11 @@ async function exchange(
   const timeoutMs = all.get("connect-timeout-ms");
   if (timeoutMs !== null)
     all.set("connect-timeout-ms", String(Math.max(1, Number(timeoutMs) - graceMs)));
-  const init: RequestInit & { duplex?: "half"; timeout?: boolean } = {
-    method: request.method,
-    headers: all,
-    redirect: "error",
-    timeout: false, // no idle timeout in Bun: a stream may be quiet
-    signal: request.signal ?? null,
-    body: null,
-  };
-  if (request.body !== undefined && isStreamed) {
-    init.body = streamOf(request.body);
-    init.duplex = "half";
-  } else if (request.body !== undefined) {
-    init.body = await bytesOf(request.body);
-  }
   try {
-    const response = universalClientResponseFromFetch(await fetch(request.url, init));
+    const response = await http({ ...request, header: all }, isStreamed);
     const isAnswer = CONNECT.test(response.header.get("content-type") ?? "");
     if (response.status === 200 && !isAnswer) throw noNode(url);
-    if (response.status === 200) return { ...response, header: decodedHeader(response.header) };
+    if (response.status === 200) return response;
     const body = await bytesOf(response.body);
     throw errorFromResponse(response.status, response.header, body, url);
   } catch (thrown) {
@@ -164,39 +144,7 @@ function noNode(url: string): HedgerowError {
   return new HedgerowError("outcome_unknown", `${url} answered, but is no node: ${fix}`);
 }
 
-/** Removes the headers of a compressed body. `fetch` decompresses the body, but keeps these headers. */
-function decodedHeader(header: Headers): Headers {
-  const decoded = new Headers(header);
-  decoded.delete("content-encoding");
-  decoded.delete("content-length");
-  return decoded;
-}
-
-/** Node puts the actual reason into the error's cause. */
+/** Node's fetch puts the actual reason into the error's cause. */
 function reasonOf(thrown: unknown): unknown {
   return thrown instanceof TypeError && thrown.cause !== undefined ? thrown.cause : thrown;
-}
-
-async function bytesOf(body: AsyncIterable<Uint8Array>): Promise<Uint8Array<ArrayBuffer>> {
-  const chunks: BlobPart[] = [];
-  for await (const chunk of body) chunks.push(chunk as Uint8Array<ArrayBuffer>);
-  return new Uint8Array(await new Blob(chunks).arrayBuffer());
-}
-
-/** A stream that reads the next chunk only when the reader has capacity. */
-function streamOf(body: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array> {
-  const chunks = body[Symbol.asyncIterator]();
-  return new ReadableStream(
-    {
-      async pull(controller) {
-        const { done, value } = await chunks.next();
-        if (done) controller.close();
-        else controller.enqueue(value);
-      },
-      async cancel() {
-        await chunks.return?.();
-      },
-    },
-    { highWaterMark: 0 },
-  );
 }

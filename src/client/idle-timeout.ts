@@ -1,16 +1,16 @@
 import { HedgerowError } from "../errors.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { shownUrl } from "../runtime/text.ts";
-import type { Fetch } from "./options.ts";
+import type { HttpClient } from "./http-client.ts";
 
 /** Milliseconds without a byte after which a stream is broken. Nodes send a heartbeat after 8 quiet seconds. */
 export const IDLE_TIMEOUT_MS = 12_000;
 
 /**
- * A fetch for streams with heartbeats, which fails with `timeout` if the node falls silent. It counts bytes, since a
- * large message may take longer on a slow network. Time in which the caller does not read does not count.
+ * An HTTP client for streams with heartbeats, which fails with `timeout` if the node falls silent. It counts bytes,
+ * since a large message may take longer on a slow network. Time in which the caller does not read does not count.
  */
-export function withIdleTimeout(fetch: Fetch, clock: Clock): Fetch {
+export function withIdleTimeout(http: HttpClient, clock: Clock): HttpClient {
   function unlessIdle<T>(url: string, arrival: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const timer = clock.schedule(IDLE_TIMEOUT_MS, () => reject(idleError(url)));
@@ -18,19 +18,11 @@ export function withIdleTimeout(fetch: Fetch, clock: Clock): Fetch {
     });
   }
 
-  return async (url, init) => {
-    const response = await unlessIdle(url, fetch(url, init));
-    if (!response.ok || response.body === null) return response;
-    const reader = response.body.getReader();
-    const source: UnderlyingDefaultSource<Uint8Array> = {
-      async pull(controller) {
-        const { done, value } = await unlessIdle(url, reader.read());
-        if (done) controller.close();
-        else controller.enqueue(value);
-      },
-      cancel: (reason) => reader.cancel(reason),
-    };
-    return new Response(new ReadableStream(source, { highWaterMark: 0 }), response);
+  return async (request, isStreamed) => {
+    const response = await unlessIdle(request.url, http(request, isStreamed));
+    const chunks = response.body[Symbol.asyncIterator]();
+    const next = () => unlessIdle(request.url, chunks.next());
+    return { ...response, body: { [Symbol.asyncIterator]: () => ({ next }) } };
   };
 }
 

@@ -2,8 +2,7 @@ import type { Interceptor } from "@connectrpc/connect";
 import { HedgerowError, messageOf, usageError } from "../errors.ts";
 import { isLoopbackUrl } from "../runtime/hosts.ts";
 import { settingText, shownUrl } from "../runtime/text.ts";
-
-export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
+import { type Fetch, fetchClient } from "./http-client.ts";
 
 export interface ClientOptions {
   /**
@@ -55,7 +54,7 @@ export function checkClientOptions(options: ClientOptions) {
     onRetry: options.onRetry ?? (() => {}),
     graceMs,
     interceptors: options.interceptors ?? [],
-    fetch: options.fetch ?? ownFetch,
+    http: fetchClient(options.fetch ?? ownFetch),
     /** Headers of each request. */
     headers: () => headersOf(token),
   };

@@ -9,6 +9,7 @@ import {
   type Transport,
 } from "@connectrpc/connect";
 import { connectionTo, failureOf } from "../../../src/client/connection.ts";
+import { fetchClient } from "../../../src/client/http-client.ts";
 import { toConnectError } from "../../../src/rpc/errors.ts";
 import {
   type ClientCompatRequest,
@@ -34,7 +35,7 @@ function transportFor({ host, port, serverTlsCert }: ClientCompatRequest): Trans
   const tls = isSecure && { ca: new TextDecoder().decode(serverTlsCert) };
   return connectionTo({
     url: `${isSecure ? "https" : "http"}://${host}:${port}`,
-    fetch: (to, init) => fetch(to, { ...init, ...(tls && { tls }) }),
+    http: fetchClient((to, init) => fetch(to, { ...init, ...(tls && { tls }) })),
     headers: async () => new Headers(),
   });
 }

@@ -1,28 +1,30 @@
 import { expect, test } from "bun:test";
+import { fetchClient } from "../../../src/client/http-client.ts";
 import { IDLE_TIMEOUT_MS, withIdleTimeout } from "../../../src/client/idle-timeout.ts";
 import { HEARTBEAT_MS } from "../../../src/http/api/watches.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 import { until } from "../../kit/wait.ts";
 import { failureOf } from "./client-kit.ts";
 
-const URL = "http://127.0.0.1:9090/watch";
+const REQUEST = { url: "http://127.0.0.1:9090/watch", method: "POST", header: new Headers() };
 
 test("a body that arrives slowly or is read late has no timeout, and a silent one has", async () => {
   const clock = new ManualClock();
   const { readable, writable } = new TransformStream<Uint8Array>();
   const writer = writable.getWriter();
-  const { body } = await withIdleTimeout(async () => new Response(readable), clock)(URL, {});
-  const reader = (body as ReadableStream<Uint8Array>).getReader();
+  const http = fetchClient(async () => new Response(readable));
+  const { body } = await withIdleTimeout(http, clock)(REQUEST, false);
+  const chunks = body[Symbol.asyncIterator]();
   const waitsForNode = () => until("the read waits", () => clock.timers.size === 1);
   for (const byte of [1, 2, 3]) {
     clock.pass(10 * IDLE_TIMEOUT_MS);
-    const read = reader.read();
+    const read = chunks.next();
     await waitsForNode();
     clock.pass(HEARTBEAT_MS);
     await writer.write(Uint8Array.of(byte));
     expect((await read).value).toEqual(Uint8Array.of(byte));
   }
-  const failure = failureOf(reader.read());
+  const failure = failureOf(chunks.next());
   await waitsForNode();
   clock.pass(IDLE_TIMEOUT_MS);
   expect((await failure).message).toStartWith("http://127.0.0.1:9090 has sent nothing for 12 s");
@@ -30,7 +32,7 @@ test("a body that arrives slowly or is read late has no timeout, and a silent on
 
 test("a request without a response fails with timeout", async () => {
   const clock = new ManualClock();
-  const failure = failureOf(withIdleTimeout(() => new Promise(() => {}), clock)(URL, {}));
+  const failure = failureOf(withIdleTimeout(() => new Promise(() => {}), clock)(REQUEST, false));
   clock.pass(IDLE_TIMEOUT_MS);
   expect((await failure).code).toBe("timeout");
 });

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { create } from "@bufbuild/protobuf";
 import { type Client, createClient, type ServiceImpl } from "@connectrpc/connect";
 import { connectionTo, failureOf as errorOf } from "../../../src/client/connection.ts";
+import { fetchClient } from "../../../src/client/http-client.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { type DeliverRequest, DeliverRequestSchema } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { envelope } from "../../../src/rpc/envelopes.ts";
@@ -40,7 +41,7 @@ function transportTo(url: string, material: TlsMaterial | null = null) {
   const http2 = material && { tls: clientTls(material), protocol: "http2", proxy: false };
   return connectionTo({
     url,
-    fetch: (to, init) => fetch(to, { ...init, ...http2 } as RequestInit),
+    http: fetchClient((to, init) => fetch(to, { ...init, ...http2 } as RequestInit)),
     headers: async () => new Headers(),
   });
 }

@@ -1,0 +1,70 @@
+import {
+  type UniversalClientRequest,
+  type UniversalClientResponse,
+  universalClientResponseFromFetch,
+} from "@connectrpc/connect/protocol";
+
+export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
+
+/**
+ * Sends an HTTP request. `isStreamed`: the body's messages arrive over time. Throws the runtime's error
+ * if the connection fails.
+ */
+export type HttpClient = (
+  request: UniversalClientRequest,
+  isStreamed: boolean,
+) => Promise<UniversalClientResponse>;
+
+/** An HTTP client that calls `fetch`. It streams only the bodies that need it, since browsers can stream none. */
+export function fetchClient(fetch: Fetch): HttpClient {
+  return async ({ url, method, header, body, signal }, isStreamed) => {
+    const init: RequestInit & { duplex?: "half"; timeout?: boolean } = {
+      method,
+      headers: header,
+      redirect: "error",
+      timeout: false, // no idle timeout in Bun: a stream may be quiet
+      signal: signal ?? null,
+      body: null,
+    };
+    if (body !== undefined && isStreamed) {
+      init.body = streamOf(body);
+      init.duplex = "half";
+    } else if (body !== undefined) {
+      init.body = await bytesOf(body);
+    }
+    const response = universalClientResponseFromFetch(await fetch(url, init));
+    return { ...response, header: decodedHeader(response.header) };
+  };
+}
+
+/** Removes the headers of a compressed body. `fetch` decompresses the body, but keeps these headers. */
+function decodedHeader(header: Headers): Headers {
+  const decoded = new Headers(header);
+  decoded.delete("content-encoding");
+  decoded.delete("content-length");
+  return decoded;
+}
+
+export async function bytesOf(body: AsyncIterable<Uint8Array>): Promise<Uint8Array<ArrayBuffer>> {
+  const chunks: BlobPart[] = [];
+  for await (const chunk of body) chunks.push(chunk as Uint8Array<ArrayBuffer>);
+  return new Uint8Array(await new Blob(chunks).arrayBuffer());
+}
+
+/** A stream that reads the next chunk only when the reader has capacity. */
+function streamOf(body: AsyncIterable<Uint8Array>): ReadableStream<Uint8Array> {
+  const chunks = body[Symbol.asyncIterator]();
+  return new ReadableStream(
+    {
+      async pull(controller) {
+        const { done, value } = await chunks.next();
+        if (done) controller.close();
+        else controller.enqueue(value);
+      },
+      async cancel() {
+        await chunks.return?.();
+      },
+    },
+    { highWaterMark: 0 },
+  );
+}

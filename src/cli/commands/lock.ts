@@ -1,11 +1,11 @@
 import { hostname } from "node:os";
+import { lockCalls } from "../../client/claims/claim-calls.ts";
 import { oneLine } from "../../observe/format.ts";
 import { MAX_NAME_BYTES } from "../../store/limits.ts";
 import { command } from "../command.ts";
 import { HOLD_EXIT_HELP } from "../exit.ts";
 import { SERVER_FLAGS, typedFlags, values } from "../flags.ts";
-import { RELEASE_FLAG } from "../hold/claim.ts";
-import { runWhileHeld } from "../hold/run-while-held.ts";
+import { RELEASE_FLAG, runWhileHeld } from "../hold/run-while-held.ts";
 
 /** Names that a user may mean as a subcommand, as in `hedgerow lock release billing`. */
 const VERBS =
@@ -49,17 +49,7 @@ export default command({
       releaseWords: ["lock"],
       variable: "HEDGEROW_LOCK_TOKEN",
       ...{ name, servers, command: argv, waitMs: wait, leftOver: release },
-      async acquire(client, { wait, waited }, call) {
-        const { token, lease } = await client.acquireLock({ ...lock, wait, waited }, call);
-        return { id: token, lease };
-      },
-      renew: async (client, { id }, call) =>
-        (await client.acquireLock({ ...lock, token: id }, call)).lease,
-      release: (client, token, call) => client.releaseLock({ name, token }, call),
-      async *open(client, request, call) {
-        for await (const { token, lease } of client.holdLock({ ...lock, ...request }, call))
-          yield { id: token, lease };
-      },
+      ...lockCalls(lock),
     });
   },
 });

@@ -1,29 +1,29 @@
-import { durationMs } from "@bufbuild/protobuf/wkt";
+import type { ClaimCalls } from "../../client/claims/claim-calls.ts";
+import type { ClientClaim } from "../../client/claims/client-claim.ts";
+import { type ClaimClients, takeClaim } from "../../client/claims/take-claim.ts";
 import { HedgerowError } from "../../errors.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../rpc/limits.ts";
-import { sleep } from "../../runtime/operation.ts";
 import { reapOrphans } from "../../runtime/processes.ts";
-import {
-  type HedgerowClient,
-  OpenServers,
-  type ServerChoice,
-  withClient,
-  withWholeTime,
-} from "../client.ts";
+import { OpenServers, type ServerChoice, withClient, withWholeTime } from "../client.ts";
 import type { CliContext } from "../context.ts";
 import { errorLine, HOLD_EXIT, signalExit } from "../exit.ts";
+import { typedFlags, values } from "../flags.ts";
 import { durationText } from "../values.ts";
 import { awaitGroupEnd, killCommandOnExit, startCommand } from "./child.ts";
-import { type ClaimCalls, type RemoteClaim, takeClaim } from "./claim.ts";
-import { RemoteHold } from "./remote-hold.ts";
 
 /** Milliseconds after SIGTERM until a command that has lost its claim is killed. */
 const KILL_AFTER_MS = 10_000;
-/** Milliseconds until the next claim after one that no node has confirmed. */
-const AGAIN_MS = 100;
-/** Timeouts of a release in milliseconds. The second is for a claim that has ended or was never certain. */
-const RELEASE_MS = 5_000;
-const RELEASE_LOST_MS = 500;
+
+/** Flag that releases the claim with this token or owner, and runs no command. */
+export const RELEASE_FLAG = typedFlags("Server", {
+  release: {
+    ...values.optionalName,
+    value: "CLAIM",
+    verbatim: true,
+    hidden: true,
+    help: "release what a killed run held, and run nothing",
+  },
+});
 
 interface HoldOptions extends ClaimCalls {
   /** The command's name in messages, such as `hedgerow lock`. */
@@ -55,29 +55,27 @@ export async function runWhileHeld(context: CliContext, options: HoldOptions): P
   const { leftOver } = options;
   if (leftOver !== null) {
     const servers = { ...options.servers, timeout: DEFAULT_TIMEOUT_MS };
-    await withClient(context, servers, (client) => options.release(client, leftOver, {}));
+    await withClient(context, servers, (client) =>
+      options.release(client, { id: leftOver, hold: "" }, {}),
+    );
     return 0;
   }
-  const { clock } = context.runtime;
-  const giveUpAt = clock.now() + options.waitMs;
   await using servers = await OpenServers.open(context, options.servers);
-  const tryOnce = async () => {
-    const claim = await takeClaim(context, options, servers, Math.max(0, giveUpAt - clock.now()));
-    // The command now uses the output. Only a lost claim is reported.
-    const client = servers.client({ graceMs: 0, onRetry: () => {} });
-    return await hold(context, options, claim, client);
-  };
   /** The last claim that was lost before the command ran. */
   let lost = null as HedgerowError | null;
   try {
-    for (;;) {
-      const code = await tryOnce().catch((error) => {
-        if (!HedgerowError.is(error, "claim_lost") || clock.now() >= giveUpAt) throw error;
-        lost = error;
-      });
-      if (code !== undefined) return code;
-      await sleep(clock, AGAIN_MS, context.stop);
-    }
+    await using claim = await takeClaim(claimClients(context, servers), options, {
+      what: options.name,
+      waitMs: options.waitMs,
+      waitsForOwner: true,
+      signal: context.stop,
+      onGrantLost: (error) => (lost = error),
+      onUnreleased({ code, message }) {
+        const text = `not released, free when its lease is over: ${message}`;
+        context.stderr.write(errorLine(options.called, new HedgerowError(code, text)));
+      },
+    });
+    return await runCommand(context, options, claim);
   } catch (thrown) {
     const error = servers.explained(thrown);
     const stoppedBy = context.stop.aborted ? context.stoppedBy() : null;
@@ -94,65 +92,21 @@ export async function runWhileHeld(context: CliContext, options: HoldOptions): P
   }
 }
 
-/** Runs the command while the claim is renewed, then releases the claim. */
-async function hold(
-  context: CliContext,
-  options: HoldOptions,
-  claim: RemoteClaim,
-  client: HedgerowClient,
-): Promise<number> {
-  const lost = Promise.withResolvers<HedgerowError>();
-  void claim.lost?.then(lost.resolve);
-  const renewals = new Set<Promise<unknown>>();
-  const renew = (timeoutMs: number) => {
-    const renewal = claim.renew(client, { timeoutMs });
-    renewals.add(renewal);
-    void renewal
-      .catch((error) => {
-        if (HedgerowError.is(error, "claim_lost")) lost.resolve(error);
-      })
-      .finally(() => renewals.delete(renewal));
-    return renewal;
+function claimClients({ runtime }: CliContext, servers: OpenServers): ClaimClients {
+  return {
+    runtime,
+    acquiring: servers.client({ retries: servers.urls.length - 1 }),
+    // The command uses the output by then. Only a lost claim is reported.
+    holding: servers.client({ graceMs: 0, onRetry: () => {} }),
+    lastNode: () => servers.client({ addresses: servers.url, graceMs: 0 }),
+    onRetry: (error) => servers.noteRetry(error),
   };
-  const ended = new AbortController();
-  const kept = new RemoteHold({
-    clock: context.runtime.clock,
-    renew,
-    forMs: claim.lease === undefined ? 0 : durationMs(claim.lease),
-    signal: ended.signal,
-  });
-  let isHeld = false;
-  try {
-    const confirmed = await Promise.race([kept.confirmed(), lost.promise]);
-    if (context.stop.aborted) throw new HedgerowError("canceled", "the command was not run");
-    if (confirmed !== true) throw confirmed || unconfirmed();
-    isHeld = true;
-    const over = Promise.race([kept.untilOver().then(unconfirmed), lost.promise]);
-    void over.then(() => (isHeld = false));
-    return await runCommand(context, options, claim, over);
-  } finally {
-    const wasHeld = isHeld;
-    ended.abort();
-    await Promise.allSettled(renewals); // a later renewal would revive the claim
-    const timeoutMs = wasHeld ? RELEASE_MS : RELEASE_LOST_MS;
-    await claim.release(client, { timeoutMs }).catch((thrown) => {
-      if (!wasHeld) return;
-      const { code, message } = HedgerowError.from(thrown);
-      const text = `not released, free when its lease is over: ${message}`;
-      context.stderr.write(errorLine(options.called, new HedgerowError(code, text)));
-    });
-  }
-}
-
-function unconfirmed(): HedgerowError {
-  return new HedgerowError("claim_lost", "the node has not confirmed it in time");
 }
 
 async function runCommand(
   context: CliContext,
   { called, releaseWords, variable, name, command, servers }: HoldOptions,
-  claim: RemoteClaim,
-  lost: Promise<HedgerowError>,
+  claim: ClientClaim,
 ): Promise<number> {
   const env = { ...context.environment, [variable]: claim.id };
   const child = startCommand(command, env, !context.hasTerminal());
@@ -162,7 +116,7 @@ async function runCommand(
   }
   const words = [...releaseWords, "--release", claim.id, ...serverWords(servers), "--", name];
   // The end of this process also ends a stream, which releases the stream's claim.
-  const release = claim.lost === undefined ? [...context.program, ...words, "true"] : ["true"];
+  const release = claim.isOfStream ? ["true"] : [...context.program, ...words, "true"];
   const guard = killCommandOnExit(child.target, release);
   const endReaping = reapOrphans(guard === null ? [child.pid] : [child.pid, guard.pid]);
   let isTerminated = false;
@@ -171,7 +125,7 @@ async function runCommand(
     child.signal(name);
   });
   try {
-    const ended = await Promise.race([child.exited, lost]);
+    const ended = await Promise.race([child.exited, claim.lost]);
     if (typeof ended === "number") {
       // A shell ends at the signal, while its child processes may still finish their work.
       if (isTerminated) await awaitGroupEnd(context.runtime.clock, child, KILL_AFTER_MS);

@@ -1,4 +1,5 @@
 import { durationMs } from "@bufbuild/protobuf/wkt";
+import { RemoteHold } from "../../client/claims/remote-hold.ts";
 import { HedgerowError, messageOf } from "../../errors.ts";
 import type { AcquireRunResponse, RunStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { timeText } from "../../http/api/timestamp.ts";
@@ -10,7 +11,6 @@ import type { HedgerowClient } from "../client.ts";
 import type { CliContext } from "../context.ts";
 import { errorLine } from "../exit.ts";
 import { awaitGroupEnd, killCommandOnExit, startCommand } from "../hold/child.ts";
-import { RemoteHold } from "../hold/remote-hold.ts";
 
 export const CALLED = "hedgerow schedule";
 

@@ -3907,6 +3907,7 @@ type MethodExamples = {
 };
 
 type Fetch = (url: string, init: RequestInit) => Promise<Response>;
+
 interface ClientOptions {
     /**
      * URLs of the HTTP listeners of one or more nodes, such as `http://127.0.0.1:9090`. Any node accepts any call. If

@@ -779,9 +779,6 @@ function sleep(clock, ms, signal) {
 
 // src/client/connection.ts
 import { Code as Code3, ConnectError as ConnectError2 } from "@connectrpc/connect";
-import {
-  universalClientResponseFromFetch
-} from "@connectrpc/connect/protocol";
 import { createTransport } from "@connectrpc/connect/protocol-connect";
 
 // src/rpc/errors.ts
@@ -992,6 +989,58 @@ function retryDelayFromWire(ms) {
   return ms === 0 ? undefined : ms;
 }
 
+// src/client/http-client.ts
+import {
+  universalClientResponseFromFetch
+} from "@connectrpc/connect/protocol";
+function fetchClient(fetch2) {
+  return async ({ url, method, header, body, signal }, isStreamed) => {
+    const init = {
+      method,
+      headers: header,
+      redirect: "error",
+      timeout: false,
+      signal: signal ?? null,
+      body: null
+    };
+    if (body !== undefined && isStreamed) {
+      init.body = streamOf(body);
+      init.duplex = "half";
+    } else if (body !== undefined) {
+      init.body = await bytesOf(body);
+    }
+    const response = universalClientResponseFromFetch(await fetch2(url, init));
+    return { ...response, header: decodedHeader(response.header) };
+  };
+}
+function decodedHeader(header) {
+  const decoded = new Headers(header);
+  decoded.delete("content-encoding");
+  decoded.delete("content-length");
+  return decoded;
+}
+async function bytesOf(body) {
+  const chunks = [];
+  for await (const chunk of body)
+    chunks.push(chunk);
+  return new Uint8Array(await new Blob(chunks).arrayBuffer());
+}
+function streamOf(body) {
+  const chunks = body[Symbol.asyncIterator]();
+  return new ReadableStream({
+    async pull(controller) {
+      const { done, value } = await chunks.next();
+      if (done)
+        controller.close();
+      else
+        controller.enqueue(value);
+    },
+    async cancel() {
+      await chunks.return?.();
+    }
+  }, { highWaterMark: 0 });
+}
+
 // src/client/connection.ts
 var MAX_BYTES = 64 * 1024 * 1024 + 64 * 1024;
 function connectionTo(options) {
@@ -1061,7 +1110,7 @@ function unsentError(cause) {
     return null;
   return new HedgerowError("too_large", "the request exceeds 64 MiB: split it", { cause });
 }
-async function exchange({ url, fetch: fetch2, headers, graceMs = 0 }, request, isStreamed) {
+async function exchange({ url, http, headers, graceMs = 0 }, request, isStreamed) {
   const all = await headers().catch((error) => {
     throw toConnectError(HedgerowError.from(error));
   });
@@ -1071,27 +1120,13 @@ async function exchange({ url, fetch: fetch2, headers, graceMs = 0 }, request, i
   const timeoutMs = all.get("connect-timeout-ms");
   if (timeoutMs !== null)
     all.set("connect-timeout-ms", String(Math.max(1, Number(timeoutMs) - graceMs)));
-  const init = {
-    method: request.method,
-    headers: all,
-    redirect: "error",
-    timeout: false,
-    signal: request.signal ?? null,
-    body: null
-  };
-  if (request.body !== undefined && isStreamed) {
-    init.body = streamOf(request.body);
-    init.duplex = "half";
-  } else if (request.body !== undefined) {
-    init.body = await bytesOf(request.body);
-  }
   try {
-    const response = universalClientResponseFromFetch(await fetch2(request.url, init));
+    const response = await http({ ...request, header: all }, isStreamed);
     const isAnswer = CONNECT.test(response.header.get("content-type") ?? "");
     if (response.status === 200 && !isAnswer)
       throw noNode(url);
     if (response.status === 200)
-      return { ...response, header: decodedHeader(response.header) };
+      return response;
     const body = await bytesOf(response.body);
     throw errorFromResponse(response.status, response.header, body, url);
   } catch (thrown) {
@@ -1112,35 +1147,8 @@ function noNode(url) {
   const fix = "name a node's http listener, or let the proxy there forward this host name to one";
   return new HedgerowError("outcome_unknown", `${url} answered, but is no node: ${fix}`);
 }
-function decodedHeader(header) {
-  const decoded = new Headers(header);
-  decoded.delete("content-encoding");
-  decoded.delete("content-length");
-  return decoded;
-}
 function reasonOf(thrown) {
   return thrown instanceof TypeError && thrown.cause !== undefined ? thrown.cause : thrown;
-}
-async function bytesOf(body) {
-  const chunks = [];
-  for await (const chunk of body)
-    chunks.push(chunk);
-  return new Uint8Array(await new Blob(chunks).arrayBuffer());
-}
-function streamOf(body) {
-  const chunks = body[Symbol.asyncIterator]();
-  return new ReadableStream({
-    async pull(controller) {
-      const { done, value } = await chunks.next();
-      if (done)
-        controller.close();
-      else
-        controller.enqueue(value);
-    },
-    async cancel() {
-      await chunks.return?.();
-    }
-  }, { highWaterMark: 0 });
 }
 
 // src/client/fill-versions.ts
@@ -1159,29 +1167,18 @@ function versionsIn(response) {
 
 // src/client/idle-timeout.ts
 var IDLE_TIMEOUT_MS = 12000;
-function withIdleTimeout(fetch2, clock) {
+function withIdleTimeout(http, clock) {
   function unlessIdle(url, arrival) {
     return new Promise((resolve, reject) => {
       const timer = clock.schedule(IDLE_TIMEOUT_MS, () => reject(idleError(url)));
       arrival.finally(() => timer.cancel()).then(resolve, reject);
     });
   }
-  return async (url, init) => {
-    const response = await unlessIdle(url, fetch2(url, init));
-    if (!response.ok || response.body === null)
-      return response;
-    const reader = response.body.getReader();
-    const source = {
-      async pull(controller) {
-        const { done, value } = await unlessIdle(url, reader.read());
-        if (done)
-          controller.close();
-        else
-          controller.enqueue(value);
-      },
-      cancel: (reason) => reader.cancel(reason)
-    };
-    return new Response(new ReadableStream(source, { highWaterMark: 0 }), response);
+  return async (request, isStreamed) => {
+    const response = await unlessIdle(request.url, http(request, isStreamed));
+    const chunks = response.body[Symbol.asyncIterator]();
+    const next = () => unlessIdle(request.url, chunks.next());
+    return { ...response, body: { [Symbol.asyncIterator]: () => ({ next }) } };
   };
 }
 function idleError(url) {
@@ -1400,8 +1397,8 @@ class Calls {
     }
   }
   #connectionWithIdleTimeout(url) {
-    const fetch2 = withIdleTimeout(this.options.fetch, this.runtime.clock);
-    return connectionTo({ ...this.options, url, fetch: fetch2 });
+    const http = withIdleTimeout(this.options.http, this.runtime.clock);
+    return connectionTo({ ...this.options, url, http });
   }
   async#ask(method, request, options, operation) {
     const idempotency = idempotencyOf(method, request);
@@ -1701,7 +1698,7 @@ function checkClientOptions(options) {
     onRetry: options.onRetry ?? (() => {}),
     graceMs,
     interceptors: options.interceptors ?? [],
-    fetch: options.fetch ?? ownFetch,
+    http: fetchClient(options.fetch ?? ownFetch),
     headers: () => headersOf(token)
   };
 }

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import type { ClaimRequest, Granted } from "../../../src/cli/hold/claim.ts";
+import type { ClaimRequest, Granted } from "../../../src/client/claims/claim-calls.ts";
 import { runWhileHeld } from "../../../src/cli/hold/run-while-held.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { cliKit } from "../../kit/cli/cli-kit.ts";
@@ -88,7 +88,8 @@ test("a claim that is lost before the command runs is followed by another", asyn
   };
   const acquire = async (call: number) => {
     grants = call;
-    return claim;
+    await Bun.sleep(20); // longer than an eighth of the lease, so a renewal must confirm the grant
+    return { ...claim, lease: durationFromMs(100) };
   };
   expect(await hold(10_000, acquire, renew)).toEqual({ code: 0, stderr: "", calls: 2 });
 });

@@ -4,7 +4,7 @@ import type { Clock } from "../../runtime/runtime.ts";
 
 /** Minimum milliseconds between two renewals, and minimum timeout of one. */
 const SHORTEST_MS = 10;
-/** Maximum milliseconds between renewals before the claim is confirmed, since the command waits for that. */
+/** Maximum milliseconds between renewals before the claim is confirmed, since the work waits for that. */
 const LONGEST_UNCONFIRMED_MS = 500;
 
 export interface RemoteHoldOptions {
@@ -13,6 +13,8 @@ export interface RemoteHoldOptions {
   readonly renew: (timeoutMs: number) => Promise<Duration | undefined>;
   /** Duration of the claim in milliseconds when it was granted. */
   readonly forMs: number;
+  /** Time at which the request for the claim was sent. Default: unknown, so only a renewal confirms the claim. */
+  readonly sentAt?: number | undefined;
   /** Aborts when the hold is released, and ends all work. */
   readonly signal: AbortSignal;
 }
@@ -31,41 +33,43 @@ export class RemoteHold {
     this.#forMs = options.forMs;
   }
 
+  /** Milliseconds until the claim may have ended; not above 0 afterwards. */
+  get remainingMs(): number {
+    return this.#deadline - this.options.clock.now();
+  }
+
   /**
-   * Waits until a node confirms the claim. Returns false if the claim ends first. This is necessary because the grant
-   * may have been delayed.
+   * Waits until a node confirms the claim. Returns false if the claim ends first. This is necessary unless the grant
+   * came at once, since the time of a wait or a delay is missing from its lease.
    */
   async confirmed(): Promise<boolean> {
-    const { clock, signal, forMs } = this.options;
+    const { clock, signal, forMs, sentAt = Number.NEGATIVE_INFINITY } = this.options;
+    if (forMs > 0 && clock.now() < sentAt + this.#intervalMs) {
+      this.#deadline = sentAt + forMs;
+      this.#renewAt = sentAt + this.#intervalMs;
+      return true;
+    }
     const giveUpAt = clock.now() + forMs;
     while (!signal.aborted && clock.now() < giveUpAt) {
       const everyMs = Math.min(this.#timeoutMs, LONGEST_UNCONFIRMED_MS);
       this.#deadline = (await this.#renew(everyMs)) ?? this.#deadline;
+      this.#renewAt = clock.now() + this.#intervalMs;
       if (clock.now() < this.#deadline) return true;
       await this.#pause(everyMs);
     }
     return false;
   }
 
-  /** Renews the claim. Resolves when the claim may have ended, or when the signal aborts. */
-  async untilOver(): Promise<void> {
-    const { clock, signal } = this.options;
-    void this.#keep();
-    for (let now = clock.now(); now < this.#deadline && !signal.aborted; now = clock.now()) {
-      await this.#pause(this.#deadline - now);
-    }
-  }
-
   /**
    * Sends a renewal when one is due, and further ones until one succeeds. None waits for the one before, since a proxy
-   * may hold several in a row for nodes that are gone.
+   * may hold several in a row for nodes that are gone. Resolves when the claim may have ended, or the signal aborts.
    */
-  async #keep(): Promise<void> {
+  async untilOver(): Promise<void> {
     const { clock, signal } = this.options;
-    this.#renewAt = clock.now() + this.#intervalMs;
     for (let now = clock.now(); now < this.#deadline && !signal.aborted; now = clock.now()) {
       if (now >= this.#renewAt) void this.#extend();
-      await this.#pause(Math.max(this.#renewAt - now, this.#retryMs));
+      const nextMs = Math.max(this.#renewAt - now, this.#retryMs);
+      await this.#pause(Math.min(nextMs, this.#deadline - now));
     }
   }
 

@@ -1,0 +1,82 @@
+import type { Duration } from "@bufbuild/protobuf/wkt";
+import type { CallOptions } from "@connectrpc/connect";
+import { HedgerowError } from "../../errors.ts";
+import type { HedgerowClient } from "../api.ts";
+
+/** Request for a lock or permit. */
+export interface ClaimRequest {
+  /** Id of the holder, new for each call. After a failed call the claim is released, and the id counts as ended. */
+  readonly hold: string;
+  readonly wait: Duration;
+  /** Time that earlier calls have waited. */
+  readonly waited: Duration;
+}
+
+/** The grant of a node. */
+export interface Granted {
+  /** Fencing token of a lock, or owner of a permit. */
+  readonly id: string;
+  /** Duration of the claim, counted from when the call was sent. */
+  readonly lease: Duration | undefined;
+}
+
+/** A granted claim, as later calls name it. */
+export interface ClaimId {
+  readonly id: string;
+  readonly hold: string;
+}
+
+/** The calls for a kind of claim: a lock or a permit. */
+export interface ClaimCalls {
+  acquire(client: HedgerowClient, request: ClaimRequest, call: CallOptions): Promise<Granted>;
+  /** Returns the duration of the claim, counted from when the call was sent. */
+  renew(client: HedgerowClient, claim: ClaimId, call: CallOptions): Promise<Duration | undefined>;
+  release(client: HedgerowClient, claim: ClaimId, call: CallOptions): Promise<unknown>;
+  /**
+   * The request for nodes of the first release, which grant claims only by streams. The first message is the grant. The
+   * end of the stream on either side releases the claim.
+   */
+  open(
+    client: HedgerowClient,
+    request: Pick<ClaimRequest, "hold" | "wait">,
+    call: CallOptions,
+  ): AsyncIterable<Granted>;
+}
+
+export function lockCalls(lock: { name: string; leaseMs: number; label: string }): ClaimCalls {
+  return {
+    async acquire(client, { wait, waited }, call) {
+      const { token, lease } = await client.acquireLock({ ...lock, wait, waited }, call);
+      return { id: token, lease };
+    },
+    renew: async (client, { id }, call) =>
+      (await client.acquireLock({ ...lock, token: id }, call)).lease,
+    release: (client, { id }, call) => client.releaseLock({ name: lock.name, token: id }, call),
+    async *open(client, request, call) {
+      for await (const { token, lease } of client.holdLock({ ...lock, ...request }, call))
+        yield { id: token, lease };
+    },
+  };
+}
+
+/** With an empty `owner` the node creates a name. */
+export function permitCalls(permit: { name: string; limit: number; owner: string }): ClaimCalls {
+  const { name } = permit;
+  return {
+    async acquire(client, request, call) {
+      // Nodes of the first release do not distinguish holders with the same owner. They also do not report their
+      // settings.
+      const isOlder = permit.owner !== "" && (await client.status({}, call)).settings === undefined;
+      if (isOlder) throw new HedgerowError("not_supported", "the node does not know holds");
+      const { owner, lease } = await client.acquireSemaphore({ ...permit, ...request }, call);
+      return { id: owner, lease };
+    },
+    renew: async (client, { id, hold }, call) =>
+      (await client.acquireSemaphore({ ...permit, hold, owner: id, wait: {} }, call)).lease,
+    release: (client, { id }, call) => client.releaseSemaphore({ name, owner: id }, call),
+    async *open(client, request, call) {
+      for await (const { owner, lease } of client.holdSemaphore({ ...permit, ...request }, call))
+        yield { id: owner, lease };
+    },
+  };
+}

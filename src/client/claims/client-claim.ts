@@ -1,0 +1,124 @@
+import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
+import type { CallOptions } from "@connectrpc/connect";
+import { HedgerowError } from "../../errors.ts";
+import { HeldClaim } from "../../lease/held-claim.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import type { Granted } from "./claim-calls.ts";
+import { RemoteHold } from "./remote-hold.ts";
+
+/** Timeouts of a release in milliseconds. The second is for a claim that has ended or was never certain. */
+const RELEASE_MS = 5_000;
+const RELEASE_LOST_MS = 500;
+
+/** A lock, permit or attempt of a schedule that a node has granted, with the calls that renew and release it. */
+export interface Grant extends Granted {
+  /** Time at which the request was sent, by the client's clock. Absent if the lease does not count from then. */
+  readonly sentAt?: number;
+  renew(call: CallOptions): Promise<Duration | undefined>;
+  release(call: CallOptions): Promise<unknown>;
+  /** For a claim of a stream: resolves with the reason when the claim is lost before its lease is over. */
+  readonly lost?: Promise<HedgerowError>;
+}
+
+export interface ClientClaimOptions {
+  readonly clock: Clock;
+  /** Names the claim in errors, as in `lock "orders"`. */
+  readonly what: string;
+  /** Called if a claim that was still held could not be released. */
+  readonly onUnreleased: (error: HedgerowError) => void;
+}
+
+/** A claim that this client renews until it is released or lost. `RemoteHold` counts its lease. */
+export class ClientClaim extends HeldClaim {
+  /** Fencing token of a lock, or owner of a permit. */
+  readonly id: string;
+  /** Whether the claim ends with a stream, and so with this process. */
+  readonly isOfStream: boolean;
+  readonly #hold: RemoteHold;
+  readonly #grant: Grant;
+  readonly #options: ClientClaimOptions;
+  readonly #renewals = new Set<Promise<unknown>>();
+  readonly #renewalsEnd = new AbortController();
+  readonly #loss = Promise.withResolvers<HedgerowError>();
+  readonly #end = Promise.withResolvers<void>();
+
+  private constructor(options: ClientClaimOptions, grant: Grant) {
+    super(options.what, () => this.#release());
+    this.id = grant.id;
+    this.isOfStream = grant.lost !== undefined;
+    this.#grant = grant;
+    this.#options = options;
+    this.#hold = new RemoteHold({
+      clock: options.clock,
+      renew: (timeoutMs) => this.#renew(timeoutMs),
+      forMs: grant.lease === undefined ? 0 : durationMs(grant.lease),
+      sentAt: grant.sentAt,
+      signal: this.#renewalsEnd.signal,
+    });
+    void grant.lost?.then((error) => this.#loseBy(error));
+  }
+
+  /** Resolves when the claim is certain. If it is lost before that, releases it and throws the reason. */
+  static async confirm(options: ClientClaimOptions, grant: Grant): Promise<ClientClaim> {
+    const claim = new ClientClaim(options, grant);
+    const confirmed = await Promise.race([claim.#hold.confirmed(), claim.lost]);
+    if (confirmed !== true) {
+      await claim.release();
+      throw confirmed || unconfirmedError();
+    }
+    void claim.#hold.untilOver().then(() => claim.lose("not renewed in time"));
+    return claim;
+  }
+
+  /** Resolves with the reason when the claim is lost. */
+  get lost(): Promise<HedgerowError> {
+    return this.#loss.promise;
+  }
+
+  /** Resolves when the claim is lost, or its release has ended. */
+  get ended(): Promise<void> {
+    return this.#end.promise;
+  }
+
+  protected override get remainingMs(): number {
+    return this.#hold.remainingMs;
+  }
+
+  protected override onLost(): void {
+    this.#renewalsEnd.abort();
+    this.#loss.resolve(unconfirmedError());
+    this.#end.resolve();
+  }
+
+  #loseBy(error: HedgerowError): void {
+    this.#loss.resolve(error);
+    this.lose(error.message.replace(/^.* is lost: /, ""));
+  }
+
+  #renew(timeoutMs: number): Promise<Duration | undefined> {
+    const renewal = this.#grant.renew({ timeoutMs });
+    this.#renewals.add(renewal);
+    void renewal
+      .catch((error: unknown) => {
+        if (HedgerowError.is(error, "claim_lost")) this.#loseBy(error);
+      })
+      .finally(() => this.#renewals.delete(renewal));
+    return renewal;
+  }
+
+  async #release(): Promise<void> {
+    const wasHeld = this.remainingMs > 0 && !this.#renewalsEnd.signal.aborted;
+    this.#renewalsEnd.abort();
+    await Promise.allSettled(this.#renewals); // a later renewal would revive a permit
+    try {
+      await this.#grant.release({ timeoutMs: wasHeld ? RELEASE_MS : RELEASE_LOST_MS });
+    } catch (error) {
+      if (wasHeld) this.#options.onUnreleased(HedgerowError.from(error));
+    }
+    this.#end.resolve();
+  }
+}
+
+function unconfirmedError(): HedgerowError {
+  return new HedgerowError("claim_lost", "the node has not confirmed it in time");
+}

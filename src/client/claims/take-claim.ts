@@ -1,0 +1,204 @@
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import { HedgerowError } from "../../errors.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import { Operation, sleep } from "../../runtime/operation.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
+import type { HedgerowClient } from "../api.ts";
+import { isVague, mayRepeat } from "../retry.ts";
+import type { ClaimCalls } from "./claim-calls.ts";
+import { ClientClaim, type Grant } from "./client-claim.ts";
+
+/** The clients with which a process acquires and holds claims. */
+export interface ClaimClients {
+  readonly runtime: Runtime;
+  /** For acquisitions. If they wait, it should try each node once, since `takeClaim` repeats the call. */
+  readonly acquiring: HedgerowClient;
+  /** For renewals and releases. Its calls must not outlast their timeout. */
+  readonly holding: HedgerowClient;
+  /** Returns a client like `holding` for only the node that `acquiring` has called last. */
+  lastNode(): HedgerowClient;
+  /** Called before an acquisition is repeated after a failure. */
+  onRetry(error: HedgerowError): void;
+}
+
+export interface TakeOptions {
+  /** Names the claim in errors, as in `lock "orders"`. */
+  readonly what: string;
+  /** Maximum wait in milliseconds; 0: tries once. */
+  readonly waitMs: number;
+  /** Milliseconds that the caller has already waited. Default 0. */
+  readonly waitedMs?: number;
+  /** Milliseconds within which a first node must respond. Default: no limit. */
+  readonly reachMs?: number;
+  /** Whether to wait while the owner has a permit from an earlier process. Default false: throws `already_held`. */
+  readonly waitsForOwner?: boolean;
+  /** Ends the wait. */
+  readonly signal: AbortSignal;
+  /** Called with the reason if a grant was lost before it was certain, and the wait continues. */
+  readonly onGrantLost?: (error: HedgerowError) => void;
+  /** Called if the claim could not be released. */
+  readonly onUnreleased: (error: HedgerowError) => void;
+}
+
+/** Maximum wait of one call, in milliseconds. Proxies end requests that are quiet for longer. */
+const LONGEST_WAIT_MS = 8_000;
+/** Milliseconds after the end of the wait within which a node must respond. */
+const ANSWER_MS = 5_000;
+/** Pause after a refusal that did not wait, such as that of an owner whose earlier run was killed, in milliseconds. */
+const PAUSE_MS = 500;
+/** Milliseconds until the next request after a grant that no node has confirmed. */
+const AGAIN_MS = 100;
+/** Maximum `wait` of a stream and `waited` of a request, in milliseconds: 24 days, the longest delay of a timer. */
+const MAX_DURATION_MS = 24 * 86_400_000;
+
+/**
+ * Errors of older nodes for an unknown call, or for one without an owner. If the request is invalid for another
+ * reason, the stream reports it.
+ */
+const OLDER_NODES_SAY = ["not_supported", "not_found", "invalid_argument"] as const;
+
+/**
+ * Acquires a lock or permit, and resolves when it is certain. Throws the last call's error, which is `not_acquired` or
+ * `taken` if others hold the claim for the whole wait.
+ */
+export async function takeClaim(
+  clients: ClaimClients,
+  calls: ClaimCalls,
+  options: TakeOptions,
+): Promise<ClientClaim> {
+  const { clock } = clients.runtime;
+  const { what, signal, onUnreleased } = options;
+  const since = clock.now();
+  for (;;) {
+    const grant = await awaitGrant(clients, calls, options, since);
+    try {
+      const claim = await ClientClaim.confirm({ clock, what, onUnreleased }, grant);
+      if (!signal.aborted) return claim;
+      await claim.release();
+      throw new HedgerowError("canceled", `${what}: canceled by the caller`);
+    } catch (error) {
+      const isOver = clock.now() >= since + options.waitMs;
+      if (isOver || !HedgerowError.is(error, "claim_lost")) throw error;
+      options.onGrantLost?.(error);
+    }
+    await sleep(clock, AGAIN_MS, signal);
+  }
+}
+
+/** Repeats the call until a node grants the claim, or the wait that began at `since` is over. */
+async function awaitGrant(
+  clients: ClaimClients,
+  calls: ClaimCalls,
+  { waitMs, waitedMs = 0, reachMs = Infinity, waitsForOwner = false, signal }: TakeOptions,
+  since: number,
+): Promise<Grant> {
+  const { clock } = clients.runtime;
+  const remainingMs = () => Math.max(0, since + waitMs - clock.now());
+  let refusal: HedgerowError | null = null;
+  let giveUpAt = clock.now() + reachMs;
+  let mayBeOwnPermit = waitsForOwner;
+  for (;;) {
+    const wholeMs = remainingMs();
+    const nextMs = Math.min(LONGEST_WAIT_MS, wholeMs);
+    let hasWaitedAll = nextMs === wholeMs;
+    const wait = { waitMs: nextMs, waitedMs: waitedMs + clock.now() - since, signal };
+    try {
+      return await grantByCall(clients, calls, wait).catch((error) => {
+        if (!HedgerowError.is(error, ...OLDER_NODES_SAY)) throw error;
+        hasWaitedAll = true;
+        return grantByStream(clients, calls, wholeMs, signal);
+      });
+    } catch (error) {
+      // A last call with almost no time says less than the refusal before it.
+      if (wholeMs < PAUSE_MS && HedgerowError.is(error, "not_acquired")) throw refusal ?? error;
+      refusal = HedgerowError.is(error, "already_held") ? error : null;
+      const leftMs = remainingMs();
+      const isOver = leftMs < 1 || signal.aborted; // timers may fire a little early
+      if (isOver || !(error instanceof HedgerowError) || !mayWaitOn(error)) throw error;
+      if (refusal !== null && !mayBeOwnPermit) throw error;
+      mayBeOwnPermit ||= isVague(error) || error.code === "canceled";
+      if (!isVague(error) && error.code !== "unavailable") giveUpAt = Infinity;
+      if (clock.now() >= giveUpAt) throw error;
+      if (error.code === "not_acquired") {
+        if (hasWaitedAll) throw error;
+        continue;
+      }
+      if (!HedgerowError.is(error, "already_held", "canceled")) clients.onRetry(error);
+      await sleep(clock, Math.min(leftMs, Math.max(PAUSE_MS, error.retryDelayMs ?? 0)), signal);
+    }
+  }
+}
+
+/**
+ * After a broken call the claim may seem taken until its node notices. `canceled`: that node has withdrawn the hold, and
+ * the client repeated the call at an older node, which requests no new permit.
+ */
+function mayWaitOn(error: HedgerowError): boolean {
+  return (
+    HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") ||
+    mayRepeat(error, "none")
+  );
+}
+
+async function grantByCall(
+  { runtime, acquiring, holding }: ClaimClients,
+  calls: ClaimCalls,
+  { waitMs, waitedMs, signal }: { waitMs: number; waitedMs: number; signal: AbortSignal },
+): Promise<Grant> {
+  const hold = runtime.random.id();
+  const request = { hold, wait: durationOf(waitMs), waited: durationOf(waitedMs) };
+  const sentAt = runtime.clock.now();
+  const timeoutMs = waitMs + ANSWER_MS;
+  const { id, lease } = await calls.acquire(acquiring, request, { timeoutMs, signal });
+  return {
+    ...{ id, lease, sentAt },
+    renew: (call) => calls.renew(holding, { id, hold }, call),
+    release: (call) => calls.release(holding, { id, hold }, call),
+  };
+}
+
+/** Acquires the claim by a stream to one node. The claim is lost with that node or connection. */
+async function grantByStream(
+  { runtime: { clock, random }, acquiring, lastNode }: ClaimClients,
+  calls: ClaimCalls,
+  waitMs: number,
+  canceled: AbortSignal,
+): Promise<Grant> {
+  const stream = new AbortController();
+  const unfollow = onAbort(canceled, () => stream.abort()); // only during the wait
+  try {
+    const hold = random.id();
+    const request = { hold, wait: durationOf(waitMs) };
+    const { signal } = stream;
+    const messages = calls.open(acquiring, request, { signal })[Symbol.asyncIterator]();
+    using waiting = new Operation(clock, "the node's answer", {}, waitMs + ANSWER_MS);
+    const { done, value: granted } = await waiting.race(messages.next());
+    if (done) throw new HedgerowError("outcome_unknown", "the node ended the call: try again");
+    const node = lastNode();
+    return {
+      ...granted,
+      renew: async (call) => (await node.keepHold({ hold }, call)).lease,
+      release: async () => stream.abort(),
+      lost: endOf(messages),
+    };
+  } catch (error) {
+    stream.abort();
+    throw error;
+  } finally {
+    unfollow();
+  }
+}
+
+/** Resolves with the reason when the stream has ended. Never rejects. */
+async function endOf(messages: AsyncIterator<unknown>): Promise<HedgerowError> {
+  try {
+    while (!(await messages.next()).done);
+    return new HedgerowError("claim_lost", "the node has ended it");
+  } catch (thrown) {
+    return HedgerowError.from(thrown);
+  }
+}
+
+function durationOf(ms: number) {
+  return durationFromMs(Math.round(Math.min(ms, MAX_DURATION_MS)));
+}

@@ -12,6 +12,7 @@ import * as keyDetails from "./browser/key-details.ts" with { type: "text" };
 import * as keyLevel from "./browser/key-level.ts" with { type: "text" };
 import * as keyTree from "./browser/key-tree.ts" with { type: "text" };
 import * as main from "./browser/main.ts" with { type: "text" };
+import * as owners from "./browser/owners.ts" with { type: "text" };
 import * as poller from "./browser/poller.ts" with { type: "text" };
 import * as rates from "./browser/rates.ts" with { type: "text" };
 import * as route from "./browser/route.ts" with { type: "text" };
@@ -46,6 +47,7 @@ const scripts = {
   "key-level": keyLevel,
   "key-tree": keyTree,
   main,
+  owners,
   poller,
   rates,
   route,

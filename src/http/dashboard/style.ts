@@ -100,7 +100,7 @@ dialog .tools { justify-content: end; margin-top: 18px; }
 #attention a { color: inherit; font-weight: 600; }
 #leadership .facts { margin-bottom: 0; }
 .big { font-size: 26px; font-weight: 600; line-height: 1.2; }
-.address { display: block; }
+.address, .since { display: block; }
 progress { display: block; width: 160px; height: 6px; margin-top: 4px; appearance: none; border: 0; border-radius: 3px; overflow: hidden; background: var(--line); }
 progress::-webkit-progress-bar { background: var(--line); }
 progress::-webkit-progress-value { background: var(--calm); }
@@ -161,9 +161,7 @@ del { background: var(--bad-tint); color: var(--bad); }
 #claim-filter { max-width: 400px; }
 .claims li { padding: 10px 0; border-top: 1px solid var(--line); }
 .claims .title { flex-wrap: wrap; }
-.holder { display: grid; grid-template-columns: minmax(0, 1fr) auto; gap: 0 12px; align-items: center; margin: 6px 0; }
-.holder > :nth-child(3) { grid-area: 1 / 2 / 3; }
-.holder > small { grid-column: 1; }
+.holder { display: grid; grid-template-columns: minmax(0, 1fr) auto; gap: 0 12px; align-items: center; min-height: 30px; margin: 6px 0; }
 
 @media (max-width: 860px) {
   header { gap: 0 12px; padding: 10px 12px 0; }

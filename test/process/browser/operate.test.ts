@@ -1,10 +1,19 @@
 // An operator's work on the dashboard of real nodes, in headless Chromium.
 import { afterAll, beforeAll, expect } from "bun:test";
 import type { Browser, Page } from "playwright-core";
+import { until } from "../../kit/wait.ts";
 import { LONG } from "../processes.ts";
 import { launchChromium, testInBrowser } from "./chromium.ts";
 import { enterToken, openDashboard, violations } from "./page-kit.ts";
-import { CHECKOUT_FLAGS, EXPORT_ERROR, pastNights, type Shop, startShop, TOKENS } from "./shop.ts";
+import {
+  CHECKOUT_FLAGS,
+  EXPORT_ERROR,
+  pastNights,
+  SHARDS,
+  type Shop,
+  startShop,
+  TOKENS,
+} from "./shop.ts";
 
 let browser: Browser;
 beforeAll(async () => {
@@ -18,6 +27,9 @@ const ACTIONS = [
   ["schedules?name=export-invoices", "#runs .reason", "Run now"],
   ["keys?key=flags/checkout", "#versions li", "Revert"],
   ["keys?key=flags/checkout", "#versions li", "Delete"],
+  ["locks", "#locks li", "Revoke lock"],
+  ["locks", "#semaphores li", "Revoke permit"],
+  ["cluster", "#members tr", "Step down"],
 ] as const;
 
 const press = (page: Page, name: string) =>
@@ -47,10 +59,11 @@ async function openWith(token: string, url: string, width = 1440) {
 
 for (const width of [390, 1440]) {
   testInBrowser(
-    `at ${width} pixels an operator reruns a failed job and reverts a value, by keyboard`,
+    `at ${width} pixels an operator reruns a failed job and reverts a value, by keyboard, on ${width === 390 ? "a program's node" : "the binary"}`,
     async () => {
       await using shop = await startShop();
-      const { page, problems } = await openWith(TOKENS.rw, shop.url, width);
+      const url = width === 390 ? shop.programUrl : shop.url;
+      const { page, problems } = await openWith(TOKENS.rw, url, width);
       await seen(page, "#attention", EXPORT_ERROR);
       await expectSound(page);
       await follow(page, "export-invoices");
@@ -77,6 +90,42 @@ for (const width of [390, 1440]) {
       await expectSound(page);
       await confirm(page);
       expect(await stored(shop, "flags/checkout")).toBe(CHECKOUT_FLAGS[1]);
+      expect(problems).toEqual([]);
+      await page.close();
+    },
+    120_000,
+  );
+
+  testInBrowser(
+    `at ${width} pixels an operator revokes a lock and a permit, and moves the leader`,
+    async () => {
+      await using shop = await startShop();
+      const { program, cluster } = shop;
+      const lock = await program.lock("billing").acquire();
+      const permit = await program.semaphore("exports", 2).acquire();
+      const { page, problems } = await openWith(TOKENS.rw, shop.url, width);
+      await follow(page, "Locks");
+      await seen(page, "#locks li:has(.since)", "Held by shop-1");
+      await expectSound(page);
+      for (const name of ["Revoke lock billing", "Revoke permit"]) {
+        await press(page, name);
+        await confirm(page);
+      }
+      await until("both are lost", () => lock.signal.aborted && permit.signal.aborted, 20_000);
+
+      await follow(page, "Cluster");
+      const next = cluster.nodes.find(({ address }) => address !== program.leader)?.address ?? "";
+      await press(page, "Step down");
+      await page.getByLabel("Preferred next leader").selectOption(next);
+      await confirm(page);
+      await seen(page, "#leader", next);
+      await until("the program knows the new leader", () => program.leader === next);
+
+      await seen(page, "#owners-note", `${SHARDS} shards`);
+      await seen(page, "#shards", "shop-1");
+      await expectSound(page);
+      await program.stop();
+      await seen(page, "#events", `shards moved from ${program.address}`);
       expect(problems).toEqual([]);
       await page.close();
     },

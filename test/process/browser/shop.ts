@@ -38,8 +38,10 @@ const ENDS: Readonly<Record<string, Pick<StoredRun, "outcome" | "error">>> = {
 export interface Shop extends AsyncDisposable {
   readonly cluster: Cluster;
   readonly program: Hedgerow;
-  /** URL of a dashboard. */
+  /** URL of the dashboard of a `hedgerow serve`. */
   readonly url: string;
+  /** URL of the program's dashboard. */
+  readonly programUrl: string;
   /** Names of the schedules whose job has run in the program. */
   readonly ran: string[];
 }
@@ -53,9 +55,10 @@ export async function startShop({
   const folder = await mkdtemp(join(tmpdir(), "hedgerow-shop-"));
   opened.defer(() => rm(folder, { recursive: true }));
   const store = `sqlite:${join(folder, "hedgerow.db")}`;
-  await Bun.write(join(folder, "tokens"), `rw ${TOKENS.rw}\nro ${TOKENS.ro}\n`);
+  const tokenFile = join(folder, "tokens");
+  await Bun.write(tokenFile, `rw ${TOKENS.rw}\nro ${TOKENS.ro}\n`);
   const flags = ["--store", store, "--shards", `${SHARDS}`, "--lease", "5s"];
-  if (hasTokens) flags.push("--client-token-file", join(folder, "tokens"));
+  if (hasTokens) flags.push("--client-token-file", tokenFile);
   const cluster = opened.use(await Cluster.start({ nodes: 2, flags }));
   const isReady = ({ url }: { url: string }) =>
     fetch(`${url}/readyz`).then(
@@ -64,8 +67,9 @@ export async function startShop({
     );
   for (const node of cluster.nodes) await until("the node is ready", () => isReady(node), 30_000);
   const options = { store, address: "127.0.0.1:0", shards: SHARDS, lease: "5s" };
+  const http = { listen: "127.0.0.1:0", ...(hasTokens && { tokenFile }) };
   const program = opened.use(
-    await Hedgerow.start({ ...options, name: "shop-1", logger: silentLogger }),
+    await Hedgerow.start({ ...options, http, name: "shop-1", logger: silentLogger }),
   );
 
   const ran: string[] = [];
@@ -82,7 +86,15 @@ export async function startShop({
     await program.put(key, "…");
   const all = opened.move();
   const url = cluster.nodes[0]?.url ?? "";
-  return { cluster, program, url, ran, [Symbol.asyncDispose]: () => all.disposeAsync() };
+  const programUrl = program.httpUrl ?? "";
+  return {
+    cluster,
+    program,
+    url,
+    programUrl,
+    ran,
+    [Symbol.asyncDispose]: () => all.disposeAsync(),
+  };
 }
 
 /** The state of a schedule after ten nights, which no test can wait for. */

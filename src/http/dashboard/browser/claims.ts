@@ -1,5 +1,7 @@
+import { actionButton, type PageAction } from "./actions.ts";
 import { call, type Claimant, type ClaimStatus, hasCode, NOT_SUPPORTED, reasonOf } from "./api.ts";
 import { type Concern, showConcerns } from "./attention.ts";
+import { nodeName } from "./cluster.ts";
 import { byId, element, keyed, show, showText } from "./dom.ts";
 import { Poller } from "./poller.ts";
 import { currentView, hrefOf, parameter } from "./route.ts";
@@ -89,28 +91,41 @@ function showClaims(): void {
 }
 
 function lockItem(lock: ClaimStatus): HTMLLIElement {
-  const { token = "", leaseLeft } = lock;
+  const { name, token = "", leaseLeft } = lock;
   const left = leaseLeft === undefined ? "" : ` · ${duration(Number.parseFloat(leaseLeft))} left`;
-  return claimItem(lock, token === "" ? "free" : `token ${token}${left}`);
+  return claimItem(lock, token === "" ? "free" : `token ${token}${left}`, (holder) =>
+    actionButton("Revoke", `Revoke lock ${name}`, () =>
+      revokeAction(`the lock ${name}`, holder, () => call("RevokeLock", { name, token })),
+    ),
+  );
 }
 
 function semaphoreItem(semaphore: ClaimStatus): HTMLLIElement {
-  const { held = 0, limit = 0 } = semaphore;
-  return claimItem(semaphore, `${held} of ${limit} taken`);
+  const { name, held = 0, limit = 0 } = semaphore;
+  return claimItem(semaphore, `${held} of ${limit} taken`, (holder) => {
+    const { owner } = holder;
+    return actionButton("Revoke", `Revoke permit of ${owner} in ${name}`, () =>
+      revokeAction(`a permit of ${name}`, holder, () => call("RevokePermit", { name, owner })),
+    );
+  });
 }
 
 function claimItem(
   { name, holders = [], held = 0, waiters = [], waiting = 0 }: ClaimStatus,
   note: string,
+  revokeButton: (holder: Claimant) => HTMLElement | null,
 ): HTMLLIElement {
   const holderRows = holders.map((holder) => {
     const since = holder.since === undefined ? null : Date.parse(holder.since);
+    const time =
+      since === null
+        ? null
+        : element("small", { class: "since" }, `for ${age(since)}, since ${clockTime(since)}`);
     const line = element(
       "div",
       { class: "holder" },
-      element("span", {}, element("small", {}, "Held by "), nameOf(holder)),
-      element("small", {}, since === null ? "" : `for ${age(since)}, since ${clockTime(since)}`),
-      holder.revoked ? element("span", { class: "state warn" }, "revoked") : null,
+      element("span", {}, element("small", {}, "Held by "), nameOf(holder), time),
+      holder.revoked ? element("span", { class: "state warn" }, "revoked") : revokeButton(holder),
     );
     return keyed(`${holder.node} ${holder.owner}`, line);
   });
@@ -132,5 +147,30 @@ function claimItem(
 
 function nameOf({ node, owner, label }: Claimant): string {
   const name = label || owner || node;
-  return name === node ? node : `${name} on ${node}`;
+  return name === node ? nodeName(node) : `${name} on ${nodeName(node)}`;
+}
+
+function revokeAction(
+  claim: string,
+  holder: Claimant,
+  revoke: () => Promise<{ readonly freeIn?: string | undefined }>,
+): PageAction {
+  return {
+    question: `Revoke ${claim}?`,
+    details: [
+      element("p", {}, "The next renewal of ", element("strong", {}, nameOf(holder)), " fails."),
+      element(
+        "p",
+        {},
+        "The next holder begins when the lease has run out, so the two never overlap.",
+      ),
+    ],
+    verb: "Revoke",
+    isDestructive: true,
+    async perform() {
+      const { freeIn = "0s" } = await revoke();
+      claimsPoller.refresh();
+      return `Revoked ${claim}. The next holder can begin in ${duration(Number.parseFloat(freeIn))}.`;
+    },
+  };
 }

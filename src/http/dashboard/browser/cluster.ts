@@ -1,8 +1,10 @@
-import type { Member, Status } from "./api.ts";
+import { actionButton, type PageAction } from "./actions.ts";
+import { call, type Member, type Status } from "./api.ts";
 import { byId, element, row, show, showText } from "./dom.ts";
 import { age, clockTime, now } from "./time.ts";
 
 const MAX_EVENTS = 50;
+const STEP_DOWN_TIMEOUT_MS = 30_000;
 
 let last: Status | null = null;
 
@@ -20,6 +22,8 @@ export function showStatus(status: Status): void {
   const mixed = releases.size > 1 ? ` · ${releases.size} releases` : "";
   showText("count", `${members.length} known to this node${mixed}`);
   show("members", ...members.map((member) => memberRow(member, leader)));
+  const stepDown = actionButton("Step down", `Step down ${leader}`, () => stepDownAction(status));
+  show("leader-actions", leader === "" ? null : stepDown);
   if (last === null) for (const { at, text } of past(status)) addEvent(text, at);
   else for (const event of changes(last, status)) addEvent(event);
   last = status;
@@ -32,7 +36,34 @@ export function addEvent(text: string, at = now()): void {
   while (events.children.length > MAX_EVENTS) events.lastElementChild?.remove();
 }
 
-export function isHealthy({ state }: Member): boolean {
+function stepDownAction({ leader, token, members = [] }: Status): PageAction {
+  const candidates = members
+    .filter(({ address, passive }) => address !== leader && !passive)
+    .filter(isHealthy)
+    .map(({ address, name }) => element("option", { value: address }, name || address));
+  const anyMember = element("option", { value: "" }, "Any other member");
+  const successor = element("select", { id: "successor" }, anyMember, ...candidates);
+  return {
+    question: `Make ${leader} step down?`,
+    details: [
+      element("p", {}, "The node keeps its locks, permits and keys. Its leader tasks stop."),
+      element("label", { for: "successor" }, "Preferred next leader"),
+      successor,
+    ],
+    verb: "Step down",
+    async perform() {
+      const request = { to: successor.value, token };
+      return `${(await call("StepDown", request, STEP_DOWN_TIMEOUT_MS)).leader} leads now.`;
+    },
+  };
+}
+
+/** The name of the member at this address, or the address. */
+export function nodeName(address: string): string {
+  return last?.members?.find((member) => member.address === address)?.name || address;
+}
+
+function isHealthy({ state }: Member): boolean {
   return state === "participant" || state === "viewer";
 }
 

@@ -5,6 +5,7 @@ import { addEvent, showStatus } from "./cluster.ts";
 import { byId, row, show, showText } from "./dom.ts";
 import { keyPoller, openKey } from "./key-details.ts";
 import { openKeyTree } from "./key-tree.ts";
+import { ownersPoller } from "./owners.ts";
 import { Poller } from "./poller.ts";
 import { showRates } from "./rates.ts";
 import { currentView, parameter, VIEWS, type ViewName } from "./route.ts";
@@ -68,6 +69,7 @@ function tick(): void {
   statusPoller.tick();
   if (settings?.lease === undefined) return;
   const view = currentView();
+  ownersPoller.tick();
   if (view === "cluster" || view === "locks") claimsPoller.tick();
   showLease(settings.lease);
   if (!hasLog()) return;

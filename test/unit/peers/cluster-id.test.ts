@@ -19,7 +19,7 @@ import {
 } from "../../kit/rpc/nodes.ts";
 import { httpServer } from "../../kit/rpc/sockets.ts";
 import { echoStream, KIND, texts, textsOf } from "../../kit/rpc/streams.ts";
-import { lookedAtLater } from "../../kit/wait.ts";
+import { lookedAtLater, until } from "../../kit/wait.ts";
 
 const LABEL = "table/grün & co";
 
@@ -140,6 +140,49 @@ test("an open link executes no calls after its server has changed to another dat
   await serving.read();
   expect([await call("a"), await call("b")]).toEqual(["unavailable", "other_cluster"]);
   expect(handled).toEqual(["before"]);
+});
+
+/** A cluster whose node may change its database server. No text of servers counts as another database's. */
+async function clusterWithServers() {
+  const servers = {
+    text: "first",
+    basicIdentity: "prod",
+    isIdentityComplete: true,
+    verify: () => null,
+    isOther: () => false,
+  };
+  return { servers, cluster: await clusterOn({ name: "prod" }, { servers }) };
+}
+
+test("a node that changes its database server during a call confirms no write, but replies to a message", async () => {
+  const { servers, cluster } = await clusterWithServers();
+  const changed = Promise.withResolvers<object>();
+  let running = 0;
+  const handle = () => {
+    running++;
+    return changed.promise;
+  };
+  const to = addressOf(
+    listen({ cluster, routes: [serve(append, handle), serve(deliver, handle)] }),
+  );
+  const clients = peers({ cluster: (await clusterWithServers()).cluster });
+  const calls = [clients.unary(to, append, {}), clients.unary(to, deliver, {})].map(outcomeOf);
+  await until("both handlers run", () => running === 2);
+  servers.text = "second,first";
+  changed.resolve({});
+  expect(await Promise.all(calls)).toEqual(["outcome_unknown", "replied"]);
+  expect(await outcomeOf(clients.unary(to, append, {}))).toBe("replied");
+});
+
+test("after a node has changed its database server, it executes calls only on a new link", async () => {
+  const { servers, cluster } = await clusterWithServers();
+  const { to } = WAYS.listener(cluster);
+  const clients = peers({ cluster: (await clusterWithServers()).cluster });
+  const call = (key: string) => outcomeOf(clients.unary(to, append, { key }));
+  expect(await call("before")).toBe("replied");
+  servers.text = "second,first";
+  expect([await call("old link"), await call("new link")]).toEqual(["unavailable", "replied"]);
+  expect(handled).toEqual(["before", "new link"]);
 });
 
 test("nodes adopt the identity of a database that was created again", async () => {

@@ -1,5 +1,5 @@
 import type { DescMethod } from "@bufbuild/protobuf";
-import { ConnectError } from "@connectrpc/connect";
+import { Code, ConnectError } from "@connectrpc/connect";
 import { HedgerowError, mayHaveTakenEffect } from "../errors.ts";
 import { HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 
@@ -101,9 +101,13 @@ export function mayRepeat(error: HedgerowError, idempotency: Idempotency): boole
   }
 }
 
-/** Whether the server sent an unreadable message. A retry would get the same message. */
+/**
+ * Whether the server sent an unreadable message. A retry would get the same message. Connect's own error for that has
+ * the code `Internal`; a response that breaks off has other codes.
+ */
 function isUnreadable({ cause }: HedgerowError): boolean {
-  return cause instanceof ConnectError && cause.rawMessage.startsWith("parse binary: ");
+  if (!(cause instanceof ConnectError) || cause.isWireError) return false;
+  return cause.code === Code.Internal && cause.details.length === 0;
 }
 
 /** Whether a client's failed call may have taken effect. A node can stop in the middle of a call. */

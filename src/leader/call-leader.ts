@@ -203,13 +203,13 @@ function unlessLeaderChanges<T>(
   });
 }
 
-/** The error of a node that does not lead. It names the leader, if this node knows one. */
+/** The error of a node that does not lead. With `role` it names the leader, if this node knows one. */
 export function notLeaderError(
   message: string,
-  { directory, self }: Pick<LeaderRole, "directory" | "self">,
+  role?: Pick<LeaderRole, "directory" | "self">,
 ): HedgerowError {
-  const { leader } = directory;
-  const elsewhere = leader !== null && leader.address !== self ? leader : undefined;
+  const leader = role?.directory.leader ?? undefined;
+  const elsewhere = leader?.address === role?.self ? undefined : leader;
   return new HedgerowError("not_leader", message, { leader: elsewhere });
 }
 

@@ -1,5 +1,6 @@
 import { HedgerowError, mayHaveTakenEffect } from "../../errors.ts";
 import { Deadlines, type Expiring } from "../../flow/deadlines.ts";
+import { notLeaderError } from "../../leader/call-leader.ts";
 import type { HeldLease, Leadership } from "../../lease/lease.ts";
 import { currentParents, type Parents, withParents } from "../../observe/trace-context.ts";
 import { sleep } from "../../runtime/operation.ts";
@@ -268,7 +269,7 @@ export class Committer {
   #refusalOf(thrown: unknown, { token }: Authority): HedgerowError {
     if (!HedgerowError.is(thrown, "fenced") || token === null) return HedgerowError.from(thrown);
     this.options.leadership?.invalidate(token);
-    return notLeaderError("put");
+    return notLeaderError("put: this node does not lead");
   }
 
   /** A `-` row without a fence has one attempt, which may take as long as its caller waits. */
@@ -329,7 +330,8 @@ export class Committer {
   }
 
   #inactiveError(write: Write): HedgerowError {
-    if (!this.options.shutdown.aborted) return notLeaderError(callOf(write));
+    if (!this.options.shutdown.aborted)
+      return notLeaderError(`${callOf(write)}: this node does not lead`);
     return new HedgerowError("stopped", `${callOf(write)}: the node is stopping`);
   }
 
@@ -353,10 +355,6 @@ export class Committer {
     queued.isOver = true;
     queued.reject(error);
   }
-}
-
-export function notLeaderError(what: string): HedgerowError {
-  return new HedgerowError("not_leader", `${what}: this node does not lead`);
 }
 
 function rowsOf(write: Write, address: string, random: Pick<Random, "id">): Entry[] {

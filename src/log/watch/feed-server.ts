@@ -1,8 +1,8 @@
 import { usageError } from "../../errors.ts";
 import type { AwaitCommitsRequest, ReportCommitsRequest } from "../../gen/hedgerow/v1/claims_pb.ts";
+import { notLeaderError } from "../../leader/call-leader.ts";
 import type { ServedCall } from "../../rpc/port.ts";
 import type { VersionHead } from "../../store/ports.ts";
-import { notLeaderError } from "../commit/committer.ts";
 import { addressOf } from "../marks.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { ChangeScanner, SCAN_INTERVAL_MS } from "./change-scanner.ts";
@@ -35,7 +35,8 @@ export class FeedServer {
       onWritten: (rows) => this.#addScanned(rows),
     });
     directory.onChange(() => {
-      if (leadership.heldLease() === null) this.#commits.end(notLeaderError("watch"));
+      if (leadership.heldLease() === null)
+        this.#commits.end(notLeaderError("watch: this node does not lead"));
     });
   }
 
@@ -67,7 +68,7 @@ export class FeedServer {
   #checkRequest(names: number): number {
     if (names > MAX_NAMES) throw usageError(`watch: more than ${MAX_NAMES} keys in one request`);
     const lease = this.options.leadership.heldLease();
-    if (lease === null) throw notLeaderError("watch");
+    if (lease === null) throw notLeaderError("watch: this node does not lead");
     return lease.token;
   }
 

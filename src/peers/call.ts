@@ -127,8 +127,3 @@ export function canceledError(what: string, signal: AbortSignal): HedgerowError 
   if (reason instanceof HedgerowError) return reason;
   return new HedgerowError("canceled", `${what}: cancelled by the caller`);
 }
-
-export function tooManyCallsError(method: DescMethodUnary): HedgerowError {
-  const message = `${method.name}: too many calls wait for the peer: try again later`;
-  return new HedgerowError("overloaded", message);
-}

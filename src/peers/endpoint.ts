@@ -25,6 +25,8 @@ export interface EndpointOptions {
   readonly streamLimits?: StreamLimits | undefined;
   /** Maximum bytes of a request, and of a reply. Default 4 MiB + 64 KiB. */
   readonly maxCallBytes?: number | undefined;
+  /** Maximum links from other nodes. Default 4,096. */
+  readonly maxLinks?: number | undefined;
   /** Counts calls and streams. Default: not counted. */
   readonly traffic?: Traffic | undefined;
   /** Holds requests back while the node is cut off. Default: it never is. */
@@ -72,6 +74,7 @@ export class PeerEndpoint {
       streamRoutes,
       limits,
       maxCallBytes,
+      maxLinks: options.maxLinks,
       isolation,
     });
     this.#links = links;

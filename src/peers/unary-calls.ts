@@ -4,9 +4,9 @@ import { checkAcknowledgement } from "../rpc/acknowledgement.ts";
 import { errorFromFetch } from "../rpc/errors.ts";
 import type { Address } from "../rpc/port.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { type Call, type CallTarget, type CallTracker, tooManyCallsError } from "./call.ts";
+import type { Call, CallTarget, CallTracker } from "./call.ts";
 import type { ClusterId } from "./cluster-id.ts";
-import { MAX_CALLS, maxPendingBytes } from "./link/limits.ts";
+import { MAX_CALLS, maxPendingBytes, tooManyCallsError } from "./link/limits.ts";
 import type { RequestSender } from "./peer-session.ts";
 import { type PeerResponse, replyError } from "./reply-error.ts";
 
@@ -52,7 +52,7 @@ export class UnaryCalls implements CallTracker {
     return Promise.all(this.#running.values().map(({ ended }) => ended));
   }
 
-  /** The call fails with `overloaded` if too many wait. */
+  /** The call fails with `unavailable` if too many wait. */
   add(call: Call): void {
     const method = this.#methods.getOrInsertComputed(call.target, () => ({
       running: 0,

@@ -9,11 +9,17 @@ import type { PeerRoute, ServedCall } from "../../rpc/port.ts";
 import { pathOf, replyTooLarge } from "../../rpc/server.ts";
 import type { MethodTraffic } from "../../rpc/traffic.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
-import { type Call, type CallTarget, type CallTracker, tooManyCallsError } from "../call.ts";
+import type { Call, CallTarget, CallTracker } from "../call.ts";
 import { decodeCallMessage, encodeCallMessage } from "../call-codec.ts";
 import { CallParts } from "./call-parts.ts";
 import type { CallFrameFields, CallMessage, ReceivedCallFrame } from "./frames.ts";
-import { MAX_CALLS, maxPendingBytes, SILENCE_MS, SMALL_CALL_BYTES } from "./limits.ts";
+import {
+  MAX_CALLS,
+  maxPendingBytes,
+  SILENCE_MS,
+  SMALL_CALL_BYTES,
+  tooManyCallsError,
+} from "./limits.ts";
 import type { LinkCalls, Link } from "./link.ts";
 
 // Both sides of the calls on a link. CallFrame in peer.proto describes their frames.
@@ -69,7 +75,7 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
     return this.#waiting.size + this.#sent.size;
   }
 
-  /** The call fails with `overloaded` if the link has too many. */
+  /** The call fails with `unavailable` if the link has too many. */
   add(call: Call): void {
     if (this.size >= MAX_CALLS || this.#bytes + call.request.length > this.#maxBytes) {
       call.fail(tooManyCallsError(call.target.desc));
@@ -145,7 +151,8 @@ export class OutgoingCalls implements LinkCalls, CallTracker {
     this.#deadlines.stop();
     const { code, message, cause } = error;
     const isUnknown = code === "outcome_unknown";
-    const unsent = isUnknown ? new HedgerowError("unavailable", message, { cause }) : error;
+    const isLinkFailure = isUnknown || code === "overloaded"; // see `tooManyCallsError`
+    const unsent = isLinkFailure ? new HedgerowError("unavailable", message, { cause }) : error;
     for (const call of this.takeWaiting()) call.fail(unsent);
     this.#failSent(isUnknown ? error : new HedgerowError("outcome_unknown", message, { cause }));
   }
@@ -366,7 +373,7 @@ export class IncomingCalls implements LinkCalls {
     if (bytes > maxCallBytes) return requestTooLargeError(maxCallBytes);
     if (this.isBacklogged) {
       const message = `${method.name}: too many replies to this caller are unread: try again later`;
-      return new HedgerowError("overloaded", message);
+      return new HedgerowError("unavailable", message);
     }
     const isFull = this.size >= MAX_CALLS || this.#requestBytes + bytes > this.#maxBytes;
     return isFull ? tooManyCallsError(method) : null;

@@ -1,3 +1,5 @@
+import type { DescMethodUnary } from "@bufbuild/protobuf";
+import { HedgerowError } from "../../errors.ts";
 import { MAX_MESSAGE_BYTES } from "../../store/limits.ts";
 
 /** Limits for streams between nodes. Each has its own error. */
@@ -61,7 +63,7 @@ export const HEARTBEAT_MS = 250;
 export const MISSED_HEARTBEATS = 6;
 /** Milliseconds until the server's first heartbeat, which tells a caller with a short timeout that the link works. */
 export const FIRST_HEARTBEAT_MS = 50;
-/** Milliseconds without a byte from the other node after which an abandoned call puts its connection in doubt. */
+/** Milliseconds without a byte from the other node after which an abandoned call retires its connection. */
 export const SILENCE_MS = 100;
 /** Heartbeat intervals without a stream after which the client closes a link of Carry. */
 export const IDLE_HEARTBEATS = 20;
@@ -70,10 +72,19 @@ export const IDLE_MS = 60_000;
 
 /** Larger requests and replies are sent in parts. Such requests take the bulk link. */
 export const SMALL_CALL_BYTES = 64 * 1024;
-/** Maximum calls on one link. The parts of a node run 1,024 calls of each kind, so their limits apply first. */
+/** Maximum calls on one link. With the default options, the limits of a node's parts apply first. */
 export const MAX_CALLS = 16_384;
 
 /** Maximum bytes of the requests on one link, and of its unread replies. Each kind of call runs up to 64 MiB. */
 export function maxPendingBytes(maxCallBytes: number): number {
   return Math.max(256 * 1024 * 1024, 4 * maxCallBytes);
+}
+
+/**
+ * The error of a call that a full connection cannot carry: `unavailable`, as gRPC's for a refused stream. `overloaded`
+ * would say that the other node has too much work, and a follower would wait instead of committing its writes by itself.
+ */
+export function tooManyCallsError(method: DescMethodUnary): HedgerowError {
+  const message = `${method.name}: too many calls wait for the peer: try again later`;
+  return new HedgerowError("unavailable", message);
 }

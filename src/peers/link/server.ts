@@ -24,9 +24,9 @@ export const STREAM_TYPE = "application/connect+proto";
 const CALLER = "the caller";
 const SERVER_CHANGED = "the node has changed its database server: try again";
 /** Maximum links from other nodes: two of each of 1,000 nodes, and as many retired ones. */
-export const MAX_LINKS = 4_096;
+const MAX_LINKS = 4_096;
 /** Seconds without a byte until a connection closes, after its link has ended. */
-const LAST_WORDS_SECONDS = 5;
+const LINGER_SECONDS = 5;
 
 /** Bytes that are passed on at a time, since Bun copies all data that the system does not accept at once. */
 const PIECE_BYTES = 256 * 1024;
@@ -52,11 +52,17 @@ interface LinkServerOptions {
   readonly streamRoutes: readonly StreamRoute[];
   readonly limits?: StreamLimits | undefined;
   readonly maxCallBytes: number;
+  readonly maxLinks?: number | undefined;
   readonly traffic: Traffic;
   readonly isolation?: Isolation | undefined;
 }
 
-/** Serves the links of other nodes. Each link is one request, whose body and response last as long as the link. */
+/**
+ * Serves the links of other nodes. Each link is one request, whose body and response last as long as the link.
+ *
+ * The request's body feeds a `Link`, whose output is the response. The link passes frames of calls to its
+ * `IncomingCalls`, and those of streams to its `LinkStreams`.
+ */
 export class LinkServer {
   /** The links and their calls. A link of Carry has no calls. */
   readonly #links = new Map<Link, IncomingCalls | null>();
@@ -115,8 +121,9 @@ export class LinkServer {
 
   #refusal({ headers, method, body }: Request, path: string): HedgerowError | null {
     if (this.#stopped !== null) return this.#stopped;
-    if (this.#links.size >= MAX_LINKS) {
-      const message = `this node has ${MAX_LINKS} links from other nodes already: try again later`;
+    const { maxLinks = MAX_LINKS } = this.options;
+    if (this.#links.size >= maxLinks) {
+      const message = `this node has ${maxLinks} links from other nodes already: try again later`;
       return new HedgerowError("overloaded", message);
     }
     if (method === "POST" && body !== null && headers.get("content-type") === STREAM_TYPE)
@@ -144,7 +151,7 @@ export class LinkServer {
         unfollow?.();
         idleTimer?.cancel();
         this.#links.delete(link);
-        server.timeout(request, LAST_WORDS_SECONDS); // closes a broken connection
+        server.timeout(request, LINGER_SECONDS); // closes a broken connection
       },
     });
     this.#links.set(link, hasCalls ? this.#callsOf(link) : null);

@@ -163,7 +163,7 @@ test("C2: too many waiting calls for one peer are rejected at once", async () =>
     failureOf(clients.unary(hung.address, deliver, {}, { timeoutMs: 1_000 })),
   );
   const codes = (await Promise.all(calls)).map((error) => (error as HedgerowError).code);
-  expect(codes.filter((code) => code === "overloaded").length).toBe(10);
+  expect(codes.filter((code) => code === "unavailable").length).toBe(10);
   expect(codes.filter((code) => code === "timeout").length).toBe(MAX_CALLS);
 });
 

@@ -32,6 +32,7 @@ import {
   peers,
   runtime,
 } from "../../../kit/rpc/nodes.ts";
+import { echoStream, KIND } from "../../../kit/rpc/streams.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { failureOf, until } from "../../../kit/wait.ts";
 
@@ -144,6 +145,20 @@ test("an unknown method, and a reply or request over the server's limit, fail al
   expect(await Promise.all(failing)).toMatchObject(codes.map((code) => ({ code })));
 });
 
+test("a node with its maximum of links refuses another one, until a link has ended", async () => {
+  const { clients, address } = pair({ routes: [echo], streamRoutes: [echoStream], maxLinks: 2 });
+  const late = peers();
+  for (const caller of [clients, peers()]) await caller.unary(address, deliver, {});
+  const message = "this node has 2 links from other nodes already: try again later";
+  const call = () => late.unary(address, deliver, {});
+  expect(await failureOf(call())).toMatchObject({ code: "unavailable", message });
+  const stream = late.stream(address, KIND, {}, []);
+  expect(await failureOf(stream)).toMatchObject({ code: "overloaded", message });
+  await clients.unary(address, deliver, {});
+  await clients.close();
+  await until("the server accepts the link", () => call().then(Boolean, () => false));
+});
+
 test("when the connection breaks, a call fails at once with an unknown outcome, and the next one as unavailable", async () => {
   let isRunning = false;
   const route = deliverRoute(() => new Promise(() => (isRunning = true)));
@@ -171,7 +186,8 @@ test.each([
     const data = new Uint8Array(size);
     let left = calls;
     const caller = async () => {
-      while (left-- > 0) await clients.unary(`127.0.0.1:${server.port}`, deliver, { data });
+      while (left-- > 0)
+        await clients.unary(`127.0.0.1:${server.port}`, deliver, { data }, { timeoutMs: 30_000 });
     };
     await Promise.all(Array.from({ length: 100 }, caller));
   },
@@ -246,7 +262,7 @@ test("a caller with 256 MiB of unread replies is refused, until it leaves these 
   void server.read();
   const unread = Array.from({ length: 65 }, () => server.call("large"));
   await server.replyTo(1);
-  expect((await server.replyTo(server.call()))?.error?.code).toBe("overloaded");
+  expect((await server.replyTo(server.call()))?.error?.code).toBe("unavailable");
   server.send(...unread.map((id) => ({ id, cancel: true })));
   expect((await server.replyTo(server.call()))?.error).toBeUndefined();
 });
@@ -271,7 +287,7 @@ test("the server refuses calls beyond its limit, whatever the caller counts", as
   const server = new Server(deliverRoute(() => new Promise(() => running++)));
   void server.read();
   for (let i = 0; i < MAX_CALLS; i++) server.call();
-  expect((await server.replyTo(server.call()))?.error?.code).toBe("overloaded");
+  expect((await server.replyTo(server.call()))?.error?.code).toBe("unavailable");
   expect(running).toBe(MAX_CALLS);
 });
 

@@ -27,7 +27,12 @@ interface Known {
 /** Source of a record: an update, a comparison of lists, or the list for a new node. */
 export type RecordSource = "news" | "list" | "welcome";
 
-/** All records that a node has, including its own, and which ones must still be sent. Pure. */
+/**
+ * All records that a node has, including its own, and which ones must still be sent. Pure.
+ *
+ * `GossipQueue` has the records to pass on, and `ChangeCollector` the changes to report to observers. `SortedNames`
+ * keeps the order in which peers are selected.
+ */
 export class MemberTable {
   readonly #known = new Map<string, Known>();
   readonly #names = new SortedNames();

@@ -44,7 +44,12 @@ interface LeaderStream {
   readonly onEnd: OnStreamEnd;
 }
 
-/** Streams to the leader and to all members: DESIGN.md. */
+/**
+ * Streams to the leader and to all members.
+ *
+ * On the calling side a `CallLimiter` limits the streams that are being opened, and `DeferredReplies` stands for the
+ * replies until then. On the serving side each kind of stream has a `StreamHandlerRunner`, which runs the user's handler.
+ */
 export class Streams {
   /** Handlers for streams from all nodes, including this one. */
   readonly streamRoutes: readonly StreamRoute[];

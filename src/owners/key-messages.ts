@@ -62,7 +62,12 @@ interface KeyMessagesOptions extends Pick<
   readonly timeoutMs: number;
 }
 
-/** Messages to the owner of a key. Its handler gets one message per key at a time. */
+/**
+ * Messages to the owner of a key. Its handler gets one message per key at a time.
+ *
+ * The sender's messages pass a `CallLimiter`. At the owner, the `ShardKeeper` has the claim to the key's shard,
+ * `KeyQueues` orders the messages of each key, and the `HandlerRunner` runs the user's handler.
+ */
 export class KeyMessages {
   readonly #maxBytes: number;
   readonly #calls: CallLimiter;

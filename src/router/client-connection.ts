@@ -40,7 +40,11 @@ export interface ClientConnectionOptions {
   readonly onClosed: (client: ClientConnection) => void;
 }
 
-/** A client's connection of HTTP/1.1, which carries one request after another. */
+/**
+ * A client's connection of HTTP/1.1, which carries one request after another.
+ *
+ * For each request a `Dispatch` finds the destination, and an `Exchange` relays the request and its response.
+ */
 export class ClientConnection implements PipeSink, DispatchClient<Pipe, RequestHead> {
   /** Bytes that were received and not read yet. */
   #held: Buffer | null = null;

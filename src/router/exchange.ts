@@ -30,7 +30,12 @@ interface ExchangeOptions {
 /** Servers ignore an empty line between requests (RFC 9112, 2.2). */
 const EMPTY_LINE = Buffer.from("\r\n");
 
-/** Relays a request of HTTP/1.1 to the application, and the response to the client. */
+/**
+ * Relays a request of HTTP/1.1 to the application, and the response to the client.
+ *
+ * A `BodyReader` finds the end of each body. `EventBoundaries` and `FrameBoundaries` find the ends of events and
+ * WebSocket frames in responses that last.
+ */
 export class Exchange implements PipeSink, Movable {
   /** `uploading`: the response has ended before the request. */
   #state: "head" | "body" | "uploading" | "tunnel" | "over" = "head";

@@ -25,7 +25,12 @@ interface SessionOptions {
   readonly ownsStore: boolean;
 }
 
-/** Shows a local cluster until a signal or the key `q`. At a terminal, handles keys, and writes and checks a log key. */
+/**
+ * Shows a local cluster until a signal or the key `q`. At a terminal, handles keys, and writes and checks a log key.
+ *
+ * `Controls` turns keys into actions on the `LocalNode`s, and `EventReporter` reports their effects. `PutCheck` checks
+ * that no acknowledged write is lost meanwhile.
+ */
 export class DevSession {
   readonly #quit = new AbortController();
   readonly #stop: AbortSignal;

@@ -52,7 +52,12 @@ interface OpenBlock {
   bytes: number;
 }
 
-/** Either side of an HTTP/2 connection (RFC 9113). It has no server push and ignores priorities. */
+/**
+ * Either side of an HTTP/2 connection (RFC 9113). It has no server push and ignores priorities.
+ *
+ * `FrameReader` divides the bytes into frames, and `HpackDecoder` decodes their fields. Each `Http2Stream` gets its own
+ * frames, and has its own flow control.
+ */
 export class Http2Connection implements PipeSink, StreamCarrier {
   readonly isServer: boolean;
   initialWindow = INITIAL_WINDOW;

@@ -35,7 +35,12 @@ interface ForwardedCall {
   readonly signal: AbortSignal;
 }
 
-/** Relays HTTP/2 calls, including gRPC, to the application of their key's owner. Each call finds its own owner. */
+/**
+ * Relays HTTP/2 calls, including gRPC, to the application of their key's owner. Each call finds its own owner.
+ *
+ * Each stream of a client's `Http2Connection` becomes an `Http2Call`. `Destinations` leads it to this node's
+ * `Http2Application`, or as a `PeerStream` to the owner's router.
+ */
 export class Http2Relay {
   readonly #application: Http2Application;
   readonly #destinations: Destinations<Stream>;

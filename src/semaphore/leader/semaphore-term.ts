@@ -74,7 +74,12 @@ class OtherClusters {
   }
 }
 
-/** The leader's state of all semaphores during one term, in memory. */
+/**
+ * The leader's state of all semaphores during one term, in memory.
+ *
+ * Each semaphore in use has a `PermitAllocator`. All allocators write through one `PermitCommitter`, and report to
+ * waiting nodes through one `WaiterRegistry`. `OtherClusters` judges the permits of other clusters on the same tables.
+ */
 export class SemaphoreTerm implements AllocatorTerm {
   readonly waiters: WaiterRegistry;
   readonly committer: PermitCommitter;

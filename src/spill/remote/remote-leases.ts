@@ -23,7 +23,12 @@ const ASKS = 10;
 const ASK_AGAIN_MS = 1_000;
 const REJOINED_TIMEOUT_MS = 3_000;
 
-/** Segments of this node's stores on other nodes: renews their leases. */
+/**
+ * Segments of this node's stores on other nodes.
+ *
+ * Each store has its `PeerSegments`, which writes and reads its segments. All stores choose hosts by one
+ * `PeerCapacities`, and this class renews their leases together.
+ */
 export class RemoteLeases {
   readonly capacities: PeerCapacities;
   readonly #stores = new Map<bigint, PeerSegments>();

@@ -401,6 +401,8 @@ export interface Permit {
    * Lock name of the cluster whose leader manages the permit. Absent in rows of the first release and the Go system.
    */
   readonly cluster?: string;
+  /** Set if an operator has revoked the permit, which still counts. Earlier releases ignore it. */
+  readonly revoked?: true;
 }
 
 /** Changes to one semaphore's permits in a transaction. */
@@ -413,6 +415,8 @@ export interface PermitChange {
   readonly release: readonly Pick<Permit, "owner" | "grant">[];
   /** Permits to acquire in this order, after the releases. */
   readonly acquire: readonly Permit[];
+  /** Permits to mark as `revoked`. Ignores the same permits as `release`. Default: none. */
+  readonly revoke?: readonly Pick<Permit, "owner" | "grant">[];
 }
 
 export type AcquireOutcome =

@@ -36,8 +36,8 @@ const permitRowKey = (name: string, owner: string): RowKey => ({
 });
 
 /** Keys of the permits that a change names, each once. */
-export function namedPermits({ semaphore, release, acquire }: PermitChange): RowKey[] {
-  const owners = new Set([...release, ...acquire].map(({ owner }) => owner));
+export function namedPermits({ semaphore, release, acquire, revoke = [] }: PermitChange): RowKey[] {
+  const owners = new Set([...release, ...acquire, ...revoke].map(({ owner }) => owner));
   return [...owners].map((owner) => permitRowKey(semaphore, owner));
 }
 
@@ -47,7 +47,7 @@ function limitRow(name: string, limit: number, leader: string): Entry {
 }
 
 export function permitRow(name: string, permit: Permit): Entry {
-  const { owner, holder, incarnation, grant, detached, cluster } = permit;
+  const { owner, holder, incarnation, grant, detached, cluster, revoked } = permit;
   const value = JSON.stringify({
     owner,
     holder,
@@ -55,6 +55,7 @@ export function permitRow(name: string, permit: Permit): Entry {
     grant,
     ...(detached && { detached }),
     ...(cluster !== undefined && { cluster }),
+    ...(revoked && { revoked }),
   });
   return { ...permitRowKey(name, owner), value, leader: holder };
 }
@@ -117,7 +118,7 @@ function limitOf(id: string): number | null {
  */
 export function decodePermit(key: string, value: string): Permit {
   const owner = key.slice(CALLER_PREFIX.length);
-  const { holder, incarnation, grant, detached, cluster } = parseObject(value);
+  const { holder, incarnation, grant, detached, cluster, revoked } = parseObject(value);
   return {
     owner,
     holder: typeof holder === "string" ? holder : value,
@@ -125,6 +126,7 @@ export function decodePermit(key: string, value: string): Permit {
     grant: typeof grant === "string" ? grant : "",
     detached: detached === true,
     ...(typeof cluster === "string" && { cluster }),
+    ...(revoked === true && { revoked }),
   };
 }
 
@@ -175,6 +177,12 @@ export function planPermitChange(found: FoundRows, change: PermitChange): Permit
     // A row of the Go system is replaced by one that is deleted with the last permit.
     if (row !== null) remove.push(row.row);
     insert.unshift(limitRow(name, change.limit, first.leader));
+  }
+  for (const { owner, grant } of change.revoke ?? []) {
+    const permit = held.get(owner);
+    if (permit?.grant !== grant || permit.revoked === true) continue;
+    remove.push(permitRowKey(name, owner));
+    insert.push(permitRow(name, { ...permit, revoked: true }));
   }
   return { outcomes, remove, insert };
 }

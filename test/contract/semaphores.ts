@@ -42,6 +42,22 @@ export function semaphoresContract(makeWorld: MakeWorld): void {
       expect(await other().semaphores.read("s")).toEqual({ limit: null, permits: [] });
     });
 
+    test("a revoked permit is marked, and counts until it is released", async () => {
+      const claim = await fence();
+      await change("s", claim, { limit: 2, acquire: [permit("a"), permit("b")] });
+      const revoke = [permit("a", "another"), permit("b"), permit("absent")];
+      for (let repeats = 0; repeats < 2; repeats++) {
+        await change("s", claim, { revoke });
+        expect(await other().semaphores.read("s")).toEqual({
+          limit: 2,
+          permits: [permit("a"), { ...permit("b"), revoked: true }],
+        });
+      }
+      expect(await acquire("s", "c", claim, 2)).toBe("full");
+      await change("s", claim, { release: [permit("b")], revoke });
+      expect(await owners("s")).toEqual(["a"]);
+    });
+
     test("S2: a repeated acquisition succeeds, and another one of the same owner does not", async () => {
       const claim = await fence();
       expect(await acquire("s", "a", claim)).toBe("acquired");

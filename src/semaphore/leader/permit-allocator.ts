@@ -39,8 +39,10 @@ export interface AllocatorTerm {
   claim(): HeldLease | null;
   /** Whether the grant was released. A request for it is then outdated. */
   isReleased(grant: string): boolean;
+  /** Throws `claim_lost` if an operator has revoked a permit of the same hold. */
+  checkNotRevoked(semaphore: string, permit: PermitRef): void;
   /** Called with the permits in the table before `expiryOf` is called for them. */
-  onRead(permits: readonly Permit[]): Promise<void>;
+  onRead(semaphore: string, permits: readonly Permit[]): Promise<void>;
   /**
    * Expiry of a permit that is in the table, but not in this leader's memory; null: the leader of another cluster
    * revokes the permit. Before that time a running holder renews the permit, which opens the semaphore's allocator.
@@ -90,6 +92,7 @@ export class PermitAllocator {
       if (this.state.shared) this.#fresh = false;
       for (;;) {
         await this.#refresh();
+        this.term.checkNotRevoked(this.name, permit);
         if (this.term.isReleased(permit.grant)) throw permitReleasedError();
         if (this.state.waiting >= MAX_WAITING) {
           const message = `semaphore: ${MAX_WAITING} callers wait already: try again later`;
@@ -119,13 +122,23 @@ export class PermitAllocator {
     });
   }
 
-  /** Resolves when the permit is no longer in the table. */
+  /** Resolves when the permit is no longer in the table. A revoked permit stays until it expires. */
   release(permit: PermitRef): Promise<void> {
     return this.#call(async () => {
       await this.#refresh();
+      if (this.state.isRevoked(permit)) return;
       this.state.leave(permit);
       this.#wake();
       while (this.state.isStored(permit)) await this.#awaitStoreCall();
+    });
+  }
+
+  /** Ends the renewals of a held permit at once. Resolves when its row is marked for later leaders. */
+  markRevoked(permit: PermitRef): Promise<void> {
+    return this.#call(async () => {
+      this.state.markRevoked(permit);
+      this.#wake();
+      while (this.state.isUnmarked(permit)) await this.#awaitStoreCall();
     });
   }
 
@@ -261,7 +274,7 @@ export class PermitAllocator {
   async #read(): Promise<void> {
     this.#readAt = this.#now();
     const rows = await this.term.store.read(this.name, { timeoutMs: READ_TIMEOUT_MS });
-    await this.term.onRead(rows.permits);
+    await this.term.onRead(this.name, rows.permits);
     const expiryOf = (permit: Permit) => this.term.expiryOf(this.name, permit, this.#readBefore);
     this.state.learn(rows, expiryOf, this.#now());
     this.#readBefore = true;

@@ -63,10 +63,7 @@ export class SemaphoreServer {
     const { limit, wait: waits, waitedMs, detached } = request;
     const permit = { ...claim, ...checkHolder(request), detached, cluster: this.options.cluster };
     const waiter = { permit, limit, waits, since: arrivedAt - waitedMs };
-    const { answer, at } = await this.#inTerm((term) => {
-      term.checkNotRevoked({ semaphore, ...claim });
-      return term.allocator(semaphore).apply(waiter);
-    });
+    const { answer, at } = await this.#inTerm((term) => term.allocator(semaphore).apply(waiter));
     return { outcome: OUTCOMES[answer], leaseMs: this.#leaseMs(at - arrivedAt) };
   }
 

@@ -8,7 +8,6 @@ import { sleep } from "../../runtime/operation.ts";
 import { RecentMap } from "../../runtime/recent-map.ts";
 import type { Permit, SemaphoreStore } from "../../store/ports.ts";
 import type { SemaphoreContext } from "../context.ts";
-import type { PermitClaim } from "../held-permit.ts";
 import { withoutSuffix } from "../lease-grants.ts";
 import { type AllocatorTerm, PermitAllocator, PermitCommitter } from "./permit-allocator.ts";
 import type { PermitRef } from "./permit-queue.ts";
@@ -125,7 +124,6 @@ export class SemaphoreTerm implements AllocatorTerm {
   /** `withdrawnBy`: node that withdraws its own request; empty if the holder releases the permit. */
   async release(semaphore: string, permit: PermitRef, withdrawnBy: string): Promise<void> {
     const allocator = this.allocator(semaphore);
-    if (allocator.state.isRevoked(permit)) return;
     if (withdrawnBy !== "") {
       await allocator.open();
       if (allocator.state.isOfOther(permit, withdrawnBy)) return;
@@ -138,10 +136,10 @@ export class SemaphoreTerm implements AllocatorTerm {
   /** Revokes an owner's permit for an operator. Throws `not_found` and `not_supported`. */
   async revoke(semaphore: string, owner: string): Promise<PermitHolder> {
     await this.allocator(semaphore).open();
-    const state = this.#allocators.get(semaphore)?.state;
-    const holder = state?.holderOf(owner) ?? null;
+    const allocator = this.#allocators.get(semaphore);
+    const holder = allocator?.state.holderOf(owner) ?? null;
     const what = `permit of ${JSON.stringify(semaphore)}`;
-    if (state === undefined || holder === null) {
+    if (allocator === undefined || holder === null) {
       const message = `${JSON.stringify(owner)} holds no ${what}: see \`hedgerow locks\``;
       throw new HedgerowError("not_found", message);
     }
@@ -150,15 +148,18 @@ export class SemaphoreTerm implements AllocatorTerm {
       const message = `this ${what} belongs to the cluster ${permit.cluster}: revoke it there`;
       throw new HedgerowError("not_supported", message);
     }
-    state.markRevoked(permit);
-    this.#revoked.set(holdKey({ semaphore, ...permit }), true);
+    this.#revoked.set(holdKey(semaphore, permit), true);
+    await allocator.markRevoked(permit).catch((cause: unknown) => {
+      const message = `the ${what} is revoked, but a change of leader would undo that: repeat the call`;
+      throw new HedgerowError("outcome_unknown", message, { cause });
+    });
     return holder;
   }
 
-  /** Throws `claim_lost` for a revoked hold. Its client's renewal would otherwise acquire a new permit. */
-  checkNotRevoked(claim: PermitClaim): void {
-    if (this.#revoked.get(holdKey(claim)) === undefined) return;
-    const message = `permit of ${claim.semaphore} is lost: it was revoked: stop the work`;
+  /** A client's renewal would otherwise acquire a new permit. */
+  checkNotRevoked(semaphore: string, permit: PermitRef): void {
+    if (this.#revoked.get(holdKey(semaphore, permit)) === undefined) return;
+    const message = `permit of ${semaphore} is lost: it was revoked: stop the work`;
     throw new HedgerowError("claim_lost", message);
   }
 
@@ -238,7 +239,10 @@ export class SemaphoreTerm implements AllocatorTerm {
     return this.options.runtime.clock.now() - releasedAt < this.options.timing.revokeAfterMs;
   }
 
-  onRead(permits: readonly Permit[]): Promise<void> {
+  onRead(semaphore: string, permits: readonly Permit[]): Promise<void> {
+    for (const permit of permits) {
+      if (permit.revoked === true) this.#revoked.set(holdKey(semaphore, permit), true);
+    }
     return this.#others.observe(permits);
   }
 
@@ -255,7 +259,7 @@ export class SemaphoreTerm implements AllocatorTerm {
   }
 
   expiryOf(semaphore: string, permit: Permit, readBefore: boolean): number | null {
-    if (this.isReleased(permit.grant)) return -Infinity;
+    if (this.isReleased(permit.grant) && permit.revoked !== true) return -Infinity;
     if (this.#others.hold(permit)) return this.#others.hasEnded(permit) ? -Infinity : null;
     if (this.#seemsGone(permit)) void this.#revokeAt(permit.holder);
     if (permit.incarnation === 0) return this.#since + GO_PATIENCE_MS;
@@ -278,7 +282,7 @@ export class SemaphoreTerm implements AllocatorTerm {
   }
 }
 
-function holdKey({ semaphore, owner, grant }: PermitClaim): string {
+function holdKey(semaphore: string, { owner, grant }: PermitRef): string {
   return `${semaphore} ${owner} ${withoutSuffix(grant)}`;
 }
 

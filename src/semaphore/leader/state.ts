@@ -52,6 +52,8 @@ export class SemaphoreState {
   #held = new Map<string, Held>();
   /** Permits in the table that the next changes delete. */
   #leaving = new Map<string, Permit>();
+  /** Revoked permits whose rows the next changes mark. */
+  readonly #unmarked = new Set<PermitRef>();
   #limit: number | null = null;
   #news: Permit[] = [];
   #nextExpiry = Number.POSITIVE_INFINITY;
@@ -86,7 +88,15 @@ export class SemaphoreState {
   /** Ends the renewals of a permit. It counts until it expires, since its holder may still be working. */
   markRevoked(ref: PermitRef): void {
     const held = this.#heldBy(ref);
-    if (held !== null) held.isRevoked = true;
+    if (held === null || held.isRevoked) return;
+    held.isRevoked = true;
+    this.#unmarked.add(held.permit);
+  }
+
+  /** Whether the permit is revoked, but the next leader would not know it. */
+  isUnmarked(ref: PermitRef): boolean {
+    const held = this.#heldBy(ref);
+    return held !== null && this.#unmarked.has(held.permit);
   }
 
   isRevoked(ref: PermitRef): boolean {
@@ -131,7 +141,8 @@ export class SemaphoreState {
       else if (leaving.get(owner)?.grant === grant) this.#leaving.set(owner, permit);
       else if (!this.#grant(permit, now)) {
         const times = { since: null, expiresAt: expiryOf(permit) };
-        this.#held.set(owner, { permit, node: holder, ...times, told: true, isRevoked: false });
+        const isRevoked = permit.revoked === true;
+        this.#held.set(owner, { permit, node: holder, ...times, told: true, isRevoked });
       }
     }
     this.#others = this.#held.values().filter(isOthers).toArray().length;
@@ -202,10 +213,10 @@ export class SemaphoreState {
     return true;
   }
 
-  /** Releases a permit, or removes its waiter from the queue. */
+  /** Releases a permit unless it is revoked, or removes its waiter from the queue. */
   leave(ref: PermitRef): void {
     const held = this.#heldBy(ref);
-    if (held !== null) this.#giveBack(held.permit);
+    if (held !== null && !held.isRevoked) this.#giveBack(held.permit);
     this.#queue.leave(ref);
   }
 
@@ -241,13 +252,16 @@ export class SemaphoreState {
     // Permits to be deleted already count as free. So no new ones are granted while more of them remain than fit into
     // this change.
     const due = this.#queue.first(leaving > MAX_CHANGES ? 0 : Math.min(MAX_CHANGES, this.#due));
-    if (leaving + due.length === 0) return null;
+    if (leaving + due.length + this.#unmarked.size === 0) return null;
     const limit = due[0]?.limit ?? 1; // only checked when permits are granted
     const others = due.findIndex((waiter) => waiter.limit !== limit); // other limits need a change of their own
     return {
       limit,
       release: this.#leaving.values().take(MAX_CHANGES).toArray(),
       acquire: due.slice(0, others === -1 ? due.length : others).map(({ permit }) => permit),
+      ...(this.#unmarked.size > 0 && {
+        revoke: this.#unmarked.values().take(MAX_CHANGES).toArray(),
+      }),
     };
   }
 
@@ -256,6 +270,7 @@ export class SemaphoreState {
     for (const { owner, grant } of change.release) {
       if (this.#leaving.get(owner)?.grant === grant) this.#leaving.delete(owner);
     }
+    for (const permit of change.revoke ?? []) this.#unmarked.delete(permit);
     if (this.#held.size + this.#leaving.size === 0) this.#limit = null;
     for (const [i, permit] of change.acquire.entries()) {
       if (outcomes[i] !== "acquired") continue;

@@ -18,8 +18,8 @@ import type { LogRows } from "./log-rows.ts";
 type Row = Omit<Entry, "leader">;
 
 /**
- * Changes are not synced to the disk, except for permits whose work may run on other machines. After a power failure
- * it does not matter which local processes held a permit.
+ * Changes are not synced to the disk, except for revocations and permits whose work may run on other machines.
+ * After a power failure it does not matter which local processes held a permit.
  */
 export function sqliteSemaphores(
   connection: Connection,
@@ -78,7 +78,9 @@ export function sqliteSemaphores(
 
     async change(changes, fence, options = {}) {
       checkChanges(changes, fence);
-      const durable = changes.some(({ acquire }) => acquire.some(({ detached }) => detached));
+      const durable = changes.some(
+        ({ acquire, revoke = [] }) => revoke.length > 0 || acquire.some(({ detached }) => detached),
+      );
       const work = () => {
         rows.checkFence(fence);
         return changes.map(changeOne);

@@ -77,12 +77,13 @@ export class ClusterClaims {
    * `not_supported` for a leader of the first release.
    */
   async list(name: string, call: CallOptions): Promise<Claims> {
-    const { leader, self, peers } = this.options;
+    const { leader, self, runtime, shutdown } = this.options;
     const address = leader();
     if (address === null) throw new HedgerowError("no_leader", "claims: no leader is known");
     if (address === self) return this.#serveList(name, call);
-    const limits = { timeoutMs: call.timeoutMs ?? DEFAULT_TIMEOUT_MS, signal: call.signal };
-    const { claims } = await peers.unary(address, listClaims, { name }, limits);
+    using operation = new Operation(runtime.clock, "claims", call, DEFAULT_TIMEOUT_MS, shutdown);
+    const { reply } = await askLeader(this.options, operation, listClaims, () => ({ name }));
+    const { claims } = reply;
     if (claims === undefined || name === "") return claims ?? {};
     // Leaders of earlier releases list all names.
     const isNamed = (claim: { name: string }) => claim.name === name;

@@ -61,7 +61,7 @@ export class Election {
       onChange: (leads, token, why) => this.#onLeaseChange(leads, token, why),
       onRow: (row) => this.#onRow(row),
       mustYield: (call) => this.#mustYield(call),
-      stayOutMs: () => (options.passive === true ? Infinity : this.handover.stayOutMs),
+      stayOutMs: () => (options.passive === true ? Infinity : this.handover.stayOutMs()),
       fenced: protections,
     });
     this.handover = new LeaderHandover({

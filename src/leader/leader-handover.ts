@@ -1,12 +1,18 @@
 import { HedgerowError, type LeaderHint, messageOf, usageError } from "../errors.ts";
-import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
+import { PeerService, type ResignLeaderRequest } from "../gen/hedgerow/v1/peer_pb.ts";
 import { parseToken } from "../lease/row-name.ts";
 import { leaderCallTimeoutMs } from "../lease/timing.ts";
 import { isUnknownMethod } from "../rpc/errors.ts";
 import { type Address, type PeerRoute, serve } from "../rpc/port.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import { askLeader, type LeaderAccess, notLeaderError } from "./call-leader.ts";
+import {
+  type Attempt,
+  callLeader,
+  callNode,
+  type LeaderAccess,
+  notLeaderError,
+} from "./call-leader.ts";
 
 const { resignLeader, preferSuccessor } = PeerService.method;
 
@@ -39,6 +45,15 @@ interface Candidate {
   readonly address: Address;
 }
 
+/** A time in which this node leaves the lock to others. */
+interface Abstention {
+  /** Fencing token of the term whose end frees the lock. */
+  readonly token: number;
+  readonly until: number;
+}
+
+const NO_ABSTENTION: Abstention = { token: 0, until: 0 };
+
 export interface LeaderHandoverOptions extends LeaderAccess {
   readonly leaseMs: number;
   /** Members that respond, and are neither passive nor stopping. */
@@ -54,22 +69,31 @@ export class LeaderHandover {
   /** Handlers for requests from all nodes, including this one. */
   readonly routes: readonly PeerRoute[] = [
     serve(resignLeader, ({ to, token }) => this.#serveResign(to, Number(token))),
-    serve(preferSuccessor, async ({ token }) => {
-      this.#stayOut(Number(token), HEAD_START_MS);
+    serve(preferSuccessor, async ({ token, successor }) => {
+      if (successor === this.options.self) this.#resigned = NO_ABSTENTION;
+      else this.#headStart = this.#abstain(Number(token), HEAD_START_MS);
       return {};
     }),
   ];
-  /** The term after which this node leaves the lock to others, and until when. */
-  #out = { token: 0, until: 0 };
+  /** The lease after this node's own resignation. */
+  #resigned = NO_ABSTENTION;
+  /** The head start that this node gives to other nodes. */
+  #headStart = NO_ABSTENTION;
   #resigning: Promise<void> | null = null;
 
   constructor(private readonly options: LeaderHandoverOptions) {}
 
-  /** Milliseconds for which this node must still leave the free lock to others. The next leader's term ends them. */
-  get stayOutMs(): number {
+  /** Called when the lock is free. Returns for how many milliseconds this node must still leave it to others. */
+  stayOutMs(): number {
     const { directory, runtime } = this.options;
-    if ((directory.newest?.token ?? 0) > this.#out.token) return 0;
-    return Math.max(0, this.#out.until - runtime.clock.now());
+    const now = runtime.clock.now();
+    const token = directory.newest?.token ?? 0;
+    if (now < this.#resigned.until) {
+      if (token <= this.#resigned.token) return this.#resigned.until - now;
+      // The successor has left, too. This node may be the last candidate, so it waits only briefly.
+      if (token > this.#headStart.token) this.#headStart = this.#abstain(token, HEAD_START_MS);
+    }
+    return token > this.#headStart.token ? 0 : Math.max(0, this.#headStart.until - now);
   }
 
   /** Asks the leader to step down, and waits for the next leader. */
@@ -79,21 +103,37 @@ export class LeaderHandover {
     const request = { to, token: BigInt(token === undefined ? 0 : parseToken("token", token)) };
     using operation = new Operation(runtime.clock, "stepDown", call, timeoutMs, shutdown);
     // A repeated request could reach the next leader.
-    const asked = askLeader(this.options, operation, resignLeader, () => request, { repeats: 0 });
-    const { reply } = await asked.catch((error: unknown) => {
+    const asked = callLeader(operation, this.options, { repeats: 0 }, (leader, attempt) =>
+      operation.race(this.#askToResign(leader, request, attempt)),
+    );
+    const reply = await asked.catch((error: unknown) => {
       if (!isUnknownMethod(error)) throw error;
       const message = "the leader's release cannot step down: restart that node instead";
       throw new HedgerowError("not_supported", message, { cause: error });
     });
     const { address: former } = reply;
     if (reply.stays) return { former, leader: former, token: String(reply.token) };
-    const next = await this.#leaderAfter(Number(reply.token), operation);
+    using successor = this.#watchSuccessor(Number(reply.token));
+    const next = await operation.race(successor.known);
     if (next.address !== former) return { former, leader: next.address, token: String(next.token) };
     const message = `no other node took over, so ${former} leads again: see \`hedgerow doctor\``;
     throw new HedgerowError("not_enough_nodes", message);
   }
 
-  async #leaderAfter(token: number, operation: Operation): Promise<LeaderHint> {
+  /** Also resolves when the leader is replaced without a response, as a paused one is. */
+  async #askToResign(
+    { address, token }: LeaderHint,
+    request: Pick<ResignLeaderRequest, "to" | "token">,
+    attempt: Attempt,
+  ) {
+    using successor = this.#watchSuccessor(token);
+    const replaced = successor.known.then(() => ({ address, token: BigInt(token), stays: false }));
+    const reply = callNode(this.options, address, resignLeader, request, attempt);
+    return await Promise.race([reply, replaced]);
+  }
+
+  /** `known` resolves to the first leader with a greater token. */
+  #watchSuccessor(token: number): Disposable & { readonly known: Promise<LeaderHint> } {
     const { directory } = this.options;
     const { promise, resolve } = Promise.withResolvers<LeaderHint>();
     const check = () => {
@@ -101,7 +141,7 @@ export class LeaderHandover {
       if (newest !== null && newest.token > token) resolve(newest);
     };
     check();
-    return await operation.race(promise).finally(directory.onChange(check));
+    return { known: promise, [Symbol.dispose]: directory.onChange(check) };
   }
 
   /** `expected`: 0 for any token. */
@@ -134,31 +174,34 @@ export class LeaderHandover {
     }
     if (to === "") return null;
     const names = others.map(({ name }) => name).join(", ");
-    throw usageError(`${JSON.stringify(to)} is no member that may lead: choose among ${names}`);
+    throw usageError(
+      `${JSON.stringify(to)} is no member that responds and may lead: choose among ${names}`,
+    );
   }
 
   async #resign(token: number, successor: Address | null): Promise<void> {
     const { endLeaderWork, leaseMs, release } = this.options;
     await endLeaderWork();
-    if (successor !== null) await this.#holdBackOthers(token, successor);
-    this.#stayOut(token, leaseMs);
+    if (successor !== null) await this.#nameSuccessor(token, successor);
+    this.#resigned = this.#abstain(token, leaseMs);
     await release();
   }
 
   /** A candidate that misses the message contends as usual. */
-  async #holdBackOthers(token: number, successor: Address): Promise<void> {
+  async #nameSuccessor(token: number, successor: Address): Promise<void> {
     const { candidates, self, peers, logger } = this.options;
-    const others = candidates().filter(({ address }) => address !== self && address !== successor);
+    const others = candidates().filter(({ address }) => address !== self);
+    const request = { token: BigInt(token), successor };
     const tell = ({ address }: Candidate) =>
       peers
-        .unary(address, preferSuccessor, { token: BigInt(token) }, { timeoutMs: TELL_TIMEOUT_MS })
+        .unary(address, preferSuccessor, request, { timeoutMs: TELL_TIMEOUT_MS })
         .catch((error: unknown) =>
           logger.debug("preference missed", { member: address, error: messageOf(error) }),
         );
     await Promise.all(others.map(tell));
   }
 
-  #stayOut(token: number, forMs: number): void {
-    this.#out = { token, until: this.options.runtime.clock.now() + forMs };
+  #abstain(token: number, forMs: number): Abstention {
+    return { token, until: this.options.runtime.clock.now() + forMs };
   }
 }

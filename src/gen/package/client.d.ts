@@ -3454,11 +3454,11 @@ declare const HedgerowService: GenService<{
     };
     /**
      * Takes a permit from its owner. The owner's next renewal fails with `claim_lost`; without a `hold`, with `taken`. The
-     * permit counts until its lease has run out, so the limit holds. If the leader changes before that renewal, the owner
-     * keeps the permit.
+     * permit counts until its lease has run out, so the limit holds. A change of leader begins that lease again.
      *
      * - `not_found`: the owner holds no permit of this semaphore.
      * - `not_supported`: the leader is of an earlier release, or the permit belongs to another cluster.
+     * - `outcome_unknown`: the revocation may not be stored. Call Claims and decide again.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.RevokePermit
      */
@@ -3472,7 +3472,7 @@ declare const HedgerowService: GenService<{
      * permits and keys, and leaves the leadership to others for one lease.
      *
      * - `not_enough_nodes`: no other member may lead. Start another node.
-     * - `invalid_argument`: `to` is no member that may lead.
+     * - `invalid_argument`: `to` is no member that responds and may lead.
      * - `conflict`: the leader has another token than `token` says. Call Status and decide again.
      * - `not_supported`: the leader is of an earlier release. Restart that node instead.
      * - `timeout`, `outcome_unknown`, `stopped`: the leader may have stepped down. Check with Status.

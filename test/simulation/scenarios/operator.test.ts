@@ -1,0 +1,94 @@
+// Revocations and step-downs, with changes of leader between their steps.
+import { afterEach, beforeEach, expect, test } from "bun:test";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { EXPIRY_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
+import { LEASE_MS } from "./world.ts";
+
+let story: SemaphoreStory;
+let nodes: ReturnType<SemaphoreStory["leaderFirst"]>;
+beforeEach(() => {
+  story = new SemaphoreStory();
+  nodes = story.leaderFirst();
+});
+afterEach(() => expect(story.wrong).toEqual([]));
+
+const LEASE = { semaphore: "jobs", limit: 1, owner: "stuck", hold: "h1", waitMs: 0 };
+
+const revoke = ({ core }: SimulatedNode) =>
+  story.value(core.claims.revokePermit("jobs", "stuck", {}));
+
+/** Returns the next leader. */
+function stepDown(to?: SimulatedNode): SimulatedNode {
+  story.value(nodes[2].core.handover.stepDown({ to: to?.address }));
+  return story.settledLeader();
+}
+
+test("a permit stays revoked if the leader changes before its next renewal", () => {
+  const [, holder, other] = nodes;
+  const permit = story.taken(holder, { owner: "stuck" });
+  const next = story.waiting(other);
+  revoke(other);
+  stepDown(other);
+  expect(permit.held).toBe(true);
+  story.until("the holder has lost its permit", timing.renewEveryMs + 100, () => !permit.held);
+  story.value(permit.release());
+  expect(story.untilHeld(next, EXPIRY_MS)).toBeGreaterThan(HOLD_MS);
+});
+
+test.each(["renews", "releases"])(
+  "if the leader crashes and the client then %s, a revoked hold stays refused and counts for a lease",
+  (first) => {
+    const [leader, , other] = nodes;
+    const { leases } = other.core.semaphores;
+    story.value(leases.acquire(LEASE, {}));
+    revoke(other);
+    story.cluster.crash(leader);
+    story.untilAnotherLeads(leader, 10_000);
+    if (first === "releases") story.value(leases.release("jobs", "stuck", {}));
+    expect(story.outcome(leases.acquire(LEASE, {})).error?.code).toBe("claim_lost");
+    expect(story.outcome(leases.acquire({ ...LEASE, hold: "h2" }, {})).error?.code).toBe("taken");
+    expect(story.untilHeld(story.waiting(other, { limit: 1 }), EXPIRY_MS)).toBeGreaterThan(HOLD_MS);
+    expect(story.outcome(leases.acquire(LEASE, {})).error?.code).toBe("claim_lost");
+  },
+);
+
+test("a release that is the next leader's first request does not free a revoked permit", () => {
+  const [, holder, other] = nodes;
+  const permit = story.taken(holder, { owner: "stuck" });
+  revoke(other);
+  stepDown(other);
+  story.value(permit.release());
+  expect(story.untilHeld(story.waiting(other), EXPIRY_MS)).toBeGreaterThan(HOLD_MS);
+});
+
+test("a leader that has stepped down leaves the lock to a third node if its successor leaves, too", () => {
+  for (let round = 0; round < 10; round++) {
+    story.pass(LEASE_MS);
+    const leaders = [story.settledLeader(), stepDown(), stepDown()];
+    expect(new Set(leaders).size).toBe(3);
+  }
+});
+
+test("a leader that has stepped down leads again at once if it is named, and after a second if no other can", () => {
+  const [first, second, third] = nodes;
+  stepDown(second);
+  let since = story.now;
+  expect(stepDown(first)).toBe(first);
+  expect(story.now - since).toBeLessThan(100);
+  expect(stepDown(third)).toBe(third);
+  since = story.now;
+  expect(stepDown()).not.toBe(third);
+  expect(story.now - since).toBeWithin(1_000, 1_200);
+});
+
+test("if the leader is paused, a step-down and a list end when another node leads", () => {
+  const [leader, , { core }] = nodes;
+  story.cluster.pause(leader);
+  const calls = Promise.all([core.handover.stepDown(), core.claims.list("", {})]);
+  const { value, tookMs } = story.outcome(calls);
+  expect(value?.[0]).toMatchObject({
+    former: leader.address,
+    leader: story.settledLeader().address,
+  });
+  expect(tookMs).toBeLessThan(2 * LEASE_MS);
+});

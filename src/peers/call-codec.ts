@@ -2,7 +2,7 @@ import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/prot
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { decode, encode } from "../rpc/codec.ts";
 import { type CallMessage, LENT_BYTES, NO_BYTES } from "./link/frames.ts";
-import { type Fields, PlainCodec } from "./plain-codec.ts";
+import { type MessageFields, PlainCodec } from "./plain-codec.ts";
 
 // Encodes and decodes the requests and replies of calls, and avoids copies of large ones.
 
@@ -14,11 +14,11 @@ export function encodeCallMessage<T extends DescMessage>(
   schema: T,
   given: MessageInitShape<T>,
 ): CallMessage {
-  const { data } = given as Fields;
+  const { data } = given as MessageFields;
   const isLarge = data instanceof Uint8Array && data.length >= LENT_BYTES;
   const field = isLarge ? schema.field.data : undefined;
   if (!isLarge || field === undefined) {
-    const body = PlainCodec.of(schema).encode(given as Fields) ?? encode(schema, given);
+    const body = PlainCodec.of(schema).encode(given as MessageFields) ?? encode(schema, given);
     return { prefix: NO_BYTES, body, length: body.length };
   }
   const prefix = new BinaryWriter()
@@ -40,8 +40,8 @@ export function decodeCallMessage<T extends DescMessage>(
   const plain = PlainCodec.of(schema).decode(bytes);
   if (plain !== null) return plain as MessageShape<T>;
   const message = decode(schema, bytes);
-  const { data } = message as Fields;
-  if (data instanceof Uint8Array) (message as Fields).data = ownBytes(data);
+  const { data } = message as MessageFields;
+  if (data instanceof Uint8Array) (message as MessageFields).data = ownBytes(data);
   return message;
 }
 

@@ -10,7 +10,7 @@ const MAX_PLAIN_BYTES = 64 * 1024;
 const MAX_ONE_BYTE_FIELD = 15;
 const DOUBLE_BYTES = 8;
 
-export type Fields = Record<string, unknown>;
+export type MessageFields = Record<string, unknown>;
 
 interface PlainField {
   readonly name: string;
@@ -43,18 +43,18 @@ export class PlainCodec {
   }
 
   /** Returns null if the message is not plain. */
-  encode(given: Fields): Uint8Array | null {
+  encode(given: MessageFields): Uint8Array | null {
     output.at = 0;
     return this.#write(given) ? output.bytes.slice(0, output.at) : null;
   }
 
   /** Returns null if the message is not plain, or is malformed. */
-  decode(bytes: Uint8Array): Fields | null {
+  decode(bytes: Uint8Array): MessageFields | null {
     if (bytes.length > MAX_PLAIN_BYTES) return null;
     return this.#read(new WireReader(bytes), bytes, bytes.length);
   }
 
-  #write(given: Fields): boolean {
+  #write(given: MessageFields): boolean {
     for (const field of this.#fields) {
       const value = given[field.name];
       if (value !== undefined && !this.#writeField(field, value)) return false;
@@ -81,7 +81,7 @@ export class PlainCodec {
     }
   }
 
-  #writeAll(tag: number, messages: readonly Fields[]): boolean {
+  #writeAll(tag: number, messages: readonly MessageFields[]): boolean {
     for (const message of messages) {
       const from = output.beginMessage(tag);
       if (from === null || !this.#write(message) || !output.endMessage(from)) return false;
@@ -89,8 +89,8 @@ export class PlainCodec {
     return true;
   }
 
-  #read(reader: WireReader, bytes: Uint8Array, end: number): Fields | null {
-    const message: Fields = create(this.schema);
+  #read(reader: WireReader, bytes: Uint8Array, end: number): MessageFields | null {
+    const message: MessageFields = create(this.schema);
     while (reader.pos < end) {
       const field = this.#byTag[bytes[reader.pos++] as number];
       if (field === undefined || !this.#readField(field, reader, bytes, message)) return null;
@@ -98,7 +98,12 @@ export class PlainCodec {
     return reader.pos === end ? message : null;
   }
 
-  #readField(field: PlainField, reader: WireReader, bytes: Uint8Array, message: Fields): boolean {
+  #readField(
+    field: PlainField,
+    reader: WireReader,
+    bytes: Uint8Array,
+    message: MessageFields,
+  ): boolean {
     const { type, name, items } = field;
     const number = type === "double" ? DOUBLE_BYTES : reader.numberOrNull();
     if (number === null) return false;
@@ -111,7 +116,7 @@ export class PlainCodec {
     if (to > bytes.length) return false;
     if (type === "messages") {
       const item = PlainCodec.of(items as DescMessage).#read(reader, bytes, to);
-      return item !== null && (message[name] as Fields[]).push(item) > 0;
+      return item !== null && (message[name] as MessageFields[]).push(item) > 0;
     }
     reader.pos = to;
     if (type === "doubles") return readDoubles(bytes, from, to, message[name] as number[]);

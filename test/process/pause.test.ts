@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { Callers } from "./faults/callers.ts";
-import { Recorder } from "./faults/recorder.ts";
+import { type Put, type PutResult, Recorder } from "./faults/recorder.ts";
 import { BINARY, Cluster, type Entry, LONG, type Node, UNPROTECTED_BINARY } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 import { describeOnStores, type StoreKind, untilConclusive } from "./stores.ts";
@@ -38,8 +38,23 @@ class RegisterLoad {
   }
 }
 
+/** Notes the puts that one node got from its own clients. Any node may commit those by itself, without leading. */
+class OwnPutsRecorder extends Recorder {
+  readonly ownIds = new Set<string>();
+
+  constructor(private readonly node: Node) {
+    super();
+  }
+
+  override async put(node: Node, put: Put): Promise<PutResult> {
+    const result = await super.put(node, put);
+    if (node === this.node && result.kind !== "refused") this.ownIds.add(result.id);
+    return result;
+  }
+}
+
 interface Findings {
-  /** Entries that the former leader wrote after another took over. */
+  /** Entries of other nodes' clients that the former leader wrote after another took over. */
   readonly stale: string[];
   /** Registers whose acknowledged value such an entry has replaced. */
   readonly lost: string[];
@@ -53,7 +68,7 @@ async function pauseLeader(kind: StoreKind, binary: string): Promise<Findings | 
   const [former, ...others] = await cluster.leaderAndFollowers();
   const [witness] = others;
   const registers = new RegisterLoad(others);
-  const recorder = new Recorder();
+  const recorder = new OwnPutsRecorder(former);
   const callers = new Callers(cluster, recorder, 2, 50);
   await Bun.sleep(500);
   former.signal("SIGSTOP");
@@ -82,8 +97,8 @@ async function pauseLeader(kind: StoreKind, binary: string): Promise<Findings | 
   await Promise.all(patient);
   // The control's former leader never steps down.
   if (binary === BINARY) await cluster.settled();
-  const isStale = ({ leader, timestamp }: Entry) =>
-    leader === former.address && micros(timestamp) > token;
+  const isStale = ({ id, leader, timestamp }: Entry) =>
+    leader === former.address && micros(timestamp) > token && !recorder.ownIds.has(id);
   const findings: Findings = { stale: [], lost: [], log: await recorder.violations(witness) };
   for (const key of [...registers.last.keys(), ...recorder.keys]) {
     const entries = await witness.entries(key);
@@ -106,7 +121,7 @@ function micros(timestamp: string): number {
 
 describeOnStores("a suspended leader", (kind) => {
   test(
-    `L7, C5: after twice its lease under load, the leader resumes and writes nothing (${RUNS} runs)`,
+    `L7, C5: after twice its lease under load, the leader resumes and writes nothing for other nodes (${RUNS} runs)`,
     async () => {
       for (let run = 0; run < RUNS; run++) {
         await untilConclusive(kind.pauseAttempts, async () => {

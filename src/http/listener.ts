@@ -2,7 +2,7 @@ import { HedgerowError } from "../errors.ts";
 import { joinAddress, splitAddress } from "../node/address.ts";
 import type { Server } from "../rpc/bind.ts";
 import { pathOfUrl } from "../rpc/base-route.ts";
-import { RenewableServer } from "../rpc/renewable.ts";
+import { RenewableServer } from "../rpc/renewable-server.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { FLAG_NAMES } from "./setting-names.ts";

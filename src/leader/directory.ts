@@ -1,6 +1,6 @@
 import type { LeaderHint } from "../errors.ts";
 import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
-import { hintFromWire } from "../rpc/hint.ts";
+import { hintFromWire } from "../rpc/leader-hint.ts";
 import { type PeerRoute, serve } from "../rpc/port.ts";
 
 /**

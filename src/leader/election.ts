@@ -3,7 +3,7 @@ import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import { Lease } from "../lease/lease.ts";
 import { lockRowName } from "../lease/row-name.ts";
 import { leaseTiming, withoutDeadline } from "../lease/timing.ts";
-import { hintToWire } from "../rpc/hint.ts";
+import { hintToWire } from "../rpc/leader-hint.ts";
 import type { Address } from "../rpc/port.ts";
 import { isAddress } from "../runtime/hosts.ts";
 import type { CallOptions } from "../runtime/runtime.ts";

@@ -9,7 +9,7 @@ import {
 } from "../gen/hedgerow/v1/gossip_pb.ts";
 import type { LeaderDirectory } from "../leader/directory.ts";
 import type { Logger } from "../observe/logger.ts";
-import { hintFromWire, hintToWire } from "../rpc/hint.ts";
+import { hintFromWire, hintToWire } from "../rpc/leader-hint.ts";
 import type { Peers, ServedCall } from "../rpc/port.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import type { GossipStats } from "./stats.ts";

@@ -1,6 +1,6 @@
 import type { Runtime } from "../runtime/runtime.ts";
 import { type EndpointOptions, PeerEndpoint } from "./endpoint.ts";
-import { RenewableServer } from "../rpc/renewable.ts";
+import { RenewableServer } from "../rpc/renewable-server.ts";
 import { serverTls, type TlsMaterial } from "../tls/tls.ts";
 
 export interface PeerListenerOptions extends Omit<EndpointOptions, "clock"> {

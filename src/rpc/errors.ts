@@ -20,7 +20,7 @@ import {
   LostRecordsSchema,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { type BatchError, BatchErrorSchema, LeaderHintSchema } from "../gen/hedgerow/v1/peer_pb.ts";
-import { hintFromWire, hintToWire } from "./hint.ts";
+import { hintFromWire, hintToWire } from "./leader-hint.ts";
 import { isProxyStatus, proxyError } from "./proxy-error.ts";
 
 // Converts between HedgerowErrors and errors of the protocols and of the connection. No other file does.

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { PeerService } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
-import { hintToWire } from "../../../src/rpc/hint.ts";
+import { hintToWire } from "../../../src/rpc/leader-hint.ts";
 import { LifetimeStory } from "./lifetime-kit.ts";
 import { LEASE_MS } from "./world.ts";
 

@@ -7,7 +7,7 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { type DeliverRequest, DeliverRequestSchema } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { envelope } from "../../../src/rpc/envelopes.ts";
 import { connectHandlers, stoppedReason } from "../../../src/http/connect/handlers.ts";
-import { RenewableServer } from "../../../src/rpc/renewable.ts";
+import { RenewableServer } from "../../../src/rpc/renewable-server.ts";
 import { clientTls, serverTls, type TlsMaterial } from "../../../src/tls/tls.ts";
 import { TestCluster } from "../../kit/rpc/cluster.ts";
 import { serve } from "../../../src/rpc/port.ts";

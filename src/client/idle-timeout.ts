@@ -18,11 +18,18 @@ export function withIdleTimeout(http: HttpClient, clock: Clock): HttpClient {
     });
   }
 
+  async function* chunksOf(url: string, body: AsyncIterable<Uint8Array>) {
+    const chunks = body[Symbol.asyncIterator]();
+    for (;;) {
+      const next = await unlessIdle(url, chunks.next());
+      if (next.done) return;
+      yield next.value;
+    }
+  }
+
   return async (request, isStreamed) => {
     const response = await unlessIdle(request.url, http(request, isStreamed));
-    const chunks = response.body[Symbol.asyncIterator]();
-    const next = () => unlessIdle(request.url, chunks.next());
-    return { ...response, body: { [Symbol.asyncIterator]: () => ({ next }) } };
+    return { ...response, body: chunksOf(request.url, response.body) };
   };
 }
 

@@ -1174,11 +1174,18 @@ function withIdleTimeout(http, clock) {
       arrival.finally(() => timer.cancel()).then(resolve, reject);
     });
   }
+  async function* chunksOf(url, body) {
+    const chunks = body[Symbol.asyncIterator]();
+    for (;; ) {
+      const next = await unlessIdle(url, chunks.next());
+      if (next.done)
+        return;
+      yield next.value;
+    }
+  }
   return async (request, isStreamed) => {
     const response = await unlessIdle(request.url, http(request, isStreamed));
-    const chunks = response.body[Symbol.asyncIterator]();
-    const next = () => unlessIdle(request.url, chunks.next());
-    return { ...response, body: { [Symbol.asyncIterator]: () => ({ next }) } };
+    return { ...response, body: chunksOf(request.url, response.body) };
   };
 }
 function idleError(url) {
@@ -1217,7 +1224,7 @@ async function wholeHistory(request, ask) {
 }
 
 // src/client/retry.ts
-import { ConnectError as ConnectError3 } from "@connectrpc/connect";
+import { Code as Code4, ConnectError as ConnectError3 } from "@connectrpc/connect";
 var IDEMPOTENCY = {
   status: "none",
   put: "by id",
@@ -1293,7 +1300,9 @@ function mayRepeat(error, idempotency) {
   }
 }
 function isUnreadable({ cause }) {
-  return cause instanceof ConnectError3 && cause.rawMessage.startsWith("parse binary: ");
+  if (!(cause instanceof ConnectError3) || cause.isWireError)
+    return false;
+  return cause.code === Code4.Internal && cause.details.length === 0;
 }
 function isVague(error) {
   return mayHaveTakenEffect(error) || error.code === "stopped";

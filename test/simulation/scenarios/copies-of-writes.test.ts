@@ -4,13 +4,13 @@ import { HedgerowError } from "../../../src/errors.ts";
 import type { Store } from "../../../src/store/ports.ts";
 import { changedStore } from "../world/changed-store.ts";
 import type { ClusterOptions, SimulatedCluster, SimulatedNode } from "../world/cluster.ts";
+import { ObservedTable } from "../world/observed-table.ts";
 import { RecordedCalls, type WriteSpec } from "../world/recorded-calls.ts";
-import { TableHistory } from "../world/table-history.ts";
 import { LEASE_MS, Story } from "./world.ts";
 
 /** A story whose writes are checked against the table's history. */
 class RecordedStory extends Story {
-  readonly table = new TableHistory(this.cluster, ["key"]);
+  readonly table = new ObservedTable(this.cluster, ["key"]);
   readonly calls = new RecordedCalls(this.cluster, this.table);
 
   override get wrong(): string[] {

@@ -1,12 +1,13 @@
 import { HedgerowError } from "../../../src/errors.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
+import { type Seen, wrongSums } from "../../kit/histories/table-calls.ts";
 import type { CommitChecker } from "./checkers.ts";
 import { isUp, type SimulatedCluster, type SimulatedNode } from "./cluster.ts";
 import { LifetimeChecker } from "./lifetime-checker.ts";
+import { ObservedTable } from "./observed-table.ts";
 import { PrefixReaders } from "./prefix-readers.ts";
 import type { Prng } from "./prng.ts";
-import { isRefusal, RecordedCalls, type Seen, type WriteSpec } from "./recorded-calls.ts";
-import { TableHistory } from "./table-history.ts";
+import { isRefusal, RecordedCalls, type WriteSpec } from "./recorded-calls.ts";
 import type { Tempo } from "./tempo.ts";
 
 const keysOf = (prefix: string, count: number) =>
@@ -32,7 +33,7 @@ const REPEATS_WITHIN_MS = 20_000;
  * their writes are direct. After an unknown outcome they often repeat a write with its id, through any node.
  */
 export class KeyWorkload {
-  readonly table: TableHistory;
+  readonly table: ObservedTable;
   readonly calls: RecordedCalls;
   readonly readers: PrefixReaders;
   readonly lifetimes: LifetimeChecker;
@@ -46,7 +47,7 @@ export class KeyWorkload {
     commits: CommitChecker,
   ) {
     this.#prng = cluster.prng.fork();
-    this.table = new TableHistory(cluster, ["bank/", RULES, "item/", "flag/", "session/"]);
+    this.table = new ObservedTable(cluster, ["bank/", RULES, "item/", "flag/", "session/"]);
     this.lifetimes = new LifetimeChecker(cluster, this.table, commits);
     this.calls = new RecordedCalls(cluster, this.table);
     this.readers = new PrefixReaders(cluster, this.table);
@@ -100,11 +101,10 @@ export class KeyWorkload {
 
   check(): string[] {
     const { table, calls, lifetimes } = this;
-    const sums = table.states("bank/").map(({ keys }) => sumOf(keys.values()));
     return [
       ...this.#wrong,
       ...calls.check(),
-      ...sums.filter((sum) => sum !== 0).map((sum) => `the accounts add up to ${sum}`),
+      ...wrongSums(table, "bank/"),
       ...this.readers.check(),
       ...lifetimes.violations,
       ...lifetimes.mortalKeys().map((key) => `${key} has outlived its lifetime`),
@@ -186,8 +186,4 @@ export class KeyWorkload {
     const { code, message } = HedgerowError.from(error);
     if (code === "internal") this.#wrong.push(`internal error: ${message}`);
   }
-}
-
-function sumOf(accounts: Iterable<{ readonly value: string }>): number {
-  return [...accounts].reduce((sum, { value }) => sum + Number(value), 0);
 }

@@ -1,8 +1,14 @@
+import {
+  exists,
+  isCallersId,
+  isPurge,
+  nameOf,
+  type TableHistory,
+  type Version,
+} from "../../kit/histories/table-history.ts";
 import type { CommitChecker } from "./checkers.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { MAX_DRIFT } from "./machine.ts";
-import { isCallersId } from "./recorded-calls.ts";
-import { exists, isPurge, nameOf, type TableHistory, type Version } from "./table-history.ts";
 
 /** Checks each version that the leader writes by itself, at its commit, and the rows that remain in the end. */
 export class LifetimeChecker {

@@ -2,10 +2,10 @@ import { HedgerowError } from "../../../src/errors.ts";
 import type { LogEntry } from "../../../src/log/entry.ts";
 import type { Mirror } from "../../../src/log/watch/mirror.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
+import { PrefixView } from "../../kit/histories/prefix-view.ts";
 import { isUp, type SimulatedCluster, type SimulatedNode } from "./cluster.ts";
+import type { ObservedTable } from "./observed-table.ts";
 import type { Prng } from "./prng.ts";
-import { PrefixView } from "./prefix-view.ts";
-import type { TableHistory } from "./table-history.ts";
 
 /** Keys without `noAppend` puts and purges, whose lists are exactly of one moment. */
 const LISTED = "bank/";
@@ -34,7 +34,7 @@ export class PrefixReaders {
 
   constructor(
     private readonly cluster: SimulatedCluster,
-    private readonly table: TableHistory,
+    private readonly table: ObservedTable,
   ) {
     this.#prng = cluster.prng.fork();
   }

@@ -1,8 +1,21 @@
-import type { WatchBatch } from "../../../src/log/watch/api.ts";
-import type { StoredEntry } from "../../../src/store/ports.ts";
-import { isCallersId } from "./recorded-calls.ts";
-import type { Scheduler } from "./scheduler.ts";
-import { exists, isPurge, nameOf, type TableHistory, type Version } from "./table-history.ts";
+// The checker of lists, watches and mirrors of a prefix. Imports nothing of src.
+import {
+  compareRows,
+  exists,
+  isCallersId,
+  isPurge,
+  nameOf,
+  type Row,
+  type TableHistory,
+  type Version,
+} from "./table-history.ts";
+
+/** A batch of a watch, or all pages of a list. */
+export interface Batch {
+  readonly entries: readonly (Row & { readonly deleted?: boolean })[];
+  readonly cursor: string;
+  readonly synced: boolean;
+}
 
 /** The existing keys that a reader knew at a time. */
 interface Copy {
@@ -16,7 +29,7 @@ export class PrefixView {
   /** The cursor of the last batch. */
   cursor: string | undefined;
   readonly #startedAt: number;
-  #keys = new Map<string, StoredEntry>();
+  #keys = new Map<string, Row>();
   readonly #copies: Copy[] = [];
   /** The last version that the reader got or skipped. undefined: it was not synced yet. null: no version existed. */
   #position: Version | null | undefined;
@@ -26,13 +39,13 @@ export class PrefixView {
     what: string,
     readonly prefix: string,
     private readonly table: TableHistory,
-    private readonly scheduler: Scheduler,
+    private readonly clock: { readonly now: number },
   ) {
-    this.#startedAt = scheduler.now;
-    this.name = `${what} of ${prefix} from ${scheduler.now.toFixed(0)}`;
+    this.#startedAt = clock.now;
+    this.name = `${what} of ${prefix} from ${clock.now.toFixed(0)}`;
   }
 
-  receive({ entries, cursor, synced }: WatchBatch): void {
+  receive({ entries, cursor, synced }: Batch): void {
     const versions = entries.flatMap((entry) => this.#versionOf(entry) ?? []);
     if (this.#position !== undefined) this.#checkChanges(versions);
     for (const entry of entries) {
@@ -46,7 +59,7 @@ export class PrefixView {
   }
 
   /** Takes the entries of a mirror. */
-  replace(entries: Iterable<StoredEntry>): void {
+  replace(entries: Iterable<Row>): void {
     this.#keys = new Map([...entries].map((entry) => [entry.key, entry]));
     this.#addCopy();
   }
@@ -72,7 +85,7 @@ export class PrefixView {
     );
     for (const { at, text } of this.#copies) {
       while (index < states.length && textOf(states[index]?.keys.values() ?? []) !== text) index++;
-      if ((states[index]?.at ?? Infinity) <= at) continue;
+      if ((states[index]?.notBefore ?? Infinity) <= at) continue;
       this.#problems.push(`at ${at.toFixed(0)} it has [${text}], which is no state of the table`);
       break;
     }
@@ -80,14 +93,14 @@ export class PrefixView {
   }
 
   #addCopy(): void {
-    this.#copies.push({ at: this.scheduler.now, text: textOf(this.#keys.values()) });
+    this.#copies.push({ at: this.clock.now, text: textOf(this.#keys.values()) });
   }
 
-  #has({ key }: StoredEntry): boolean {
+  #has({ key }: Row): boolean {
     return key.startsWith(this.prefix);
   }
 
-  #versionOf(entry: StoredEntry): Version | undefined {
+  #versionOf(entry: Row): Version | undefined {
     const version = this.table.find(entry);
     if (version?.value === entry.value && this.#has(version)) return version;
     this.#problems.push(`it got ${nameOf(entry)}, which is not in the prefix`);
@@ -100,7 +113,7 @@ export class PrefixView {
     for (const version of changes) {
       const previous = this.#position;
       this.#position = version;
-      if (previous && compare(previous, version) >= 0) {
+      if (previous && compareRows(previous, version) >= 0) {
         this.#problems.push(`it got ${nameOf(version)} after ${nameOf(previous)}`);
       }
       const commits = { from: previous?.commit ?? version.commit, to: version.commit };
@@ -108,7 +121,8 @@ export class PrefixView {
       for (const other of all.slice(start)) {
         if (other.commit > commits.to) break;
         if (!this.#has(other) || changes.includes(other) || this.#mayBeHidden(other)) continue;
-        const isBetween = previous && compare(previous, other) < 0 && compare(other, version) < 0;
+        const isBetween =
+          previous && compareRows(previous, other) < 0 && compareRows(other, version) < 0;
         if (other.id === version.id && isTransaction(other)) {
           this.#problems.push(`a batch has ${nameOf(version)} without ${nameOf(other)}`);
         } else if (isBetween) this.#problems.push(`it missed ${nameOf(other)}`);
@@ -127,12 +141,6 @@ function isTransaction({ id }: Version): boolean {
   return id !== "-" && isCallersId(id);
 }
 
-/** The table's order. */
-function compare(a: Version, b: Version): number {
-  const [first, second] = [`${a.id}\0${a.key}`, `${b.id}\0${b.key}`];
-  return a.timestamp - b.timestamp || Number(first > second) - Number(first < second);
-}
-
-function textOf(entries: Iterable<StoredEntry>): string {
+function textOf(entries: Iterable<Row>): string {
   return [...entries].map(nameOf).sort().join();
 }

@@ -46,6 +46,10 @@ export const schedulesPoller = new Poller(async () => {
 export const runsPoller = new Poller(async () => {
   const name = selectedName();
   if (name === "") return RUNS_EVERY_MS;
+  if (schedules?.every((each) => each.name !== name)) {
+    showText("runs-error", ""); // the view says that there is no such schedule
+    return RUNS_EVERY_MS;
+  }
   try {
     const { runs = [] } = await call("ScheduleRuns", { name });
     history = { name, runs };

@@ -120,7 +120,11 @@ export class LinkServer {
   }
 
   #refusal({ headers, method, body }: Request, path: string): HedgerowError | null {
-    if (this.#stopped !== null) return this.#stopped;
+    if (this.#stopped !== null) {
+      // After `stopped` a caller could not tell whether its calls were executed.
+      const { message } = this.#stopped;
+      return path === LINK_PATH ? new HedgerowError("unavailable", message) : this.#stopped;
+    }
     const { maxLinks = MAX_LINKS } = this.options;
     if (this.#links.size >= maxLinks) {
       const message = `this node has ${maxLinks} links from other nodes already: try again later`;

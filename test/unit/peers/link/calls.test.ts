@@ -159,6 +159,13 @@ test("a node with its maximum of links refuses another one, until a link has end
   await until("the server accepts the link", () => call().then(Boolean, () => false));
 });
 
+test("a link that opens while its server stops fails its calls as unavailable", async () => {
+  const { listener, clients, address } = pair({ routes: [echo] });
+  listener.endpoint.drainLinks();
+  const refused = { code: "unavailable", message: "the node is stopping" };
+  expect(await failureOf(clients.unary(address, deliver, {}))).toMatchObject(refused);
+});
+
 test("when the connection breaks, a call fails at once with an unknown outcome, and the next one as unavailable", async () => {
   let isRunning = false;
   const route = deliverRoute(() => new Promise(() => (isRunning = true)));

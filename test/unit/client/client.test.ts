@@ -190,6 +190,22 @@ describe("errors", () => {
       expect((await failureOf(call)).code).toBe("outcome_unknown");
   });
 
+  test("a read is repeated after a response that breaks off, but not after an unreadable one", async () => {
+    async function attempts(respond: () => Response): Promise<number> {
+      let count = 0;
+      const fetch = async () => {
+        count++;
+        return respond();
+      };
+      await failureOf(createClient({ addresses: NOBODY, retries: 1, fetch }).get({ key: "k" }));
+      return count;
+    }
+    const unary = { headers: { "content-type": "application/proto" } };
+    const broken = () => new ReadableStream({ pull: (body) => body.error(new Error("reset")) });
+    expect(await attempts(() => new Response(broken(), unary))).toBe(2);
+    expect(await attempts(() => new Response(new Uint8Array([0xff]), unary))).toBe(1);
+  });
+
   test.each([
     [{ addresses: [] }, "addresses is empty"],
     [{ addresses: "localhost:9090" }, "is not a URL"],

@@ -183,22 +183,27 @@ test("X2: an export ends at its time-out, and spans beyond the queue are counted
   expect(logger.lines).toContain('spans were dropped {"dropped":6}');
 });
 
-test("X2: a collector with TLS gets the client certificate of the variables", async () => {
-  const folder = await testFolder();
-  const [cert, key] = [join(folder, "cert.pem"), join(folder, "key.pem")];
-  const names = ["-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1"];
-  await Bun.$`openssl req -x509 -newkey rsa:2048 -nodes ${names} -out ${cert} -keyout ${key}`.quiet();
-  const files = { cert: Bun.file(cert), key: Bun.file(key), ca: Bun.file(cert) };
-  using collector = new Collector({ ...files, requestCert: true, rejectUnauthorized: true });
-  setVariables({
-    OTEL_EXPORTER_OTLP_ENDPOINT: collector.url,
-    OTEL_EXPORTER_OTLP_CERTIFICATE: cert,
-    OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE: cert,
-    OTEL_EXPORTER_OTLP_TRACES_CLIENT_KEY: key,
-  });
-  await putOnce();
-  expect(collector.spans).toHaveLength(2);
-});
+const openssl = Bun.which("openssl");
+if (openssl === null) console.log("skipped: a collector with TLS, which needs openssl");
+test.skipIf(openssl === null)(
+  "X2: a collector with TLS gets the client certificate of the variables",
+  async () => {
+    const folder = await testFolder();
+    const [cert, key] = [join(folder, "cert.pem"), join(folder, "key.pem")];
+    const names = ["-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1"];
+    await Bun.$`openssl req -x509 -newkey rsa:2048 -nodes ${names} -out ${cert} -keyout ${key}`.quiet();
+    const files = { cert: Bun.file(cert), key: Bun.file(key), ca: Bun.file(cert) };
+    using collector = new Collector({ ...files, requestCert: true, rejectUnauthorized: true });
+    setVariables({
+      OTEL_EXPORTER_OTLP_ENDPOINT: collector.url,
+      OTEL_EXPORTER_OTLP_CERTIFICATE: cert,
+      OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE: cert,
+      OTEL_EXPORTER_OTLP_TRACES_CLIENT_KEY: key,
+    });
+    await putOnce();
+    expect(collector.spans).toHaveLength(2);
+  },
+);
 
 test("a collector that is not on loopback is reached through HTTP_PROXY", async () => {
   using proxy = new Collector();

@@ -46,6 +46,7 @@ export class Connection {
     this.#checkpointer = new Checkpointer(path, this.#walBase, runtime.clock, logger);
   }
 
+  /** SQLite compiles a statement again at each call if it has `LIMIT ?`, or `key = ?` with an order. `+?` prevents that. */
   prepare<Row, Params extends SQLQueryBindings[]>(sql: string): Statement<Row, Params> {
     return this.writer.prepare<Row, Params>(sql) as Statement<Row, Params>;
   }

@@ -49,17 +49,17 @@ export function keyReads(
   );
   // The index on the key has the timestamps (the row ids) in order, so each query reads only its results.
   const findNewest = connection.prepareRead<VersionHead, [string]>(
-    `SELECT key, id, leader, timestamp FROM "${logTable}" WHERE key = ? AND ${HAS_VALID_TIME}
+    `SELECT key, id, leader, timestamp FROM "${logTable}" WHERE key = +? AND ${HAS_VALID_TIME}
      ORDER BY timestamp DESC LIMIT 1`,
   );
   const columns = `SELECT key, id, value, leader, timestamp FROM "${logTable}"`;
   const versionsBefore = connection.prepareRead<StoredEntry, [string, number, number]>(
-    `${columns} WHERE key = ? AND timestamp >= 1 AND timestamp < ? ORDER BY timestamp DESC LIMIT ?`,
+    `${columns} WHERE key = +? AND timestamp >= 1 AND timestamp < ? ORDER BY timestamp DESC LIMIT +?`,
   );
   // Only one lower bound: with two, SQLite would seek by either, and then scan the key's history.
   const versionsAfter = connection.prepareRead<StoredEntry, [string, number, number]>(
-    `${columns} WHERE key = ? AND timestamp > ? AND timestamp <= ${LAST_MICROS}
-     ORDER BY timestamp LIMIT ?`,
+    `${columns} WHERE key = +? AND timestamp > ? AND timestamp <= ${LAST_MICROS}
+     ORDER BY timestamp LIMIT +?`,
   );
   // All users of the file share the machine's clock.
   const time = () => Math.max(connection.runtime.clock.wallMicros(), readEnd());
@@ -161,7 +161,7 @@ export function keyListReads(
   /** At most `?3` keys from `?2` on, up to the end of the prefix `?1`. */
   const listed = `WITH RECURSIVE listed (name) AS (
     SELECT ${first(">= max(?1, ?2)")} UNION ALL
-    SELECT ${first("> name")} FROM listed WHERE name IS NOT NULL LIMIT ?3)`;
+    SELECT ${first("> name")} FROM listed WHERE name IS NOT NULL LIMIT +?3)`;
   const edge = (of: "min" | "max", condition = "TRUE") =>
     `(SELECT ${of}(timestamp) FROM "${logTable}" WHERE key = name AND ${condition})`;
   const listKeys = connection.prepareRead<Required<ListedKey>, [string, string, number]>(

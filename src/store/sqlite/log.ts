@@ -21,12 +21,12 @@ const REFUSED: CommitOutcome = { kind: "refused" };
 export function sqliteLog(connection: Connection, rows: LogRows, tables: TableNames): LogStore {
   const { logTable } = tables;
   const findNthNewest = connection.prepare<LogCursor, [string, number]>(
-    `SELECT id, timestamp FROM "${logTable}" WHERE key = ? AND ${HAS_VALID_TIME}
+    `SELECT id, timestamp FROM "${logTable}" WHERE key = +? AND ${HAS_VALID_TIME}
      ORDER BY timestamp DESC LIMIT 1 OFFSET ?`,
   );
   const removeBefore = connection.prepare<unknown, [string, number, string | null, number]>(
     `DELETE FROM "${logTable}" WHERE timestamp IN (SELECT timestamp FROM "${logTable}"
-       WHERE key = ? AND timestamp < ? AND id IS NOT ? ORDER BY timestamp LIMIT ?)`,
+       WHERE key = +? AND timestamp < ? AND id IS NOT ? ORDER BY timestamp LIMIT +?)`,
   );
 
   function isNewest({ key, id, timestamp }: ExpectedVersion): boolean {

@@ -37,7 +37,7 @@ export function sqliteSemaphores(
     `SELECT DISTINCT id FROM "${logTable}" WHERE ${isPermit} AND instr(value, ?) > 0`,
   );
   const columns = `SELECT key, id, value FROM "${logTable}"`;
-  const ownRows = connection.prepare<Row, [string]>(`${columns} WHERE key = ? ORDER BY timestamp`);
+  const ownRows = connection.prepare<Row, [string]>(`${columns} WHERE key = +? ORDER BY timestamp`);
   const permitRow = connection.prepare<Row, [string, string]>(
     `${columns} WHERE id = ? AND key = ?`,
   );

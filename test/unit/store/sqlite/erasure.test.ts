@@ -1,6 +1,6 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { systemRuntime } from "../../../../src/runtime/system.ts";
 import type { LogStore } from "../../../../src/store/ports.ts";
 import { copyDatabase } from "../../../../src/store/sqlite/backup.ts";
@@ -10,6 +10,7 @@ import { until } from "../../../kit/wait.ts";
 import { newPath, openFile } from "./kit.ts";
 
 const SECRET = "s3cr3t";
+const PAGE_BYTES = 4_096;
 
 /** Searches in another process, since closing the file in this one would release SQLite's locks. */
 function hasSecret(path: string): boolean {
@@ -82,9 +83,8 @@ test("a node that stops soon after an erasure empties the WAL, although other no
   expect(hasSecret(path)).toBe(false);
 });
 
-test("after most keys are erased, a backup has no bytes of them", async () => {
-  const path = newPath();
-  const { log } = await openFile(path);
+/** Erases 150 of 200 keys, whose versions lie between each other. */
+async function eraseMostKeys(log: LogStore): Promise<void> {
   const keys = Array.from({ length: 200 }, (_, n) => `${n}/${n % 4 === 0 ? "public" : SECRET}`);
   for (let version = 0; version < 50; version++) {
     await append(
@@ -93,6 +93,34 @@ test("after most keys are erased, a backup has no bytes of them", async () => {
     );
   }
   await log.trim(everyVersion(keys.filter((key) => key.endsWith(SECRET))), 0, 10_000, null);
+}
+
+/** Overwrites the gap between the pointers and the rows of each b-tree page. */
+function clearGaps(file: Buffer): void {
+  const HEADER_BYTES: Record<number, number> = { 2: 12, 5: 12, 10: 8, 13: 8 }; // by the page's type
+  for (let page = PAGE_BYTES; page < file.length; page += PAGE_BYTES) {
+    const header = HEADER_BYTES[file.readUInt8(page)];
+    if (header === undefined) continue;
+    const [rows, content] = [file.readUInt16BE(page + 3), file.readUInt16BE(page + 5)];
+    file.fill(0, page + header + 2 * rows, page + content);
+  }
+}
+
+test("after most keys are erased, the file has copies of them only in the gaps of pages", async () => {
+  const path = newPath();
+  const store = await openFile(path);
+  await eraseMostKeys(store.log);
+  await store.close();
+  const file = readFileSync(path);
+  expect(file.includes(SECRET)).toBe(true); // the documented limit
+  clearGaps(file);
+  expect(file.includes(SECRET)).toBe(false);
+  expect(file.includes("public")).toBe(true);
+});
+
+test("after most keys are erased, a backup has no bytes of them", async () => {
+  const path = newPath();
+  await eraseMostKeys((await openFile(path)).log);
   const copy = newPath();
   copyDatabase(path, copy);
   expect(hasSecret(copy)).toBe(false);

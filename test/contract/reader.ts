@@ -59,7 +59,12 @@ export function readerContract(makeWorld: MakeWorld): void {
       const due = dueRows({ id, changes, conditions: [], fence: null });
       return [
         ...changes.map(({ mark, ...row }) => ({ ...row, id, leader: withMark(WRITER, mark) })),
-        ...due.map(({ key, value }) => ({ key, value, id: "-", leader: WRITER })),
+        ...due.map(({ key, value, isAppended }) => ({
+          key,
+          value,
+          id: isAppended ? id : "-",
+          leader: WRITER,
+        })),
       ];
     };
     /** Commits a transaction. Returns the timestamp of its first row. */

@@ -1,6 +1,7 @@
 // Keys with a time to live.
 import { expect, test } from "bun:test";
 import { DUE_PREFIX } from "../../../src/store/limits.ts";
+import type { LogStore, Store } from "../../../src/store/ports.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import {
   ERASURE_LATE_MS,
@@ -206,6 +207,28 @@ test("more keys than the leader keeps in memory expire on time, and none early",
     story.pass(2_000);
     expect(statsOf(leader).expiredKeys.ttl).toBe((minute - 1) * 1_024);
   }
+});
+
+test("a lookup fails amid 3,000 due keys: all are purged, and in few commits", () => {
+  const calls = { lookUp: 0, commit: 0 };
+  const countCalls = (log: LogStore): LogStore => ({
+    ...log,
+    async lookUp(lookup, options) {
+      if (lookup.keys.length > 1 && ++calls.lookUp === 3) throw new Error("the lookup fails");
+      return log.lookUp(lookup, options);
+    },
+    commit(commit, ...rest) {
+      if (commit.expected.length > 0) calls.commit++;
+      return log.commit(commit, ...rest);
+    },
+  });
+  const store = (store: Store) => ({ ...store, log: store.log && countCalls(store.log) });
+  story = new LifetimeStory({}, { nodes: 1, leaseMs: LONG_LEASE_MS, store });
+  story.putMany(story.settledLeader(), 3_000, () => ttl);
+  story.pass(TTL_MS + 3_000);
+  expect(story.marked("purged")).toBe(3_000);
+  expect(story.warnings).toEqual(["cannot expire keys: retrying"]);
+  expect(calls.commit).toBeLessThanOrEqual(14);
 });
 
 const MANY = process.env.HEDGEROW_LONG === undefined ? 5_000 : 100_000;

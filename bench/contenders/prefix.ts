@@ -14,6 +14,7 @@ const GROUPS = 10_000;
 const GROUP_KEYS = 100;
 /** Groups in one commit while the table is filled. */
 const COMMIT_GROUPS = 10;
+const WARM_UP_SECONDS = 1;
 /** Pages between two measurements of the heap. */
 const PAGES_PER_SAMPLE = 100;
 
@@ -101,6 +102,9 @@ function contender(newStore: NewStore): Contender {
       const { info } = stack.use(await startNodes(1, undefined, store));
       const writer = stack.use(await joined(info, 2));
       const reader = stack.use(await joined(info, 3));
+      // A warm-up without the long list. It also lets the nodes finish their start.
+      await medianMs(WARM_UP_SECONDS, () => listGroup(reader));
+      await mirrorMs(writer, reader, WARM_UP_SECONDS);
       const running = stack.move();
       return {
         measure: async (seconds) => ({

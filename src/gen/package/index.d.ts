@@ -1290,8 +1290,8 @@ interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
     revokeLock(name: string, options?: RevokeLockOptions): Promise<Revocation>;
     /**
      * Takes a permit from its owner, whose signal aborts at its next renewal. The permit counts until its lease has run
-     * out, so the limit holds. If the leader changes before that renewal, the owner keeps the permit. Throws `not_found`
-     * if the owner holds none, and `not_supported` under a leader of an earlier release.
+     * out, so the limit holds. A change of leader begins that lease again. Throws `not_found` if the owner holds none,
+     * and `not_supported` under a leader of an earlier release.
      *
      * @example
      * await using permit = await node.semaphore("exports", 3).acquire({ owner: "orders" });

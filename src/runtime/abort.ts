@@ -26,16 +26,17 @@ export function onAbort(signal: AbortSignal, run: () => void): () => void {
 /** A signal that aborts with either of the two, until `leave`. `AbortSignal.any` would leak memory. */
 export function anySignal(caller: AbortSignal, end: AbortSignal) {
   const joint = new AbortController();
-  const abort = ({ target }: Event) => {
-    leave();
-    joint.abort((target as AbortSignal).reason);
-  };
+  const unfollows: (() => void)[] = [];
   const leave = () => {
-    for (const signal of [caller, end]) signal.removeEventListener("abort", abort);
+    for (const unfollow of unfollows) unfollow();
   };
   for (const signal of [caller, end]) {
+    const abort = () => {
+      leave();
+      joint.abort(signal.reason);
+    };
     if (signal.aborted) joint.abort(signal.reason);
-    else signal.addEventListener("abort", abort);
+    else unfollows.push(onAbort(signal, abort));
   }
   return { signal: joint.signal, leave };
 }

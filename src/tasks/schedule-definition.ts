@@ -10,10 +10,14 @@ export const SCHEDULE_PREFIX = "schedule/";
 const MAX_DURATION_MS = 24 * 86_400_000;
 const MAX_COUNT = 1_000_000;
 
-/** A schedule as one process declares it, with the defaults of its options. */
-export interface ScheduleDefinition {
-  readonly name: string;
+/** A schedule as one process declares it. */
+export interface ScheduleDefinition extends ScheduleRules {
   readonly timetable: Timetable;
+}
+
+/** The name and options of a schedule, with their defaults. */
+export interface ScheduleRules {
+  readonly name: string;
   readonly attempts: number;
   readonly retries: number;
   /** null: no limit. */
@@ -28,15 +32,19 @@ export function defineSchedule(
   cron: string,
   options: ScheduleOptions = {},
 ): ScheduleDefinition {
+  return { ...scheduleRules(name, options), timetable: Timetable.parse(cron, options.timeZone) };
+}
+
+/** Throws `invalid_argument` or `too_large`. */
+export function scheduleRules(name: string, options: ScheduleOptions): ScheduleRules {
   const { attempts = 3, retries = 0, timeoutMs = Infinity, catchUp = true, graceMs = 0 } = options;
   checkScheduleName(name);
   checkCount("attempts", attempts, 1);
   checkCount("retries", retries, 0);
   if (timeoutMs !== Infinity) checkDuration("timeoutMs", timeoutMs, 1);
   checkDuration("graceMs", graceMs, 0);
-  const timetable = Timetable.parse(cron, options.timeZone);
   const limitMs = timeoutMs === Infinity ? null : timeoutMs;
-  return { name, timetable, attempts, retries, timeoutMs: limitMs, catchUp, graceMs };
+  return { name, attempts, retries, timeoutMs: limitMs, catchUp, graceMs };
 }
 
 /** Throws `invalid_argument` or `too_large`. */

@@ -1,0 +1,90 @@
+import { HedgerowError, messageOf } from "../errors.ts";
+import { onAbort } from "../runtime/abort.ts";
+import type { Clock, Timer } from "../runtime/runtime.ts";
+import { kindOf } from "../runtime/value-kinds.ts";
+import type { LockTenure, ScheduledJob, ScheduledRun } from "./api.ts";
+import { LINGER_MS, type RunEnd, timedOutEnd } from "./run-end.ts";
+import type { ScheduleRules } from "./schedule-definition.ts";
+
+/** A job as the program of a node or client has declared it. */
+export interface DeclaredJob {
+  readonly definition: ScheduleRules;
+  readonly job: ScheduledJob;
+  /** Aborts when the process stops, or the program ends the schedule. */
+  readonly stopping: AbortSignal;
+}
+
+/** A begun attempt with the schedule's lock. */
+interface HeldAttempt {
+  /** `time`: milliseconds since the epoch. */
+  readonly run: { readonly time: number; readonly attempt: number };
+  readonly held: LockTenure;
+}
+
+/**
+ * Resolves when the job has ended, or LINGER_MS after its signal has aborted. Returns null if the lock was lost first:
+ * the next holder then records the attempt as crashed.
+ */
+export async function callJob(
+  clock: Clock,
+  { definition: { timeoutMs, graceMs }, job, stopping }: DeclaredJob,
+  { run, held }: HeldAttempt,
+): Promise<RunEnd | null> {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const { promise: ended, resolve } = Promise.withResolvers<RunEnd | null>();
+  const timers: Timer[] = [];
+  const after = (ms: number, run: () => void) => timers.push(clock.schedule(ms, run));
+  /** The end for which the signal has aborted. */
+  let abortedAs: RunEnd | null = null;
+  const abort = (reason: unknown, end: RunEnd | null) => {
+    if (signal.aborted) return;
+    abortedAs = end;
+    after(LINGER_MS, () => resolve(end));
+    controller.abort(reason);
+  };
+  const interrupt = () =>
+    abort(stopping.reason, { outcome: "interrupted", error: messageOf(stopping.reason) });
+  const onStop = () => (graceMs === 0 ? interrupt() : after(graceMs, interrupt));
+  const onLost = () => abort(held.signal.reason, null);
+  const unfollows = [onAbort(held.signal, onLost), onAbort(stopping, onStop)];
+  if (stopping.aborted) onStop();
+  if (held.signal.aborted) onLost();
+  if (timeoutMs !== null) {
+    const end = timedOutEnd(timeoutMs);
+    after(timeoutMs, () => abort(new HedgerowError("timeout", `scheduled job: ${end.error}`), end));
+  }
+  const settle = (end: RunEnd) => resolve(signal.aborted ? abortedAs : end);
+  const scheduled: ScheduledRun = {
+    time: new Date(run.time),
+    attempt: run.attempt,
+    name: held.name,
+    token: held.token,
+    // Compares the clock, so the signal is correct after a pause, before any timer has run.
+    get signal() {
+      if (held.signal.aborted) onLost();
+      return signal;
+    },
+  };
+  const call = async () => job(scheduled);
+  call().then(
+    () => settle({ outcome: "ok" }),
+    (error: unknown) => settle({ outcome: "failed", error: thrownText(error) }),
+  );
+  const end = await ended;
+  for (const unfollow of unfollows) unfollow();
+  for (const timer of timers) timer.cancel();
+  return end;
+}
+
+/** A job may throw any value. */
+function thrownText(thrown: unknown): string {
+  const text: unknown = thrown instanceof Error ? messageOf(thrown) : thrown;
+  if (typeof text === "string") return text;
+  if (typeof Bun !== "undefined") return Bun.inspect(text, { compact: true });
+  try {
+    return JSON.stringify(text) ?? String(text);
+  } catch {
+    return `the job threw ${kindOf(text)}`;
+  }
+}

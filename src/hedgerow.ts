@@ -1,4 +1,4 @@
-import { HedgerowError, usageError } from "./errors.ts";
+import { HedgerowError } from "./errors.ts";
 import type { LogEntry } from "./log/entry.ts";
 import type { KeyPage, KeysOptions } from "./log/read/key-page.ts";
 import type { Mirror, MirrorOptions } from "./log/watch/mirror.ts";
@@ -24,11 +24,13 @@ import type { OwnedKey } from "./owners/key-messages.ts";
 import type { OwnedObserver } from "./owners/owners.ts";
 import type {
   LeaderTerm,
+  LockTenure,
   RunInfo,
   ScheduledJob,
   ScheduleInfo,
   ScheduleOptions,
 } from "./tasks/api.ts";
+import { withLock } from "./tasks/locked-tasks.ts";
 
 /** Maximum milliseconds that a stop waits for calls in progress. */
 const DRAIN_MS = 2_000;
@@ -172,13 +174,11 @@ export class Hedgerow implements api.HedgerowNode {
     target: string | api.KeyPrefix,
     options?: api.DeleteOptions,
   ): Promise<api.PutResult | number> {
-    if (typeof target !== "object" || target === null) {
-      given.check(method, { key: target }, options, given.DELETE_OPTIONS);
-      return this.core.log.writer.remove(method, target, options);
-    }
-    given.check(method, { prefix: target.prefix }, target, ["prefix"]);
-    given.check(method, {}, options, given.PREFIX_DELETE_OPTIONS);
-    return this.core.log.writer.removePrefix(method, target.prefix, options);
+    given.checkRemoval(method, target, options);
+    const { writer } = this.core.log;
+    return typeof target === "string"
+      ? writer.remove(method, target, options)
+      : writer.removePrefix(method, target.prefix, options);
   }
 
   transaction(
@@ -238,15 +238,9 @@ export class Hedgerow implements api.HedgerowNode {
     target: string | PrefixWatchOptions,
     options?: api.WatchOptions,
   ): AsyncIterableIterator<LogEntry | WatchBatch> {
-    if (typeof target !== "object" || target === null) {
-      given.check("watch", { key: target }, options, given.WATCH_OPTIONS);
-      return this.core.log.watch(target, options);
-    }
-    given.check("watch", { prefix: target.prefix }, target, given.PREFIX_WATCH_OPTIONS);
-    if (options !== undefined) {
-      throw usageError("watch: a prefix takes no second argument: give { prefix, cursor, signal }");
-    }
-    return this.core.log.reader.watchPrefix(target);
+    given.checkWatch(target, options);
+    const { log } = this.core;
+    return typeof target === "string" ? log.watch(target, options) : log.reader.watchPrefix(target);
   }
 
   mirror(prefix: string, options?: MirrorOptions): Promise<Mirror> {
@@ -323,6 +317,27 @@ export class Hedgerow implements api.HedgerowNode {
     return { name, acquire: take("acquire"), tryAcquire: take("tryAcquire") };
   }
 
+  async withLock<T>(
+    name: string,
+    work: (held: api.HeldLock) => T | Promise<T>,
+    options?: api.LockOptions & CallOptions,
+  ): Promise<T> {
+    given.check("withLock", { name, work }, options, given.WITH_LOCK_OPTIONS);
+    const { timeoutMs, signal, ...terms } = options ?? {};
+    return await withLock(this.lock(name, terms), work, { timeoutMs, signal });
+  }
+
+  whileLocked(
+    name: string,
+    task: (held: LockTenure) => unknown,
+    options?: api.LockOptions,
+  ): () => void {
+    if (this.#stopping !== null) throw stopped();
+    given.check("whileLocked", { name, task }, options, given.LOCK_OPTIONS);
+    const lock = this.core.locks.lock(name, options);
+    return outsideTraces(() => this.core.tasks.locked.add(lock, task));
+  }
+
   semaphore(name: string, limit: number): api.Semaphore {
     given.check("semaphore", { name, limit });
     const semaphore = this.core.semaphores.semaphore(name, limit);
@@ -384,6 +399,12 @@ export class Hedgerow implements api.HedgerowNode {
 
   members(): api.MemberInfo[] {
     return this.core.members();
+  }
+
+  async listMembers(options?: CallOptions): Promise<api.MemberInfo[]> {
+    if (this.#stopping !== null) throw stopped();
+    given.check("listMembers", {}, options, given.CALL_OPTIONS);
+    return this.members();
   }
 
   observe(observer: api.MembersObserver, options?: api.ObserveOptions): () => void {

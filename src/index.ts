@@ -51,6 +51,7 @@ export type {
   SharderOptions,
   WatchOptions,
 } from "./node/api.ts";
+export type { Cluster } from "./node/cluster.ts";
 export { Hedgerow } from "./hedgerow.ts";
 export type { LogEntry } from "./log/entry.ts";
 export type { KeyPage, KeysOptions } from "./log/read/key-page.ts";
@@ -91,6 +92,7 @@ export type { KeyHandler, OwnedKey } from "./owners/key-messages.ts";
 export type { KeySet, OwnedChange, OwnedObserver } from "./owners/owners.ts";
 export type {
   LeaderTerm,
+  LockTenure,
   RunInfo,
   RunOutcome,
   ScheduledJob,

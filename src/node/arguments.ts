@@ -1,5 +1,5 @@
 import { usageError } from "../errors.ts";
-import type { Transaction } from "../log/api.ts";
+import type { KeyPrefix, Transaction } from "../log/api.ts";
 import { isObject, kindOf } from "../runtime/value-kinds.ts";
 
 // Checks the arguments of library calls, since callers may not use types. These checks cover only the kind of each
@@ -96,6 +96,7 @@ const KINDS = {
   ],
   value: TEXT,
   version: TEXT,
+  work: CALLBACK,
 } as const satisfies Record<string, Kind>;
 
 type Name = keyof typeof KINDS;
@@ -103,21 +104,22 @@ type Names = readonly Name[];
 
 /** Options of all calls that wait. */
 export const CALL_OPTIONS: Names = ["timeoutMs", "signal"];
-export const PREFIX_DELETE_OPTIONS: Names = [...CALL_OPTIONS, "directWrite", "fence"];
+const PREFIX_DELETE_OPTIONS: Names = [...CALL_OPTIONS, "directWrite", "fence"];
 export const TRANSACTION_OPTIONS: Names = [...PREFIX_DELETE_OPTIONS, "id"];
-export const DELETE_OPTIONS: Names = [...TRANSACTION_OPTIONS, "ifVersion"];
+const DELETE_OPTIONS: Names = [...TRANSACTION_OPTIONS, "ifVersion"];
 export const PUT_OPTIONS: Names = [...DELETE_OPTIONS, "noAppend", "ttl", "ephemeral"];
 export const GET_OPTIONS: Names = [...CALL_OPTIONS, "limit"];
 export const PAGE_OPTIONS: Names = [...GET_OPTIONS, "pageToken"];
 export const KEYS_OPTIONS: Names = [...PAGE_OPTIONS, "prefix"];
-export const WATCH_OPTIONS: Names = ["fromId", "signal"];
-export const PREFIX_WATCH_OPTIONS: Names = ["prefix", "cursor", "signal"];
+const WATCH_OPTIONS: Names = ["fromId", "signal"];
+const PREFIX_WATCH_OPTIONS: Names = ["prefix", "cursor", "signal"];
 export const MIRROR_OPTIONS: Names = [...CALL_OPTIONS, "onChange", "onError"];
 export const SEND_TO_LEADER_OPTIONS: Names = [...CALL_OPTIONS, "retries"];
 export const BROADCAST_OPTIONS: Names = [...CALL_OPTIONS, "skipSelf", "onlySendTo"];
 export const STREAM_OPTIONS: Names = [...CALL_OPTIONS, "metadata"];
 export const STREAM_BROADCAST_OPTIONS: Names = [...STREAM_OPTIONS, "skipSelf", "onlySendTo"];
 export const LOCK_OPTIONS: Names = ["leaseMs", "label"];
+export const WITH_LOCK_OPTIONS: Names = [...LOCK_OPTIONS, ...CALL_OPTIONS];
 export const CLAIM_LIST_OPTIONS: Names = [...CALL_OPTIONS, "name"];
 export const REVOKE_LOCK_OPTIONS: Names = [...CALL_OPTIONS, "token"];
 export const STEP_DOWN_OPTIONS: Names = [...CALL_OPTIONS, "to", "token"];
@@ -170,6 +172,27 @@ export function checkTransaction(transaction: Transaction, options?: unknown): v
   for (const each of transaction.put ?? []) {
     check(method, { key: each.key, value: each.value }, each, ["key", "value", "ttl", "ephemeral"]);
   }
+}
+
+/** Checks the arguments of `delete` and `purge`, for a key or a prefix. */
+export function checkRemoval(method: string, target: string | KeyPrefix, options?: unknown): void {
+  if (typeof target !== "object" || target === null) {
+    check(method, { key: target }, options, DELETE_OPTIONS);
+  } else {
+    check(method, { prefix: target.prefix }, target, ["prefix"]);
+    check(method, {}, options, PREFIX_DELETE_OPTIONS);
+  }
+}
+
+/** Checks the arguments of `watch`, for a key or a prefix. */
+export function checkWatch(target: string | KeyPrefix, options?: unknown): void {
+  if (typeof target !== "object" || target === null) {
+    check("watch", { key: target }, options, WATCH_OPTIONS);
+    return;
+  }
+  check("watch", { prefix: target.prefix }, target, PREFIX_WATCH_OPTIONS);
+  if (options !== undefined)
+    throw usageError("watch: a prefix takes no second argument: give { prefix, cursor, signal }");
 }
 
 function checkKind(method: string, name: Name, given: unknown): void {

@@ -166,7 +166,11 @@ export function taskMetrics({ failures }: NodeTasks, { monitor }: Schedules): Fa
       labels: { schedule },
       value: (stats[which] ?? 0) / 1e3,
     }));
-  const failed = by("kind", { leader: failures.whileLeader, owner: failures.whileOwner });
+  const failed = by("kind", {
+    leader: failures.whileLeader,
+    owner: failures.whileOwner,
+    lock: failures.whileLocked,
+  });
   return metrics`
     counter hedgerow_schedule_runs_total ${runs}
       Attempts and skipped or given-up times that this node recorded, by outcome.
@@ -174,7 +178,7 @@ export function taskMetrics({ failures }: NodeTasks, { monitor }: Schedules): Fa
       When the schedule's job last succeeded on any node, seconds since the epoch; 0: never.
     gauge hedgerow_schedule_last_failure_timestamp_seconds ${times("lastFailure")}
       When a run last failed or timed out with no retry left, or was given up; 0: never.
-    counter hedgerow_task_failures_total ${failed} How often tasks of whileLeader and whileOwner threw.`;
+    counter hedgerow_task_failures_total ${failed} How often tasks of whileLeader, whileOwner and whileLocked threw.`;
 }
 
 /**

@@ -30,9 +30,10 @@ export class HeldTask {
     private readonly task: (signal: AbortSignal) => unknown,
   ) {}
 
-  /** Begins the task. The node holds its claim until the signal aborts. */
-  begin(held: AbortSignal): void {
+  /** Begins the task. The claim is held until the signal aborts. Resolves when the task runs no more. */
+  begin(held: AbortSignal): Promise<void> {
     this.#running = this.#running.then(() => this.#run(held));
+    return this.#running;
   }
 
   end(): void {

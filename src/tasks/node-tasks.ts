@@ -10,6 +10,7 @@ import type { Owners } from "../owners/owners.ts";
 import { LONGEST_WORK_MS } from "../owners/shard-claim.ts";
 import type { LeaderTerm } from "./api.ts";
 import { HeldTask, type HeldTaskOptions } from "./held-task.ts";
+import { LockedTasks } from "./locked-tasks.ts";
 import { runTask, untilEnded } from "./run-task.ts";
 
 interface NodeTasksOptions extends AbandonedHandlersOptions {
@@ -19,10 +20,11 @@ interface NodeTasksOptions extends AbandonedHandlersOptions {
   readonly owners: () => Owners;
 }
 
-/** Application work that exactly one node does: the leader, or a key's owner. A `HeldTask` runs each task. */
+/** Application work that exactly one node does: the leader, a key's owner, or a lock's holder. A `HeldTask` runs each task. */
 export class NodeTasks {
   /** How often tasks have thrown since the node's start. */
-  readonly failures = { whileLeader: 0, whileOwner: 0 };
+  readonly failures = { whileLeader: 0, whileOwner: 0, whileLocked: 0 };
+  readonly locked: LockedTasks;
   readonly #leaderTasks = new Set<HeldTask>();
   /** Runs of leader tasks. A stop waits for them before it releases the lease. */
   readonly #leaderRuns = new Set<Promise<void>>();
@@ -31,6 +33,7 @@ export class NodeTasks {
 
   constructor(private readonly options: NodeTasksOptions) {
     this.#abandoned = new AbandonedHandlers(options);
+    this.locked = new LockedTasks(this.#counting("whileLocked"));
   }
 
   get hasLeaderTasks(): boolean {
@@ -38,15 +41,16 @@ export class NodeTasks {
   }
 
   /**
-   * Aborts the signals of leader tasks. Resolves when they have ended, or after LONGEST_WORK_MS. Returns null if none
+   * Aborts the signals of the tasks of the leader and of locks. Resolves when they have ended, or after LONGEST_WORK_MS. Returns null if none
    * runs. Tasks of owners end with their keys' hand-over.
    */
   stop(): Promise<void> | null {
     for (const task of this.#leaderTasks) task.end();
-    return this.endTerm();
+    const ending = [this.endTerm(), this.locked.stop()].filter((each) => each !== null);
+    return ending.length === 0 ? null : Promise.all(ending).then(() => {});
   }
 
-  /** Like `stop`, but the tasks run again in this node's next term. */
+  /** Like `stop` for leader tasks, but they run again in this node's next term. */
   endTerm(): Promise<void> | null {
     this.#term?.abort();
     return untilEnded(this.options.runtime.clock, [...this.#leaderRuns], LONGEST_WORK_MS);
@@ -55,7 +59,8 @@ export class NodeTasks {
   onLeaderChange(leads: boolean): void {
     this.#term?.abort();
     this.#term = leads ? new AbortController() : null;
-    if (this.#term !== null) for (const task of this.#leaderTasks) task.begin(this.#term.signal);
+    if (this.#term !== null)
+      for (const task of this.#leaderTasks) void task.begin(this.#term.signal);
   }
 
   /** The returned function ends the task. */
@@ -70,7 +75,7 @@ export class NodeTasks {
       return run.finally(() => this.#leaderRuns.delete(run));
     });
     this.#leaderTasks.add(held);
-    if (this.#term !== null) held.begin(this.#term.signal);
+    if (this.#term !== null) void held.begin(this.#term.signal);
     return () => {
       this.#leaderTasks.delete(held);
       held.end();
@@ -89,7 +94,7 @@ export class NodeTasks {
     });
     const begin = () => {
       const owned = owners.messages.owned(key);
-      if (owned !== null) held.begin(owned.signal);
+      if (owned !== null) void held.begin(owned.signal);
     };
     const leave = owners.observe(({ gained }) => {
       if (gained.has(key)) begin();

@@ -25,7 +25,7 @@ test("a failed task runs again with growing pauses, while its node holds the cla
     throw new Error("no luck");
   });
   const claim = new AbortController();
-  held.begin(claim.signal);
+  void held.begin(claim.signal);
   scheduler.runUntil(600_000);
   const pauses = runs.slice(1).map((at, run) => at - (runs[run] as number));
   expect(pauses[0]).toBeWithin(500, 1_001);
@@ -39,10 +39,10 @@ test("a failed task runs again with growing pauses, while its node holds the cla
 test("runs never overlap, even if a task ignores its signal", () => {
   const { scheduler, held, runs } = world((_signal, sleep) => sleep(5_000));
   const [first, second] = [new AbortController(), new AbortController()];
-  held.begin(first.signal);
+  void held.begin(first.signal);
   scheduler.runUntil(1_000);
   first.abort();
-  held.begin(second.signal);
+  void held.begin(second.signal);
   scheduler.runUntil(20_000);
   expect(runs).toEqual([0, 5_000]);
 });
@@ -51,7 +51,7 @@ test("a failed task that was ended does not run again", () => {
   const { scheduler, held, runs } = world((signal) => {
     if (!signal.aborted) throw new Error("no luck");
   });
-  held.begin(new AbortController().signal);
+  void held.begin(new AbortController().signal);
   scheduler.runUntil(100);
   held.end();
   scheduler.runUntil(60_000);

@@ -1,0 +1,311 @@
+import type { LogEntry } from "../log/entry.ts";
+import type { KeyPage, KeysOptions } from "../log/read/key-page.ts";
+import type { Mirror, MirrorOptions } from "../log/watch/mirror.ts";
+import type { PageOptions, VersionPage } from "../log/read/page.ts";
+import type { ListOptions, ListPage } from "../log/read/snapshot.ts";
+import type { PrefixWatchOptions, WatchBatch } from "../log/watch/api.ts";
+import type { CallOptions } from "../runtime/runtime.ts";
+import type {
+  LockTenure,
+  RunInfo,
+  ScheduledJob,
+  ScheduleInfo,
+  ScheduleOptions,
+} from "../tasks/api.ts";
+import type * as types from "./api-types.ts";
+
+/**
+ * The calls that a node and a client of `connect` share. For a client, "this node" is the node that it calls, and the
+ * default timeout of a call is its option `timeoutMs`.
+ */
+export interface Cluster extends AsyncDisposable {
+  /**
+   * Appends a version to `key`, or replaces the key's `-` row with `noAppend`. The leader writes the version; while no
+   * leader responds, this node does. A `noAppend` put waits for a leader. Default timeout: twice the lease, minimum
+   * 10 s. Throws `invalid_argument`, `too_large`, `conflict`, `fenced`, `unavailable`, `no_leader`, `timeout`,
+   * `outcome_unknown`, `not_supported`.
+   *
+   * @example
+   * const { version } = await cluster.put("greeting", "hello");
+   * await cluster.put("greeting", "hello again", { ifVersion: version }); // `conflict` if another put came between
+   * await cluster.put("session/7", "active", { ttl: "30s" }); // put it again to keep it
+   */
+  put(key: string, value: string, options?: types.PutOptions): Promise<types.PutResult>;
+  /**
+   * Deletes a key, even one that does not exist: writes a version with `deleted: true`. The history stays. Waits and
+   * throws like `put`.
+   *
+   * @example
+   * const [entry] = await cluster.get("greeting");
+   * if (entry !== undefined) await cluster.delete("greeting", { ifVersion: entry.version });
+   */
+  delete(key: string, options?: types.DeleteOptions): Promise<types.PutResult>;
+  /**
+   * Deletes the keys that have a prefix, 100 at a time, and returns their number. After an error some may be deleted:
+   * call it again.
+   *
+   * @example
+   * const count = await cluster.delete({ prefix: "sessions/" });
+   */
+  delete(keys: types.KeyPrefix, options?: types.PrefixDeleteOptions): Promise<number>;
+  /**
+   * Deletes a key with its history. Reads stop showing the versions at once, and the leader erases them after a minute.
+   *
+   * @example
+   * await cluster.purge("customers/7");
+   */
+  purge(key: string, options?: types.DeleteOptions): Promise<types.PutResult>;
+  /**
+   * Purges the keys that have a prefix, including deleted ones, like `delete`.
+   *
+   * @example
+   * const count = await cluster.purge({ prefix: "customers/7/" });
+   */
+  purge(keys: types.KeyPrefix, options?: types.PrefixDeleteOptions): Promise<number>;
+  /**
+   * Puts and deletes several keys at once, if all conditions hold. The new versions share one id, which is the `version`
+   * of each. Throws `conflict` with the `key` whose condition failed, and otherwise like `put`.
+   *
+   * @example
+   * await cluster.transaction({
+   *   if: [{ key: "users/ada", version: "" }],
+   *   put: [{ key: "users/ada", value: "active" }],
+   *   delete: ["invitations/ada"],
+   * });
+   */
+  transaction(
+    transaction: types.Transaction,
+    options?: types.TransactionOptions,
+  ): Promise<types.PutResult>;
+  /**
+   * Reads versions of `key` from the store, newest first. Default: only the newest, or none if the key is deleted. A
+   * history, which any `limit` asks for, shows deletions as entries with `deleted`, and ends at a purge.
+   *
+   * @example
+   * const [newest] = await cluster.get("greeting"); // undefined for an unknown key
+   * const lastTen = await cluster.get("greeting", { limit: 10 });
+   */
+  get(key: string, options?: types.GetOptions): Promise<LogEntry[]>;
+  /**
+   * Reads versions of `key` in pages of at most 1 MiB, or one version. Use it for keys with long histories. A page
+   * may miss a `-` row that is replaced between two pages.
+   *
+   * @example
+   * let pageToken: string | null = "";
+   * while (pageToken !== null) {
+   *   const page = await cluster.getPage("orders", { limit: -1, pageToken });
+   *   for (const { value } of page.entries) console.log(value);
+   *   pageToken = page.nextPageToken;
+   * }
+   */
+  getPage(key: string, options?: PageOptions): Promise<VersionPage<LogEntry>>;
+  /**
+   * Lists the keys that begin with `prefix`, in pages, with the times of their oldest and newest version. Skips
+   * deleted keys. The pages may miss a key that is written while they are read.
+   *
+   * @example
+   * const { keys, nextPageToken } = await cluster.keys({ prefix: "orders/", limit: 100 });
+   * for (const { key } of keys) console.log(key);
+   */
+  keys(options?: KeysOptions): Promise<KeyPage>;
+  /**
+   * Reads the keys that begin with `prefix` with their values, in pages of at most 1,000 keys and 1 MiB. All pages
+   * show the moment of the first, except that `noAppend` keys have their newest value, and purged keys are gone.
+   * Throws `expired` if the versions of that moment may have been deleted: with `keepVersions` or `keepAge` after 50 s.
+   * Throws `not_supported` on a PostgreSQL table that still needs `hedgerow schema apply`.
+   *
+   * @example
+   * const { entries, cursor, nextPageToken } = await cluster.list({ prefix: "flags/" });
+   * for (const { key, value } of entries) console.log(key, value);
+   */
+  list(options?: ListOptions): Promise<ListPage>;
+  /**
+   * Yields each version of `key` once, oldest first, also across leader changes. It yields the versions after
+   * `fromId`, then new versions as they are written, also deletions. It skips versions that a purge has hidden. The
+   * watch starts when the caller asks for the first version.
+   *
+   * A replaced `-` row counts as a new version; the watch may skip intermediate contents of the row. Versions that
+   * another cluster or program wrote arrive within the sync interval, maximum 30 s.
+   *
+   * The watch ends when `signal` aborts. Throws `invalid_argument` if the key has no version `fromId`, `expired` if
+   * the next versions may have been deleted, `overloaded`, `stopped`, and the errors of `get`. While the store is
+   * unreachable, the watch waits.
+   *
+   * @example
+   * for await (const { id, value } of cluster.watch("settings", { fromId: "" })) {
+   *   console.log(id, value); // all stored versions, then each new one
+   * }
+   */
+  watch(key: string, options?: types.WatchOptions): AsyncIterableIterator<LogEntry>;
+  /**
+   * Yields the keys that begin with `prefix` as `list` does, then each change in the order of the commits. With a
+   * `cursor` it continues after that batch or list, on any node. A batch never splits a transaction, and may be empty.
+   *
+   * The watch ends when `signal` aborts. Throws `expired` if deletions after the cursor may have been erased,
+   * `overloaded`, `stopped`, and the errors of `list`. While the store is unreachable, the watch waits.
+   *
+   * @example
+   * for await (const { entries, cursor, synced } of cluster.watch({ prefix: "orders/" })) {
+   *   for (const { key, value, deleted } of entries) console.log(key, deleted ? "is gone" : value);
+   *   if (synced) console.log("up to date at", cursor);
+   * }
+   */
+  watch(options: PrefixWatchOptions): AsyncIterableIterator<WatchBatch>;
+  /**
+   * Keeps a live copy of the keys that begin with `prefix`, as a read-only map. Resolves when the copy is complete.
+   * The map changes by whole transactions. While it cannot follow the table it keeps its entries, tells why in
+   * `error`, and catches up by itself. Throws `timeout`, `canceled` and the errors of `watch`, except `expired`.
+   *
+   * @example
+   * await using flags = await cluster.mirror("flags/", { onChange: (changes) => console.log(changes) });
+   * if (flags.get("flags/dark-mode")?.value === "on") console.log("dark");
+   */
+  mirror(prefix: string, options?: MirrorOptions): Promise<Mirror>;
+  /**
+   * Sends a message to the leader's `onSend` and returns the reply. Waits for the next leader if there is none. Never
+   * delivers a message twice: throws `outcome_unknown` if the leader crashed after it got the message. Default
+   * timeout: twice the lease, minimum 10 s.
+   *
+   * @example
+   * const reply = await cluster.send("hello", { timeoutMs: 5_000 });
+   * console.log(new TextDecoder().decode(reply));
+   */
+  send(data: types.Bytes, options?: CallOptions): Promise<Uint8Array>;
+  /**
+   * Sends a message to the `onKey` of the key's owner and returns the reply. Waits while the key has no owner. Never
+   * delivers a message twice: throws `outcome_unknown` if the owner crashed after it got the message. Default
+   * timeout: twice the lease, minimum 10 s.
+   *
+   * @example
+   * const reply = await cluster.sendToOwner("document-1", "a new line");
+   * console.log(new TextDecoder().decode(reply));
+   */
+  sendToOwner(key: string, data: types.Bytes, options?: CallOptions): Promise<Uint8Array>;
+  /**
+   * Sends a message to the `onBroadcast` of all members, including this node. Returns all replies, in no particular
+   * order.
+   *
+   * @example
+   * for (const reply of await cluster.broadcast("flush", { skipSelf: true })) {
+   *   if ("error" in reply) console.log(reply.node, "failed:", reply.error.message);
+   * }
+   */
+  broadcast(data: types.Bytes, options?: types.BroadcastOptions): Promise<types.BroadcastReply[]>;
+  /**
+   * Returns a named lock, independent of the leader lock. Nothing is acquired yet. Throws `invalid_argument` for a
+   * name that begins with `hedge/spindle/`.
+   *
+   * @example
+   * const lock = cluster.lock("nightly", { leaseMs: 30_000 });
+   * await using held = await lock.acquire();
+   */
+  lock(name: string, options?: types.LockOptions): types.Lock;
+  /**
+   * Waits for a lock, calls `work`, and releases the lock when the work has ended. Returns the work's result. Throws
+   * the errors of `work` and of `acquire`, and `claim_lost` if the lock was lost before the work returned. `timeoutMs`
+   * and `signal` limit only the wait.
+   *
+   * @example
+   * await cluster.withLock("orders", async (held) => {
+   *   const [orders] = await cluster.get("orders", { signal: held.signal }); // aborts if the lock is lost
+   *   await cluster.put("orders", `${Number(orders?.value ?? 0) + 1}`, { fence: held });
+   * });
+   */
+  withLock<T>(
+    name: string,
+    work: (held: types.HeldLock) => T | Promise<T>,
+    options?: types.LockOptions & CallOptions,
+  ): Promise<T>;
+  /**
+   * Runs `task` in one process at a time: the one that holds the lock `name`. The process keeps the lock when the task
+   * returns. If the task throws, it runs again after 1 s, then with growing pauses up to a minute. After a loss, the
+   * process waits for the task's end, and then for the lock again.
+   *
+   * The returned function aborts the task's signal, and releases the lock when the task has ended. A stopping node or
+   * closing client waits 1 s for that. Throws `invalid_argument`.
+   *
+   * @example
+   * cluster.whileLocked("orders", async ({ signal }) => {
+   *   for await (const order of cluster.watch("orders", { signal })) console.log(order.value);
+   * });
+   */
+  whileLocked(
+    name: string,
+    task: (held: LockTenure) => unknown,
+    options?: types.LockOptions,
+  ): () => void;
+  /**
+   * Returns a semaphore with `limit` permits. Nothing is acquired yet. Callers may use different limits, as during a
+   * rolling update: a caller gets a permit while fewer than its own limit are held. Throws `invalid_argument` for a
+   * name with whitespace.
+   *
+   * @example
+   * const running = cluster.semaphore("exports", 3);
+   * await using permit = await running.acquire({ owner: "orders" });
+   */
+  semaphore(name: string, limit: number): types.Semaphore;
+  /**
+   * Runs `job` at the times of a cron expression, once in the whole cluster. If the node that runs the job stops or
+   * crashes, another node runs it again, with `attempt` 2. If no node was running at several scheduled times, only the
+   * last run is made up for. A job that throws is logged, and recorded as `failed`.
+   *
+   * The expression and zone of the node that started last count for all nodes, from that start on. The schedule uses a
+   * lock and a key, both named `schedule/` plus its name, and keys that begin with `__schedule/`. The returned function
+   * ends the schedule on this node, as a stop does. A second declaration of a name on one node logs a warning, and waits
+   * until the first has ended. Throws `invalid_argument`.
+   *
+   * @example
+   * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };
+   * cluster.schedule("report", "30 2 * * *", ({ time }) => console.log("report of", time), options);
+   */
+  schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): () => void;
+  /**
+   * Lists the schedules of the whole cluster, sorted by name.
+   *
+   * @example
+   * for (const { name, next, runs } of await cluster.schedules()) console.log(name, next, runs[0]?.outcome);
+   */
+  schedules(options?: CallOptions): Promise<ScheduleInfo[]>;
+  /**
+   * Returns the last 100 entries of a schedule's history, newest first. Throws `not_found` for an unknown schedule.
+   *
+   * @example
+   * cluster.schedule("report", "30 2 * * *", () => console.log("the report"));
+   * for (const { time, attempt, outcome, error } of await cluster.runs("report")) console.log(time, attempt, outcome, error);
+   */
+  runs(name: string, options?: CallOptions): Promise<RunInfo[]>;
+  /**
+   * Runs a schedule's job once, now, in any process that declares the schedule. Resolves when the run has begun. The
+   * run is not repeated after a failure or a crash, whatever `retries` and `attempts` are. It does not change the
+   * schedule's next time.
+   *
+   * Throws `taken` while the job runs, `not_found` for an unknown schedule, `no_handler` if no process begins the run
+   * within 5 s, and `not_supported` if the schedule has a `legacyHolder`.
+   *
+   * @example
+   * for (const { name, runs } of await cluster.schedules()) {
+   *   if (runs[0]?.outcome === "failed") await cluster.runSchedule(name);
+   * }
+   */
+  runSchedule(name: string, options?: CallOptions): Promise<RunInfo>;
+  /**
+   * Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
+   *
+   * Throws `taken` while a node declares the schedule, a client waits for its next run, or its job runs. Throws
+   * `not_found` for an unknown schedule, `unavailable` if a member does not respond, and `not_supported` like `delete`.
+   *
+   * @example
+   * for (const { name } of await cluster.schedules()) {
+   *   if (name.startsWith("retired/")) await cluster.deleteSchedule(name);
+   * }
+   */
+  deleteSchedule(name: string, options?: CallOptions): Promise<void>;
+  /**
+   * Returns the members that this node knows, or for a client the called node, sorted by address. A client shows each
+   * suspect member as a participant.
+   *
+   * @example
+   * for (const { address, state, suspect } of await cluster.listMembers()) console.log(address, state, suspect);
+   */
+  listMembers(options?: CallOptions): Promise<types.MemberInfo[]>;
+}

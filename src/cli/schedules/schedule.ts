@@ -1,21 +1,13 @@
 import { hostname } from "node:os";
-import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import { HedgerowError } from "../../errors.ts";
-import { sleep } from "../../runtime/operation.ts";
-import { defineSchedule, type ScheduleDefinition } from "../../tasks/schedule-definition.ts";
+import { ScheduleLoop } from "../../client/schedule-loop.ts";
+import { timeText } from "../../http/api/timestamp.ts";
+import { defineSchedule } from "../../tasks/schedule-definition.ts";
 import { OpenServers } from "../client.ts";
 import { command } from "../command.ts";
-import type { CliContext } from "../context.ts";
 import { errorLine, stoppable } from "../exit.ts";
 import { SERVER_FLAGS, typedFlags, values } from "../flags.ts";
 import { missingCommand } from "../hold/child.ts";
-import { CALLED, type CommandJob, runAttempt } from "./run-attempt.ts";
-
-/** Timeout of one wait for an attempt in milliseconds. Proxies end quiet requests after 30 s or more. */
-const ASK_TIMEOUT_MS = 25_000;
-/** Timeout of the first call, which does not wait. */
-const FIRST_TIMEOUT_MS = 10_000;
-const AGAIN_MS = 1_000;
+import { CALLED, runAttempt } from "./run-attempt.ts";
 
 export default command({
   operands: {
@@ -70,43 +62,27 @@ export default command({
       return missing.exitCode;
     }
     await using servers = await OpenServers.open(context, config);
-    await runAttempts(context, servers, { definition, argv, client: servers.client() });
+    const tell = (line: string) => context.stderr.write(errorLine(CALLED, line));
+    const loop = new ScheduleLoop({
+      clock: context.runtime.clock,
+      client: servers.client(),
+      holding: servers.client({ graceMs: 0 }),
+      rules: definition,
+      cron: definition.timetable.cron,
+      timeZone: definition.timetable.timeZone,
+      worker: `${hostname()}/${process.pid}`,
+      signal: context.stop,
+      runJob: (attempt) => runAttempt(context, definition, argv, attempt),
+      onProblem: ({ time, attempt }, problem) =>
+        tell(`run of ${timeText(time)}, attempt ${attempt}: ${problem}`),
+      onOverruled: (declared) =>
+        tell(`a process that started later has declared ${declared}: following it`),
+      onRetry: (error) => servers.noteRetry(error),
+    });
+    await loop.declare().catch((error: unknown) => {
+      throw servers.explained(error);
+    });
+    await loop.run();
     return 0;
   }),
 });
-
-/** Runs until a signal. Throws if the first call fails, and outlasts all later failures. */
-async function runAttempts(context: CliContext, servers: OpenServers, job: CommandJob) {
-  const { stop: signal, stderr, runtime } = context;
-  const request = requestOf(job.definition);
-  const firstCall = { signal, timeoutMs: FIRST_TIMEOUT_MS };
-  let response = await job.client.acquireRun({ ...request, wait: {} }, firstCall).catch((error) => {
-    throw servers.explained(error);
-  });
-  let overruledBy = "";
-  for (;;) {
-    if (response.overruledBy !== overruledBy && response.overruledBy !== "") {
-      const line = `a process that started later has declared ${response.overruledBy}: following it`;
-      stderr.write(errorLine(CALLED, line));
-    }
-    ({ overruledBy } = response);
-    if (response.run !== undefined) await runAttempt(context, job, response.run, response);
-    if (signal.aborted) return;
-    const next = { ...request, declared: response.declared };
-    try {
-      response = await job.client.acquireRun(next, { signal, timeoutMs: ASK_TIMEOUT_MS });
-    } catch (error) {
-      if (signal.aborted) return;
-      servers.noteRetry(HedgerowError.from(error));
-      response = { ...response, run: undefined };
-      await sleep(runtime.clock, AGAIN_MS, signal).catch(() => {}); // the loop checks the signal
-    }
-  }
-}
-
-function requestOf({ name, timetable, attempts, retries, timeoutMs, catchUp }: ScheduleDefinition) {
-  const { cron, timeZone } = timetable;
-  const timeout = timeoutMs === null ? undefined : durationFromMs(timeoutMs);
-  const worker = `${hostname()}/${process.pid}`;
-  return { name, cron, timeZone, attempts, retries, timeout, catchUp, worker };
-}

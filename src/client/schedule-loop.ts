@@ -1,0 +1,137 @@
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import { HedgerowError, messageOf } from "../errors.ts";
+import type { AcquireRunResponse, RunStatus } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { sleep } from "../runtime/operation.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import type { RunEnd } from "../tasks/run-end.ts";
+import type { ScheduleRules } from "../tasks/schedule-definition.ts";
+import type { HedgerowClient } from "./api.ts";
+import { ClientClaim } from "./claims/client-claim.ts";
+
+/** Timeout of one wait for an attempt in milliseconds. Proxies end quiet requests after 30 s or more. */
+const ASK_TIMEOUT_MS = 25_000;
+/** Timeout of the calls that do not wait. */
+const CALL_TIMEOUT_MS = 10_000;
+const AGAIN_MS = 1_000;
+
+/** An attempt that this process must run. */
+export interface ClientAttempt {
+  readonly run: RunStatus;
+  /** The schedule's lock, for fences. */
+  readonly held: ClientClaim & { readonly name: string; readonly token: string };
+}
+
+export interface ScheduleLoopOptions {
+  readonly clock: Clock;
+  readonly client: HedgerowClient;
+  /** For renewals. Its calls must not outlast their timeout. */
+  readonly holding: HedgerowClient;
+  readonly rules: ScheduleRules;
+  readonly cron: string;
+  readonly timeZone: string;
+  /** Name of this process in the history. */
+  readonly worker: string;
+  /** Ends the loop after the present attempt. */
+  readonly signal: AbortSignal;
+  /** Runs the job. Returns null if the attempt was lost first. Never rejects. */
+  runJob(attempt: ClientAttempt): Promise<RunEnd | null>;
+  /** Called with a line about an attempt that did not end as `ok`, or whose outcome is not recorded. */
+  onProblem(run: RunStatus, problem: string): void;
+  /** Called with the expression and zone of a process that started later, which count instead. */
+  onOverruled(declared: string): void;
+  /** Called before a failed request for an attempt is repeated. */
+  onRetry(error: HedgerowError): void;
+}
+
+/** An attempt that a node has given to this process. */
+interface BegunAttempt {
+  readonly run: RunStatus;
+  readonly granted: AcquireRunResponse;
+  /** Time at which the request was sent. */
+  readonly sentAt: number;
+}
+
+/** Asks the nodes for the attempts of a schedule, renews each while its job runs, and reports its outcome. */
+export class ScheduleLoop {
+  #overruledBy = "";
+  #declared = false;
+  #begun: BegunAttempt | null = null;
+
+  constructor(private readonly options: ScheduleLoopOptions) {}
+
+  /** Declares the schedule without a wait. Call `run` next, since an attempt may have begun. Throws the call's error. */
+  async declare(): Promise<void> {
+    await this.#ask({ wait: {} }, CALL_TIMEOUT_MS);
+  }
+
+  /** Runs attempts until the signal aborts. Outlasts all failures. */
+  async run(): Promise<void> {
+    const { clock, signal, onRetry } = this.options;
+    for (;;) {
+      const begun = this.#begun;
+      this.#begun = null;
+      if (begun !== null) await this.#attempt(begun);
+      if (signal.aborted) return;
+      try {
+        await this.#ask({}, ASK_TIMEOUT_MS);
+      } catch (error) {
+        if (signal.aborted) return;
+        onRetry(HedgerowError.from(error));
+        await sleep(clock, AGAIN_MS, signal).catch(() => {}); // the loop checks the signal
+      }
+    }
+  }
+
+  async #ask(waiting: { wait?: object }, timeoutMs: number): Promise<void> {
+    const { clock, client, rules, cron, timeZone, worker, signal, onOverruled } = this.options;
+    const { name, attempts, retries, catchUp } = rules;
+    const timeout = rules.timeoutMs === null ? undefined : durationFromMs(rules.timeoutMs);
+    const schedule = { name, cron, timeZone, attempts, retries, timeout, catchUp };
+    const request = { ...schedule, ...waiting, worker, declared: this.#declared };
+    const sentAt = clock.now();
+    const response = await client.acquireRun(request, { signal, timeoutMs });
+    const { declared, overruledBy, run } = response;
+    if (overruledBy !== this.#overruledBy && overruledBy !== "") onOverruled(overruledBy);
+    this.#overruledBy = overruledBy;
+    this.#declared = declared;
+    if (run !== undefined) this.#begun = { run, granted: response, sentAt };
+  }
+
+  async #attempt({ run, granted, sentAt }: BegunAttempt): Promise<void> {
+    const { client, rules, runJob, onProblem } = this.options;
+    const held = await this.#hold(granted, sentAt);
+    const end = held && (await runJob({ run, held }));
+    if (end === null) return onProblem(run, "lost: no node has confirmed it in time");
+    if (end.outcome !== "ok") onProblem(run, `${end.outcome}: ${end.error}`);
+    const outcome = {
+      outcome: end.outcome,
+      error: end.error?.slice(0, 1_000).toWellFormed() ?? "",
+    };
+    const request = { name: rules.name, token: granted.token, ...outcome };
+    await client
+      .finishRun(request, { timeoutMs: CALL_TIMEOUT_MS })
+      .catch((error: unknown) =>
+        onProblem(run, `its outcome is not recorded: ${messageOf(error)}`),
+      );
+    await held?.release();
+  }
+
+  /** Returns null if the attempt is lost before it is certain. */
+  async #hold({ lock, token, lease }: AcquireRunResponse, sentAt: number) {
+    const { clock, holding, rules } = this.options;
+    const what = `the attempt of schedule ${JSON.stringify(rules.name)}`;
+    try {
+      const claim = await ClientClaim.confirm(
+        { clock, what, onUnreleased: () => {} },
+        {
+          ...{ id: token, lease, sentAt },
+          renew: async (call) => (await holding.renewRun({ name: rules.name, token }, call)).lease,
+          release: async () => {}, // FinishRun releases the lock
+        },
+      );
+      return Object.assign(claim, { name: lock, token });
+    } catch {
+      return null;
+    }
+  }
+}

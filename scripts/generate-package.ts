@@ -27,16 +27,44 @@ const WITHOUT_BUILTINS: BunPlugin = {
   },
 };
 
+/** Replacements for functions that Node 20 or browsers lack. They change no global. */
+const SHIMS = {
+  define: {
+    "Promise.withResolvers": "promiseWithResolvers",
+    "Buffer.byteLength": "utf8Length",
+    "Symbol.dispose": "disposeSymbol",
+  },
+  banner: `var disposeSymbol = Symbol.dispose ?? Symbol.for("Symbol.dispose");
+function promiseWithResolvers() {
+  const parts = {};
+  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));
+  return parts;
+}
+function utf8Length(text) {
+  return new TextEncoder().encode(text).length;
+}`,
+};
+
+/** Writes the client for browsers, and for Node as an ES module and as CommonJS. */
 async function writeClient(): Promise<void> {
-  await Bun.build({
+  const common = { outdir: out, packages: "external", ...SHIMS } as const;
+  const forNode = {
+    ...common,
+    entrypoints: [join(root, "src/client/node.ts")],
+    target: "node" as const,
+  };
+  const forBrowsers = {
+    ...common,
     entrypoints: [join(root, entries.client)],
-    outdir: out,
-    naming: "client.js",
-    target: "browser",
-    format: "esm",
-    packages: "external",
-    plugins: [WITHOUT_BUILTINS],
-  });
+    target: "browser" as const,
+  };
+  await Promise.all([
+    Bun.build({ ...forBrowsers, naming: "client.js", format: "esm", plugins: [WITHOUT_BUILTINS] }),
+    Bun.build({ ...forNode, naming: "client-node.js", format: "esm" }),
+    Bun.build({ ...forNode, naming: "client-node.cjs", format: "cjs" }),
+  ]);
+  // TypeScript before 5.8 reports this import of an ES module, but resolves it.
+  await Bun.write(join(out, "client.d.cts"), '// @ts-ignore\nexport * from "./client.js";\n');
 }
 
 /** Writes a module with all exports of the library, since Node reports missing exports before it runs the module. */

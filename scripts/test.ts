@@ -17,7 +17,7 @@ const SLOW = [
   "test/**/*postgres*",
   "test/contract/{erasure,spanner}.test.ts",
   "test/unit/node/{database-outage,released}.test.ts",
-  "test/unit/{cli/doctor-cluster,lease/row-name,members/swarm,router/processes}.test.ts",
+  "test/unit/{cli/doctor-cluster,client/cluster,lease/row-name,members/swarm,router/processes}.test.ts",
   "test/simulation/{controls,key-controls,even-seeds,odd-seeds,scenarios/{copies-of-writes,rolling-restart,schedules},schedules/schedules}.test.ts",
 ];
 const LEFT_OUT = `Left out: PostgreSQL and Spanner, former releases, the package, the manual's programs, fuzzing, long simulations,

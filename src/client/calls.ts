@@ -76,18 +76,32 @@ export class Calls {
   readonly #limiters: ReadonlyMap<DescMethodUnary, CallLimiter>;
   readonly #connections: ReadonlyMap<string, Transport>;
 
+  /** `shutdown` ends all calls and streams. */
   constructor(
     private readonly options: CheckedClientOptions,
     private readonly runtime: Runtime,
+    private readonly shutdown?: AbortSignal,
+    addresses = new Addresses(options.urls),
   ) {
-    this.#addresses = new Addresses(options.urls);
-    const { signal } = new AbortController(); // a client is never shut down
+    this.#addresses = addresses;
+    const { signal } = new AbortController(); // a queued call notices the shutdown in its turn
     this.#limiters = new Map(
       [...LIMITED].map((method) => [method, new CallLimiter(runtime.clock, signal)]),
     );
     this.#connections = new Map(
       options.urls.map((url) => [url, connectionTo({ ...options, url })]),
     );
+  }
+
+  /** URL of the node that gets the next call. */
+  get currentUrl(): string {
+    return this.#addresses.current;
+  }
+
+  /** Returns calls with other options. Unless `urls` differ, both call the same node. */
+  with(changed: Partial<CheckedClientOptions>): Calls {
+    const addresses = changed.urls === undefined ? this.#addresses : undefined;
+    return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, addresses);
   }
 
   unary<I extends DescMessage, O extends DescMessage>(
@@ -289,7 +303,7 @@ export class Calls {
   #begin(what: string, options: CallOptions, defaultMs: number): Operation {
     const timeoutMs = (options.timeoutMs ?? defaultMs) + this.options.graceMs;
     const { signal } = options;
-    return new Operation(this.runtime.clock, what, { timeoutMs, signal }, defaultMs);
+    return new Operation(this.runtime.clock, what, { timeoutMs, signal }, defaultMs, this.shutdown);
   }
 
   /** Adds an id to a write, which makes the write safe to retry. */

@@ -26,9 +26,12 @@ export type { HedgerowClient };
 export function createClient(options: ClientOptions): HedgerowClient {
   const runtime = webRuntime();
   const calls = new Calls(checkClientOptions(options), runtime);
-  const checker = new RequestChecker(stderrLogger.warn);
+  return clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
+}
+
+export function clientOf(calls: Calls, clock: Clock, checker: RequestChecker): HedgerowClient {
   const functions = (method: DescMethod) =>
-    checked(checker, method, functionOf(calls, runtime.clock, method));
+    checked(checker, method, functionOf(calls, clock, method));
   return makeAnyClient(HedgerowService, functions) as HedgerowClient;
 }
 

@@ -3,6 +3,7 @@ import type { UniversalClientRequest, UniversalClientResponse } from "@connectrp
 import { createTransport } from "@connectrpc/connect/protocol-connect";
 import { HedgerowError } from "../errors.ts";
 import {
+  distrustedPeer,
   errorFromFetch,
   errorFromResponse,
   fromConnectError,
@@ -91,6 +92,18 @@ export function failureOf(thrown: unknown): HedgerowError {
   // The node did not send this error: its response broke off or is unreadable.
   const message = `the response is incomplete or unreadable: ${error.rawMessage}`;
   return new HedgerowError("outcome_unknown", message, { cause: error });
+}
+
+/** Adds the fix to the error of a failed connection. Returns other errors unchanged. */
+export function withFix(error: unknown): unknown {
+  if (!HedgerowError.is(error) || !(error.cause instanceof FetchFailure)) return error;
+  const { code, message, cause } = error;
+  const fix = distrustedPeer(cause.cause)
+    ? "give its authority as tls.ca, and use a host name of its certificate"
+    : code === "unavailable"
+      ? 'start a node there, as with "hedgerow dev", or correct the address'
+      : "if it happens again, see that the address is a node's http listener, with https if that has TLS";
+  return new HedgerowError(code, `${message}: ${fix}`, { cause: error });
 }
 
 /** The error for a request that Connect could not encode; null for other errors. */

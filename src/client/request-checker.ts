@@ -48,7 +48,8 @@ interface Fault {
 export class RequestChecker {
   readonly #warned = new Set<string>();
 
-  constructor(private readonly warn: (message: string) => void) {}
+  /** `warn` is null if no method is lenient. */
+  constructor(private readonly warn: ((message: string) => void) | null) {}
 
   /** Throws `invalid_argument` for a fault. Warns once of each fault that a lenient method tolerates. */
   check(method: DescMethod, request: unknown): void {
@@ -56,7 +57,7 @@ export class RequestChecker {
     findInMessage(method.input, request ?? {}, "", faults);
     for (const { text, isTolerable } of faults) {
       const message = `${method.localName}: ${text}`;
-      if (!isTolerable || !LENIENT.has(method)) throw usageError(message);
+      if (this.warn === null || !isTolerable || !LENIENT.has(method)) throw usageError(message);
       if (this.#warned.has(message) || this.#warned.size >= MAX_WARNINGS) continue;
       this.#warned.add(message);
       this.warn(message);

@@ -41,3 +41,25 @@ export function webRandom(): Random {
 export function webRuntime(): Runtime {
   return { clock, random: webRandom() };
 }
+
+/** Milliseconds by which the wall clock must jump ahead to count as a suspend. */
+const SUSPEND_MS = 1_000;
+
+/**
+ * A runtime for counting leases. Its clock also advances when the wall clock jumps ahead, as it does after a suspend.
+ * A wrong jump only ends leases early.
+ */
+export function leaseRuntime(): Runtime {
+  let suspendedMs = 0;
+  let lastLead = Date.now() - clock.now();
+  const now = () => {
+    const awake = clock.now();
+    const lead = Date.now() - awake;
+    // A pause between the two reads is no jump.
+    const jumpMs = lead - lastLead - (clock.now() - awake);
+    if (jumpMs > SUSPEND_MS) suspendedMs += jumpMs;
+    lastLead = lead;
+    return awake + suspendedMs;
+  };
+  return { clock: { ...clock, now }, random: webRandom() };
+}

@@ -1,8 +1,8 @@
 /// <reference lib="esnext.disposable" />
 import { Client, Interceptor } from '@connectrpc/connect';
 export { CallOptions } from '@connectrpc/connect';
-import { H as HedgerowError } from './errors.js';
-export { E as ErrorCode, L as LeaderHint } from './errors.js';
+import { H as HedgerowError, L as Logger, C as Cluster } from './cluster.js';
+export { B as BroadcastOptions, a as BroadcastReply, D as DeleteOptions, E as ErrorCode, G as GetOptions, b as HeldLock, c as HeldPermit, K as KeyPage, d as KeysOptions, e as LeaderHint, f as ListOptions, g as ListPage, h as Lock, i as LockOptions, j as LockTenure, k as LogEntry, M as MemberInfo, l as Mirror, m as MirrorChange, n as MirrorOptions, P as PageOptions, o as PermitOptions, p as PrefixWatchOptions, q as PutOptions, r as PutResult, R as RunInfo, S as ScheduleInfo, s as ScheduleOptions, t as ScheduledJob, u as ScheduledRun, v as Semaphore, T as Transaction, w as TransactionOptions, V as VersionPage, W as WatchBatch, x as WatchOptions, y as silentLogger } from './cluster.js';
 import { GenMessage, GenService, GenFile } from '@bufbuild/protobuf/codegenv2';
 import { Duration, Timestamp } from '@bufbuild/protobuf/wkt';
 import { Message } from '@bufbuild/protobuf';
@@ -3953,5 +3953,56 @@ interface ClientOptions {
  */
 declare function createClient(options: ClientOptions): HedgerowClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BroadcastRequestSchema, BroadcastResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, createClient, file_hedgerow_v1_hedgerow };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BroadcastRequest, BroadcastResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Entry, ErrorDetail, Fence, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };
+interface ConnectOptions extends Pick<ClientOptions, "addresses" | "token"> {
+    /** For `https` addresses, on Node and Bun. Default: the platform's authorities. */
+    readonly tls?: ConnectTls | undefined;
+    /** Default timeout of a call in milliseconds, including all its attempts. Default 10,000. */
+    readonly timeoutMs?: number | undefined;
+    /** Gets the failures of tasks, jobs and mirrors. Default: warnings and errors go to the console. */
+    readonly logger?: Logger | undefined;
+    /**
+     * Called when the client's ephemeral keys without a fence are lost, since it could not renew their lease. Put them
+     * again here. Called again until a call succeeds.
+     */
+    readonly onEphemeralLost?: (() => unknown) | undefined;
+    /** Connect's interceptors, which see each attempt. */
+    readonly interceptors?: readonly Interceptor[] | undefined;
+    /** Sends all requests, such as through a forward proxy. Excludes `tls`. Default: HTTP/2 on Node and Bun, else `fetch`. */
+    readonly fetch?: Fetch | undefined;
+}
+/** Certificates and keys, in PEM. */
+interface ConnectTls {
+    /** Your own authority. */
+    readonly ca?: string;
+    /** The client's certificate, for servers that ask for one. */
+    readonly cert?: string;
+    readonly key?: string;
+    /** false accepts any certificate. Default true. */
+    readonly rejectUnauthorized?: boolean;
+}
+
+/** A client of a cluster. Its locks, permits and ephemeral keys last until it closes, whichever nodes stop meanwhile. */
+interface ClusterClient extends Cluster {
+    /**
+     * Ends the client's tasks, schedules and watches, and releases its locks, permits and ephemeral keys. Later calls
+     * throw `stopped`. Idempotent. Disposing does the same.
+     *
+     * @example
+     * const client = connect("http://127.0.0.1:9090");
+     * process.once("SIGTERM", () => client.close());
+     */
+    close(): Promise<void>;
+}
+
+/**
+ * Returns a client with the library's methods, for Node, Deno, Bun and browsers. It connects at its first call, and
+ * uses the next address when a node fails. Throws `invalid_argument` for invalid options.
+ *
+ * @example
+ * await using cluster = connect("http://127.0.0.1:9090"); // or an array of URLs, or { addresses, token, tls }
+ * await cluster.withLock("orders", (held) => cluster.put("orders", "42", { fence: held }));
+ */
+declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ClusterClient;
+
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BroadcastRequestSchema, BroadcastResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, Cluster, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, Logger, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, connect, createClient, file_hedgerow_v1_hedgerow };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BroadcastRequest, BroadcastResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterClient, ClusterReport, ConnectOptions, ConnectTls, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Entry, ErrorDetail, Fence, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };

@@ -1,3 +1,50 @@
+var disposeSymbol = Symbol.dispose ?? Symbol.for("Symbol.dispose");
+function promiseWithResolvers() {
+  const parts = {};
+  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));
+  return parts;
+}
+function utf8Length(text) {
+  return new TextEncoder().encode(text).length;
+}
+var __dispose = disposeSymbol || /* @__PURE__ */ Symbol.for("Symbol.dispose");
+var __asyncDispose = Symbol.asyncDispose || /* @__PURE__ */ Symbol.for("Symbol.asyncDispose");
+var __using = (stack, value, async) => {
+  if (value != null) {
+    if (typeof value !== "object" && typeof value !== "function")
+      throw TypeError('Object expected to be assigned to "using" declaration');
+    var dispose;
+    if (async)
+      dispose = value[__asyncDispose];
+    if (dispose === undefined)
+      dispose = value[__dispose];
+    if (typeof dispose !== "function")
+      throw TypeError("Object not disposable");
+    stack.push([async, dispose, value]);
+  } else if (async) {
+    stack.push([async]);
+  }
+  return value;
+};
+var __callDispose = (stack, error, hasError) => {
+  var E = typeof SuppressedError === "function" ? SuppressedError : function(e, s, m, _) {
+    return _ = Error(m), _.name = "SuppressedError", _.error = e, _.suppressed = s, _;
+  }, fail = (e) => error = hasError ? new E(e, error, "An error was suppressed during disposal") : (hasError = true, e), next = (it) => {
+    while (it = stack.pop()) {
+      try {
+        var result = it[1] && it[1].call(it[2]);
+        if (it[0])
+          return Promise.resolve(result).then(next, (e) => (fail(e), next()));
+      } catch (e) {
+        fail(e);
+      }
+    }
+    if (hasError)
+      throw error;
+  };
+  return next();
+};
+
 // src/errors.ts
 import { Code } from "@connectrpc/connect";
 var ERROR_CODES = {
@@ -74,6 +121,10 @@ function mayHaveTakenEffect(error) {
 }
 function messageOf(error) {
   return error instanceof Error ? error.message || error.name : String(error);
+}
+function errorFields(thrown) {
+  const { code, message } = HedgerowError.from(thrown);
+  return { code, error: message };
 }
 // src/gen/hedgerow/v1/hedgerow_pb.ts
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
@@ -185,6 +236,13 @@ var SpillStatsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedg
 var ErrorDetailSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 103);
 var LostRecordsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 104);
 var HedgerowService = /* @__PURE__ */ serviceDesc(file_hedgerow_v1_hedgerow, 0);
+// src/observe/logger.ts
+var silentLogger = {
+  debug() {},
+  info() {},
+  warn() {},
+  error() {}
+};
 // src/client/client.ts
 import { makeAnyClient } from "@connectrpc/connect";
 
@@ -286,6 +344,21 @@ function webRandom() {
 function webRuntime() {
   return { clock, random: webRandom() };
 }
+var SUSPEND_MS = 1000;
+function leaseRuntime() {
+  let suspendedMs = 0;
+  let lastLead = Date.now() - clock.now();
+  const now = () => {
+    const awake = clock.now();
+    const lead = Date.now() - awake;
+    const jumpMs = lead - lastLead - (clock.now() - awake);
+    if (jumpMs > SUSPEND_MS)
+      suspendedMs += jumpMs;
+    lastLead = lead;
+    return awake + suspendedMs;
+  };
+  return { clock: { ...clock, now }, random: webRandom() };
+}
 
 // src/client/calls.ts
 import {
@@ -336,6 +409,25 @@ function onAbort(signal, run) {
   }
   runs.add(run);
   return () => void runs.delete(run);
+}
+function anySignal(caller, end) {
+  const joint = new AbortController;
+  const unfollows = [];
+  const leave = () => {
+    for (const unfollow of unfollows)
+      unfollow();
+  };
+  for (const signal of [caller, end]) {
+    const abort = () => {
+      leave();
+      joint.abort(signal.reason);
+    };
+    if (signal.aborted)
+      joint.abort(signal.reason);
+    else
+      unfollows.push(onAbort(signal, abort));
+  }
+  return { signal: joint.signal, leave };
 }
 
 // src/flow/deadlines.ts
@@ -629,9 +721,44 @@ function tooLate({ what, timeoutMs }) {
   return new HedgerowError("overloaded", message);
 }
 
+// src/store/ports.ts
+var NO_APPEND_ID = "-";
+
 // src/store/limits.ts
+var MAX_NAME_BYTES = 1024;
 var MAX_VALUE_BYTES = 2 * 1024 * 1024;
+var MAX_ID_BYTES = 128;
 var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+function checkName(name, what = "name") {
+  checkFilled(what, name, MAX_NAME_BYTES);
+}
+var OWN_ROW_PREFIX = "hedge/spindle/";
+var ESCAPED_ROW_PREFIX = "hedge/spindle/named/";
+function checkEntryId(id) {
+  checkText("id", id, MAX_ID_BYTES);
+  if (id === "" || id === NO_APPEND_ID || id.startsWith("limit=")) {
+    throw invalid(`id is not valid: give 1 to ${MAX_ID_BYTES} bytes, not - and not limit=...`);
+  }
+}
+function checkFilled(what, text, maxBytes) {
+  checkText(what, text, maxBytes);
+  if (text === "")
+    throw invalid(`${what} is empty: give one`);
+}
+function checkText(what, text, maxBytes) {
+  if (text.length > maxBytes || text.length * 3 > maxBytes && utf8Length(text) > maxBytes) {
+    throw tooLarge(what, utf8Length(text), maxBytes);
+  }
+  if (!text.isWellFormed()) {
+    throw invalid(`${what} is not well-formed Unicode: encode it as UTF-8`);
+  }
+}
+function tooLarge(what, bytes, maxBytes) {
+  return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
+}
+function invalid(problem) {
+  return new HedgerowError("invalid_argument", problem);
+}
 
 // src/rpc/limits.ts
 var MAX_CALL_BYTES = MAX_MESSAGE_BYTES + 64 * 1024;
@@ -715,7 +842,7 @@ class Operation {
       return;
     this.#end(new HedgerowError("canceled", `${this.what}: no caller waits any more`));
   }
-  [Symbol.dispose]() {
+  [disposeSymbol]() {
     this.#disposed = true;
     this.#timer?.cancel();
     this.#unfollowCaller?.();
@@ -745,7 +872,7 @@ class Operation {
     for (const reject of this.#racing ?? [])
       reject(reason);
     this.#controller?.abort(reason);
-    this[Symbol.dispose]();
+    this[disposeSymbol]();
   }
   #timedOut() {
     const timeoutMs = Math.round(Math.max(0, this.timeoutMs));
@@ -971,6 +1098,9 @@ function errorFromFetch(thrown, peer) {
     cause: thrown
   });
 }
+function distrustedPeer(thrown) {
+  return DISTRUSTED.has(codeOf(thrown) ?? "");
+}
 function codeOf(thrown) {
   if (!(thrown instanceof Error) || !("code" in thrown))
     return;
@@ -1099,6 +1229,13 @@ function failureOf(thrown) {
     return unsent;
   const message = `the response is incomplete or unreadable: ${error.rawMessage}`;
   return new HedgerowError("outcome_unknown", message, { cause: error });
+}
+function withFix(error) {
+  if (!HedgerowError.is(error) || !(error.cause instanceof FetchFailure))
+    return error;
+  const { code, message, cause } = error;
+  const fix = distrustedPeer(cause.cause) ? "give its authority as tls.ca, and use a host name of its certificate" : code === "unavailable" ? 'start a node there, as with "hedgerow dev", or correct the address' : "if it happens again, see that the address is a node's http listener, with https if that has TLS";
+  return new HedgerowError(code, `${message}: ${fix}`, { cause: error });
 }
 function unsentError(cause) {
   const { rawMessage } = cause;
@@ -1342,16 +1479,25 @@ var WITH_HEARTBEATS = new Set([
 class Calls {
   options;
   runtime;
+  shutdown;
   #addresses;
   #limiters;
   #connections;
-  constructor(options, runtime) {
+  constructor(options, runtime, shutdown, addresses = new Addresses(options.urls)) {
     this.options = options;
     this.runtime = runtime;
-    this.#addresses = new Addresses(options.urls);
+    this.shutdown = shutdown;
+    this.#addresses = addresses;
     const { signal } = new AbortController;
     this.#limiters = new Map([...LIMITED].map((method) => [method, new CallLimiter(runtime.clock, signal)]));
     this.#connections = new Map(options.urls.map((url) => [url, connectionTo({ ...options, url })]));
+  }
+  get currentUrl() {
+    return this.#addresses.current;
+  }
+  with(changed) {
+    const addresses = changed.urls === undefined ? this.#addresses : undefined;
+    return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, addresses);
   }
   unary(method, given, options) {
     const request = this.#withId(method, create3(method.input, given));
@@ -1367,7 +1513,7 @@ class Calls {
     try {
       return await (this.#limiters.get(method)?.run(operation, 0, call) ?? call());
     } finally {
-      operation[Symbol.dispose]();
+      operation[disposeSymbol]();
     }
   }
   async* stream(method, requests, options, defaultRetries) {
@@ -1496,7 +1642,7 @@ class Calls {
   #begin(what, options, defaultMs) {
     const timeoutMs = (options.timeoutMs ?? defaultMs) + this.options.graceMs;
     const { signal } = options;
-    return new Operation(this.runtime.clock, what, { timeoutMs, signal }, defaultMs);
+    return new Operation(this.runtime.clock, what, { timeoutMs, signal }, defaultMs, this.shutdown);
   }
   #withId(method, request) {
     return lacksId(method, request) ? { ...request, id: this.runtime.random.id() } : request;
@@ -1795,7 +1941,7 @@ class RequestChecker {
     findInMessage(method.input, request ?? {}, "", faults);
     for (const { text, isTolerable } of faults) {
       const message = `${method.localName}: ${text}`;
-      if (!isTolerable || !LENIENT.has(method))
+      if (this.warn === null || !isTolerable || !LENIENT.has(method))
         throw usageError(message);
       if (this.#warned.has(message) || this.#warned.size >= MAX_WARNINGS)
         continue;
@@ -1899,8 +2045,10 @@ function fieldNames({ members }) {
 function createClient2(options) {
   const runtime = webRuntime();
   const calls = new Calls(checkClientOptions(options), runtime);
-  const checker = new RequestChecker(stderrLogger.warn);
-  const functions = (method) => checked(checker, method, functionOf(calls, runtime.clock, method));
+  return clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
+}
+function clientOf(calls, clock, checker) {
+  const functions = (method) => checked(checker, method, functionOf(calls, clock, method));
   return makeAnyClient(HedgerowService, functions);
 }
 function functionOf(calls, clock, method) {
@@ -1961,6 +2109,2054 @@ async function onlyOne(messages) {
   for await (const message of messages)
     return message;
   throw new HedgerowError("outcome_unknown", "the stream ended without a reply: check whether the call took effect");
+}
+// src/flow/call-gate.ts
+var MAX_BYTES2 = 256 * 1024 * 1024;
+var IS_ADMITTED = Symbol("isAdmitted");
+var ONE_CALL = { calls: 1, bytes: 0 };
+
+class CallGate {
+  maxCalls;
+  #count = 0;
+  #bytes = 0;
+  #idle = null;
+  constructor(maxCalls = Infinity) {
+    this.maxCalls = maxCalls;
+  }
+  get count() {
+    return this.#count;
+  }
+  enter(load = ONE_CALL) {
+    const isFull = this.#count >= this.maxCalls || load.bytes > 0 && this.#bytes >= MAX_BYTES2;
+    if (isFull && load.calls > 0) {
+      const message = `${this.#count} calls are in progress here already: try again later`;
+      throw new HedgerowError("overloaded", message);
+    }
+    this.#count += load.calls;
+    this.#bytes += load.bytes;
+    return load === ONE_CALL ? this.#leaveOne : () => this.#leave(load);
+  }
+  async run(work, load) {
+    const leave = this.enter(load);
+    try {
+      return await work();
+    } finally {
+      leave();
+    }
+  }
+  async* runAll(replies) {
+    const leave = this.enter();
+    try {
+      yield* replies();
+    } finally {
+      leave();
+    }
+  }
+  drained(clock, boundMs) {
+    if (this.#count === 0)
+      return Promise.resolve();
+    return new Promise((resolve) => {
+      const bound = clock.schedule(boundMs, resolve);
+      this.#idle = () => {
+        bound.cancel();
+        resolve();
+      };
+    });
+  }
+  #leaveOne = () => this.#leave(ONE_CALL);
+  #leave({ calls, bytes }) {
+    this.#count -= calls;
+    this.#bytes -= bytes;
+    if (this.#count === 0)
+      this.#idle?.();
+  }
+}
+
+// src/lease/row-name.ts
+function namedRowName(name) {
+  checkName(name, "lock name");
+  if (name.startsWith(OWN_ROW_PREFIX)) {
+    throw new HedgerowError("invalid_argument", `lock names that begin with ${OWN_ROW_PREFIX} are the nodes' own: choose another beginning`);
+  }
+  return fenceRowName(name);
+}
+function fenceRowName(name) {
+  if (name.startsWith(OWN_ROW_PREFIX))
+    return name;
+  const [, beginning, digits] = /^(.*)_(\d+)$/s.exec(name) ?? [];
+  return digits === undefined ? name : `${ESCAPED_ROW_PREFIX}${beginning}/${digits}`;
+}
+
+// src/log/expiry/ephemeral-lock.ts
+var RETRY_MS = { first: 200, longest: 5000 };
+
+class EphemeralLock {
+  options;
+  #held = null;
+  #acquiring = null;
+  #unreportedLosses = 0;
+  constructor(options) {
+    this.options = options;
+  }
+  async fence(what, call) {
+    const { name, token } = await this.held(what, call);
+    return { name: namedRowName(name), token: Number(token) };
+  }
+  async held(what, call) {
+    let held = this.#held;
+    if (held === null || held.signal.aborted) {
+      let __stack = [];
+      try {
+        const operation = __using(__stack, new Operation(this.options.runtime.clock, what, call, Infinity), 0);
+        this.#acquiring ??= this.#acquire().finally(() => this.#acquiring = null);
+        held = await operation.race(this.#acquiring);
+      } catch (_catch) {
+        var _err = _catch, _hasErr = 1;
+      } finally {
+        __callDispose(__stack, _err, _hasErr);
+      }
+    }
+    return held;
+  }
+  async#acquire() {
+    const { runtime, self, acquire } = this.options;
+    const held = await acquire(`hedgerow/ephemeral/${self}/${runtime.random.id()}`);
+    held.signal.addEventListener("abort", () => this.#onLoss(held), { once: true });
+    this.#held = held;
+    return held;
+  }
+  #onLoss({ signal }) {
+    const { logger, isStopping } = this.options;
+    if (isStopping())
+      return;
+    const message = "the leader deletes this process's ephemeral keys: put them again in onEphemeralLost";
+    logger.warn(message, errorFields(signal.reason));
+    if (++this.#unreportedLosses === 1)
+      this.#report();
+  }
+  async#report() {
+    const { runtime, logger, onLost, isStopping, shutdown } = this.options;
+    for (let failures = 0, pauseMs = 0;this.#unreportedLosses > 0; ) {
+      await sleep(runtime.clock, pauseMs, shutdown).catch(() => {});
+      if (isStopping())
+        return;
+      const losses = this.#unreportedLosses;
+      try {
+        await onLost?.();
+        this.#unreportedLosses -= losses;
+      } catch (error) {
+        logger.warn("onEphemeralLost failed: calling it again", errorFields(error));
+        pauseMs = backoffMs(runtime.random, failures++, RETRY_MS.first, RETRY_MS.longest);
+      }
+    }
+  }
+}
+
+// src/log/watch/mirror.ts
+var SYNC_TIMEOUT_MS = 30000;
+var PAUSE_MS = { first: 100, longest: 5000 };
+function openMirror(source, options = {}) {
+  return new WatchMirror(source, options).open();
+}
+
+class WatchMirror {
+  source;
+  options;
+  #entries = new Map;
+  #pending = new Map;
+  #isSnapshot = true;
+  #cursor;
+  #synced = false;
+  #error = null;
+  #opening = null;
+  #closed = new AbortController;
+  #following = Promise.resolve();
+  constructor(source, options) {
+    this.source = source;
+    this.options = options;
+  }
+  async open() {
+    let __stack = [];
+    try {
+      const { clock } = this.source.runtime;
+      const operation = __using(__stack, new Operation(clock, "mirror", this.options, SYNC_TIMEOUT_MS), 0);
+      this.#opening = promiseWithResolvers();
+      this.#following = this.#follow();
+      try {
+        await operation.race(this.#opening.promise);
+        return this;
+      } catch (error) {
+        const cause = this.#error;
+        await this.close();
+        if (cause === null || !HedgerowError.is(error, "timeout"))
+          throw error;
+        throw new HedgerowError("timeout", `${error.message} (${cause.message})`, { cause });
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  get synced() {
+    return this.#synced;
+  }
+  get error() {
+    return this.#error;
+  }
+  close() {
+    this.#closed.abort();
+    this.#synced = false;
+    this.#error = null;
+    return this.#following;
+  }
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+  get size() {
+    return this.#entries.size;
+  }
+  get(key) {
+    return this.#entries.get(key);
+  }
+  has(key) {
+    return this.#entries.has(key);
+  }
+  keys() {
+    return this.#entries.keys();
+  }
+  values() {
+    return this.#entries.values();
+  }
+  entries() {
+    return this.#entries.entries();
+  }
+  [Symbol.iterator]() {
+    return this.#entries.entries();
+  }
+  forEach(visit, self) {
+    for (const [key, entry] of this.#entries)
+      visit.call(self, entry, key, this);
+  }
+  async#follow() {
+    const { clock, random } = this.source.runtime;
+    const { signal } = this.#closed;
+    for (let failures = 0;!signal.aborted; failures++) {
+      try {
+        for await (const batch of this.source.watch(this.#cursor, signal)) {
+          if (signal.aborted)
+            return;
+          this.#receive(batch);
+          if (batch.synced)
+            failures = 0;
+        }
+      } catch (error) {
+        if (signal.aborted || !this.#recover(HedgerowError.from(error)))
+          return;
+      }
+      const pauseMs = backoffMs(random, failures, PAUSE_MS.first, PAUSE_MS.longest);
+      await sleep(clock, pauseMs, signal).catch(() => {});
+    }
+  }
+  #receive({ entries, cursor, synced, error }) {
+    for (const entry of entries)
+      this.#pending.set(entry.key, entry);
+    this.#cursor = cursor;
+    if (error !== undefined)
+      this.#fail(error);
+    if (!synced)
+      return;
+    const changes = this.#applyPending();
+    this.#synced = true;
+    this.#error = null;
+    if (this.#opening !== null)
+      this.#opening.resolve();
+    else if (changes.length > 0)
+      this.#notify(changes);
+    this.#opening = null;
+  }
+  #applyPending() {
+    const changes = [];
+    const apply = (key, entry) => {
+      const previous = this.#entries.get(key);
+      if (entry?.timestamp === previous?.timestamp && entry?.id === previous?.id)
+        return;
+      if (entry === undefined)
+        this.#entries.delete(key);
+      else
+        this.#entries.set(key, entry);
+      changes.push({ key, entry, previous });
+    };
+    if (this.#isSnapshot) {
+      for (const key of this.#entries.keys())
+        if (!this.#pending.has(key))
+          apply(key, undefined);
+    }
+    for (const [key, entry] of this.#pending)
+      apply(key, entry.deleted ? undefined : entry);
+    this.#pending.clear();
+    this.#isSnapshot = false;
+    return changes;
+  }
+  #recover(error) {
+    this.#fail(error);
+    if (error.code === "expired") {
+      this.#cursor = undefined;
+      this.#pending.clear();
+      this.#isSnapshot = true;
+      return true;
+    }
+    this.#opening?.reject(error);
+    return this.#opening === null && error.code !== "stopped";
+  }
+  #fail(error) {
+    const isNew = this.#error?.code !== error.code;
+    this.#synced = false;
+    this.#error = error;
+    if (isNew && this.#opening === null)
+      this.#report(error);
+  }
+  async#notify(changes) {
+    try {
+      await this.options.onChange?.(changes);
+    } catch (error) {
+      await this.#report(callbackError("onChange", error));
+    }
+  }
+  async#report(error) {
+    if (error.code !== "stopped")
+      this.source.logError(error);
+    try {
+      await this.options.onError?.(error);
+    } catch (thrown) {
+      this.source.logError(callbackError("onError", thrown));
+    }
+  }
+}
+function callbackError(name, cause) {
+  const { message } = HedgerowError.from(cause);
+  return new HedgerowError("handler_failed", `mirror: ${name} failed: ${message}`, { cause });
+}
+
+// src/node/arguments.ts
+var isText = (given) => typeof given === "string";
+var isNumber = (given) => typeof given === "number" && !Number.isNaN(given);
+var TEXT = ["a string", isText];
+var TEXTS = ["an array of strings", (given) => Array.isArray(given) && given.every(isText)];
+var YES_NO = ["true or false", (given) => typeof given === "boolean"];
+var NUMBER = ["a number", isNumber];
+var MILLISECONDS = ["a number of milliseconds", isNumber];
+var CALLBACK = ["a function", (given) => typeof given === "function"];
+var KINDS = {
+  addresses: TEXTS,
+  attempts: NUMBER,
+  catchUp: YES_NO,
+  cron: TEXT,
+  cursor: TEXT,
+  data: [
+    "a string or a Uint8Array",
+    (given) => typeof given === "string" || given instanceof Uint8Array
+  ],
+  delete: TEXTS,
+  detached: YES_NO,
+  directWrite: YES_NO,
+  diskBytes: NUMBER,
+  ephemeral: YES_NO,
+  expiryMs: MILLISECONDS,
+  fence: [
+    "{ name, token } of a held lock, two strings",
+    (given) => isObject(given) && isText(Reflect.get(given, "name")) && isText(Reflect.get(given, "token"))
+  ],
+  fromId: TEXT,
+  graceMs: MILLISECONDS,
+  id: TEXT,
+  if: ["an array of { key, version }", isObjectArray],
+  ifVersion: TEXT,
+  input: [
+    "an iterable of strings and Uint8Arrays, such as an array or an async generator",
+    (given) => typeof given === "object" && given !== null && !(given instanceof Uint8Array) && ((Symbol.asyncIterator in given) || (Symbol.iterator in given))
+  ],
+  job: CALLBACK,
+  key: TEXT,
+  label: TEXT,
+  leaseMs: MILLISECONDS,
+  limit: ["a whole number", Number.isSafeInteger],
+  memoryBytes: NUMBER,
+  metadata: [
+    "an object of strings",
+    (given) => isObject(given) && Object.values(given).every(isText)
+  ],
+  name: TEXT,
+  noAppend: YES_NO,
+  observer: CALLBACK,
+  onChange: CALLBACK,
+  onError: CALLBACK,
+  onlySendTo: TEXTS,
+  openMetrics: YES_NO,
+  owner: TEXT,
+  pageToken: TEXT,
+  participantsOnly: YES_NO,
+  prefix: TEXT,
+  put: ["an array of { key, value }", isObjectArray],
+  retries: NUMBER,
+  signal: ["an AbortSignal", (given) => given instanceof AbortSignal],
+  skipSelf: YES_NO,
+  state: [
+    '"viewer", "participant" or "terminating"',
+    (given) => given === "viewer" || given === "participant" || given === "terminating"
+  ],
+  task: CALLBACK,
+  timeoutMs: MILLISECONDS,
+  timeZone: TEXT,
+  to: TEXT,
+  token: TEXT,
+  transaction: ["an object with if, put, delete", isObject],
+  ttl: [
+    'a text such as "30s", or a number of milliseconds',
+    (given) => isText(given) || isNumber(given)
+  ],
+  value: TEXT,
+  version: TEXT,
+  work: CALLBACK
+};
+var CALL_OPTIONS = ["timeoutMs", "signal"];
+var PREFIX_DELETE_OPTIONS = [...CALL_OPTIONS, "directWrite", "fence"];
+var TRANSACTION_OPTIONS = [...PREFIX_DELETE_OPTIONS, "id"];
+var DELETE_OPTIONS = [...TRANSACTION_OPTIONS, "ifVersion"];
+var PUT_OPTIONS = [...DELETE_OPTIONS, "noAppend", "ttl", "ephemeral"];
+var GET_OPTIONS = [...CALL_OPTIONS, "limit"];
+var PAGE_OPTIONS = [...GET_OPTIONS, "pageToken"];
+var KEYS_OPTIONS = [...PAGE_OPTIONS, "prefix"];
+var WATCH_OPTIONS = ["fromId", "signal"];
+var PREFIX_WATCH_OPTIONS = ["prefix", "cursor", "signal"];
+var MIRROR_OPTIONS = [...CALL_OPTIONS, "onChange", "onError"];
+var SEND_TO_LEADER_OPTIONS = [...CALL_OPTIONS, "retries"];
+var BROADCAST_OPTIONS = [...CALL_OPTIONS, "skipSelf", "onlySendTo"];
+var STREAM_OPTIONS = [...CALL_OPTIONS, "metadata"];
+var STREAM_BROADCAST_OPTIONS = [...STREAM_OPTIONS, "skipSelf", "onlySendTo"];
+var LOCK_OPTIONS = ["leaseMs", "label"];
+var WITH_LOCK_OPTIONS = [...LOCK_OPTIONS, ...CALL_OPTIONS];
+var CLAIM_LIST_OPTIONS = [...CALL_OPTIONS, "name"];
+var REVOKE_LOCK_OPTIONS = [...CALL_OPTIONS, "token"];
+var STEP_DOWN_OPTIONS = [...CALL_OPTIONS, "to", "token"];
+var PERMIT_OPTIONS = [...CALL_OPTIONS, "owner", "detached"];
+var SCHEDULE_OPTIONS = [
+  "timeZone",
+  "attempts",
+  "retries",
+  "timeoutMs",
+  "catchUp",
+  "graceMs"
+];
+function check(method, given, options, known = []) {
+  for (const name in given)
+    checkKind(method, name, given[name]);
+  if (options === undefined)
+    return;
+  const names = () => known.join(", ");
+  if (!isObject(options)) {
+    throw usageError(`${method}: options are ${kindOf(options)}: give an object with ${names()}`);
+  }
+  for (const name in options) {
+    if (!known.includes(name)) {
+      throw usageError(`${method}: no option ${JSON.stringify(name)}: there are ${names()}`);
+    }
+    const value = Reflect.get(options, name);
+    if (value !== undefined)
+      checkKind(method, name, value);
+  }
+}
+function checkTransaction(transaction, options) {
+  const method = "transaction";
+  check(method, { transaction }, options, TRANSACTION_OPTIONS);
+  check(method, {}, transaction, ["if", "put", "delete"]);
+  for (const each of transaction.if ?? []) {
+    check(method, { key: each.key, version: each.version }, each, ["key", "version"]);
+  }
+  for (const each of transaction.put ?? []) {
+    check(method, { key: each.key, value: each.value }, each, ["key", "value", "ttl", "ephemeral"]);
+  }
+}
+function checkRemoval(method, target, options) {
+  if (typeof target !== "object" || target === null) {
+    check(method, { key: target }, options, DELETE_OPTIONS);
+  } else {
+    check(method, { prefix: target.prefix }, target, ["prefix"]);
+    check(method, {}, options, PREFIX_DELETE_OPTIONS);
+  }
+}
+function checkWatch(target, options) {
+  if (typeof target !== "object" || target === null) {
+    check("watch", { key: target }, options, WATCH_OPTIONS);
+    return;
+  }
+  check("watch", { prefix: target.prefix }, target, PREFIX_WATCH_OPTIONS);
+  if (options !== undefined)
+    throw usageError("watch: a prefix takes no second argument: give { prefix, cursor, signal }");
+}
+function checkKind(method, name, given) {
+  const [fix, is] = KINDS[name];
+  if (!is(given))
+    throw usageError(`${method}: ${name} is ${kindOf(given)}: give ${fix}`);
+}
+function isObjectArray(given) {
+  return Array.isArray(given) && given.every(isObject);
+}
+
+// src/observe/rate-limited-warner.ts
+var SILENCE_MS = 1e4;
+
+class RateLimitedWarner {
+  clock;
+  logger;
+  #kinds = new Map;
+  constructor(clock, logger) {
+    this.clock = clock;
+    this.logger = logger;
+  }
+  warn(kind, message, fields) {
+    const now = this.clock.now();
+    const known = this.#kinds.get(kind);
+    const times = (known?.times ?? 0) + 1;
+    if (known !== undefined && now - known.saidAt < SILENCE_MS) {
+      known.times = times;
+      this.logger.debug(message, fields);
+      return;
+    }
+    this.#kinds.set(kind, { saidAt: now, times: 0 });
+    this.logger.warn(message, times === 1 ? fields : { ...fields, times });
+  }
+}
+
+// src/tasks/held-task.ts
+var PAUSE_MS2 = { first: 1000, longest: 60000 };
+
+class HeldTask {
+  name;
+  options;
+  task;
+  #end = new AbortController;
+  #running = Promise.resolve();
+  constructor(name, options, task) {
+    this.name = name;
+    this.options = options;
+    this.task = task;
+  }
+  begin(held) {
+    this.#running = this.#running.then(() => this.#run(held));
+    return this.#running;
+  }
+  end() {
+    this.#end.abort();
+  }
+  async#run(held) {
+    const { runtime, logger, onFailure } = this.options;
+    const { signal, leave } = anySignal(held, this.#end.signal);
+    for (let failures = 0;!signal.aborted; failures++) {
+      try {
+        await this.task(signal);
+        break;
+      } catch (error) {
+        if (signal.aborted)
+          break;
+        onFailure?.();
+        logger.error("task failed", { task: this.name, error: messageOf(error) });
+      }
+      const pauseMs = backoffMs(runtime.random, failures, PAUSE_MS2.first, PAUSE_MS2.longest);
+      await sleep(runtime.clock, pauseMs, signal).catch(() => {});
+    }
+    leave();
+  }
+}
+
+// src/tasks/run-task.ts
+function untilEnded(clock, tasks, limitMs) {
+  if (tasks.length === 0)
+    return null;
+  return new Promise((resolve) => {
+    const limit = clock.schedule(limitMs, resolve);
+    Promise.allSettled(tasks).then(() => {
+      limit.cancel();
+      resolve();
+    });
+  });
+}
+
+// src/tasks/locked-tasks.ts
+var STOP_MS = 1000;
+var PAUSE_MS3 = { first: 1000, longest: 1e4 };
+async function withLock(lock, work, call) {
+  const held = await lock.acquire(call);
+  try {
+    const result = await work(held);
+    held.signal.throwIfAborted();
+    return result;
+  } finally {
+    await held.release();
+  }
+}
+
+class LockedTasks {
+  options;
+  #loops = new Map;
+  constructor(options) {
+    this.options = options;
+  }
+  add(lock, task) {
+    const end = new AbortController;
+    const loop = this.#run(lock, task, end.signal).finally(() => this.#loops.delete(end));
+    this.#loops.set(end, loop);
+    return () => end.abort();
+  }
+  stop() {
+    for (const end of this.#loops.keys())
+      end.abort();
+    return untilEnded(this.options.runtime.clock, [...this.#loops.values()], STOP_MS);
+  }
+  async#run(lock, task, ended) {
+    const { runtime, logger } = this.options;
+    const name = `whileLocked ${lock.name}`;
+    for (let failures = 0;!ended.aborted; ) {
+      try {
+        await withLock(lock, (held) => this.#runWhileHeld(name, held, task, ended), {
+          signal: ended
+        });
+      } catch (error) {
+        if (ended.aborted)
+          return;
+        const fields = { task: name, ...errorFields(error) };
+        if (fields.code === "claim_lost") {
+          logger.warn("a task has lost its lock: waiting for it again", fields);
+          failures = 0;
+        } else {
+          logger.warn("a task cannot acquire its lock: trying again", fields);
+          const pauseMs = backoffMs(runtime.random, failures++, PAUSE_MS3.first, PAUSE_MS3.longest);
+          await sleep(runtime.clock, pauseMs, ended).catch(() => {});
+        }
+      }
+    }
+  }
+  async#runWhileHeld(name, held, task, ended) {
+    const { signal, leave } = anySignal(held.signal, ended);
+    const tenure = {
+      name: held.name,
+      token: held.token,
+      get signal() {
+        held.signal;
+        return signal;
+      }
+    };
+    await new HeldTask(name, this.options, () => task(tenure)).begin(signal);
+    if (!signal.aborted)
+      await new Promise((resolve) => onAbort(signal, resolve));
+    leave();
+  }
+}
+
+// src/flow/waiting-list.ts
+class WaitingList {
+  #waiters = new Set;
+  get size() {
+    return this.#waiters.size;
+  }
+  get first() {
+    return this.#waiters.values().next().value?.request;
+  }
+  wait(operation, request, onUnused) {
+    const { promise, resolve: admit } = promiseWithResolvers();
+    const waiter = { request, admit };
+    this.#waiters.add(waiter);
+    return operation.race(promise).catch((error) => {
+      if (!this.#waiters.delete(waiter))
+        onUnused?.();
+      throw error;
+    });
+  }
+  admitFirst() {
+    const [first] = this.#waiters;
+    if (first === undefined)
+      return false;
+    this.#waiters.delete(first);
+    first.admit();
+    return true;
+  }
+}
+
+// src/flow/keyed-mutex.ts
+var MAX_WAITING = 1e4;
+
+class KeyedMutex {
+  what;
+  #held = new Map;
+  #waiting = 0;
+  constructor(what = "locks") {
+    this.what = what;
+  }
+  get waiting() {
+    return this.#waiting;
+  }
+  take(name, operation) {
+    if (this.#waiting >= MAX_WAITING) {
+      const message = `${MAX_WAITING} callers wait for ${this.what} on this node already: try again later`;
+      throw new HedgerowError("overloaded", message);
+    }
+    this.#waiting++;
+    const waiters = this.#held.get(name);
+    if (waiters === undefined) {
+      this.#held.set(name, new WaitingList);
+      return this.#holding(name);
+    }
+    return waiters.wait(operation, undefined, () => this.#passOn(name)).then(() => this.#holding(name), (error) => {
+      this.#waiting--;
+      throw error;
+    });
+  }
+  #holding(name) {
+    let isHeld = true;
+    const release = () => {
+      if (!isHeld)
+        return;
+      isHeld = false;
+      this.#waiting--;
+      this.#passOn(name);
+    };
+    return { [disposeSymbol]: release };
+  }
+  #passOn(name) {
+    if (this.#held.get(name)?.admitFirst() === false)
+      this.#held.delete(name);
+  }
+}
+
+// src/lease/held-claim.ts
+class HeldClaim {
+  what;
+  giveBack;
+  #lost = null;
+  #controller = null;
+  #releasing = null;
+  constructor(what, giveBack) {
+    this.what = what;
+    this.giveBack = giveBack;
+  }
+  get heldForMs() {
+    const isOver = this.#releasing !== null || this.#lost !== null;
+    return isOver ? 0 : Math.max(0, this.remainingMs);
+  }
+  get held() {
+    return this.heldForMs > 0;
+  }
+  get signal() {
+    if (!this.held)
+      this.lose("not renewed in time");
+    if (this.#controller === null) {
+      this.#controller = new AbortController;
+      if (this.#lost !== null)
+        this.#controller.abort(this.#lost);
+    }
+    return this.#controller.signal;
+  }
+  lose(why) {
+    if (this.#releasing !== null || this.#lost !== null)
+      return;
+    this.#lost = new HedgerowError("claim_lost", `${this.what} is lost: ${why}`);
+    this.#controller?.abort(this.#lost);
+    this.onLost();
+  }
+  release() {
+    this.#releasing ??= this.giveBack();
+    return this.#releasing;
+  }
+  [Symbol.asyncDispose]() {
+    return this.release();
+  }
+  onLost() {}
+}
+function withReason(error, reason, cause = error) {
+  if (!HedgerowError.is(error, "timeout"))
+    return error;
+  return new HedgerowError(error.code, `${error.message} (${reason})`, { cause });
+}
+
+// src/lease/timing.ts
+var DEFAULT_LOCK_LEASE_MS = 1e4;
+var MIN_LOCK_LEASE_MS = 1000;
+var MAX_LEASE_MS = 86400000;
+function leaseTiming(leaseMs, untoldLeaseMs = leaseMs) {
+  return {
+    leaseMs,
+    renewEveryMs: leaseMs / 3,
+    holdMs: 0.9 * leaseMs - 100,
+    takeOverAgeMs: leaseMs + Math.min(1000, leaseMs / 4),
+    retryMs: Math.min(1000, leaseMs / 20),
+    untoldLeaseMs
+  };
+}
+function withoutDeadline(timing) {
+  return { ...timing, holdMs: Infinity };
+}
+function lockTiming(leaseMs, protections) {
+  if (!(leaseMs >= MIN_LOCK_LEASE_MS && leaseMs <= MAX_LEASE_MS)) {
+    const message = `lock: a lease of ${leaseMs} ms: give ${MIN_LOCK_LEASE_MS} to ${MAX_LEASE_MS}`;
+    throw new HedgerowError("invalid_argument", message);
+  }
+  return protections ? leaseTiming(leaseMs) : withoutDeadline(leaseTiming(leaseMs));
+}
+
+// src/semaphore/check.ts
+var MAX_LIMIT = 2 ** 32 - 1;
+function checkSemaphore(name, limit) {
+  checkSemaphoreName(name);
+  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT) {
+    const message = `a semaphore's limit of ${limit}: give a whole number from 1 to ${MAX_LIMIT}`;
+    throw new HedgerowError("invalid_argument", message);
+  }
+}
+function checkSemaphoreName(name) {
+  checkName(name, "semaphore name");
+  if (/\s/.test(name)) {
+    const message = `semaphore name ${JSON.stringify(name)} has whitespace: remove it`;
+    throw new HedgerowError("invalid_argument", message);
+  }
+}
+
+// src/client/claims/claim-calls.ts
+function lockCalls(lock) {
+  return {
+    async acquire(client, { wait, waited }, call) {
+      const { token, lease } = await client.acquireLock({ ...lock, wait, waited }, call);
+      return { id: token, lease };
+    },
+    renew: async (client, { id }, call) => (await client.acquireLock({ ...lock, token: id }, call)).lease,
+    release: (client, { id }, call) => client.releaseLock({ name: lock.name, token: id }, call),
+    async* open(client, request, call) {
+      for await (const { token, lease } of client.holdLock({ ...lock, ...request }, call))
+        yield { id: token, lease };
+    }
+  };
+}
+function permitCalls(permit) {
+  const { name } = permit;
+  return {
+    async acquire(client, request, call) {
+      const isOlder = permit.owner !== "" && (await client.status({}, call)).settings === undefined;
+      if (isOlder)
+        throw new HedgerowError("not_supported", "the node does not know holds");
+      const { owner, lease } = await client.acquireSemaphore({ ...permit, ...request }, call);
+      return { id: owner, lease };
+    },
+    renew: async (client, { id, hold }, call) => (await client.acquireSemaphore({ ...permit, hold, owner: id, wait: {} }, call)).lease,
+    release: (client, { id }, call) => client.releaseSemaphore({ name, owner: id }, call),
+    async* open(client, request, call) {
+      for await (const { owner, lease } of client.holdSemaphore({ ...permit, ...request }, call))
+        yield { id: owner, lease };
+    }
+  };
+}
+
+// src/client/claims/take-claim.ts
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+
+// src/client/claims/client-claim.ts
+import { durationMs as durationMs3 } from "@bufbuild/protobuf/wkt";
+
+// src/client/claims/remote-hold.ts
+import { durationMs as durationMs2 } from "@bufbuild/protobuf/wkt";
+var SHORTEST_MS = 10;
+var LONGEST_UNCONFIRMED_MS = 500;
+
+class RemoteHold {
+  options;
+  #deadline = Number.NEGATIVE_INFINITY;
+  #renewAt = Number.POSITIVE_INFINITY;
+  #forMs;
+  constructor(options) {
+    this.options = options;
+    this.#forMs = options.forMs;
+  }
+  get remainingMs() {
+    return this.#deadline - this.options.clock.now();
+  }
+  async confirmed() {
+    const { clock, signal, forMs, sentAt = Number.NEGATIVE_INFINITY } = this.options;
+    if (forMs > 0 && clock.now() < sentAt + this.#intervalMs) {
+      this.#deadline = sentAt + forMs;
+      this.#renewAt = sentAt + this.#intervalMs;
+      return true;
+    }
+    const giveUpAt = clock.now() + forMs;
+    while (!signal.aborted && clock.now() < giveUpAt) {
+      const everyMs = Math.min(this.#timeoutMs, LONGEST_UNCONFIRMED_MS);
+      this.#deadline = await this.#renew(everyMs) ?? this.#deadline;
+      this.#renewAt = clock.now() + this.#intervalMs;
+      if (clock.now() < this.#deadline)
+        return true;
+      await this.#pause(everyMs);
+    }
+    return false;
+  }
+  async untilOver() {
+    const { clock, signal } = this.options;
+    for (let now = clock.now();now < this.#deadline && !signal.aborted; now = clock.now()) {
+      if (now >= this.#renewAt)
+        this.#extend();
+      const nextMs = Math.max(this.#renewAt - now, this.#retryMs);
+      await this.#pause(Math.min(nextMs, this.#deadline - now));
+    }
+  }
+  async#extend() {
+    const { clock } = this.options;
+    const deadline = await this.#renew(this.#timeoutMs);
+    if (deadline === null || clock.now() >= this.#deadline)
+      return;
+    this.#deadline = Math.max(this.#deadline, deadline);
+    this.#renewAt = clock.now() + this.#intervalMs;
+  }
+  get #intervalMs() {
+    return Math.max(SHORTEST_MS, this.#forMs / 8);
+  }
+  get #retryMs() {
+    return Math.max(SHORTEST_MS, this.#forMs / 32);
+  }
+  get #timeoutMs() {
+    return Math.max(SHORTEST_MS, this.#forMs / 4);
+  }
+  async#renew(timeoutMs) {
+    const sentAt = this.options.clock.now();
+    const lease = await this.options.renew(timeoutMs).catch(() => {
+      return;
+    });
+    if (lease === undefined)
+      return null;
+    this.#forMs = durationMs2(lease);
+    return sentAt + this.#forMs;
+  }
+  #pause(ms) {
+    return sleep(this.options.clock, ms, this.options.signal).catch(() => {});
+  }
+}
+
+// src/client/claims/client-claim.ts
+var RELEASE_MS = 5000;
+var RELEASE_LOST_MS = 500;
+
+class ClientClaim extends HeldClaim {
+  id;
+  isOfStream;
+  #hold;
+  #grant;
+  #options;
+  #renewals = new Set;
+  #renewalsEnd = new AbortController;
+  #loss = promiseWithResolvers();
+  #end = promiseWithResolvers();
+  constructor(options, grant) {
+    super(options.what, () => this.#release());
+    this.id = grant.id;
+    this.isOfStream = grant.lost !== undefined;
+    this.#grant = grant;
+    this.#options = options;
+    this.#hold = new RemoteHold({
+      clock: options.clock,
+      renew: (timeoutMs) => this.#renew(timeoutMs),
+      forMs: grant.lease === undefined ? 0 : durationMs3(grant.lease),
+      sentAt: grant.sentAt,
+      signal: this.#renewalsEnd.signal
+    });
+    grant.lost?.then((error) => this.#loseBy(error));
+  }
+  static async confirm(options, grant) {
+    const claim = new ClientClaim(options, grant);
+    const confirmed = await Promise.race([claim.#hold.confirmed(), claim.lost]);
+    if (confirmed !== true) {
+      await claim.release();
+      throw confirmed || unconfirmedError();
+    }
+    claim.#hold.untilOver().then(() => claim.lose("not renewed in time"));
+    return claim;
+  }
+  get lost() {
+    return this.#loss.promise;
+  }
+  get ended() {
+    return this.#end.promise;
+  }
+  get remainingMs() {
+    return this.#hold.remainingMs;
+  }
+  onLost() {
+    this.#renewalsEnd.abort();
+    this.#loss.resolve(unconfirmedError());
+    this.#end.resolve();
+  }
+  #loseBy(error) {
+    this.#loss.resolve(error);
+    this.lose(error.message.replace(/^.* is lost: /, ""));
+  }
+  #renew(timeoutMs) {
+    const renewal = this.#grant.renew({ timeoutMs });
+    this.#renewals.add(renewal);
+    renewal.catch((error) => {
+      if (HedgerowError.is(error, "claim_lost"))
+        this.#loseBy(error);
+    }).finally(() => this.#renewals.delete(renewal));
+    return renewal;
+  }
+  async#release() {
+    const wasHeld = this.remainingMs > 0 && !this.#renewalsEnd.signal.aborted;
+    this.#renewalsEnd.abort();
+    await Promise.allSettled(this.#renewals);
+    try {
+      await this.#grant.release({ timeoutMs: wasHeld ? RELEASE_MS : RELEASE_LOST_MS });
+    } catch (error) {
+      if (wasHeld)
+        this.#options.onUnreleased(HedgerowError.from(error));
+    }
+    this.#end.resolve();
+  }
+}
+function unconfirmedError() {
+  return new HedgerowError("claim_lost", "the node has not confirmed it in time");
+}
+
+// src/client/claims/take-claim.ts
+var LONGEST_WAIT_MS = 8000;
+var ANSWER_MS = 5000;
+var PAUSE_MS4 = 500;
+var AGAIN_MS = 100;
+var MAX_DURATION_MS = 24 * 86400000;
+var OLDER_NODES_SAY = ["not_supported", "not_found", "invalid_argument"];
+async function takeClaim(clients, calls, options) {
+  const { clock } = clients.runtime;
+  const { what, signal, onUnreleased } = options;
+  const since = clock.now();
+  for (;; ) {
+    const grant = await awaitGrant(clients, calls, options, since);
+    try {
+      const claim = await ClientClaim.confirm({ clock, what, onUnreleased }, grant);
+      if (!signal.aborted)
+        return claim;
+      await claim.release();
+      throw new HedgerowError("canceled", `${what}: canceled by the caller`);
+    } catch (error) {
+      const isOver = clock.now() >= since + options.waitMs;
+      if (isOver || !HedgerowError.is(error, "claim_lost"))
+        throw error;
+      options.onGrantLost?.(error);
+    }
+    await sleep(clock, AGAIN_MS, signal);
+  }
+}
+async function awaitGrant(clients, calls, { waitMs, waitedMs = 0, reachMs = Infinity, waitsForOwner = false, signal }, since) {
+  const { clock } = clients.runtime;
+  const remainingMs = () => Math.max(0, since + waitMs - clock.now());
+  let refusal = null;
+  let giveUpAt = clock.now() + reachMs;
+  let mayBeOwnPermit = waitsForOwner;
+  for (;; ) {
+    const wholeMs = remainingMs();
+    const nextMs = Math.min(LONGEST_WAIT_MS, wholeMs);
+    let hasWaitedAll = nextMs === wholeMs;
+    const wait = { waitMs: nextMs, waitedMs: waitedMs + clock.now() - since, signal };
+    try {
+      return await grantByCall(clients, calls, wait).catch((error) => {
+        if (!HedgerowError.is(error, ...OLDER_NODES_SAY))
+          throw error;
+        hasWaitedAll = true;
+        return grantByStream(clients, calls, wholeMs, signal);
+      });
+    } catch (error) {
+      if (wholeMs < PAUSE_MS4 && HedgerowError.is(error, "not_acquired"))
+        throw refusal ?? error;
+      refusal = HedgerowError.is(error, "already_held") ? error : null;
+      const leftMs = remainingMs();
+      const isOver = leftMs < 1 || signal.aborted;
+      if (isOver || !(error instanceof HedgerowError) || !mayWaitOn(error))
+        throw error;
+      if (refusal !== null && !mayBeOwnPermit)
+        throw error;
+      mayBeOwnPermit ||= isVague(error) || error.code === "canceled";
+      if (!isVague(error) && error.code !== "unavailable")
+        giveUpAt = Infinity;
+      if (clock.now() >= giveUpAt)
+        throw error;
+      if (error.code === "not_acquired") {
+        if (hasWaitedAll)
+          throw error;
+        continue;
+      }
+      if (!HedgerowError.is(error, "already_held", "canceled"))
+        clients.onRetry(error);
+      await sleep(clock, Math.min(leftMs, Math.max(PAUSE_MS4, error.retryDelayMs ?? 0)), signal);
+    }
+  }
+}
+function mayWaitOn(error) {
+  return HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") || mayRepeat(error, "none");
+}
+async function grantByCall({ runtime, acquiring, holding }, calls, { waitMs, waitedMs, signal }) {
+  const hold = runtime.random.id();
+  const request = { hold, wait: durationOf(waitMs), waited: durationOf(waitedMs) };
+  const sentAt = runtime.clock.now();
+  const timeoutMs = waitMs + ANSWER_MS;
+  const { id, lease } = await calls.acquire(acquiring, request, { timeoutMs, signal });
+  return {
+    ...{ id, lease, sentAt },
+    renew: (call) => calls.renew(holding, { id, hold }, call),
+    release: (call) => calls.release(holding, { id, hold }, call)
+  };
+}
+async function grantByStream({ runtime: { clock, random }, acquiring, lastNode }, calls, waitMs, canceled) {
+  const stream = new AbortController;
+  const unfollow = onAbort(canceled, () => stream.abort());
+  try {
+    let __stack = [];
+    try {
+      const hold = random.id();
+      const request = { hold, wait: durationOf(waitMs) };
+      const { signal } = stream;
+      const messages = calls.open(acquiring, request, { signal })[Symbol.asyncIterator]();
+      const waiting = __using(__stack, new Operation(clock, "the node's answer", {}, waitMs + ANSWER_MS), 0);
+      const { done, value: granted } = await waiting.race(messages.next());
+      if (done)
+        throw new HedgerowError("outcome_unknown", "the node ended the call: try again");
+      const node = lastNode();
+      return {
+        ...granted,
+        renew: async (call) => (await node.keepHold({ hold }, call)).lease,
+        release: async () => stream.abort(),
+        lost: endOf(messages)
+      };
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  } catch (error) {
+    stream.abort();
+    throw error;
+  } finally {
+    unfollow();
+  }
+}
+async function endOf(messages) {
+  try {
+    while (!(await messages.next()).done)
+      ;
+    return new HedgerowError("claim_lost", "the node has ended it");
+  } catch (thrown) {
+    return HedgerowError.from(thrown);
+  }
+}
+function durationOf(ms) {
+  return durationFromMs(Math.round(Math.min(ms, MAX_DURATION_MS)));
+}
+
+// src/client/claims/client-claims.ts
+class ClientClaims {
+  options;
+  #held = new Map;
+  #taking = new Set;
+  #queues = new KeyedMutex("locks and permits");
+  #stopped = new AbortController;
+  constructor(options) {
+    this.options = options;
+  }
+  lock(name, { leaseMs = DEFAULT_LOCK_LEASE_MS, label = "" } = {}) {
+    namedRowName(name);
+    lockTiming(leaseMs, true);
+    const what = `lock ${JSON.stringify(name)}`;
+    const calls = lockCalls({ name, leaseMs: Math.round(leaseMs), label });
+    const take = (how) => async (call) => {
+      check(how, {}, call, CALL_OPTIONS);
+      const claim = await this.#take(how, { what, queue: what, calls }, name, call);
+      return Object.assign(claim, { name, token: claim.id });
+    };
+    return { name, acquire: take("acquire"), tryAcquire: take("tryAcquire") };
+  }
+  semaphore(name, limit) {
+    checkSemaphore(name, limit);
+    const what = `semaphore ${JSON.stringify(name)}`;
+    const take = (how) => async (call) => {
+      check(how, {}, call, PERMIT_OPTIONS);
+      const calls = permitCalls({ name, limit, owner: call?.owner ?? this.options.owner });
+      const claim = await this.#take(how, { what, queue: `${what} ${limit}`, calls }, null, call);
+      return Object.assign(claim, { semaphore: name, owner: claim.id });
+    };
+    return { name, limit, acquire: take("acquire"), tryAcquire: take("tryAcquire") };
+  }
+  invalidate({ name, token }) {
+    for (const [claim, lock] of this.#held)
+      if (lock === name && claim.id === token)
+        claim.lose("another caller has taken it");
+  }
+  async stop(reason) {
+    this.#stopped.abort(reason);
+    await Promise.allSettled(this.#taking);
+    const claims = [...this.#held.keys()];
+    for (const claim of claims)
+      claim.lose(reason.message);
+    await Promise.all(claims.map((claim) => claim.release()));
+  }
+  #take(how, wanted, lock, call = {}) {
+    const waits = how === "acquire" && (call.timeoutMs ?? Infinity) > 0;
+    const taking = (waits ? this.#wait(wanted, call) : this.#try(wanted, call)).then((claim) => {
+      this.#held.set(claim, lock);
+      claim.ended.then(() => this.#held.delete(claim));
+      return claim;
+    });
+    this.#taking.add(taking);
+    return taking.catch((error) => Promise.reject(withFix(error))).finally(() => this.#taking.delete(taking));
+  }
+  async#try({ what, calls }, call) {
+    let __stack = [];
+    try {
+      const { runtime, trying, timeoutMs } = this.options;
+      const limits = {
+        signal: call.signal,
+        timeoutMs: Math.max(0, call.timeoutMs ?? 0) || timeoutMs
+      };
+      const operation = __using(__stack, new Operation(runtime.clock, what, limits, timeoutMs, this.#stopped.signal), 0);
+      operation.check();
+      const clients = { ...this.options, acquiring: trying };
+      const { signal } = operation;
+      return await takeClaim(clients, calls, { ...this.#reporting(what), waitMs: 0, signal });
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async#wait({ what, queue, calls }, call) {
+    let __stack2 = [];
+    try {
+      const { clock } = this.options.runtime;
+      const since = clock.now();
+      const operation = __using(__stack2, new Operation(clock, what, call, Infinity, this.#stopped.signal), 0);
+      operation.check();
+      const { signal, leave } = anySignal(call.signal ?? this.#stopped.signal, this.#stopped.signal);
+      try {
+        let __stack = [];
+        try {
+          const _ = __using(__stack, await this.#queues.take(queue, operation), 0);
+          return await takeClaim(this.options, calls, {
+            ...this.#reporting(what),
+            waitMs: Math.max(1, operation.remainingMs()),
+            waitedMs: clock.now() - since,
+            reachMs: this.options.timeoutMs,
+            signal
+          });
+        } catch (_catch) {
+          var _err = _catch, _hasErr = 1;
+        } finally {
+          __callDispose(__stack, _err, _hasErr);
+        }
+      } catch (error) {
+        if (signal.aborted)
+          throw operation.ended;
+        if (!HedgerowError.is(error, "not_acquired", "taken", "claim_lost"))
+          throw error;
+        const late = new HedgerowError("timeout", `${what}: not done within ${call.timeoutMs} ms`);
+        throw withReason(late, /\((.*)\)$/.exec(error.message)?.[1] ?? error.message, error);
+      } finally {
+        leave();
+      }
+    } catch (_catch2) {
+      var _err2 = _catch2, _hasErr2 = 1;
+    } finally {
+      __callDispose(__stack2, _err2, _hasErr2);
+    }
+  }
+  #reporting(what) {
+    const message = `${what} is not released: it is free when its lease is over`;
+    const onUnreleased = (error) => this.options.logger.warn(message, errorFields(error));
+    return { what, onUnreleased };
+  }
+}
+
+// src/client/client-keys.ts
+import { durationFromMs as durationFromMs2 } from "@bufbuild/protobuf/wkt";
+
+// src/runtime/duration.ts
+var UNIT_MS = {
+  ms: 1,
+  s: 1000,
+  m: 60000,
+  h: 3600000,
+  d: 86400000
+};
+var DURATION_PART = /(\d+(?:\.\d+)?)\s*(ms|[smhd])\s*/g;
+function parseDuration(text) {
+  const typed = settingText(text).toLowerCase();
+  if (typed === "0")
+    return 0;
+  if (typed === "" || typed.replaceAll(DURATION_PART, "") !== "")
+    return null;
+  let ms = 0;
+  for (const [, number, unit = ""] of typed.matchAll(DURATION_PART))
+    ms += Number(number) * (UNIT_MS[unit] ?? 0);
+  return Number.isFinite(ms) ? ms : null;
+}
+
+// src/log/ttl.ts
+var TTL_MS = { min: 1000, max: 3650 * 86400000 };
+function parseTtl(ttl) {
+  const ms = typeof ttl === "string" ? parseDuration(ttl) : ttl;
+  return ms !== null && ms >= TTL_MS.min && ms <= TTL_MS.max ? Math.ceil(ms) : null;
+}
+function requireTtl(what, ttl) {
+  const ms = parseTtl(ttl);
+  if (ms !== null)
+    return ms;
+  const fix = 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds, minimum 1000';
+  const given = typeof ttl === "string" ? JSON.stringify(ttl.slice(0, 40)) : `${ttl} ms`;
+  throw usageError(`${what}: ttl ${given} is not valid: ${fix}`);
+}
+
+// src/client/from-wire.ts
+import { durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
+
+// src/http/api/timestamp.ts
+import { create as create6 } from "@bufbuild/protobuf";
+import { TimestampSchema } from "@bufbuild/protobuf/wkt";
+var FIRST_SECOND = -62135596800n;
+var LAST_SECOND = 253402300799n;
+function microsOf(timestamp) {
+  if (timestamp === undefined)
+    return 0;
+  const { seconds, nanos } = timestamp;
+  if (seconds < FIRST_SECOND || seconds > LAST_SECOND || nanos < 0 || nanos >= 1e9) {
+    throw new HedgerowError("outcome_unknown", "the response is unreadable: it has an invalid time");
+  }
+  return Number(seconds) * 1e6 + Math.floor(nanos / 1000);
+}
+function timeText(timestamp) {
+  return rfc3339Micros(microsOf(timestamp));
+}
+function rfc3339Micros(micros) {
+  const seconds = Math.floor(micros / 1e6);
+  const text = new Date(seconds * 1000).toISOString().slice(0, -".000Z".length);
+  const fraction = String(micros - seconds * 1e6).padStart(6, "0");
+  const exact = `${text}.${fraction}`.replace(/\.?0+$/, "");
+  return `${exact}Z`;
+}
+
+// src/client/from-wire.ts
+function entryFromWire(entry) {
+  const { key, id, value, leader, version, deleted, ttl, ephemeral } = entry;
+  return {
+    ...{ key, id, value, leader, timestamp: microsOf(entry.timestamp), version },
+    ...deleted && { deleted },
+    ...ttl && { ttlMs: durationMs4(ttl) },
+    ...ephemeral && { ephemeral }
+  };
+}
+function resultFromWire(response) {
+  const { id, version, timestamp } = response;
+  return { id, version, timestamp: microsOf(timestamp) };
+}
+function keyFromWire({ key, oldest, newest }) {
+  return { key, oldest: microsOf(oldest), newest: microsOf(newest) };
+}
+function batchFromWire(response) {
+  const { entries, cursor, synced, outage } = response;
+  const batch = { entries: entries.map(entryFromWire), cursor, synced };
+  if (outage === undefined)
+    return batch;
+  const code = isErrorCode(outage.code) ? outage.code : "unavailable";
+  return { ...batch, error: new HedgerowError(code, outage.message) };
+}
+function replyFromWire({ node, outcome }) {
+  return outcome.case === "error" ? { node, error: new Error(outcome.value) } : { node, data: outcome.value ?? new Uint8Array };
+}
+function memberFromWire(member) {
+  const { name, address, incarnation, release } = member;
+  const suspect = member.state === "suspect";
+  const state = suspect ? "participant" : member.state;
+  const known = { name, address, incarnation: Number(incarnation), state, suspect };
+  return { ...known, release: release || undefined };
+}
+function scheduleFromWire(schedule) {
+  const { name, cron, timeZone, next, lastSuccess, runs, legacyHolder } = schedule;
+  const times = { next: dateOf(next), lastSuccess: dateOf(lastSuccess) };
+  const history = { runs: runs.map(runFromWire), legacyHolder: legacyHolder || null };
+  return { name, cron, timeZone, ...times, ...history };
+}
+function runFromWire(run) {
+  const { attempt, node, manual } = run;
+  return {
+    ...{ time: new Date(microsOf(run.time) / 1000), attempt, node },
+    ...{ began: dateOf(run.began), ended: dateOf(run.ended) },
+    ...{ outcome: run.outcome || null, error: run.error || null, manual }
+  };
+}
+function dateOf(timestamp) {
+  return timestamp === undefined ? null : new Date(microsOf(timestamp) / 1000);
+}
+
+// src/client/client-keys.ts
+class ClientKeys {
+  options;
+  #client;
+  constructor(options) {
+    this.options = options;
+    this.#client = options.client;
+  }
+  async put(key, value, options = {}) {
+    const { ifVersion, noAppend = false, ttl, ephemeral } = options;
+    if (ttl !== undefined || ephemeral === true) {
+      const conditions = ifVersion === undefined ? [] : [{ key, version: ifVersion }];
+      const transaction = { if: conditions, put: [{ key, value, ttl, ephemeral }] };
+      return await this.transact(transaction, options, "put");
+    }
+    const request = { key, value, ifVersion, noAppend, ...writeFields(options) };
+    return resultFromWire(await this.#write(request, this.#client.put, options));
+  }
+  async transact(transaction, options = {}, what = "transaction") {
+    const puts = (transaction.put ?? []).map(({ key, value, ttl, ephemeral = false }) => {
+      const duration = ttl === undefined ? undefined : durationFromMs2(requireTtl(what, ttl));
+      return { key, value, ttl: duration, ephemeral };
+    });
+    const request = {
+      conditions: [...transaction.if ?? []],
+      puts,
+      deletes: [...transaction.delete ?? []],
+      noAppend: options.noAppend ?? false,
+      ...writeFields(options)
+    };
+    if (request.fence === undefined && puts.some(({ ephemeral }) => ephemeral))
+      request.fence = fenceOf(await this.options.ephemeralFence(what, callOf(options)));
+    return resultFromWire(await this.#write(request, this.#client.transact, options));
+  }
+  async remove(what, key, options = {}) {
+    const request = { key, ifVersion: options.ifVersion, ...writeFields(options) };
+    return resultFromWire(await this.#write(request, (...call) => this.#remove(what, ...call), options));
+  }
+  async removePrefix(what, prefix, options = {}) {
+    const request = { prefix, ...writeFields(options) };
+    return (await this.#write(request, (...call) => this.#remove(what, ...call), options)).count ?? 0;
+  }
+  async get(key, options = {}) {
+    const request = { key, limit: BigInt(options.limit ?? 0) };
+    return (await this.#client.get(request, callOf(options))).entries.map(entryFromWire);
+  }
+  async getPage(key, options = {}) {
+    const request = { key, limit: BigInt(options.limit ?? 0), pageToken: options.pageToken ?? "" };
+    const { entries, nextPageToken } = await this.#client.get(request, callOf(options));
+    return { entries: entries.map(entryFromWire), nextPageToken: nextPageToken || null };
+  }
+  async keys(options = {}) {
+    const page = await this.#client.keys(pageRequest("keys", options), callOf(options));
+    return { keys: page.keys.map(keyFromWire), nextPageToken: page.nextPageToken || null };
+  }
+  async list(options = {}) {
+    const page = await this.#client.list(pageRequest("list", options), callOf(options));
+    const { entries, cursor, nextPageToken } = page;
+    return { entries: entries.map(entryFromWire), cursor, nextPageToken: nextPageToken || null };
+  }
+  async* watch(key, { fromId, signal } = {}) {
+    const responses = this.#client.watchLog({ key, fromId }, callOf({ signal }));
+    for await (const { entry } of untilAborted(responses, signal))
+      if (entry !== undefined)
+        yield entryFromWire(entry);
+  }
+  async* watchPrefix(options) {
+    const { prefix, cursor = "", signal } = options;
+    const responses = this.#client.watchPrefix({ prefix, cursor }, callOf({ signal }));
+    for await (const response of untilAborted(responses, signal))
+      yield batchFromWire(response);
+  }
+  async#remove(what, request, call) {
+    return await this.#client[what](request, call);
+  }
+  async#write(request, send, options) {
+    try {
+      return await send(request, callOf(options));
+    } catch (error) {
+      if (request.fence && HedgerowError.is(error, "fenced"))
+        this.options.onFenced(request.fence);
+      throw error;
+    }
+  }
+}
+function callOf({ timeoutMs, signal } = {}) {
+  return { ...timeoutMs !== undefined && { timeoutMs }, ...signal && { signal } };
+}
+function writeFields({ id, directWrite = false, fence }) {
+  if (id === "")
+    checkEntryId(id);
+  return { id: id ?? "", directWrite, fence: fence && fenceOf(fence) };
+}
+function fenceOf({ name, token }) {
+  return { name, token };
+}
+function pageRequest(what, { prefix = "", limit, pageToken = "" }) {
+  if (limit !== undefined && limit < 1)
+    throw usageError(`${what}: limit ${limit}: give 1 to 1000`);
+  return { prefix, limit: limit ?? 0, pageToken };
+}
+async function* untilAborted(responses, signal) {
+  try {
+    yield* responses;
+  } catch (error) {
+    if (!signal?.aborted)
+      throw withFix(error);
+  }
+}
+
+// src/tasks/run-end.ts
+var LINGER_MS = 5000;
+function timedOutEnd(timeoutMs) {
+  return { outcome: "timed_out", error: `not done within ${timeoutMs} ms` };
+}
+
+// src/tasks/call-job.ts
+async function callJob(clock, { definition: { timeoutMs, graceMs }, job, stopping }, { run, held }) {
+  const controller = new AbortController;
+  const { signal } = controller;
+  const { promise: ended, resolve } = promiseWithResolvers();
+  const timers = [];
+  const after = (ms, run) => timers.push(clock.schedule(ms, run));
+  let abortedAs = null;
+  const abort = (reason, end) => {
+    if (signal.aborted)
+      return;
+    abortedAs = end;
+    after(LINGER_MS, () => resolve(end));
+    controller.abort(reason);
+  };
+  const interrupt = () => abort(stopping.reason, { outcome: "interrupted", error: messageOf(stopping.reason) });
+  const onStop = () => graceMs === 0 ? interrupt() : after(graceMs, interrupt);
+  const onLost = () => abort(held.signal.reason, null);
+  const unfollows = [onAbort(held.signal, onLost), onAbort(stopping, onStop)];
+  if (stopping.aborted)
+    onStop();
+  if (held.signal.aborted)
+    onLost();
+  if (timeoutMs !== null) {
+    const end = timedOutEnd(timeoutMs);
+    after(timeoutMs, () => abort(new HedgerowError("timeout", `scheduled job: ${end.error}`), end));
+  }
+  const settle = (end) => resolve(signal.aborted ? abortedAs : end);
+  const scheduled = {
+    time: new Date(run.time),
+    attempt: run.attempt,
+    name: held.name,
+    token: held.token,
+    get signal() {
+      if (held.signal.aborted)
+        onLost();
+      return signal;
+    }
+  };
+  const call = async () => job(scheduled);
+  call().then(() => settle({ outcome: "ok" }), (error) => settle({ outcome: "failed", error: thrownText(error) }));
+  const end = await ended;
+  for (const unfollow of unfollows)
+    unfollow();
+  for (const timer of timers)
+    timer.cancel();
+  return end;
+}
+function thrownText(thrown) {
+  const text = thrown instanceof Error ? messageOf(thrown) : thrown;
+  if (typeof text === "string")
+    return text;
+  if (typeof Bun !== "undefined")
+    return Bun.inspect(text, { compact: true });
+  try {
+    return JSON.stringify(text) ?? String(text);
+  } catch {
+    return `the job threw ${kindOf(text)}`;
+  }
+}
+
+// src/tasks/schedule-definition.ts
+var SCHEDULE_PREFIX = "schedule/";
+var MAX_DURATION_MS2 = 24 * 86400000;
+var MAX_COUNT = 1e6;
+function scheduleRules(name, options) {
+  const { attempts = 3, retries = 0, timeoutMs = Infinity, catchUp = true, graceMs = 0 } = options;
+  checkScheduleName(name);
+  checkCount("attempts", attempts, 1);
+  checkCount("retries", retries, 0);
+  if (timeoutMs !== Infinity)
+    checkDuration("timeoutMs", timeoutMs, 1);
+  checkDuration("graceMs", graceMs, 0);
+  const limitMs = timeoutMs === Infinity ? null : timeoutMs;
+  return { name, attempts, retries, timeoutMs: limitMs, catchUp, graceMs };
+}
+function checkScheduleName(name) {
+  const maxBytes = MAX_NAME_BYTES - SCHEDULE_PREFIX.length;
+  const bytes = utf8Length(name);
+  if (bytes > maxBytes) {
+    const message = `schedule name is ${bytes} bytes, the limit is ${maxBytes}: shorten it`;
+    throw new HedgerowError("too_large", message);
+  }
+  checkName(`${SCHEDULE_PREFIX}${name}`, "schedule name");
+}
+function checkCount(option, count, least) {
+  if (Number.isInteger(count) && count >= least && count <= MAX_COUNT)
+    return;
+  const fix = `give a whole number from ${least} to ${MAX_COUNT}`;
+  throw usageError(`schedule: ${option} is ${count}: ${fix}`);
+}
+function checkDuration(option, ms, leastMs) {
+  if (ms >= leastMs && ms <= MAX_DURATION_MS2)
+    return;
+  throw usageError(`schedule: ${option} is ${ms}: give ${leastMs} ms to 24 days`);
+}
+
+// src/client/schedule-loop.ts
+import { durationFromMs as durationFromMs3 } from "@bufbuild/protobuf/wkt";
+var ASK_TIMEOUT_MS = 25000;
+var CALL_TIMEOUT_MS = 1e4;
+var AGAIN_MS2 = 1000;
+
+class ScheduleLoop {
+  options;
+  #overruledBy = "";
+  #declared = false;
+  #begun = null;
+  constructor(options) {
+    this.options = options;
+  }
+  async declare() {
+    await this.#ask({ wait: {} }, CALL_TIMEOUT_MS);
+  }
+  async run() {
+    const { clock, signal, onRetry } = this.options;
+    for (;; ) {
+      const begun = this.#begun;
+      this.#begun = null;
+      if (begun !== null)
+        await this.#attempt(begun);
+      if (signal.aborted)
+        return;
+      try {
+        await this.#ask({}, ASK_TIMEOUT_MS);
+      } catch (error) {
+        if (signal.aborted)
+          return;
+        onRetry(HedgerowError.from(error));
+        await sleep(clock, AGAIN_MS2, signal).catch(() => {});
+      }
+    }
+  }
+  async#ask(waiting, timeoutMs) {
+    const { clock, client, rules, cron, timeZone, worker, signal, onOverruled } = this.options;
+    const { name, attempts, retries, catchUp } = rules;
+    const timeout = rules.timeoutMs === null ? undefined : durationFromMs3(rules.timeoutMs);
+    const schedule = { name, cron, timeZone, attempts, retries, timeout, catchUp };
+    const request = { ...schedule, ...waiting, worker, declared: this.#declared };
+    const sentAt = clock.now();
+    const response = await client.acquireRun(request, { signal, timeoutMs });
+    const { declared, overruledBy, run } = response;
+    if (overruledBy !== this.#overruledBy && overruledBy !== "")
+      onOverruled(overruledBy);
+    this.#overruledBy = overruledBy;
+    this.#declared = declared;
+    if (run !== undefined)
+      this.#begun = { run, granted: response, sentAt };
+  }
+  async#attempt({ run, granted, sentAt }) {
+    const { client, rules, runJob, onProblem } = this.options;
+    const held = await this.#hold(granted, sentAt);
+    const end = held && await runJob({ run, held });
+    if (end === null)
+      return onProblem(run, "lost: no node has confirmed it in time");
+    if (end.outcome !== "ok")
+      onProblem(run, `${end.outcome}: ${end.error}`);
+    const outcome = {
+      outcome: end.outcome,
+      error: end.error?.slice(0, 1000).toWellFormed() ?? ""
+    };
+    const request = { name: rules.name, token: granted.token, ...outcome };
+    await client.finishRun(request, { timeoutMs: CALL_TIMEOUT_MS }).catch((error) => onProblem(run, `its outcome is not recorded: ${messageOf(error)}`));
+    await held?.release();
+  }
+  async#hold({ lock, token, lease }, sentAt) {
+    const { clock, holding, rules } = this.options;
+    const what = `the attempt of schedule ${JSON.stringify(rules.name)}`;
+    try {
+      const claim = await ClientClaim.confirm({ clock, what, onUnreleased: () => {} }, {
+        ...{ id: token, lease, sentAt },
+        renew: async (call) => (await holding.renewRun({ name: rules.name, token }, call)).lease,
+        release: async () => {}
+      });
+      return Object.assign(claim, { name: lock, token });
+    } catch {
+      return null;
+    }
+  }
+}
+
+// src/client/client-schedules.ts
+class ClientSchedules {
+  options;
+  #loops = new Map;
+  #declaring = Promise.resolve();
+  constructor(options) {
+    this.options = options;
+  }
+  add(name, cron, job, options = {}) {
+    const { clock, logger, warner } = this.options;
+    const rules = scheduleRules(name, options);
+    checkCron(cron);
+    const end = new AbortController;
+    const local = { definition: rules, job, stopping: end.signal };
+    const onRetry = (error) => {
+      const fields = { schedule: name, ...errorFields(withFix(error)) };
+      if (HedgerowError.is(error, "invalid_argument", "conflict")) {
+        logger.error("the schedule was refused, and does not run", fields);
+        end.abort(error);
+      } else {
+        warner.warn("schedule", "a schedule cannot run: trying again", fields);
+      }
+    };
+    const loop = new ScheduleLoop({
+      ...this.options,
+      ...{ rules, cron, timeZone: zoneOf(options), signal: end.signal, onRetry },
+      runJob({ run, held }) {
+        const time = runFromWire(run).time.getTime();
+        return callJob(clock, local, { run: { time, attempt: run.attempt }, held });
+      },
+      onProblem({ time, attempt }, error) {
+        const fields = { schedule: name, due: timeText(time), attempt, error };
+        logger.error("a scheduled job did not end well", fields);
+      },
+      onOverruled(declared) {
+        const message = "a process that started later has declared other times: following it";
+        logger.warn(message, { schedule: name, declared });
+      }
+    });
+    const declaring = loop.declare().catch((error) => end.signal.aborted || onRetry(error));
+    this.#declaring = Promise.all([this.#declaring, declaring]).then(() => {});
+    const running = declaring.then(() => loop.run()).finally(() => this.#loops.delete(end));
+    this.#loops.set(end, running);
+    return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
+  }
+  declared() {
+    return this.#declaring;
+  }
+  async stop(reason) {
+    for (const end of this.#loops.keys())
+      end.abort(reason);
+    await Promise.all(this.#loops.values());
+  }
+}
+var FIELD_LIMITS = [59, 23, 31, 12, 7];
+function checkCron(cron) {
+  const fields = cron.trim().split(/\s+/);
+  const isInRange = (field, i) => (field.match(/(?<![/\d])\d+/g) ?? []).every((each) => Number(each) <= (FIELD_LIMITS[i] ?? 0));
+  if (fields.length === 5 ? fields.every(isInRange) : /^\s*@\w+\s*$/.test(cron))
+    return;
+  const problem = `schedule: ${JSON.stringify(cron)} is not a cron expression`;
+  throw usageError(`${problem}: give five fields, as in "30 2 * * *"`);
+}
+function zoneOf({ timeZone }) {
+  try {
+    const own = new Intl.DateTimeFormat("en", { timeZone }).resolvedOptions().timeZone;
+    return timeZone ?? (own === undefined || own === "Etc/Unknown" ? "UTC" : own);
+  } catch {
+    const problem = `schedule: ${JSON.stringify(timeZone)} is not a time zone`;
+    throw usageError(`${problem}: give an IANA name, such as "Europe/Berlin"`);
+  }
+}
+
+// src/client/remote-cluster.ts
+var GRACE_MS = 250;
+var DRAIN_MS = 2000;
+var utf8 = new TextEncoder;
+
+class RemoteCluster {
+  #runtime = leaseRuntime();
+  #logger;
+  #timeoutMs;
+  #http;
+  #client;
+  #keys;
+  #claims;
+  #tasks;
+  #schedules;
+  #inFlight = new CallGate;
+  #shutdown = new AbortController;
+  #closing = null;
+  #takesCalls = true;
+  constructor({ tls, logger = stderrLogger, onEphemeralLost, ...options }, platform) {
+    const runtime = this.#runtime;
+    const { clock } = runtime;
+    const shutdown = this.#shutdown.signal;
+    const checked = checkClientOptions({ ...options, graceMs: GRACE_MS });
+    this.#logger = logger;
+    this.#timeoutMs = checked.timeoutMs;
+    this.#http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
+    const calls = new Calls({ ...checked, http: this.#http?.send ?? checked.http }, runtime, shutdown);
+    const checker = new RequestChecker(null);
+    const clientWith = (changed) => clientOf(calls.with(changed), clock, checker);
+    const client = clientOf(calls, clock, checker);
+    const holding = clientWith({ graceMs: 0 });
+    const warner = new RateLimitedWarner(clock, logger);
+    this.#client = client;
+    this.#claims = new ClientClaims({
+      ...{ runtime, logger, holding, trying: client, timeoutMs: checked.timeoutMs },
+      acquiring: clientWith({ retries: checked.urls.length - 1 }),
+      lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
+      owner: `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
+      onRetry(error) {
+        if (error.code === "stopped")
+          return;
+        warner.warn("claim", "a wait for a lock or permit failed: trying again", errorFields(withFix(error)));
+      }
+    });
+    const ephemeralLock = new EphemeralLock({
+      ...{ runtime, logger, shutdown, self: "client", onLost: onEphemeralLost },
+      acquire: (name) => this.#claims.lock(name).acquire({ timeoutMs: checked.timeoutMs }),
+      isStopping: () => this.#closing !== null
+    });
+    this.#keys = new ClientKeys({
+      client,
+      ephemeralFence: (what, call) => ephemeralLock.held(what, call),
+      onFenced: (fence) => this.#claims.invalidate(fence)
+    });
+    this.#tasks = new LockedTasks({ runtime, logger });
+    this.#schedules = new ClientSchedules({
+      clock,
+      client,
+      holding,
+      logger,
+      warner,
+      worker: platform.worker
+    });
+  }
+  put = (key, value, options) => this.#call(() => {
+    check("put", { key, value }, options, PUT_OPTIONS);
+    return this.#keys.put(key, value, options);
+  });
+  delete = this.#removal("delete");
+  purge = this.#removal("purge");
+  transaction = (transaction, options) => this.#call(() => {
+    checkTransaction(transaction, options);
+    return this.#keys.transact(transaction, options);
+  });
+  get = (key, options) => this.#call(() => {
+    check("get", { key }, options, GET_OPTIONS);
+    return this.#keys.get(key, options);
+  });
+  getPage = (key, options) => this.#call(() => {
+    check("getPage", { key }, options, PAGE_OPTIONS);
+    return this.#keys.getPage(key, options);
+  });
+  keys = (options) => this.#call(() => {
+    check("keys", {}, options, KEYS_OPTIONS);
+    return this.#keys.keys(options);
+  });
+  list = (options) => this.#call(() => {
+    check("list", {}, options, KEYS_OPTIONS);
+    return this.#keys.list(options);
+  });
+  watch = (target, options) => {
+    checkWatch(target, options);
+    return typeof target === "string" ? this.#keys.watch(target, options) : this.#keys.watchPrefix(target);
+  };
+  mirror = (prefix, options) => this.#call(() => {
+    check("mirror", { prefix }, options, MIRROR_OPTIONS);
+    const source = {
+      runtime: this.#runtime,
+      watch: (cursor, signal) => this.#keys.watchPrefix({ prefix, cursor, signal }),
+      logError: (error) => this.#logger.warn("a mirror has failed", { prefix, ...errorFields(error) })
+    };
+    return openMirror(source, options);
+  });
+  send = (data, options) => this.#call(async () => {
+    check("send", { data }, options, CALL_OPTIONS);
+    return (await this.#client.send({ data: bytesOf2(data) }, callOf(options))).data;
+  });
+  sendToOwner = (key, data, options) => this.#call(async () => {
+    check("sendToOwner", { key, data }, options, CALL_OPTIONS);
+    return (await this.#client.sendToOwner({ key, data: bytesOf2(data) }, callOf(options))).data;
+  });
+  broadcast = (data, options) => this.#call(async () => {
+    check("broadcast", { data }, options, BROADCAST_OPTIONS);
+    const { skipSelf = false, onlySendTo, signal, timeoutMs = this.#timeoutMs } = options ?? {};
+    const replies = [];
+    if (onlySendTo?.length === 0)
+      return replies;
+    const request = { data: bytesOf2(data), skipSelf, onlySendTo: [...onlySendTo ?? []] };
+    for await (const reply of this.#client.broadcast(request, callOf({ signal, timeoutMs })))
+      replies.push(replyFromWire(reply));
+    return replies;
+  });
+  listMembers = (options) => this.#call(async () => {
+    check("listMembers", {}, options, CALL_OPTIONS);
+    return (await this.#client.status({}, callOf(options))).members.map(memberFromWire);
+  });
+  lock = (name, options) => {
+    check("lock", { name }, options, LOCK_OPTIONS);
+    return this.#claims.lock(name, options);
+  };
+  semaphore = (name, limit) => {
+    check("semaphore", { name, limit });
+    return this.#claims.semaphore(name, limit);
+  };
+  withLock = async (name, work, options) => {
+    check("withLock", { name, work }, options, WITH_LOCK_OPTIONS);
+    const { timeoutMs, signal, ...terms } = options ?? {};
+    return await withLock(this.#claims.lock(name, terms), work, { timeoutMs, signal });
+  };
+  whileLocked = (name, task, options) => {
+    if (this.#closing !== null)
+      throw closedError();
+    check("whileLocked", { name, task }, options, LOCK_OPTIONS);
+    return this.#tasks.add(this.#claims.lock(name, options), task);
+  };
+  schedule = (name, cron, job, options) => {
+    if (this.#closing !== null)
+      throw closedError();
+    check("schedule", { name, cron, job }, options, SCHEDULE_OPTIONS);
+    return this.#schedules.add(name, cron, job, options);
+  };
+  schedules = (options) => this.#call(async () => {
+    check("schedules", {}, options, CALL_OPTIONS);
+    await this.#schedules.declared();
+    return (await this.#client.schedules({}, callOf(options))).schedules.map(scheduleFromWire);
+  });
+  runs = (name, options) => this.#call(async () => {
+    check("runs", { name }, options, CALL_OPTIONS);
+    await this.#schedules.declared();
+    return (await this.#client.scheduleRuns({ name }, callOf(options))).runs.map(runFromWire);
+  });
+  runSchedule = (name, options) => this.#call(async () => {
+    check("runSchedule", { name }, options, CALL_OPTIONS);
+    await this.#schedules.declared();
+    const { run } = await this.#client.runSchedule({ name }, callOf(options));
+    if (run !== undefined)
+      return runFromWire(run);
+    throw new HedgerowError("outcome_unknown", "the response has no run: check the address");
+  });
+  deleteSchedule = (name, options) => this.#call(async () => {
+    check("deleteSchedule", { name }, options, CALL_OPTIONS);
+    await this.#client.deleteSchedule({ name }, callOf(options));
+  });
+  close = () => {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  };
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+  async#close() {
+    const reason = closedError();
+    await Promise.all([this.#schedules.stop(reason), this.#tasks.stop()]);
+    this.#takesCalls = false;
+    await this.#claims.stop(reason);
+    await this.#inFlight.drained(this.#runtime.clock, DRAIN_MS);
+    this.#shutdown.abort(reason);
+    this.#http?.close();
+  }
+  #removal(method) {
+    const remove = (target, options) => this.#call(() => {
+      checkRemoval(method, target, options);
+      return typeof target === "string" ? this.#keys.remove(method, target, options) : this.#keys.removePrefix(method, target.prefix, options);
+    });
+    return remove;
+  }
+  async#call(call) {
+    if (!this.#takesCalls)
+      throw closedError();
+    const leave = this.#inFlight.enter();
+    try {
+      return await call();
+    } catch (error) {
+      throw withFix(error);
+    } finally {
+      leave();
+    }
+  }
+}
+function bytesOf2(data) {
+  return typeof data === "string" ? utf8.encode(data) : data;
+}
+function closedError() {
+  return new HedgerowError("stopped", "the client is closed");
+}
+
+// src/client/connect-options.ts
+var isText2 = (given) => typeof given === "string";
+var isFunction = (given) => typeof given === "function";
+var isArrayOf = (is, given) => Array.isArray(given) && given.every(is);
+var PEM = [
+  'the text of a PEM file, such as readFileSync(path, "utf8")',
+  (given) => (isText2(given) || given instanceof Uint8Array) && `${given}`.includes("-----BEGIN ")
+];
+var OPTIONS = {
+  addresses: [
+    'a URL such as "http://127.0.0.1:9090", or an array of URLs',
+    (given) => isText2(given) || isArrayOf(isText2, given)
+  ],
+  token: [
+    "a string, or a function that returns one",
+    (given) => isText2(given) || isFunction(given)
+  ],
+  tls: ["an object with ca, cert, key", isObject],
+  timeoutMs: ["a number of milliseconds", (given) => typeof given === "number"],
+  logger: [
+    "an object with debug, info, warn and error",
+    (given) => ["debug", "info", "warn", "error"].every((name) => isFunction(Object(given)[name]))
+  ],
+  onEphemeralLost: ["a function", isFunction],
+  interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
+  fetch: ["a function", isFunction]
+};
+var TLS_OPTIONS = {
+  ca: PEM,
+  cert: PEM,
+  key: PEM,
+  rejectUnauthorized: ["true or false", (given) => typeof given === "boolean"]
+};
+function connectOptionsOf(first, second = {}) {
+  if (!isObject(second))
+    throw usageError(`connect: options are ${kindOf(second)}: give an object`);
+  const given = isObject(first) && !(first instanceof URL) ? first : { addresses: first };
+  const options = { ...given, ...second };
+  checkAll("", OPTIONS, options);
+  checkOne("addresses", OPTIONS.addresses, options.addresses);
+  const { tls, fetch: fetch2, addresses } = options;
+  if (tls === undefined)
+    return options;
+  checkAll("tls.", TLS_OPTIONS, tls);
+  if (fetch2 !== undefined)
+    throw usageError("connect: tls and fetch exclude each other: drop one");
+  if (![addresses].flat().some((url) => url.includes("https://")))
+    throw usageError("connect: tls has no effect on http addresses: use https, or drop tls");
+  return options;
+}
+function checkAll(path, rules, given) {
+  for (const [name, value] of Object.entries(given)) {
+    if (!Object.hasOwn(rules, name)) {
+      const names = Object.keys(rules).join(", ");
+      throw usageError(`connect: no option ${JSON.stringify(path + name)}: there are ${names}`);
+    }
+    if (value !== undefined)
+      checkOne(path + name, rules[name], value);
+  }
+}
+function checkOne(name, [fix, is], given) {
+  if (!is(given))
+    throw usageError(`connect: ${name} is ${kindOf(given)}: give ${fix}`);
+}
+
+// src/client/connect.ts
+var WEB = {
+  worker: "",
+  openHttp(_, tls) {
+    if (tls === undefined)
+      return null;
+    throw usageError("connect: tls works only on Node and Bun: give a fetch that trusts the node");
+  }
+};
+function connect(addresses, options) {
+  return new RemoteCluster(connectOptionsOf(addresses, options), WEB);
 }
 export {
   AcquireLockRequestSchema,
@@ -2070,6 +4266,8 @@ export {
   WatchMembersResponseSchema,
   WatchPrefixRequestSchema,
   WatchPrefixResponseSchema,
+  connect,
   createClient2 as createClient,
-  file_hedgerow_v1_hedgerow
+  file_hedgerow_v1_hedgerow,
+  silentLogger
 };

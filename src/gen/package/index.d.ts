@@ -1,210 +1,78 @@
 /// <reference lib="esnext.disposable" />
-import { H as HedgerowError } from './errors.js';
-export { E as ErrorCode, L as LeaderHint, a as LostRecords } from './errors.js';
+import { z as CallOptions, A as MessageContext, F as MessageHandler, C as Cluster, I as LeaderTerm, M as MemberInfo, J as PeerStateName, N as Bytes, O as SendToLeaderOptions, B as BroadcastOptions, a as BroadcastReply, Q as StreamInput, U as StreamOptions, X as StreamBroadcastOptions, Y as MembersObserver, Z as ObserveOptions, _ as NodeHandler, $ as MemberSharder, a0 as NodeStatus, a1 as MetricsOptions, a2 as SharderChoice, L as Logger, a3 as StreamHandler, a4 as MembersChange, q as PutOptions, r as PutResult, D as DeleteOptions, a5 as KeyPrefix, a6 as PrefixDeleteOptions, T as Transaction, w as TransactionOptions, G as GetOptions, k as LogEntry, P as PageOptions, V as VersionPage, d as KeysOptions, K as KeyPage, f as ListOptions, g as ListPage, x as WatchOptions, p as PrefixWatchOptions, W as WatchBatch, n as MirrorOptions, l as Mirror, i as LockOptions, h as Lock, b as HeldLock, j as LockTenure, v as Semaphore, t as ScheduledJob, s as ScheduleOptions, S as ScheduleInfo, R as RunInfo } from './cluster.js';
+export { E as ErrorCode, H as HedgerowError, c as HeldPermit, a7 as KeyHistory, e as LeaderHint, a8 as Lifetime, a9 as LogFields, aa as LostRecords, ab as MaglevOptions, m as MirrorChange, o as PermitOptions, ac as ReadLimit, ad as RingHashOptions, ae as RunOutcome, u as ScheduledRun, af as ShardKey, ag as ShardNode, ah as ShardView, ai as Sharder, aj as SharderOptions, ak as StoredEntry, al as StreamContext, am as maglev, an as multiprobe, ao as rendezvous, ap as ring, aq as ringHash, ar as shardKey, y as silentLogger } from './cluster.js';
 
-/** Options of all calls that wait. */
-interface CallOptions {
-    /** Milliseconds after which the call fails with `timeout`. */
-    readonly timeoutMs?: number | undefined;
-    /** Ends the call with `canceled`. */
-    readonly signal?: AbortSignal | undefined;
-}
-
-interface Entry {
-    readonly key: string;
-    /** `-` replaces the key's `-` row. Any other id adds a row that stays. */
-    readonly id: string;
-    readonly value: string;
-    /** Address of the writing node. In a table a mark may follow it, which stores do not interpret. */
-    readonly leader: string;
-}
-interface StoredEntry extends Entry {
-    /** Microseconds since the epoch. Rises with each entry of a key. */
-    readonly timestamp: number;
-}
-/** A key with the times of its first and last version, microseconds since the epoch. */
-interface KeyHistory {
-    readonly key: string;
-    readonly oldest: number;
-    readonly newest: number;
-}
-/**
- * Number of versions to read: 0: the newest; n > 0: the newest n; -1: all; -2: the oldest; other values: the newest.
- */
-type ReadLimit = number;
-
-/** A version of a key, as users read it. */
-interface LogEntry extends StoredEntry {
-    /** Address of the node that wrote the version. */
-    readonly leader: string;
-    /** The text that `ifVersion` and `fromId` take. It differs for each write of a key, also with `noAppend`. */
-    readonly version: string;
-    /** Present if the key was deleted or purged, or has expired. The value is then empty. */
-    readonly deleted?: true;
-    /** Milliseconds from the write until the key expires. Absent without a ttl. */
-    readonly ttlMs?: number;
-    /** Present if the key is deleted when its node or lock ends. */
-    readonly ephemeral?: true;
-}
-
-interface KeysOptions extends CallOptions {
-    /** Prefix of the keys. Default: all keys. */
-    readonly prefix?: string | undefined;
-    /** Maximum keys of the page, 1 to 1,000. Default 1,000. */
-    readonly limit?: number | undefined;
-    /** `nextPageToken` of the previous page, with the same prefix. Default: the first page. */
-    readonly pageToken?: string | undefined;
-}
-/** A page of keys in the store's order. */
-interface KeyPage {
-    /** Among many deleted keys a page may have fewer keys than the limit, or none. */
-    readonly keys: readonly KeyHistory[];
-    /** Token for the next page; null after the last page. */
-    readonly nextPageToken: string | null;
-}
-
-interface PrefixWatchOptions {
-    /** Prefix of the keys; empty: all keys. */
-    readonly prefix: string;
-    /** `cursor` of a batch or of a `list`, after which the watch continues. Default: starts with a snapshot. */
-    readonly cursor?: string | undefined;
-    readonly signal?: AbortSignal | undefined;
-}
-/** One step of a prefix watch. It has all of a transaction's versions within the prefix, or none. */
-interface WatchBatch {
-    /** Keys of the snapshot, then changes in the order of their commits. May be empty. */
-    readonly entries: readonly LogEntry[];
-    /** Position after these entries. A watch of the same prefix on any node can continue there. */
-    readonly cursor: string;
-    /** Whether the watch has reached the table's end. The entries so far then add up to the table's state. */
-    readonly synced: boolean;
-    /** Present in one empty batch when the store stops responding. The watch waits, and continues by itself. */
-    readonly error?: HedgerowError;
-}
-
-/** A live copy of the keys with a prefix. Its entries are always those of one moment of the table. */
-interface Mirror extends ReadonlyMap<string, LogEntry>, AsyncDisposable {
-    /** Whether the copy follows the table. If not, it keeps its last entries. */
-    readonly synced: boolean;
-    /** The reason why the copy does not follow the table; null while it does, and after `close`. */
-    readonly error: HedgerowError | null;
+interface StepDownOptions extends CallOptions {
     /**
-     * Stops following the table. The entries stay. Idempotent.
-     *
-     * @example
-     * const flags = await node.mirror("flags/");
-     * await flags.close();
+     * Address or name of the member that should lead next. Another member leads if that one does not take over within a
+     * second. If that member leads already, nothing changes. Default: any other member.
      */
-    close(): Promise<void>;
+    readonly to?: string | undefined;
+    /** Only the leader with this fencing token steps down. Default: the current leader. */
+    readonly token?: string | undefined;
 }
-interface MirrorChange {
-    readonly key: string;
-    /** undefined: the key was deleted. */
-    readonly entry: LogEntry | undefined;
-    /** undefined: the key is new. */
-    readonly previous: LogEntry | undefined;
-}
-/** `timeoutMs` (default 30,000) and `signal` limit only the wait for the first complete copy. */
-interface MirrorOptions extends CallOptions {
-    /** Called after each update of the mirror, with one change for each key. Not called for the first copy. */
-    readonly onChange?: ((changes: readonly MirrorChange[]) => void) | undefined;
-    /** Called when the mirror stops following the table, and with errors that `onChange` throws. */
-    readonly onError?: ((error: HedgerowError) => void) | undefined;
+interface StepDownResult {
+    /** Address of the node that led before. */
+    readonly former: string;
+    /** Address of the node that leads now. */
+    readonly leader: string;
+    /** Fencing token of that leader. */
+    readonly token: string;
 }
 
-interface PageOptions extends CallOptions {
-    /** Limit for all pages together, see ReadLimit. Default: only the newest version. */
-    readonly limit?: ReadLimit | undefined;
-    /** `nextPageToken` of the previous page. Default: the first page. */
-    readonly pageToken?: string | undefined;
-}
-/** A page of a key's versions, newest first. */
-interface VersionPage<Entry extends StoredEntry = StoredEntry> {
-    readonly entries: readonly Entry[];
-    /** Token for the next page; null after the last page. */
-    readonly nextPageToken: string | null;
+interface RevokeLockOptions extends CallOptions {
+    /** Revokes the lock only from the holder with this fencing token. Default: from the current holder. */
+    readonly token?: string | undefined;
 }
 
-/** Additional facts of a log line, such as addresses, tokens and durations. Never users' values or messages. */
-type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
-/** The only log interface of all parts. */
-interface Logger {
-    debug(message: string, fields?: LogFields): void;
-    info(message: string, fields?: LogFields): void;
-    warn(message: string, fields?: LogFields): void;
-    error(message: string, fields?: LogFields): void;
+interface ClaimListOptions extends CallOptions {
+    /** Lists only the lock and the semaphore of this name. Default: all. */
+    readonly name?: string | undefined;
 }
-/** Logs nothing, not even errors. */
-declare const silentLogger: Logger;
-
-type ListOptions = KeysOptions;
-/** A page of keys with their values, in the store's order. */
-interface ListPage {
-    /** Each key's version at the moment of the first page. Any page may have fewer entries than the limit, or none. */
-    readonly entries: readonly LogEntry[];
-    /** That moment, the same on all pages. A watch from this cursor yields all later changes. */
-    readonly cursor: string;
-    /** Token for the next page; null after the last page. */
-    readonly nextPageToken: string | null;
+/** The locks and semaphores with holders or waiters. Those with the most waiters come first. */
+interface ClaimsInfo {
+    /** Maximum 100. */
+    readonly locks: readonly ClaimInfo[];
+    /** Maximum 100. */
+    readonly semaphores: readonly ClaimInfo[];
+    /** Minimum number of locks and semaphores that the lists leave out. */
+    readonly leftOut: number;
 }
-
-/** Text is sent as UTF-8. */
-type Bytes = Uint8Array | string;
-/** Handles one message and returns the reply, at most 4 MiB. */
-type MessageHandler = (data: Uint8Array, context: MessageContext) => Bytes | undefined | Promise<Bytes | undefined>;
-interface MessageContext {
-    /** Aborts when the sender stops waiting, and when the node stops. */
-    readonly signal: AbortSignal;
-    /** Milliseconds until the sender's timeout. */
-    readonly timeoutMs: number;
-    /** Id of the message. All attempts of `sendToLeader` and all members of a broadcast see the same id. */
-    readonly id: string;
-    /** Number of the attempt, from 1. From 2 on, a handler on this or another node may have seen the message before. */
-    readonly attempt: number;
-    /** Address of the sending node. */
-    readonly from: string;
+interface ClaimInfo {
+    readonly name: string;
+    /** 1 for a lock. */
+    readonly limit: number;
+    /** Fencing token of a lock's holder; null for a semaphore, and without a holder. */
+    readonly token: string | null;
+    /** Number of all holders. */
+    readonly held: number;
+    /** The first 20 holders. */
+    readonly holders: readonly HolderInfo[];
+    /** Number of all waiters. A node's waiters for one lock count as one. */
+    readonly waiting: number;
+    /** The first 20 waiters, in the order of the queue. */
+    readonly waiters: readonly WaiterInfo[];
 }
-interface SendToLeaderOptions extends CallOptions {
-    /**
-     * Maximum retries after attempts that may have delivered the message; negative: no limit before the timeout.
-     * Default 10.
-     */
-    readonly retries?: number | undefined;
-}
-interface BroadcastOptions extends CallOptions {
-    readonly skipSelf?: boolean | undefined;
-    /** Addresses of the receivers. Unknown addresses are ignored. Default: all members. */
-    readonly onlySendTo?: readonly string[] | undefined;
-}
-type BroadcastReply = {
+interface HolderInfo {
+    /** Address of the node through which the caller holds. */
     readonly node: string;
-    readonly data: Uint8Array;
-} | {
-    readonly node: string;
-    readonly error: Error;
-};
-/** Messages of at most 4 MiB each. Do not reuse a buffer before the next message is requested. */
-type StreamInput = AsyncIterable<Bytes> | Iterable<Bytes>;
-interface StreamOptions extends CallOptions {
-    /** Data for the handler, at most 16 KiB. The node adds an `id` if there is none. */
-    readonly metadata?: Readonly<Record<string, string>> | undefined;
+    /** Owner of a permit; null for a lock. */
+    readonly owner: string | null;
+    /** The `label` that a lock's holder gave, or null. */
+    readonly label: string | null;
+    /** Time of the acquisition; null for a permit that an earlier leader granted. */
+    readonly since: Date | null;
+    /** A revoked lock or permit still counts until its lease has run out. */
+    readonly revoked: boolean;
 }
-interface StreamBroadcastOptions extends StreamOptions, BroadcastOptions {
+interface WaiterInfo extends Pick<HolderInfo, "node" | "owner"> {
+    readonly waitedMs: number;
 }
-/**
- * Handles one stream. `messages` ends when the caller has sent all messages, and throws when the stream fails. The
- * handler returns its replies as an async iterable, as an async generator does. An error of the handler fails only
- * this stream.
- */
-type StreamHandler = (messages: AsyncIterableIterator<Uint8Array>, context: StreamContext) => StreamInput | undefined | Promise<StreamInput | undefined>;
-interface StreamContext {
-    /** The `id` of the metadata. */
-    readonly id: string;
-    readonly metadata: Readonly<Record<string, string>>;
-    /** Address of the node that opened the stream. */
-    readonly from: string;
-    /** Aborts when the stream has ended, for any reason. */
-    readonly signal: AbortSignal;
+interface Revocation {
+    /** The former holder. */
+    readonly holder: HolderInfo;
+    /** Milliseconds until the next holder can begin. */
+    readonly freeInMs: number;
 }
 
 /**
@@ -441,594 +309,8 @@ interface TierStats {
     readonly bytes: number;
 }
 
-/** One term of this node as leader. Pass it to `put` as `fence`. */
-interface LeaderTerm {
-    /** Name of the leader lock. */
-    readonly name: string;
-    /** Fencing token: decimal microseconds since the epoch, greater for each new leader. */
-    readonly token: string;
-    /** Aborts when the node no longer leads, and when the task is ended. */
-    readonly signal: AbortSignal;
-}
-/** One run of a scheduled job. Pass it to `put` as `fence`. */
-interface ScheduledRun {
-    /** Scheduled time of the run. For a run by hand: the time of the request. */
-    readonly time: Date;
-    /** Number of the attempt, from 1. From 2 on, an earlier attempt was interrupted or has failed. */
-    readonly attempt: number;
-    /** Aborts before another node may run the job, after `timeoutMs`, and `graceMs` after this node begins to stop. */
-    readonly signal: AbortSignal;
-    /** Name of the lock that the running node holds. */
-    readonly name: string;
-    readonly token: string;
-}
-type ScheduledJob = (run: ScheduledRun) => unknown;
-interface ScheduleOptions {
-    /** IANA name of the expression's time zone, such as `Europe/Berlin`. Default: the zone of the process. */
-    readonly timeZone?: string | undefined;
-    /** Number of crashed attempts after which a run is given up. Attempts that a stop ends do not count. Default 3. */
-    readonly attempts?: number | undefined;
-    /** How often a job that throws or times out is repeated, after 1 s, 2 s, 4 s, up to a minute. Default 0. */
-    readonly retries?: number | undefined;
-    /** Milliseconds after which an attempt's signal aborts, and its outcome is `timed_out`. Default: no limit. */
-    readonly timeoutMs?: number | undefined;
-    /** Whether the last missed time is made up for. Other missed times are `skipped`. Default true. */
-    readonly catchUp?: boolean | undefined;
-    /** Milliseconds that a running job may continue after its node begins to stop, before its signal aborts. Default 0. */
-    readonly graceMs?: number | undefined;
-}
-/**
- * - `ok`: the job returned before its signal aborted.
- * - `failed`: the job threw.
- * - `timed_out`: the job took longer than `timeoutMs`.
- * - `interrupted`: its node stopped, crashed or lost the schedule's lock.
- * - `given_up`: `attempts` attempts have crashed, and no further one begins.
- * - `skipped`: the time was missed, and is not made up for.
- */
-type RunOutcome = "ok" | "failed" | "timed_out" | "interrupted" | "given_up" | "skipped";
-/** An entry of a schedule's history: an attempt, or a time that was skipped or given up. */
-interface RunInfo {
-    /** Scheduled time. For a run by hand: the time of the request. */
-    readonly time: Date;
-    /** Number of the attempt, from 1. For `given_up`: of the last attempt. 0 for `skipped`. */
-    readonly attempt: number;
-    /** Name of the node or client that ran the attempt or recorded the entry. Empty if unknown. */
-    readonly node: string;
-    /** null for `skipped` and `given_up`, and if the time is unknown. */
-    readonly began: Date | null;
-    /** null while the attempt runs. After a crash: when another node noticed the crash. */
-    readonly ended: Date | null;
-    /** null while the attempt runs. */
-    readonly outcome: RunOutcome | null;
-    /** Reason for an outcome other than `ok`, maximum 500 characters; else null. */
-    readonly error: string | null;
-    /** Whether the run was requested by hand. Such a run has one attempt, whatever `attempts` and `retries` are. */
-    readonly manual: boolean;
-}
-interface ScheduleInfo {
-    readonly name: string;
-    /** Empty if only nodes of a release without histories have run the schedule. */
-    readonly cron: string;
-    readonly timeZone: string;
-    /** Time of the next attempt. In the past if no process runs the schedule. null with `legacyHolder`. */
-    readonly next: Date | null;
-    /** End of the last run with the outcome `ok`; null if there was none. */
-    readonly lastSuccess: Date | null;
-    /** The last 10 entries of the history, newest first. */
-    readonly runs: readonly RunInfo[];
-    /**
-     * Address of a node of a release without histories that holds the schedule's lock; else null. That node's expression
-     * and rules count, and its runs are not recorded.
-     */
-    readonly legacyHolder: string | null;
-}
-
-/** A member of the cluster, as sharders need it. */
-interface ShardNode {
-    /** Unique among the nodes. */
-    readonly name: string;
-    /** Viewers own nothing. Terminating nodes own keys only in the view for reads. */
-    readonly state: "viewer" | "participant" | "terminating";
-    /** Share of the keys, relative to other nodes: a whole number. Default 1; 0: the node owns nothing. */
-    readonly weight?: number | undefined;
-    /**
-     * Text that Envoy's algorithms hash. Envoy must use the same: the host's metadata `envoy.lb.hash_key`, or else its
-     * `address:port`. Default: the name.
-     */
-    readonly hashKey?: string | undefined;
-}
-/** `read`: participants and terminating nodes. `readWrite`: only participants. */
-type ShardView = "read" | "readWrite";
-/** A node's seat in a sharder. It stays the same object while nothing changes that affects owners. */
-interface Seat {
-    /** Small number that identifies the node while it is present. */
-    readonly slot: number;
-    /** Text to hash. */
-    readonly key: string;
-    /** Greater than 0. */
-    readonly weight: number;
-}
-
-/** A hashed key: the halves of its XXH64 (seed 0), as 32-bit integers of either sign. */
-interface ShardKey {
-    readonly high: number;
-    readonly low: number;
-}
-/**
- * Hashes a key, for repeated lookups, or for keys that are bytes. Text is hashed as UTF-8.
- *
- * @example
- * console.log(sharder.owner(shardKey(new Uint8Array([1, 2, 3]))).name);
- */
-declare function shardKey(key: string | Uint8Array): ShardKey;
-
-/** One algorithm for one set of seats. Immutable. */
-interface Placement {
-    /** Sorted by key. */
-    readonly seats: readonly Seat[];
-    /** The same algorithm for these seats, which must be sorted by key. Throws `too_large`. */
-    over(seats: readonly Seat[]): Placement;
-    /** Slot of the owner of a hashed key; -1 without seats. */
-    owner(high: number, low: number): number;
-    /** Adds the owners' slots to `picked`, in order of preference, until it is full. There must be enough seats. */
-    pick(high: number, low: number, picked: Picked): void;
-}
-/** Collects the slots of distinct nodes. It is reused, so a lookup allocates nothing. */
-declare class Picked {
-    #private;
-    readonly slots: Int32Array;
-    size: number;
-    wanted: number;
-    constructor(slots: number);
-    begin(wanted: number): void;
-    get isFull(): boolean;
-    /** Adds a slot, unless it was already added in this round. */
-    add(slot: number): void;
-}
-
-/**
- * Tells which nodes own a key. The result depends only on the known nodes, not on their order or earlier changes.
- * Lookups allocate nothing. Created by `ring`, `rendezvous`, `multiprobe`, `ringHash` and `maglev`.
- */
-declare class Sharder<T extends ShardNode = ShardNode> {
-    #private;
-    /** `keyOfNode` returns the text to hash of a node. */
-    constructor(algorithm: Placement, keyOfNode: (node: ShardNode) => string);
-    /**
-     * Replaces the nodes. Pass all nodes each time, including viewers, and after any change: lookups return these very
-     * objects. Changes that do not affect owners cost little. If it throws a ShardError, the sharder is unchanged:
-     * `duplicate_node`, `invalid_node`, `too_large`.
-     *
-     * @example
-     * sharder.update([
-     *   { name: "a", state: "participant" },
-     *   { name: "b", state: "participant", weight: 2 },
-     * ]);
-     */
-    update(nodes: readonly T[]): void;
-    /**
-     * Number of nodes that own keys.
-     *
-     * @example
-     * const replicas = sharder.lookup("tenant-1", Math.min(3, sharder.size()));
-     */
-    size(view?: ShardView): number;
-    /**
-     * The owner of a key. Throws `not_enough_nodes` if there is none.
-     *
-     * @example
-     * console.log(sharder.owner("tenant-1").name);
-     */
-    owner(key: string | ShardKey, view?: ShardView): T;
-    /**
-     * Returns `count` distinct owners of a key, in order of preference. Writes them to `into`, and sets its length to
-     * `count`. Reuse that array for frequent lookups. Throws `not_enough_nodes` if the view has fewer nodes, and
-     * `invalid_option` for an invalid count.
-     *
-     * @example
-     * const [primary, backup] = sharder.lookup("tenant-1", 2);
-     */
-    lookup(key: string | ShardKey, count: number, view?: ShardView, into?: T[]): T[];
-}
-
-/**
- * ckit's ring: fast lookups. Each node has `tokens` tokens per unit of weight (default 512). More tokens distribute
- * the keys more evenly, but need 20 to 28 bytes each. Throws `invalid_option`.
- *
- * @example
- * const sharder = ring(256);
- * sharder.update([{ name: "a", state: "participant" }]);
- */
-declare function ring<T extends ShardNode = ShardNode>(tokens?: number): Sharder<T>;
-/**
- * ckit's rendezvous hashing: the most even distribution, but the time of a lookup grows with the nodes' total weight.
- *
- * @example
- * const sharder = rendezvous();
- * sharder.update([{ name: "a", state: "participant" }]);
- */
-declare function rendezvous<T extends ShardNode = ShardNode>(): Sharder<T>;
-/**
- * ckit's multi-probe hashing: the least memory. Shares differ by up to a twentieth, and a lookup needs 21 searches.
- *
- * @example
- * const sharder = multiprobe();
- * sharder.update([{ name: "a", state: "participant" }]);
- */
-declare function multiprobe<T extends ShardNode = ShardNode>(): Sharder<T>;
-interface RingHashOptions {
-    /** Envoy's `minimum_ring_size`. Default 1,024. */
-    readonly minRingSize?: number | undefined;
-    /** Envoy's `maximum_ring_size`. Default and maximum 8,388,608. */
-    readonly maxRingSize?: number | undefined;
-}
-/**
- * Envoy's ring hash of the nodes' hash keys: a gateway and a node name the same owner. With unequal weights, and with
- * some numbers of nodes, one entry of the ring depends on the order of the hosts. This sharder orders them by hash
- * key. `maglev` does not depend on the order. Throws `invalid_option`.
- *
- * @example
- * const sharder = ringHash();
- * sharder.update([{ name: "a", state: "participant", hashKey: "10.0.0.1:3000" }]);
- */
-declare function ringHash<T extends ShardNode = ShardNode>(options?: RingHashOptions): Sharder<T>;
-interface MaglevOptions {
-    /** Envoy's `table_size`: a prime from 2 to 5,000,011. Default 65,537. It is also the maximum number of nodes. */
-    readonly tableSize?: number | undefined;
-}
-/**
- * Envoy's Maglev of the nodes' hash keys: a gateway and a node name the same owner. Throws `invalid_option`.
- *
- * @example
- * const sharder = maglev({ tableSize: 251 });
- * sharder.update([{ name: "a", state: "participant", hashKey: "10.0.0.1:3000" }]);
- */
-declare function maglev<T extends ShardNode = ShardNode>(options?: MaglevOptions): Sharder<T>;
-
-interface StepDownOptions extends CallOptions {
-    /**
-     * Address or name of the member that should lead next. Another member leads if that one does not take over within a
-     * second. If that member leads already, nothing changes. Default: any other member.
-     */
-    readonly to?: string | undefined;
-    /** Only the leader with this fencing token steps down. Default: the current leader. */
-    readonly token?: string | undefined;
-}
-interface StepDownResult {
-    /** Address of the node that led before. */
-    readonly former: string;
-    /** Address of the node that leads now. */
-    readonly leader: string;
-    /** Fencing token of that leader. */
-    readonly token: string;
-}
-
-interface LockOptions {
-    /** Lease in milliseconds, the same for all users of the lock. Default 10,000, minimum 1,000. */
-    readonly leaseMs?: number | undefined;
-    /** The holder's name in `hedgerow locks` and on the dashboard, maximum 200 bytes. Default: none. */
-    readonly label?: string | undefined;
-}
-
-interface RevokeLockOptions extends CallOptions {
-    /** Revokes the lock only from the holder with this fencing token. Default: from the current holder. */
-    readonly token?: string | undefined;
-}
-
-interface ClaimListOptions extends CallOptions {
-    /** Lists only the lock and the semaphore of this name. Default: all. */
-    readonly name?: string | undefined;
-}
-/** The locks and semaphores with holders or waiters. Those with the most waiters come first. */
-interface ClaimsInfo {
-    /** Maximum 100. */
-    readonly locks: readonly ClaimInfo[];
-    /** Maximum 100. */
-    readonly semaphores: readonly ClaimInfo[];
-    /** Minimum number of locks and semaphores that the lists leave out. */
-    readonly leftOut: number;
-}
-interface ClaimInfo {
-    readonly name: string;
-    /** 1 for a lock. */
-    readonly limit: number;
-    /** Fencing token of a lock's holder; null for a semaphore, and without a holder. */
-    readonly token: string | null;
-    /** Number of all holders. */
-    readonly held: number;
-    /** The first 20 holders. */
-    readonly holders: readonly HolderInfo[];
-    /** Number of all waiters. A node's waiters for one lock count as one. */
-    readonly waiting: number;
-    /** The first 20 waiters, in the order of the queue. */
-    readonly waiters: readonly WaiterInfo[];
-}
-interface HolderInfo {
-    /** Address of the node through which the caller holds. */
-    readonly node: string;
-    /** Owner of a permit; null for a lock. */
-    readonly owner: string | null;
-    /** The `label` that a lock's holder gave, or null. */
-    readonly label: string | null;
-    /** Time of the acquisition; null for a permit that an earlier leader granted. */
-    readonly since: Date | null;
-    /** A revoked lock or permit still counts until its lease has run out. */
-    readonly revoked: boolean;
-}
-interface WaiterInfo extends Pick<HolderInfo, "node" | "owner"> {
-    readonly waitedMs: number;
-}
-interface Revocation {
-    /** The former holder. */
-    readonly holder: HolderInfo;
-    /** Milliseconds until the next holder can begin. */
-    readonly freeInMs: number;
-}
-
-interface TransactionOptions extends CallOptions {
-    /** Writes from this node, without the leader's fencing token. Conditions are still checked. */
-    readonly directWrite?: boolean | undefined;
-    /** Id of the new versions. A retry with the same id and values writes nothing twice. Default: a new ULID. */
-    readonly id?: string | undefined;
-    /**
-     * Name and token of a HeldLock. The write throws `fenced` unless the lock still has this token. The database checks
-     * it in the transaction of the write. For the leader lock, use the name `hedge/spindle/lockname/` plus its lock
-     * name, and `node.token`.
-     */
-    readonly fence?: {
-        readonly name: string;
-        readonly token: string;
-    } | undefined;
-}
-interface DeleteOptions extends TransactionOptions {
-    /**
-     * The `version` that the key's newest entry must have; empty: the key must be absent or deleted. Otherwise the write
-     * throws `conflict`, whose `current` names the newest version. `-` matches each version that `noAppend` wrote.
-     *
-     * If an entry with this id and value exists already, the write succeeds without this check: it is a retry after a
-     * lost reply.
-     */
-    readonly ifVersion?: string | undefined;
-}
-/** All keys that begin with a text, which must not be empty. */
-interface KeyPrefix {
-    readonly prefix: string;
-}
-/** `timeoutMs` applies to each page of 100 keys. */
-type PrefixDeleteOptions = Omit<TransactionOptions, "id">;
-/** When the leader deletes a key. A later put replaces the lifetime; without one the key stays. */
-interface Lifetime {
-    /** Time to live, 1 s to 3,650 days: a text such as `30s` or `24h`, or milliseconds. */
-    readonly ttl?: string | number | undefined;
-    /** Whether the key lives only as long as the lock in `fence`, or without a fence as long as this node. */
-    readonly ephemeral?: boolean | undefined;
-}
-interface PutOptions extends DeleteOptions, Lifetime {
-    /** Replaces the key's single `-` row. Appended versions stay. */
-    readonly noAppend?: boolean | undefined;
-}
-/** Changes that take effect together or not at all. Maximum 100 different keys and 4 MiB. */
-interface Transaction {
-    /** The `version` that each key's newest entry must have; empty: the key must be absent or deleted. */
-    readonly if?: readonly {
-        readonly key: string;
-        readonly version: string;
-    }[] | undefined;
-    readonly put?: readonly ({
-        readonly key: string;
-        readonly value: string;
-    } & Lifetime)[] | undefined;
-    /** Keys to delete. */
-    readonly delete?: readonly string[] | undefined;
-}
-interface WatchOptions {
-    /** Starts after the entry with this `id` or `version`; empty: starts with the oldest version. Default: only new versions. */
-    readonly fromId?: string | undefined;
-    readonly signal?: AbortSignal | undefined;
-}
-interface PutResult {
-    readonly id: string;
-    /** The new version, for a later condition. It equals `id`, except after `noAppend`. */
-    readonly version: string;
-    /** Microseconds since the epoch. */
-    readonly timestamp: number;
-}
-interface GetOptions extends CallOptions {
-    readonly limit?: ReadLimit | undefined;
-}
-
-interface MetricsOptions {
-    /**
-     * Returns OpenMetrics text, with an exemplar in each histogram bucket if calls are traced. A page ends with the line
-     * `# EOF`, which your application adds. Default false: Prometheus text.
-     */
-    readonly openMetrics?: boolean | undefined;
-}
-interface Lock {
-    readonly name: string;
-    /**
-     * Waits for the lock, in FIFO order. Locks are not reentrant: the call also waits if this program holds the lock.
-     * Default timeout: none; with `timeoutMs: 0` it works like `tryAcquire`. Throws `timeout`, `canceled`, `stopped`,
-     * `overloaded`.
-     *
-     * @example
-     * await using held = await node.lock("nightly").acquire({ timeoutMs: 60_000 });
-     * await node.put("report", "done", { fence: held }); // `fenced` if another caller has the lock by now
-     */
-    acquire(options?: CallOptions): Promise<HeldLock>;
-    /**
-     * Acquires the lock if it is free now, even before queued callers. Throws `taken` if another caller holds the lock,
-     * and the store's errors. After `outcome_unknown` nobody holds the lock, and it is free when the lease has expired.
-     * Default timeout: 10 s.
-     *
-     * @example
-     * try {
-     *   await using held = await node.lock("nightly").tryAcquire();
-     *   console.log("holds token", held.token);
-     * } catch (error) {
-     *   if (!HedgerowError.is(error, "taken")) throw error;
-     * }
-     */
-    tryAcquire(options?: CallOptions): Promise<HeldLock>;
-}
-/** A held lock or permit. It ends when it is released, disposed or lost. */
-interface Claim extends AsyncDisposable {
-    /** Aborts with `claim_lost` before another caller can get the lock or permit. */
-    readonly signal: AbortSignal;
-    /** Milliseconds until the claim expires unless it is renewed; 0 once it is lost or released. */
-    readonly heldForMs: number;
-    /**
-     * Releases the lock or permit. Idempotent. Disposing does the same.
-     *
-     * @example
-     * const held = await node.lock("nightly").acquire();
-     * try {
-     *   await node.put("report", "done", { fence: held });
-     * } finally {
-     *   await held.release();
-     * }
-     */
-    release(): Promise<void>;
-}
-interface HeldLock extends Claim {
-    readonly name: string;
-    /**
-     * Fencing token: decimal microseconds since the epoch, greater for each new holder. Other systems can check it too.
-     */
-    readonly token: string;
-}
-interface Semaphore {
-    readonly name: string;
-    readonly limit: number;
-    /**
-     * Waits in FIFO order until fewer than `limit` permits are held. Default timeout: none; with `timeoutMs: 0` it
-     * works like `tryAcquire`. Throws `already_held`, `timeout`, `canceled`, `stopped`, `overloaded`, `not_supported`.
-     *
-     * @example
-     * await using permit = await node.semaphore("exports", 3).acquire({ owner: "orders" });
-     * await fetch("http://127.0.0.1:3001/export", { signal: permit.signal }); // aborts if the permit is lost
-     */
-    acquire(options?: PermitOptions): Promise<HeldPermit>;
-    /**
-     * Acquires a permit if one is free now. Throws `taken` if none is free, or if other callers wait for the free
-     * permits. Default timeout: that of `send`.
-     *
-     * @example
-     * try {
-     *   await using permit = await node.semaphore("exports", 3).tryAcquire();
-     *   console.log("holds a permit as", permit.owner);
-     * } catch (error) {
-     *   if (!HedgerowError.is(error, "taken")) throw error;
-     * }
-     */
-    tryAcquire(options?: PermitOptions): Promise<HeldPermit>;
-}
-interface PermitOptions extends CallOptions {
-    /** Name of the permit's owner. Each owner can hold one permit. Default: the node's address. */
-    readonly owner?: string | undefined;
-    /**
-     * Keeps the permit when this process ends, because the work runs elsewhere. The permit is then free when its lease
-     * expires. Default false: a restart of this process at its address frees the permit at once.
-     */
-    readonly detached?: boolean | undefined;
-}
-interface HeldPermit extends Claim {
-    readonly semaphore: string;
-    readonly owner: string;
-}
-interface NodeHandler {
-    /** Route for `fetch`: `/hedgerow/peer/*`. */
-    readonly route: string;
-    /**
-     * Handles a request. Pass the `server` that Bun.serve gives you. Without it, quiet connections end after the
-     * server's `idleTimeout`, even while a call waits.
-     */
-    readonly fetch: (request: Request, server?: {
-        timeout(request: Request, seconds: number): void;
-    }) => Response | Promise<Response>;
-}
-interface NodeStatus {
-    /** `host:port` of the peer listener. */
-    readonly node: string;
-    readonly name: string;
-    readonly leader: string | null;
-    readonly isLeader: boolean;
-    readonly token: string | null;
-    readonly members: readonly MemberInfo[];
-    /** Lease of the leader lock in milliseconds; 0 without a store. */
-    readonly leaseMs: number;
-    /** Iterations of the lock loop since the start. */
-    readonly iterations: number;
-}
-type PeerStateName = "viewer" | "participant" | "terminating";
-type MembersObserver = (members: readonly MemberInfo[]) => unknown;
-interface ObserveOptions {
-    /** Calls the observer only when the set of participants has changed. Default false. */
-    readonly participantsOnly?: boolean | undefined;
-}
-interface MemberInfo {
-    readonly name: string;
-    readonly address: string;
-    /** Grows with each start of the member. */
-    readonly incarnation: number;
-    readonly state: PeerStateName;
-    /** The member did not respond recently. It is removed unless it refutes the suspicion. */
-    readonly suspect: boolean;
-    /** Release that it runs, such as 0.1.0; undefined while unknown, as for members of the first release. */
-    readonly release?: string | undefined;
-    /** true if the member never leads, owns no keys and gets no broadcasts; else absent. */
-    readonly passive?: true | undefined;
-}
-interface MembersChange {
-    readonly joined: readonly MemberInfo[];
-    readonly left: readonly MemberInfo[];
-}
-/**
- * Tells which members own a key. Participants own keys; for reads, terminating members do too. Lookups allocate
- * nothing. They return members as of the last join, leave or state change, so call `members()` to see who is suspect
- * now.
- */
-interface MemberSharder {
-    /**
-     * Returns the owner of a key, by default for reading and writing. Throws `not_enough_nodes`.
-     *
-     * @example
-     * const isLocal = node.sharder.owner("tenant-1").address === node.address;
-     */
-    owner(key: string | ShardKey, view?: ShardView): MemberInfo;
-    /**
-     * Returns `count` distinct owners of a key, in order of preference, in the array `into` if given. Throws
-     * `not_enough_nodes`, and `invalid_argument` for an invalid count.
-     *
-     * @example
-     * const [primary, backup] = node.sharder.lookup("tenant-1", 2);
-     */
-    lookup(key: string | ShardKey, count: number, view?: ShardView, into?: MemberInfo[]): MemberInfo[];
-    /**
-     * Number of members that own keys.
-     *
-     * @example
-     * const replicas = node.sharder.lookup("tenant-1", Math.min(3, node.sharder.size()));
-     */
-    size(view?: ShardView): number;
-}
-/** A sharding algorithm with its options: those of the functions `ring`, `ringHash` and `maglev`. */
-type SharderOptions = {
-    readonly algorithm: "ring";
-    readonly tokens?: number | undefined;
-} | {
-    readonly algorithm: "rendezvous";
-} | {
-    readonly algorithm: "multiprobe";
-} | ({
-    readonly algorithm: "ringHash";
-} & RingHashOptions) | ({
-    readonly algorithm: "maglev";
-} & MaglevOptions);
-type SharderChoice = SharderOptions | SharderOptions["algorithm"];
-
 /** A node of the cluster. */
-interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
+interface HedgerowNode extends Cluster, KeyOwners, ClusterTasks {
     /** Name of the node; its address unless the option `name` is set. */
     readonly name: string;
     /** `host:port` of the peer listener, as other nodes reach it. */
@@ -1044,155 +326,6 @@ interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
     /** True from the end of `start` until `stop`. */
     readonly running: boolean;
     /**
-     * Appends a version to `key`, or replaces the key's `-` row with `noAppend`. The leader writes the version; while no
-     * leader responds, this node does. A `noAppend` put waits for a leader. Default timeout: twice the lease, minimum
-     * 10 s. Throws `invalid_argument`, `too_large`, `conflict`, `fenced`, `unavailable`, `no_leader`, `timeout`,
-     * `outcome_unknown`, `not_supported`.
-     *
-     * @example
-     * const { version } = await node.put("greeting", "hello");
-     * await node.put("greeting", "hello again", { ifVersion: version }); // `conflict` if another put came between
-     * await node.put("session/7", "active", { ttl: "30s" }); // put it again to keep it
-     */
-    put(key: string, value: string, options?: PutOptions): Promise<PutResult>;
-    /**
-     * Deletes a key, even one that does not exist: writes a version with `deleted: true`. The history stays. Waits and
-     * throws like `put`.
-     *
-     * @example
-     * const [entry] = await node.get("greeting");
-     * if (entry !== undefined) await node.delete("greeting", { ifVersion: entry.version });
-     */
-    delete(key: string, options?: DeleteOptions): Promise<PutResult>;
-    /**
-     * Deletes the keys that have a prefix, 100 at a time, and returns their number. After an error some may be deleted:
-     * call it again.
-     *
-     * @example
-     * const count = await node.delete({ prefix: "sessions/" });
-     */
-    delete(keys: KeyPrefix, options?: PrefixDeleteOptions): Promise<number>;
-    /**
-     * Deletes a key with its history. Reads stop showing the versions at once, and the leader erases them after a minute.
-     *
-     * @example
-     * await node.purge("customers/7");
-     */
-    purge(key: string, options?: DeleteOptions): Promise<PutResult>;
-    /**
-     * Purges the keys that have a prefix, including deleted ones, like `delete`.
-     *
-     * @example
-     * const count = await node.purge({ prefix: "customers/7/" });
-     */
-    purge(keys: KeyPrefix, options?: PrefixDeleteOptions): Promise<number>;
-    /**
-     * Puts and deletes several keys at once, if all conditions hold. The new versions share one id, which is the `version`
-     * of each. Throws `conflict` with the `key` whose condition failed, and otherwise like `put`.
-     *
-     * @example
-     * await node.transaction({
-     *   if: [{ key: "users/ada", version: "" }],
-     *   put: [{ key: "users/ada", value: "active" }],
-     *   delete: ["invitations/ada"],
-     * });
-     */
-    transaction(transaction: Transaction, options?: TransactionOptions): Promise<PutResult>;
-    /**
-     * Reads versions of `key` from the store, newest first. Default: only the newest, or none if the key is deleted. A
-     * history, which any `limit` asks for, shows deletions as entries with `deleted`, and ends at a purge.
-     *
-     * @example
-     * const [newest] = await node.get("greeting"); // undefined for an unknown key
-     * const lastTen = await node.get("greeting", { limit: 10 });
-     */
-    get(key: string, options?: GetOptions): Promise<LogEntry[]>;
-    /**
-     * Reads versions of `key` in pages of at most 1 MiB, or one version. Use it for keys with long histories. A page
-     * may miss a `-` row that is replaced between two pages.
-     *
-     * @example
-     * let pageToken: string | null = "";
-     * while (pageToken !== null) {
-     *   const page = await node.getPage("orders", { limit: -1, pageToken });
-     *   for (const { value } of page.entries) console.log(value);
-     *   pageToken = page.nextPageToken;
-     * }
-     */
-    getPage(key: string, options?: PageOptions): Promise<VersionPage<LogEntry>>;
-    /**
-     * Lists the keys that begin with `prefix`, in pages, with the times of their oldest and newest version. Skips
-     * deleted keys. The pages may miss a key that is written while they are read.
-     *
-     * @example
-     * const { keys, nextPageToken } = await node.keys({ prefix: "orders/", limit: 100 });
-     * for (const { key } of keys) console.log(key);
-     */
-    keys(options?: KeysOptions): Promise<KeyPage>;
-    /**
-     * Reads the keys that begin with `prefix` with their values, in pages of at most 1,000 keys and 1 MiB. All pages
-     * show the moment of the first, except that `noAppend` keys have their newest value, and purged keys are gone.
-     * Throws `expired` if the versions of that moment may have been deleted: with `keepVersions` or `keepAge` after 50 s.
-     * Throws `not_supported` on a PostgreSQL table that still needs `hedgerow schema apply`.
-     *
-     * @example
-     * const { entries, cursor, nextPageToken } = await node.list({ prefix: "flags/" });
-     * for (const { key, value } of entries) console.log(key, value);
-     */
-    list(options?: ListOptions): Promise<ListPage>;
-    /**
-     * Yields each version of `key` once, oldest first, also across leader changes. It yields the versions after
-     * `fromId`, then new versions as they are written, also deletions. It skips versions that a purge has hidden. The
-     * watch starts when the caller asks for the first version.
-     *
-     * A replaced `-` row counts as a new version; the watch may skip intermediate contents of the row. Versions that
-     * another cluster or program wrote arrive within the sync interval, maximum 30 s.
-     *
-     * The watch ends when `signal` aborts. Throws `invalid_argument` if the key has no version `fromId`, `expired` if
-     * the next versions may have been deleted, `overloaded`, `stopped`, and the errors of `get`. While the store is
-     * unreachable, the watch waits.
-     *
-     * @example
-     * for await (const { id, value } of node.watch("settings", { fromId: "" })) {
-     *   console.log(id, value); // all stored versions, then each new one
-     * }
-     */
-    watch(key: string, options?: WatchOptions): AsyncIterableIterator<LogEntry>;
-    /**
-     * Yields the keys that begin with `prefix` as `list` does, then each change in the order of the commits. With a
-     * `cursor` it continues after that batch or list, on any node. A batch never splits a transaction, and may be empty.
-     *
-     * The watch ends when `signal` aborts. Throws `expired` if deletions after the cursor may have been erased,
-     * `overloaded`, `stopped`, and the errors of `list`. While the store is unreachable, the watch waits.
-     *
-     * @example
-     * for await (const { entries, cursor, synced } of node.watch({ prefix: "orders/" })) {
-     *   for (const { key, value, deleted } of entries) console.log(key, deleted ? "is gone" : value);
-     *   if (synced) console.log("up to date at", cursor);
-     * }
-     */
-    watch(options: PrefixWatchOptions): AsyncIterableIterator<WatchBatch>;
-    /**
-     * Keeps a live copy of the keys that begin with `prefix`, as a read-only map. Resolves when the copy is complete.
-     * The map changes by whole transactions. While it cannot follow the table it keeps its entries, tells why in
-     * `error`, and catches up by itself. Throws `timeout`, `canceled` and the errors of `watch`, except `expired`.
-     *
-     * @example
-     * await using flags = await node.mirror("flags/", { onChange: (changes) => console.log(changes) });
-     * if (flags.get("flags/dark-mode")?.value === "on") console.log("dark");
-     */
-    mirror(prefix: string, options?: MirrorOptions): Promise<Mirror>;
-    /**
-     * Sends a message to the leader's `onSend` and returns the reply. Waits for the next leader if there is none. Never
-     * delivers a message twice: throws `outcome_unknown` if the leader crashed after it got the message. Default
-     * timeout: twice the lease, minimum 10 s.
-     *
-     * @example
-     * const reply = await node.send("hello", { timeoutMs: 5_000 });
-     * console.log(new TextDecoder().decode(reply));
-     */
-    send(data: Bytes, options?: CallOptions): Promise<Uint8Array>;
-    /**
      * Like `send`, but retries with back-off, even if the leader crashed after it got the message. So the handler may
      * see a message twice. Never retries an error of the handler. Default timeout: twice the lease, minimum 30 s.
      *
@@ -1200,16 +333,6 @@ interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
      * await node.sendToLeader("rebuild the index", { retries: 3 });
      */
     sendToLeader(data: Bytes, options?: SendToLeaderOptions): Promise<Uint8Array>;
-    /**
-     * Sends a message to the `onBroadcast` of all members, including this node. Returns all replies, in no particular
-     * order.
-     *
-     * @example
-     * for (const reply of await node.broadcast("flush", { skipSelf: true })) {
-     *   if ("error" in reply) console.log(reply.node, "failed:", reply.error.message);
-     * }
-     */
-    broadcast(data: Bytes, options?: BroadcastOptions): Promise<BroadcastReply[]>;
     /**
      * Like `broadcast`, but yields each reply as it arrives.
      *
@@ -1251,25 +374,6 @@ interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
      * }
      */
     streamBroadcast(input: StreamInput, options?: StreamBroadcastOptions): AsyncIterableIterator<BroadcastReply>;
-    /**
-     * Returns a named lock, independent of the leader lock. Nothing is acquired yet. Throws `invalid_argument` for a
-     * name that begins with `hedge/spindle/`.
-     *
-     * @example
-     * const lock = node.lock("nightly", { leaseMs: 30_000 });
-     * await using held = await lock.acquire();
-     */
-    lock(name: string, options?: LockOptions): Lock;
-    /**
-     * Returns a semaphore with `limit` permits. Nothing is acquired yet. Callers may use different limits, as during a
-     * rolling update: a caller gets a permit while fewer than its own limit are held. Throws `invalid_argument` for a
-     * name with whitespace.
-     *
-     * @example
-     * const running = node.semaphore("exports", 3);
-     * await using permit = await running.acquire({ owner: "orders" });
-     */
-    semaphore(name: string, limit: number): Semaphore;
     /**
      * Lists the locks and semaphores of the cluster, with their holders and waiters. Without `name` the holders of locks
      * may be a second old. Throws `no_leader`.
@@ -1441,17 +545,7 @@ interface HedgerowNode extends AsyncDisposable, KeyOwners, ClusterTasks {
  * Gives each key one owner, with the option `shards`. Any node accepts a message or request for a key, and the key's
  * owner handles it. Without the option these methods throw `not_supported`.
  */
-interface KeyOwners {
-    /**
-     * Sends a message to the `onKey` of the key's owner and returns the reply. Waits while the key has no owner. Never
-     * delivers a message twice: throws `outcome_unknown` if the owner crashed after it got the message. Default
-     * timeout: twice the lease, minimum 10 s.
-     *
-     * @example
-     * const reply = await node.sendToOwner("document-1", "a new line");
-     * console.log(new TextDecoder().decode(reply));
-     */
-    sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array>;
+interface KeyOwners extends Pick<Cluster, "sendToOwner"> {
     /**
      * Returns the member that should own a key; null if none is known. Needs no I/O.
      *
@@ -1491,7 +585,7 @@ interface KeyOwners {
     whileOwner(key: string, task: (owned: OwnedKey) => unknown): () => void;
 }
 /** Work that exactly one node of the cluster does. Call these methods on all nodes. */
-interface ClusterTasks {
+interface ClusterTasks extends Pick<Cluster, "whileLocked" | "schedule" | "schedules" | "runs" | "runSchedule" | "deleteSchedule"> {
     /**
      * Runs `task` on the leader while it leads. Retries and ends like `whileOwner`.
      *
@@ -1501,62 +595,6 @@ interface ClusterTasks {
      * });
      */
     whileLeader(task: (term: LeaderTerm) => unknown): () => void;
-    /**
-     * Runs `job` at the times of a cron expression, once in the whole cluster. If the node that runs the job stops or
-     * crashes, another node runs it again, with `attempt` 2. If no node was running at several scheduled times, only the
-     * last run is made up for. A job that throws is logged, and recorded as `failed`.
-     *
-     * The expression and zone of the node that started last count for all nodes, from that start on. The schedule uses a
-     * lock and a key, both named `schedule/` plus its name, and keys that begin with `__schedule/`. The returned function
-     * ends the schedule on this node, as a stop does. A second declaration of a name on one node logs a warning, and waits
-     * until the first has ended. Throws `invalid_argument`.
-     *
-     * @example
-     * const options = { timeZone: "Europe/Berlin", retries: 2, timeoutMs: 3_600_000 };
-     * node.schedule("report", "30 2 * * *", ({ time }) => console.log("report of", time), options);
-     */
-    schedule(name: string, cron: string, job: ScheduledJob, options?: ScheduleOptions): () => void;
-    /**
-     * Lists the schedules of the whole cluster, sorted by name.
-     *
-     * @example
-     * for (const { name, next, runs } of await node.schedules()) console.log(name, next, runs[0]?.outcome);
-     */
-    schedules(options?: CallOptions): Promise<ScheduleInfo[]>;
-    /**
-     * Returns the last 100 entries of a schedule's history, newest first. Throws `not_found` for an unknown schedule.
-     *
-     * @example
-     * node.schedule("report", "30 2 * * *", () => console.log("the report"));
-     * for (const { time, attempt, outcome, error } of await node.runs("report")) console.log(time, attempt, outcome, error);
-     */
-    runs(name: string, options?: CallOptions): Promise<RunInfo[]>;
-    /**
-     * Runs a schedule's job once, now, in any process that declares the schedule. Resolves when the run has begun. The
-     * run is not repeated after a failure or a crash, whatever `retries` and `attempts` are. It does not change the
-     * schedule's next time.
-     *
-     * Throws `taken` while the job runs, `not_found` for an unknown schedule, `no_handler` if no process begins the run
-     * within 5 s, and `not_supported` if the schedule has a `legacyHolder`.
-     *
-     * @example
-     * for (const { name, runs } of await node.schedules()) {
-     *   if (runs[0]?.outcome === "failed") await node.runSchedule(name);
-     * }
-     */
-    runSchedule(name: string, options?: CallOptions): Promise<RunInfo>;
-    /**
-     * Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
-     *
-     * Throws `taken` while a node declares the schedule, a client waits for its next run, or its job runs. Throws
-     * `not_found` for an unknown schedule, `unavailable` if a member does not respond, and `not_supported` like `delete`.
-     *
-     * @example
-     * for (const { name } of await node.schedules()) {
-     *   if (name.startsWith("retired/")) await node.deleteSchedule(name);
-     * }
-     */
-    deleteSchedule(name: string, options?: CallOptions): Promise<void>;
 }
 
 /**
@@ -1912,6 +950,8 @@ declare class Hedgerow implements HedgerowNode {
     /** A stop ends the stream without waiting for it. */
     streamBroadcast(input: StreamInput, options?: StreamBroadcastOptions): AsyncIterableIterator<BroadcastReply>;
     lock(name: string, options?: LockOptions): Lock;
+    withLock<T>(name: string, work: (held: HeldLock) => T | Promise<T>, options?: LockOptions & CallOptions): Promise<T>;
+    whileLocked(name: string, task: (held: LockTenure) => unknown, options?: LockOptions): () => void;
     semaphore(name: string, limit: number): Semaphore;
     locks(options?: ClaimListOptions): Promise<ClaimsInfo>;
     revokeLock(name: string, options?: RevokeLockOptions): Promise<Revocation>;
@@ -1921,6 +961,7 @@ declare class Hedgerow implements HedgerowNode {
     findSpill(name: string): SpillStore;
     spillStores(): SpillStore[];
     members(): MemberInfo[];
+    listMembers(options?: CallOptions): Promise<MemberInfo[]>;
     observe(observer: MembersObserver, options?: ObserveOptions): () => void;
     sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array>;
     ownerOf(key: string): MemberInfo | null;
@@ -1969,5 +1010,5 @@ declare class ShardError extends Error {
     constructor(code: ShardErrorCode, message: string);
 }
 
-export { Hedgerow, HedgerowError, ShardError, Sharder, maglev, memoryNetwork, multiprobe, rendezvous, ring, ringHash, shardKey, silentLogger };
-export type { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClaimInfo, ClaimListOptions, ClaimsInfo, ClusterTasks, DeleteOptions, GetOptions, HedgerowNode, HedgerowOptions, HeldLock, HeldPermit, HolderInfo, HttpOptions, KeyHandler, KeyHistory, KeyOwners, KeyPage, KeyPrefix, KeySet, KeysOptions, LeaderTerm, Lifetime, ListOptions, ListPage, Lock, LockOptions, LogEntry, LogFields, Logger, MaglevOptions, MemberInfo, MemberSharder, MembersChange, MembersObserver, MemoryNetwork, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorChange, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, OwnedChange, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PermitOptions, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, ReadLimit, Revocation, RevokeLockOptions, RingHashOptions, RunInfo, RunOutcome, ScheduleInfo, ScheduleOptions, ScheduledJob, ScheduledRun, Semaphore, SendToLeaderOptions, ShardErrorCode, ShardKey, ShardNode, ShardView, SharderChoice, SharderOptions, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, StoredEntry, StreamBroadcastOptions, StreamContext, StreamHandler, StreamInput, StreamOptions, Tier, TierStats, Transaction, TransactionOptions, VersionPage, WaiterInfo, WatchBatch, WatchOptions };
+export { BroadcastOptions, BroadcastReply, Bytes, CallOptions, Cluster, DeleteOptions, GetOptions, Hedgerow, HeldLock, KeyPage, KeyPrefix, KeysOptions, LeaderTerm, ListOptions, ListPage, Lock, LockOptions, LockTenure, LogEntry, Logger, MemberInfo, MemberSharder, MembersChange, MembersObserver, MessageContext, MessageHandler, MetricsOptions, Mirror, MirrorOptions, NodeHandler, NodeStatus, ObserveOptions, PageOptions, PeerStateName, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, RunInfo, ScheduleInfo, ScheduleOptions, ScheduledJob, Semaphore, SendToLeaderOptions, ShardError, SharderChoice, StreamBroadcastOptions, StreamHandler, StreamInput, StreamOptions, Transaction, TransactionOptions, VersionPage, WatchBatch, WatchOptions, memoryNetwork };
+export type { ClaimInfo, ClaimListOptions, ClaimsInfo, ClusterTasks, HedgerowNode, HedgerowOptions, HolderInfo, HttpOptions, KeyHandler, KeyOwners, KeySet, MemoryNetwork, OwnedChange, OwnedKey, OwnedObserver, Revocation, RevokeLockOptions, ShardErrorCode, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, Tier, TierStats, WaiterInfo };

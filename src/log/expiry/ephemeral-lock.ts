@@ -18,7 +18,7 @@ interface HeldLock {
 export interface EphemeralLockOptions {
   readonly runtime: Runtime;
   readonly logger: Logger;
-  /** This node's address. */
+  /** This node's address, or `client`. */
   readonly self: string;
   /** Acquires a lock that nobody has used. */
   readonly acquire: (name: string) => Promise<HeldLock>;
@@ -29,7 +29,7 @@ export interface EphemeralLockOptions {
   readonly shutdown: AbortSignal;
 }
 
-/** The lock of this node's ephemeral keys without a fence. The first such key acquires it, also after a loss. */
+/** The lock of a node's or client's ephemeral keys without a fence. The first such key acquires it, also after a loss. */
 export class EphemeralLock {
   #held: HeldLock | null = null;
   #acquiring: Promise<HeldLock> | null = null;
@@ -40,13 +40,19 @@ export class EphemeralLock {
 
   /** The fence for a write with ephemeral keys. `what` names the call. */
   async fence(what: string, call: CallOptions): Promise<Fence> {
+    const { name, token } = await this.held(what, call);
+    return { name: namedRowName(name), token: Number(token) };
+  }
+
+  /** Returns the lock, and acquires it if necessary. */
+  async held(what: string, call: CallOptions): Promise<HeldLock> {
     let held = this.#held;
     if (held === null || held.signal.aborted) {
       using operation = new Operation(this.options.runtime.clock, what, call, Infinity);
       this.#acquiring ??= this.#acquire().finally(() => (this.#acquiring = null));
       held = await operation.race(this.#acquiring);
     }
-    return { name: namedRowName(held.name), token: Number(held.token) };
+    return held;
   }
 
   /** Each lock has a new name, so neither a restarted node nor this one waits for a former lock's lease. */
@@ -62,7 +68,7 @@ export class EphemeralLock {
     const { logger, isStopping } = this.options;
     if (isStopping()) return;
     const message =
-      "the leader deletes this node's ephemeral keys: put them again in onEphemeralLost";
+      "the leader deletes this process's ephemeral keys: put them again in onEphemeralLost";
     logger.warn(message, errorFields(signal.reason));
     if (++this.#unreportedLosses === 1) void this.#report();
   }

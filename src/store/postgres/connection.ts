@@ -37,7 +37,7 @@ const PATIENCE = { minMs: 250, maxMs: 2_000, roundTrips: 4 };
 /** Milliseconds after which a timeline from the lock table's rows is read again. */
 const ROWS_TIMELINE_MS = 2_000;
 
-export interface ConnectOptions {
+export interface PostgresConnectOptions {
   readonly address: PostgresAddress;
   readonly host: PostgresHost;
   readonly password: string;
@@ -67,7 +67,14 @@ export class Connection {
   #checkedAt = 0;
   #closed = false;
 
-  private constructor({ address, host, password, runtime, reader, isPooled }: ConnectOptions) {
+  private constructor({
+    address,
+    host,
+    password,
+    runtime,
+    reader,
+    isPooled,
+  }: PostgresConnectOptions) {
     this.tag = `hedgerow:${runtime.random.id()}`;
     this.isPooled = isPooled;
     this.#clock = runtime.clock;
@@ -90,7 +97,7 @@ export class Connection {
   }
 
   /** Connects to a host, which must be the primary. Returns null if a pooler has dropped the mark. */
-  static async open(options: ConnectOptions): Promise<Connection | null> {
+  static async open(options: PostgresConnectOptions): Promise<Connection | null> {
     const connection = new Connection(options);
     let isStarted = false;
     try {
@@ -168,7 +175,7 @@ export class Connection {
   }
 
   /** Returns false if a pooler has dropped the mark. */
-  async #start({ address, host }: ConnectOptions): Promise<boolean> {
+  async #start({ address, host }: PostgresConnectOptions): Promise<boolean> {
     await this.#client.connect();
     if (this.#closed) await this.#client.close({ timeout: 0 }); // closed while it connected
     const sentAt = this.#clock.now();

@@ -3,7 +3,7 @@ import type { Logger } from "../../observe/logger.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Runtime, Timer } from "../../runtime/runtime.ts";
 import { addressName, type PostgresAddress, type PostgresHost } from "./address.ts";
-import { Connection, type ConnectOptions } from "./connection.ts";
+import { Connection, type PostgresConnectOptions } from "./connection.ts";
 import { isRefusedParameter, isTransient, isRefusedAnyway } from "./errors.ts";
 import type { PrimaryServer, ServerReader } from "./server-reader.ts";
 import { UsedServers } from "./used-servers.ts";
@@ -104,7 +104,9 @@ export class Connector {
   }
 
   /** Tries the mark first. A pooler may drop it, or refuse it with any error or by closing the connection. */
-  async #openDirectOrPooled(options: Omit<ConnectOptions, "isPooled">): Promise<Connection> {
+  async #openDirectOrPooled(
+    options: Omit<PostgresConnectOptions, "isPooled">,
+  ): Promise<Connection> {
     const { host } = options;
     let isPooler = true;
     if (!this.#poolers.has(host)) {

@@ -172,7 +172,7 @@ describe("docs/CLIENTS.md", () => {
 
   test("TypeScript", async () => {
     const client = JSON.stringify(join(root, "src/client/index.ts"));
-    const program = (await example("TypeScript: Node, Deno, Bun, browsers", "ts"))
+    const program = (await example("TypeScript: the calls of the schema", "ts"))
       .replaceAll("http://127.0.0.1:9091", leader.url)
       .replace('"hedgerow/client"', client);
     const seen = await output([process.execPath, "-e", program]);

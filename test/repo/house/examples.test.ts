@@ -16,6 +16,8 @@ const OPTIONS: ts.CompilerOptions = {
 /** The names that an example may use without declaring them. */
 const GLOBALS = `
 declare const node: import("hedgerow").Hedgerow;
+declare const cluster: import("hedgerow").Cluster;
+declare const connect: typeof import("hedgerow/client").connect;
 declare const store: import("hedgerow").SpillStore;
 declare const sharder: import("hedgerow").Sharder;
 declare const client: import("hedgerow/client").HedgerowClient;

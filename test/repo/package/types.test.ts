@@ -10,6 +10,11 @@ const client = createClient({ addresses: "http://127.0.0.1:9090" });
 export const entries: Entry[] = (await client.get({ key: "k", limit: 3n })).entries;
 export const codeOf = (error: HedgerowError): string => error.code;
 `;
+const COMMON_JS = `
+import { type Cluster, connect } from "hedgerow/client";
+const cluster: Cluster = connect("http://127.0.0.1:9090");
+export const token: Promise<string> = cluster.withLock("orders", (held) => held.token);
+`;
 const WRONG = `
 import { Hedgerow } from "hedgerow";
 import { createClient } from "hedgerow/client";
@@ -20,7 +25,7 @@ await createClient({ addresses: "" }).get({ kee: "k" });
 const NEWEST = join(ROOT, "node_modules/.bin/tsc");
 const FORMER = { "5.4": "5.4.5", "5.8": "5.8.3", "6.0": "6.0.3" };
 const compilerOf = (version: string) => `node_modules/typescript-${version}/bin/tsc`;
-const BOTH = ["library.ts", "client.ts"];
+const BOTH = ["library.ts", "client.ts", "common.cts"];
 
 test("strict programs pass the type check of old and new compilers", async () => {
   const project = await Project.create();
@@ -34,6 +39,7 @@ test("strict programs pass the type check of old and new compilers", async () =>
   const [, example = ""] = /```ts\n(.*?)```/s.exec(page) ?? [];
   await project.write("library.ts", example);
   await project.write("client.ts", CLIENT);
+  await project.write("common.cts", COMMON_JS);
   await project.write("wrong.ts", WRONG);
 
   let checks = 0;

@@ -1,0 +1,147 @@
+import { errorFields, HedgerowError } from "../../errors.ts";
+import { KeyedMutex } from "../../flow/keyed-mutex.ts";
+import { withReason } from "../../lease/held-claim.ts";
+import { namedRowName } from "../../lease/row-name.ts";
+import { DEFAULT_LOCK_LEASE_MS, lockTiming } from "../../lease/timing.ts";
+import type * as api from "../../node/api-types.ts";
+import * as given from "../../node/arguments.ts";
+import type { Logger } from "../../observe/logger.ts";
+import { anySignal } from "../../runtime/abort.ts";
+import { Operation } from "../../runtime/operation.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
+import { checkSemaphore } from "../../semaphore/check.ts";
+import type { HedgerowClient } from "../api.ts";
+import { withFix } from "../connection.ts";
+import { type ClaimCalls, lockCalls, permitCalls } from "./claim-calls.ts";
+import type { ClientClaim } from "./client-claim.ts";
+import { type ClaimClients, takeClaim } from "./take-claim.ts";
+
+export interface ClientClaimsOptions extends ClaimClients {
+  /** For acquisitions that do not wait. It repeats a call until its timeout. */
+  readonly trying: HedgerowClient;
+  /** Default timeout of a call. */
+  readonly timeoutMs: number;
+  /** Default owner of permits. */
+  readonly owner: string;
+  readonly logger: Logger;
+}
+
+/** A lock or semaphore, as a caller wants it. */
+interface Wanted {
+  /** Names it in errors. */
+  readonly what: string;
+  /** Callers with the same queue wait one after another. */
+  readonly queue: string;
+  readonly calls: ClaimCalls;
+}
+
+/** The locks and permits of one client: those that it holds, and those that it waits for. */
+export class ClientClaims {
+  /** The claims that are held or being released, each with the name of its lock; null for a permit. */
+  readonly #held = new Map<ClientClaim, string | null>();
+  readonly #taking = new Set<Promise<unknown>>();
+  readonly #queues = new KeyedMutex("locks and permits");
+  readonly #stopped = new AbortController();
+
+  constructor(private readonly options: ClientClaimsOptions) {}
+
+  /** Throws `invalid_argument` or `too_large`. */
+  lock(name: string, { leaseMs = DEFAULT_LOCK_LEASE_MS, label = "" }: api.LockOptions = {}) {
+    namedRowName(name);
+    lockTiming(leaseMs, true);
+    const what = `lock ${JSON.stringify(name)}`;
+    const calls = lockCalls({ name, leaseMs: Math.round(leaseMs), label });
+    const take = (how: "acquire" | "tryAcquire") => async (call?: CallOptions) => {
+      given.check(how, {}, call, given.CALL_OPTIONS);
+      const claim = await this.#take(how, { what, queue: what, calls }, name, call);
+      return Object.assign(claim, { name, token: claim.id });
+    };
+    return { name, acquire: take("acquire"), tryAcquire: take("tryAcquire") } satisfies api.Lock;
+  }
+
+  /** Throws `invalid_argument` or `too_large`. */
+  semaphore(name: string, limit: number): api.Semaphore {
+    checkSemaphore(name, limit);
+    const what = `semaphore ${JSON.stringify(name)}`;
+    const take = (how: "acquire" | "tryAcquire") => async (call?: api.PermitOptions) => {
+      given.check(how, {}, call, given.PERMIT_OPTIONS);
+      const calls = permitCalls({ name, limit, owner: call?.owner ?? this.options.owner });
+      const claim = await this.#take(how, { what, queue: `${what} ${limit}`, calls }, null, call);
+      return Object.assign(claim, { semaphore: name, owner: claim.id });
+    };
+    return { name, limit, acquire: take("acquire"), tryAcquire: take("tryAcquire") };
+  }
+
+  /** Called when the database rejected a write with this fence. */
+  invalidate({ name, token }: { readonly name: string; readonly token: string }): void {
+    for (const [claim, lock] of this.#held)
+      if (lock === name && claim.id === token) claim.lose("another caller has taken it");
+  }
+
+  /** Fails waiting callers with `reason`, aborts the signals of all claims, and releases them. */
+  async stop(reason: HedgerowError): Promise<void> {
+    this.#stopped.abort(reason);
+    await Promise.allSettled(this.#taking);
+    const claims = [...this.#held.keys()];
+    for (const claim of claims) claim.lose(reason.message);
+    await Promise.all(claims.map((claim) => claim.release()));
+  }
+
+  #take(how: string, wanted: Wanted, lock: string | null, call: CallOptions = {}) {
+    const waits = how === "acquire" && (call.timeoutMs ?? Infinity) > 0;
+    const taking = (waits ? this.#wait(wanted, call) : this.#try(wanted, call)).then((claim) => {
+      this.#held.set(claim, lock);
+      void claim.ended.then(() => this.#held.delete(claim));
+      return claim;
+    });
+    this.#taking.add(taking);
+    return taking
+      .catch((error: unknown) => Promise.reject(withFix(error)))
+      .finally(() => this.#taking.delete(taking));
+  }
+
+  async #try({ what, calls }: Wanted, call: CallOptions): Promise<ClientClaim> {
+    const { runtime, trying, timeoutMs } = this.options;
+    const limits = {
+      signal: call.signal,
+      timeoutMs: Math.max(0, call.timeoutMs ?? 0) || timeoutMs,
+    };
+    using operation = new Operation(runtime.clock, what, limits, timeoutMs, this.#stopped.signal);
+    operation.check();
+    const clients = { ...this.options, acquiring: trying };
+    const { signal } = operation;
+    return await takeClaim(clients, calls, { ...this.#reporting(what), waitMs: 0, signal });
+  }
+
+  async #wait({ what, queue, calls }: Wanted, call: CallOptions): Promise<ClientClaim> {
+    const { clock } = this.options.runtime;
+    const since = clock.now();
+    using operation = new Operation(clock, what, call, Infinity, this.#stopped.signal);
+    operation.check();
+    // The deadline aborts no request. The node ends the wait itself, so no grant is lost on its way.
+    const { signal, leave } = anySignal(call.signal ?? this.#stopped.signal, this.#stopped.signal);
+    try {
+      using _ = await this.#queues.take(queue, operation);
+      return await takeClaim(this.options, calls, {
+        ...this.#reporting(what),
+        waitMs: Math.max(1, operation.remainingMs()),
+        waitedMs: clock.now() - since,
+        reachMs: this.options.timeoutMs,
+        signal,
+      });
+    } catch (error) {
+      if (signal.aborted) throw operation.ended;
+      if (!HedgerowError.is(error, "not_acquired", "taken", "claim_lost")) throw error;
+      const late = new HedgerowError("timeout", `${what}: not done within ${call.timeoutMs} ms`);
+      throw withReason(late, /\((.*)\)$/.exec(error.message)?.[1] ?? error.message, error);
+    } finally {
+      leave();
+    }
+  }
+
+  #reporting(what: string) {
+    const message = `${what} is not released: it is free when its lease is over`;
+    const onUnreleased = (error: unknown) => this.options.logger.warn(message, errorFields(error));
+    return { what, onUnreleased };
+  }
+}

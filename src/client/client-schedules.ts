@@ -1,0 +1,106 @@
+import { errorFields, HedgerowError, usageError } from "../errors.ts";
+import { timeText } from "../http/api/timestamp.ts";
+import type { Logger } from "../observe/logger.ts";
+import type { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import type { ScheduledJob, ScheduleOptions } from "../tasks/api.ts";
+import { callJob } from "../tasks/call-job.ts";
+import { scheduleRules } from "../tasks/schedule-definition.ts";
+import type { HedgerowClient } from "./api.ts";
+import { withFix } from "./connection.ts";
+import { runFromWire } from "./from-wire.ts";
+import { ScheduleLoop } from "./schedule-loop.ts";
+
+export interface ClientSchedulesOptions {
+  readonly clock: Clock;
+  readonly client: HedgerowClient;
+  readonly holding: HedgerowClient;
+  readonly worker: string;
+  readonly logger: Logger;
+  readonly warner: RateLimitedWarner;
+}
+
+/** The schedules that a client's program declares. A `ScheduleLoop` runs each. */
+export class ClientSchedules {
+  /** The loops by the controller that ends each. */
+  readonly #loops = new Map<AbortController, Promise<void>>();
+  #declaring = Promise.resolve();
+
+  constructor(private readonly options: ClientSchedulesOptions) {}
+
+  /** The returned function ends the schedule. Throws `invalid_argument` or `too_large`. */
+  add(name: string, cron: string, job: ScheduledJob, options: ScheduleOptions = {}): () => void {
+    const { clock, logger, warner } = this.options;
+    const rules = scheduleRules(name, options);
+    checkCron(cron);
+    const end = new AbortController();
+    const local = { definition: rules, job, stopping: end.signal };
+    const onRetry = (error: unknown) => {
+      const fields = { schedule: name, ...errorFields(withFix(error)) };
+      if (HedgerowError.is(error, "invalid_argument", "conflict")) {
+        logger.error("the schedule was refused, and does not run", fields);
+        end.abort(error);
+      } else {
+        warner.warn("schedule", "a schedule cannot run: trying again", fields);
+      }
+    };
+    const loop = new ScheduleLoop({
+      ...this.options,
+      ...{ rules, cron, timeZone: zoneOf(options), signal: end.signal, onRetry },
+      runJob({ run, held }) {
+        const time = runFromWire(run).time.getTime();
+        return callJob(clock, local, { run: { time, attempt: run.attempt }, held });
+      },
+      onProblem({ time, attempt }, error) {
+        const fields = { schedule: name, due: timeText(time), attempt, error };
+        logger.error("a scheduled job did not end well", fields);
+      },
+      onOverruled(declared) {
+        const message = "a process that started later has declared other times: following it";
+        logger.warn(message, { schedule: name, declared });
+      },
+    });
+    const declaring = loop
+      .declare()
+      .catch((error: unknown) => end.signal.aborted || onRetry(error));
+    this.#declaring = Promise.all([this.#declaring, declaring]).then(() => {});
+    const running = declaring.then(() => loop.run()).finally(() => this.#loops.delete(end));
+    this.#loops.set(end, running);
+    return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
+  }
+
+  /** Resolves when the first call of each schedule has ended. So a program finds the schedules that it has declared. */
+  declared(): Promise<void> {
+    return this.#declaring;
+  }
+
+  /** Ends all schedules. Resolves when their jobs have ended, and the outcomes are reported. */
+  async stop(reason: HedgerowError): Promise<void> {
+    for (const end of this.#loops.keys()) end.abort(reason);
+    await Promise.all(this.#loops.values());
+  }
+}
+
+/** Greatest number of each field. */
+const FIELD_LIMITS = [59, 23, 31, 12, 7];
+
+/** Finds the usual mistakes at once. Only a node can parse the expression. */
+function checkCron(cron: string): void {
+  const fields = cron.trim().split(/\s+/);
+  const isInRange = (field: string, i: number) =>
+    (field.match(/(?<![/\d])\d+/g) ?? []).every((each) => Number(each) <= (FIELD_LIMITS[i] ?? 0));
+  if (fields.length === 5 ? fields.every(isInRange) : /^\s*@\w+\s*$/.test(cron)) return;
+  const problem = `schedule: ${JSON.stringify(cron)} is not a cron expression`;
+  throw usageError(`${problem}: give five fields, as in "30 2 * * *"`);
+}
+
+function zoneOf({ timeZone }: ScheduleOptions): string {
+  try {
+    const own = new Intl.DateTimeFormat("en", { timeZone }).resolvedOptions().timeZone;
+    // A process whose zone has no name counts in UTC.
+    return timeZone ?? (own === undefined || own === "Etc/Unknown" ? "UTC" : own);
+  } catch {
+    const problem = `schedule: ${JSON.stringify(timeZone)} is not a time zone`;
+    throw usageError(`${problem}: give an IANA name, such as "Europe/Berlin"`);
+  }
+}

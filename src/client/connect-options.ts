@@ -1,0 +1,118 @@
+import type { Interceptor } from "@connectrpc/connect";
+import { usageError } from "../errors.ts";
+import type { Logger } from "../observe/logger.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import { isObject, kindOf } from "../runtime/value-kinds.ts";
+import type { Fetch, HttpClient } from "./http-client.ts";
+import type { ClientOptions } from "./options.ts";
+
+export interface ConnectOptions extends Pick<ClientOptions, "addresses" | "token"> {
+  /** For `https` addresses, on Node and Bun. Default: the platform's authorities. */
+  readonly tls?: ConnectTls | undefined;
+  /** Default timeout of a call in milliseconds, including all its attempts. Default 10,000. */
+  readonly timeoutMs?: number | undefined;
+  /** Gets the failures of tasks, jobs and mirrors. Default: warnings and errors go to the console. */
+  readonly logger?: Logger | undefined;
+  /**
+   * Called when the client's ephemeral keys without a fence are lost, since it could not renew their lease. Put them
+   * again here. Called again until a call succeeds.
+   */
+  readonly onEphemeralLost?: (() => unknown) | undefined;
+  /** Connect's interceptors, which see each attempt. */
+  readonly interceptors?: readonly Interceptor[] | undefined;
+  /** Sends all requests, such as through a forward proxy. Excludes `tls`. Default: HTTP/2 on Node and Bun, else `fetch`. */
+  readonly fetch?: Fetch | undefined;
+}
+
+/** Certificates and keys, in PEM. */
+export interface ConnectTls {
+  /** Your own authority. */
+  readonly ca?: string;
+  /** The client's certificate, for servers that ask for one. */
+  readonly cert?: string;
+  readonly key?: string;
+  /** false accepts any certificate. Default true. */
+  readonly rejectUnauthorized?: boolean;
+}
+
+/** An HTTP client with connections of its own. */
+export interface OpenHttp {
+  readonly send: HttpClient;
+  close(): void;
+}
+
+/** What differs between Node and browsers. */
+export interface Platform {
+  /** Name of this process in the histories of schedules; empty: its IP address. */
+  readonly worker: string;
+  /** Returns null to use `fetch`. */
+  openHttp(clock: Clock, tls: ConnectTls | undefined): OpenHttp | null;
+}
+
+/** The fix in an error, and the test for a valid value. */
+type Rule = readonly [fix: string, is: (given: unknown) => boolean];
+
+const isText = (given: unknown) => typeof given === "string";
+const isFunction = (given: unknown) => typeof given === "function";
+const isArrayOf = (is: Rule[1], given: unknown) => Array.isArray(given) && given.every(is);
+const PEM: Rule = [
+  'the text of a PEM file, such as readFileSync(path, "utf8")',
+  (given) => (isText(given) || given instanceof Uint8Array) && `${given}`.includes("-----BEGIN "),
+];
+
+const OPTIONS: Readonly<Record<keyof ConnectOptions, Rule>> = {
+  addresses: [
+    'a URL such as "http://127.0.0.1:9090", or an array of URLs',
+    (given) => isText(given) || isArrayOf(isText, given),
+  ],
+  token: [
+    "a string, or a function that returns one",
+    (given) => isText(given) || isFunction(given),
+  ],
+  tls: ["an object with ca, cert, key", isObject],
+  timeoutMs: ["a number of milliseconds", (given) => typeof given === "number"],
+  logger: [
+    "an object with debug, info, warn and error",
+    (given) => ["debug", "info", "warn", "error"].every((name) => isFunction(Object(given)[name])),
+  ],
+  onEphemeralLost: ["a function", isFunction],
+  interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
+  fetch: ["a function", isFunction],
+};
+
+const TLS_OPTIONS: Readonly<Record<keyof ConnectTls, Rule>> = {
+  ca: PEM,
+  cert: PEM,
+  key: PEM,
+  rejectUnauthorized: ["true or false", (given) => typeof given === "boolean"],
+};
+
+/** Joins the arguments of `connect`, and checks the kinds of their values. Throws `invalid_argument`. */
+export function connectOptionsOf(first: unknown, second: unknown = {}): ConnectOptions {
+  if (!isObject(second)) throw usageError(`connect: options are ${kindOf(second)}: give an object`);
+  const given = isObject(first) && !(first instanceof URL) ? first : { addresses: first };
+  const options = { ...given, ...second } as ConnectOptions;
+  checkAll("", OPTIONS, options);
+  checkOne("addresses", OPTIONS.addresses, options.addresses);
+  const { tls, fetch, addresses } = options;
+  if (tls === undefined) return options;
+  checkAll("tls.", TLS_OPTIONS, tls);
+  if (fetch !== undefined) throw usageError("connect: tls and fetch exclude each other: drop one");
+  if (![addresses].flat().some((url) => url.includes("https://")))
+    throw usageError("connect: tls has no effect on http addresses: use https, or drop tls");
+  return options;
+}
+
+function checkAll(path: string, rules: Readonly<Record<string, Rule>>, given: object): void {
+  for (const [name, value] of Object.entries(given)) {
+    if (!Object.hasOwn(rules, name)) {
+      const names = Object.keys(rules).join(", ");
+      throw usageError(`connect: no option ${JSON.stringify(path + name)}: there are ${names}`);
+    }
+    if (value !== undefined) checkOne(path + name, rules[name] as Rule, value);
+  }
+}
+
+function checkOne(name: string, [fix, is]: Rule, given: unknown): void {
+  if (!is(given)) throw usageError(`connect: ${name} is ${kindOf(given)}: give ${fix}`);
+}

@@ -1,0 +1,16 @@
+// The entry of `hedgerow/client` for Node and Bun. Only its `connect` differs from that of index.ts.
+import { hostname } from "node:os";
+import type { connect as connectByFetch } from "./connect.ts";
+import { connectOptionsOf, type Platform } from "./connect-options.ts";
+import { NodeHttp } from "./node-http.ts";
+import { RemoteCluster } from "./remote-cluster.ts";
+
+export * from "./index.ts";
+
+const NODE: Platform = {
+  worker: `${hostname()}/${process.pid}`,
+  openHttp: (clock, tls) => new NodeHttp(clock, tls),
+};
+
+export const connect: typeof connectByFetch = (addresses, options) =>
+  new RemoteCluster(connectOptionsOf(addresses, options), NODE);

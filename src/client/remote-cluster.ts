@@ -1,0 +1,321 @@
+import { errorFields, HedgerowError } from "../errors.ts";
+import { CallGate } from "../flow/call-gate.ts";
+import { EphemeralLock } from "../log/expiry/ephemeral-lock.ts";
+import type { PrefixWatchOptions } from "../log/watch/api.ts";
+import { type MirrorSource, openMirror } from "../log/watch/mirror.ts";
+import type * as api from "../node/api-types.ts";
+import * as given from "../node/arguments.ts";
+import type { Cluster } from "../node/cluster.ts";
+import { stderrLogger } from "../observe/format.ts";
+import type { Logger } from "../observe/logger.ts";
+import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
+import type { Runtime } from "../runtime/runtime.ts";
+import { leaseRuntime } from "../runtime/web.ts";
+import { LockedTasks, withLock } from "../tasks/locked-tasks.ts";
+import type { HedgerowClient } from "./api.ts";
+import { Calls } from "./calls.ts";
+import { ClientClaims } from "./claims/client-claims.ts";
+import { clientOf } from "./client.ts";
+import { ClientKeys, callOf } from "./client-keys.ts";
+import { ClientSchedules } from "./client-schedules.ts";
+import type { ConnectOptions, OpenHttp, Platform } from "./connect-options.ts";
+import { withFix } from "./connection.ts";
+import { memberFromWire, replyFromWire, runFromWire, scheduleFromWire } from "./from-wire.ts";
+import { checkClientOptions } from "./options.ts";
+import { RequestChecker } from "./request-checker.ts";
+
+/** A client of a cluster. Its locks, permits and ephemeral keys last until it closes, whichever nodes stop meanwhile. */
+export interface ClusterClient extends Cluster {
+  /**
+   * Ends the client's tasks, schedules and watches, and releases its locks, permits and ephemeral keys. Later calls
+   * throw `stopped`. Idempotent. Disposing does the same.
+   *
+   * @example
+   * const client = connect("http://127.0.0.1:9090");
+   * process.once("SIGTERM", () => client.close());
+   */
+  close(): Promise<void>;
+}
+
+/** Additional milliseconds for the node's own error, which is more specific than a timeout. */
+const GRACE_MS = 250;
+/** Maximum milliseconds that `close` waits for calls in progress. */
+const DRAIN_MS = 2_000;
+
+const utf8 = new TextEncoder();
+
+/**
+ * The library's interface over the client API. It checks arguments as a node does, and passes each call to its part:
+ * `ClientKeys`, `ClientClaims`, `LockedTasks` or `ClientSchedules`. All parts share the addresses of one `Calls`. Its
+ * methods are bound, and have their types from `Cluster`.
+ */
+export class RemoteCluster implements ClusterClient {
+  readonly #runtime: Runtime = leaseRuntime();
+  readonly #logger: Logger;
+  readonly #timeoutMs: number;
+  readonly #http: OpenHttp | null;
+  readonly #client: HedgerowClient;
+  readonly #keys: ClientKeys;
+  readonly #claims: ClientClaims;
+  readonly #tasks: LockedTasks;
+  readonly #schedules: ClientSchedules;
+  readonly #inFlight = new CallGate();
+  /** Aborts at the end of `close`, and ends all calls and streams. */
+  readonly #shutdown = new AbortController();
+  #closing: Promise<void> | null = null;
+  /** False once the tasks and jobs of a closing client have ended. Until then they may make calls. */
+  #takesCalls = true;
+
+  constructor(
+    { tls, logger = stderrLogger, onEphemeralLost, ...options }: ConnectOptions,
+    platform: Platform,
+  ) {
+    const runtime = this.#runtime;
+    const { clock } = runtime;
+    const shutdown = this.#shutdown.signal;
+    const checked = checkClientOptions({ ...options, graceMs: GRACE_MS });
+    this.#logger = logger;
+    this.#timeoutMs = checked.timeoutMs;
+    this.#http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
+    const calls = new Calls(
+      { ...checked, http: this.#http?.send ?? checked.http },
+      runtime,
+      shutdown,
+    );
+    const checker = new RequestChecker(null);
+    const clientWith = (changed: Parameters<Calls["with"]>[0]) =>
+      clientOf(calls.with(changed), clock, checker);
+    const client = clientOf(calls, clock, checker);
+    const holding = clientWith({ graceMs: 0 });
+    const warner = new RateLimitedWarner(clock, logger);
+    this.#client = client;
+    this.#claims = new ClientClaims({
+      ...{ runtime, logger, holding, trying: client, timeoutMs: checked.timeoutMs },
+      acquiring: clientWith({ retries: checked.urls.length - 1 }),
+      lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
+      owner: `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
+      onRetry(error) {
+        if (error.code === "stopped") return; // a planned stop
+        warner.warn(
+          "claim",
+          "a wait for a lock or permit failed: trying again",
+          errorFields(withFix(error)),
+        );
+      },
+    });
+    const ephemeralLock = new EphemeralLock({
+      ...{ runtime, logger, shutdown, self: "client", onLost: onEphemeralLost },
+      acquire: (name) => this.#claims.lock(name).acquire({ timeoutMs: checked.timeoutMs }),
+      isStopping: () => this.#closing !== null,
+    });
+    this.#keys = new ClientKeys({
+      client,
+      ephemeralFence: (what, call) => ephemeralLock.held(what, call),
+      onFenced: (fence) => this.#claims.invalidate(fence),
+    });
+    this.#tasks = new LockedTasks({ runtime, logger });
+    this.#schedules = new ClientSchedules({
+      clock,
+      client,
+      holding,
+      logger,
+      warner,
+      worker: platform.worker,
+    });
+  }
+
+  readonly put: Cluster["put"] = (key, value, options) =>
+    this.#call(() => {
+      given.check("put", { key, value }, options, given.PUT_OPTIONS);
+      return this.#keys.put(key, value, options);
+    });
+
+  readonly delete = this.#removal("delete");
+  readonly purge = this.#removal("purge");
+
+  readonly transaction: Cluster["transaction"] = (transaction, options) =>
+    this.#call(() => {
+      given.checkTransaction(transaction, options);
+      return this.#keys.transact(transaction, options);
+    });
+
+  readonly get: Cluster["get"] = (key, options) =>
+    this.#call(() => {
+      given.check("get", { key }, options, given.GET_OPTIONS);
+      return this.#keys.get(key, options);
+    });
+
+  readonly getPage: Cluster["getPage"] = (key, options) =>
+    this.#call(() => {
+      given.check("getPage", { key }, options, given.PAGE_OPTIONS);
+      return this.#keys.getPage(key, options);
+    });
+
+  readonly keys: Cluster["keys"] = (options) =>
+    this.#call(() => {
+      given.check("keys", {}, options, given.KEYS_OPTIONS);
+      return this.#keys.keys(options);
+    });
+
+  readonly list: Cluster["list"] = (options) =>
+    this.#call(() => {
+      given.check("list", {}, options, given.KEYS_OPTIONS);
+      return this.#keys.list(options);
+    });
+
+  readonly watch = ((target: string | PrefixWatchOptions, options?: api.WatchOptions) => {
+    given.checkWatch(target, options);
+    return typeof target === "string"
+      ? this.#keys.watch(target, options)
+      : this.#keys.watchPrefix(target);
+  }) as Cluster["watch"];
+
+  readonly mirror: Cluster["mirror"] = (prefix, options) =>
+    this.#call(() => {
+      given.check("mirror", { prefix }, options, given.MIRROR_OPTIONS);
+      const source: MirrorSource = {
+        runtime: this.#runtime,
+        watch: (cursor, signal) => this.#keys.watchPrefix({ prefix, cursor, signal }),
+        logError: (error) =>
+          this.#logger.warn("a mirror has failed", { prefix, ...errorFields(error) }),
+      };
+      return openMirror(source, options);
+    });
+
+  readonly send: Cluster["send"] = (data, options) =>
+    this.#call(async () => {
+      given.check("send", { data }, options, given.CALL_OPTIONS);
+      return (await this.#client.send({ data: bytesOf(data) }, callOf(options))).data;
+    });
+
+  readonly sendToOwner: Cluster["sendToOwner"] = (key, data, options) =>
+    this.#call(async () => {
+      given.check("sendToOwner", { key, data }, options, given.CALL_OPTIONS);
+      return (await this.#client.sendToOwner({ key, data: bytesOf(data) }, callOf(options))).data;
+    });
+
+  readonly broadcast: Cluster["broadcast"] = (data, options) =>
+    this.#call(async () => {
+      given.check("broadcast", { data }, options, given.BROADCAST_OPTIONS);
+      const { skipSelf = false, onlySendTo, signal, timeoutMs = this.#timeoutMs } = options ?? {};
+      const replies: api.BroadcastReply[] = [];
+      if (onlySendTo?.length === 0) return replies; // in a request it would mean all members
+      const request = { data: bytesOf(data), skipSelf, onlySendTo: [...(onlySendTo ?? [])] };
+      for await (const reply of this.#client.broadcast(request, callOf({ signal, timeoutMs })))
+        replies.push(replyFromWire(reply));
+      return replies;
+    });
+
+  readonly listMembers: Cluster["listMembers"] = (options) =>
+    this.#call(async () => {
+      given.check("listMembers", {}, options, given.CALL_OPTIONS);
+      return (await this.#client.status({}, callOf(options))).members.map(memberFromWire);
+    });
+
+  readonly lock: Cluster["lock"] = (name, options) => {
+    given.check("lock", { name }, options, given.LOCK_OPTIONS);
+    return this.#claims.lock(name, options);
+  };
+
+  readonly semaphore: Cluster["semaphore"] = (name, limit) => {
+    given.check("semaphore", { name, limit });
+    return this.#claims.semaphore(name, limit);
+  };
+
+  readonly withLock: Cluster["withLock"] = async (name, work, options) => {
+    given.check("withLock", { name, work }, options, given.WITH_LOCK_OPTIONS);
+    const { timeoutMs, signal, ...terms } = options ?? {};
+    return await withLock(this.#claims.lock(name, terms), work, { timeoutMs, signal });
+  };
+
+  readonly whileLocked: Cluster["whileLocked"] = (name, task, options) => {
+    if (this.#closing !== null) throw closedError();
+    given.check("whileLocked", { name, task }, options, given.LOCK_OPTIONS);
+    return this.#tasks.add(this.#claims.lock(name, options), task);
+  };
+
+  readonly schedule: Cluster["schedule"] = (name, cron, job, options) => {
+    if (this.#closing !== null) throw closedError();
+    given.check("schedule", { name, cron, job }, options, given.SCHEDULE_OPTIONS);
+    return this.#schedules.add(name, cron, job, options);
+  };
+
+  readonly schedules: Cluster["schedules"] = (options) =>
+    this.#call(async () => {
+      given.check("schedules", {}, options, given.CALL_OPTIONS);
+      await this.#schedules.declared();
+      return (await this.#client.schedules({}, callOf(options))).schedules.map(scheduleFromWire);
+    });
+
+  readonly runs: Cluster["runs"] = (name, options) =>
+    this.#call(async () => {
+      given.check("runs", { name }, options, given.CALL_OPTIONS);
+      await this.#schedules.declared();
+      return (await this.#client.scheduleRuns({ name }, callOf(options))).runs.map(runFromWire);
+    });
+
+  readonly runSchedule: Cluster["runSchedule"] = (name, options) =>
+    this.#call(async () => {
+      given.check("runSchedule", { name }, options, given.CALL_OPTIONS);
+      await this.#schedules.declared();
+      const { run } = await this.#client.runSchedule({ name }, callOf(options));
+      if (run !== undefined) return runFromWire(run);
+      throw new HedgerowError("outcome_unknown", "the response has no run: check the address");
+    });
+
+  readonly deleteSchedule: Cluster["deleteSchedule"] = (name, options) =>
+    this.#call(async () => {
+      given.check("deleteSchedule", { name }, options, given.CALL_OPTIONS);
+      await this.#client.deleteSchedule({ name }, callOf(options));
+    });
+
+  readonly close = (): Promise<void> => {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  };
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    const reason = closedError();
+    await Promise.all([this.#schedules.stop(reason), this.#tasks.stop()]);
+    this.#takesCalls = false;
+    await this.#claims.stop(reason);
+    await this.#inFlight.drained(this.#runtime.clock, DRAIN_MS);
+    this.#shutdown.abort(reason);
+    this.#http?.close();
+  }
+
+  #removal(method: "delete" | "purge"): Cluster["delete"] {
+    const remove = (target: string | api.KeyPrefix, options?: api.DeleteOptions) =>
+      this.#call<unknown>(() => {
+        given.checkRemoval(method, target, options);
+        return typeof target === "string"
+          ? this.#keys.remove(method, target, options)
+          : this.#keys.removePrefix(method, target.prefix, options);
+      });
+    return remove as Cluster["delete"];
+  }
+
+  async #call<T>(call: () => Promise<T>): Promise<T> {
+    if (!this.#takesCalls) throw closedError();
+    const leave = this.#inFlight.enter();
+    try {
+      return await call();
+    } catch (error) {
+      throw withFix(error);
+    } finally {
+      leave();
+    }
+  }
+}
+
+function bytesOf(data: api.Bytes): Uint8Array {
+  return typeof data === "string" ? utf8.encode(data) : data;
+}
+
+function closedError(): HedgerowError {
+  return new HedgerowError("stopped", "the client is closed");
+}

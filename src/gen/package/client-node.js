@@ -1,0 +1,4445 @@
+var disposeSymbol = Symbol.dispose ?? Symbol.for("Symbol.dispose");
+function promiseWithResolvers() {
+  const parts = {};
+  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));
+  return parts;
+}
+function utf8Length(text) {
+  return new TextEncoder().encode(text).length;
+}
+var __dispose = disposeSymbol || /* @__PURE__ */ Symbol.for("Symbol.dispose");
+var __asyncDispose = Symbol.asyncDispose || /* @__PURE__ */ Symbol.for("Symbol.asyncDispose");
+var __using = (stack, value, async) => {
+  if (value != null) {
+    if (typeof value !== "object" && typeof value !== "function")
+      throw TypeError('Object expected to be assigned to "using" declaration');
+    var dispose;
+    if (async)
+      dispose = value[__asyncDispose];
+    if (dispose === undefined)
+      dispose = value[__dispose];
+    if (typeof dispose !== "function")
+      throw TypeError("Object not disposable");
+    stack.push([async, dispose, value]);
+  } else if (async) {
+    stack.push([async]);
+  }
+  return value;
+};
+var __callDispose = (stack, error, hasError) => {
+  var E = typeof SuppressedError === "function" ? SuppressedError : function(e, s, m, _) {
+    return _ = Error(m), _.name = "SuppressedError", _.error = e, _.suppressed = s, _;
+  }, fail = (e) => error = hasError ? new E(e, error, "An error was suppressed during disposal") : (hasError = true, e), next = (it) => {
+    while (it = stack.pop()) {
+      try {
+        var result = it[1] && it[1].call(it[2]);
+        if (it[0])
+          return Promise.resolve(result).then(next, (e) => (fail(e), next()));
+      } catch (e) {
+        fail(e);
+      }
+    }
+    if (hasError)
+      throw error;
+  };
+  return next();
+};
+
+// src/client/node.ts
+import { hostname } from "node:os";
+
+// src/errors.ts
+import { Code } from "@connectrpc/connect";
+var ERROR_CODES = {
+  invalid_argument: { connect: Code.InvalidArgument, http: 400 },
+  too_large: { connect: Code.ResourceExhausted, http: 413 },
+  not_found: { connect: Code.NotFound, http: 404 },
+  conflict: { connect: Code.AlreadyExists, http: 409 },
+  no_leader: { connect: Code.Unavailable, http: 503 },
+  not_leader: { connect: Code.FailedPrecondition, http: 503 },
+  moved: { connect: Code.FailedPrecondition, http: 503 },
+  fenced: { connect: Code.Aborted, http: 503 },
+  unavailable: { connect: Code.Unavailable, http: 503 },
+  timeout: { connect: Code.DeadlineExceeded, http: 504, mayHaveTakenEffect: true },
+  canceled: { connect: Code.Canceled, http: 499 },
+  outcome_unknown: { connect: Code.Unknown, http: 504, mayHaveTakenEffect: true },
+  claim_lost: { connect: Code.Aborted, http: 409 },
+  already_held: { connect: Code.AlreadyExists, http: 409 },
+  taken: { connect: Code.ResourceExhausted, http: 409 },
+  not_acquired: { connect: Code.DeadlineExceeded, http: 504 },
+  other_limit: { connect: Code.FailedPrecondition, http: 409 },
+  no_space: { connect: Code.ResourceExhausted, http: 507 },
+  data_lost: { connect: Code.DataLoss, http: 500 },
+  out_of_reach: { connect: Code.Aborted, http: 503 },
+  expired: { connect: Code.OutOfRange, http: 410 },
+  not_enough_nodes: { connect: Code.Unavailable, http: 503 },
+  not_supported: { connect: Code.Unimplemented, http: 501 },
+  no_handler: { connect: Code.Unimplemented, http: 501 },
+  handler_failed: { connect: Code.Internal, http: 500 },
+  overloaded: { connect: Code.ResourceExhausted, http: 503 },
+  stopped: { connect: Code.Unavailable, http: 503 },
+  other_cluster: { connect: Code.FailedPrecondition, http: 409 },
+  wrong_cluster: { connect: Code.FailedPrecondition, http: 409 },
+  store_failed: { connect: Code.Internal, http: 503 },
+  unauthenticated: { connect: Code.Unauthenticated, http: 401 },
+  forbidden: { connect: Code.PermissionDenied, http: 403 },
+  internal: { connect: Code.Internal, http: 500 }
+};
+
+class HedgerowError extends Error {
+  code;
+  name = "HedgerowError";
+  constructor(code, message, extras = {}) {
+    super(message, extras.cause === undefined ? undefined : { cause: extras.cause });
+    this.code = code;
+    const { leader, retryDelayMs, current, key, lost } = extras;
+    if (leader !== undefined)
+      this.leader = leader;
+    if (retryDelayMs !== undefined)
+      this.retryDelayMs = retryDelayMs;
+    if (current !== undefined)
+      this.current = current;
+    if (key !== undefined)
+      this.key = key;
+    if (lost !== undefined)
+      this.lost = lost;
+  }
+  static is(error, ...codes) {
+    return error instanceof HedgerowError && (codes.length === 0 || codes.includes(error.code));
+  }
+  static from(error) {
+    if (error instanceof HedgerowError)
+      return error;
+    return new HedgerowError("internal", messageOf(error), { cause: error });
+  }
+}
+function usageError(message) {
+  return new HedgerowError("invalid_argument", message);
+}
+function isErrorCode(text) {
+  return Object.hasOwn(ERROR_CODES, text);
+}
+function mayHaveTakenEffect(error) {
+  return HedgerowError.is(error) && "mayHaveTakenEffect" in ERROR_CODES[error.code];
+}
+function messageOf(error) {
+  return error instanceof Error ? error.message || error.name : String(error);
+}
+function errorFields(thrown) {
+  const { code, message } = HedgerowError.from(thrown);
+  return { code, error: message };
+}
+
+// src/runtime/value-kinds.ts
+function isObject(given) {
+  return typeof given === "object" && given !== null && !Array.isArray(given);
+}
+function kindOf(given) {
+  if (given === null || given === undefined || Number.isNaN(given))
+    return String(given);
+  if (Array.isArray(given))
+    return "an array";
+  return typeof given === "object" ? "an object" : `a ${typeof given}`;
+}
+
+// src/client/connect-options.ts
+var isText = (given) => typeof given === "string";
+var isFunction = (given) => typeof given === "function";
+var isArrayOf = (is, given) => Array.isArray(given) && given.every(is);
+var PEM = [
+  'the text of a PEM file, such as readFileSync(path, "utf8")',
+  (given) => (isText(given) || given instanceof Uint8Array) && `${given}`.includes("-----BEGIN ")
+];
+var OPTIONS = {
+  addresses: [
+    'a URL such as "http://127.0.0.1:9090", or an array of URLs',
+    (given) => isText(given) || isArrayOf(isText, given)
+  ],
+  token: [
+    "a string, or a function that returns one",
+    (given) => isText(given) || isFunction(given)
+  ],
+  tls: ["an object with ca, cert, key", isObject],
+  timeoutMs: ["a number of milliseconds", (given) => typeof given === "number"],
+  logger: [
+    "an object with debug, info, warn and error",
+    (given) => ["debug", "info", "warn", "error"].every((name) => isFunction(Object(given)[name]))
+  ],
+  onEphemeralLost: ["a function", isFunction],
+  interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
+  fetch: ["a function", isFunction]
+};
+var TLS_OPTIONS = {
+  ca: PEM,
+  cert: PEM,
+  key: PEM,
+  rejectUnauthorized: ["true or false", (given) => typeof given === "boolean"]
+};
+function connectOptionsOf(first, second = {}) {
+  if (!isObject(second))
+    throw usageError(`connect: options are ${kindOf(second)}: give an object`);
+  const given = isObject(first) && !(first instanceof URL) ? first : { addresses: first };
+  const options = { ...given, ...second };
+  checkAll("", OPTIONS, options);
+  checkOne("addresses", OPTIONS.addresses, options.addresses);
+  const { tls, fetch: fetch2, addresses } = options;
+  if (tls === undefined)
+    return options;
+  checkAll("tls.", TLS_OPTIONS, tls);
+  if (fetch2 !== undefined)
+    throw usageError("connect: tls and fetch exclude each other: drop one");
+  if (![addresses].flat().some((url) => url.includes("https://")))
+    throw usageError("connect: tls has no effect on http addresses: use https, or drop tls");
+  return options;
+}
+function checkAll(path, rules, given) {
+  for (const [name, value] of Object.entries(given)) {
+    if (!Object.hasOwn(rules, name)) {
+      const names = Object.keys(rules).join(", ");
+      throw usageError(`connect: no option ${JSON.stringify(path + name)}: there are ${names}`);
+    }
+    if (value !== undefined)
+      checkOne(path + name, rules[name], value);
+  }
+}
+function checkOne(name, [fix, is], given) {
+  if (!is(given))
+    throw usageError(`connect: ${name} is ${kindOf(given)}: give ${fix}`);
+}
+
+// src/client/node-http.ts
+import { Agent as HttpAgent } from "node:http";
+import { connect } from "node:http2";
+import { Agent as HttpsAgent } from "node:https";
+import { ConnectError as ConnectError2 } from "@connectrpc/connect";
+import { createNodeHttpClient, Http2SessionManager } from "@connectrpc/connect-node";
+
+// src/rpc/errors.ts
+import { create as create2 } from "@bufbuild/protobuf";
+import { Code as Code2, ConnectError } from "@connectrpc/connect";
+import {
+  codeToHttpStatus,
+  errorFromJsonBytes,
+  errorToJson
+} from "@connectrpc/connect/protocol-connect";
+
+// src/gen/hedgerow/v1/hedgerow_pb.ts
+import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import { file_google_protobuf_duration, file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
+var file_hedgerow_v1_hedgerow = /* @__PURE__ */ fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEiJAoNU3RhdHVzUmVxdWVzdBITCgthc2tfbWVtYmVycxgBIAEoCCLqAQoOU3RhdHVzUmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSEQoJaXNfbGVhZGVyGAMgASgIEg0KBXRva2VuGAQgASgJEioKB21lbWJlcnMYBSADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMSKwoIc2V0dGluZ3MYBiABKAsyGS5oZWRnZXJvdy52MS5Ob2RlU2V0dGluZ3MSKwoHY2x1c3RlchgHIAEoCzIaLmhlZGdlcm93LnYxLkNsdXN0ZXJSZXBvcnQSEgoKbG9nX2Zvcm1hdBgIIAEoDSI3Cg1DbHVzdGVyUmVwb3J0EiYKBW5vZGVzGAEgAygLMhcuaGVkZ2Vyb3cudjEuTm9kZVJlcG9ydCKHAQoKTm9kZVJlcG9ydBIPCgdhZGRyZXNzGAEgASgJEi0KCWNvbmRpdGlvbhgCIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24SDQoFZXJyb3IYAyABKAkSEgoKcmVhY2hlZF9ieRgEIAMoCRIWCg5jbG9ja19haGVhZF9tcxgFIAEoASKlAgoNTm9kZUNvbmRpdGlvbhIPCgdyZWxlYXNlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIPCgdtZW1iZXJzGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSOgoIc2V0dGluZ3MYBSADKAsyKC5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uLlNldHRpbmdzRW50cnkSKgoGbGltaXRzGAYgASgLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc0xpbWl0cxITCgt3YWxsX21pY3JvcxgHIAEoARIjCgRyb2xlGAggASgLMhUuaGVkZ2Vyb3cudjEuTm9kZVJvbGUaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKCE5vZGVSb2xlEg8KB3Bhc3NpdmUYASABKAgSFwoPbGVhZGVyX2hhbmRsZXJzGAIgAygJIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJzCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkSDwoHcGFzc2l2ZRgGIAEoCCJEChNXYXRjaE1lbWJlcnNSZXF1ZXN0EhkKEXBhcnRpY2lwYW50c19vbmx5GAEgASgIEhIKCmhlYXJ0YmVhdHMYAiABKAgiQgoUV2F0Y2hNZW1iZXJzUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyKoAQoKUHV0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSEQoJbm9fYXBwZW5kGAMgASgIEhQKDGRpcmVjdF93cml0ZRgEIAEoCBIKCgJpZBgFIAEoCRIXCgppZl92ZXJzaW9uGAYgASgJSACIAQESIQoFZmVuY2UYByABKAsyEi5oZWRnZXJvdy52MS5GZW5jZUINCgtfaWZfdmVyc2lvbiIkCgVGZW5jZRIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIlkKC1B1dFJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCSLMAQoPVHJhbnNhY3RSZXF1ZXN0Ei0KCmNvbmRpdGlvbnMYASADKAsyGS5oZWRnZXJvdy52MS5LZXlDb25kaXRpb24SIQoEcHV0cxgCIAMoCzITLmhlZGdlcm93LnYxLktleVB1dBIPCgdkZWxldGVzGAMgAygJEgoKAmlkGAQgASgJEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEhEKCW5vX2FwcGVuZBgHIAEoCCIsCgxLZXlDb25kaXRpb24SCwoDa2V5GAEgASgJEg8KB3ZlcnNpb24YAiABKAkiXwoGS2V5UHV0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRImCgN0dGwYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEQoJZXBoZW1lcmFsGAQgASgIIl4KEFRyYW5zYWN0UmVzcG9uc2USCgoCaWQYASABKAkSLQoJdGltZXN0YW1wGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgd2ZXJzaW9uGAMgASgJIpkBCg1EZWxldGVSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIQg0KC19pZl92ZXJzaW9uInoKDkRlbGV0ZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCKYAQoMUHVyZ2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIQg0KC19pZl92ZXJzaW9uInkKDVB1cmdlUmVzcG9uc2USCgoCaWQYASABKAkSLQoJdGltZXN0YW1wGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgd2ZXJzaW9uGAMgASgJEhIKBWNvdW50GAQgASgNSACIAQFCCAoGX2NvdW50IlAKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBWxpbWl0GAIgASgDEhcKCnBhZ2VfdG9rZW4YAyABKAlIAIgBAUINCgtfcGFnZV90b2tlbiJkCgtHZXRSZXNwb25zZRIjCgdlbnRyaWVzGAEgAygLMhIuaGVkZ2Vyb3cudjEuRW50cnkSHAoPbmV4dF9wYWdlX3Rva2VuGAIgASgJSACIAQFCEgoQX25leHRfcGFnZV90b2tlbiLLAQoFRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEi0KCXRpbWVzdGFtcBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASCgoCaWQYBCABKAkSDgoGbGVhZGVyGAUgASgJEg8KB3ZlcnNpb24YBiABKAkSDwoHZGVsZXRlZBgHIAEoCBImCgN0dGwYCCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEQoJZXBoZW1lcmFsGAkgASgIIkAKC0xpc3RSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRINCgVsaW1pdBgCIAEoDRISCgpwYWdlX3Rva2VuGAMgASgJIlwKDExpc3RSZXNwb25zZRIjCgdlbnRyaWVzGAEgAygLMhIuaGVkZ2Vyb3cudjEuRW50cnkSDgoGY3Vyc29yGAIgASgJEhcKD25leHRfcGFnZV90b2tlbhgDIAEoCSJACgtLZXlzUmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSJLCgxLZXlzUmVzcG9uc2USIgoEa2V5cxgBIAMoCzIULmhlZGdlcm93LnYxLktleUluZm8SFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIm4KB0tleUluZm8SCwoDa2V5GAEgASgJEioKBm9sZGVzdBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKgoGbmV3ZXN0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCIbCgtTZW5kUmVxdWVzdBIMCgRkYXRhGAEgASgMIhwKDFNlbmRSZXNwb25zZRIMCgRkYXRhGAEgASgMIhsKDE93bmVyUmVxdWVzdBILCgNrZXkYASABKAkicAoNT3duZXJSZXNwb25zZRINCgVvd25lchgBIAEoCRINCgVzaGFyZBgCIAEoDRIOCgZzaGFyZHMYAyABKA0SDAoEbG9jaxgEIAEoCRINCgV0b2tlbhgFIAEoCRIUCgxtYWdsZXZfb3duZXIYBiABKAkiLwoSU2VuZFRvT3duZXJSZXF1ZXN0EgsKA2tleRgBIAEoCRIMCgRkYXRhGAIgASgMIiMKE1NlbmRUb093bmVyUmVzcG9uc2USDAoEZGF0YRgBIAEoDCJJChBCcm9hZGNhc3RSZXF1ZXN0EgwKBGRhdGEYASABKAwSEQoJc2tpcF9zZWxmGAIgASgIEhQKDG9ubHlfc2VuZF90bxgDIAMoCSJNChFCcm9hZGNhc3RSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBGRhdGEYAiABKAxIABIPCgVlcnJvchgDIAEoCUgAQgkKB291dGNvbWUiYAoVU3RyZWFtVG9MZWFkZXJSZXF1ZXN0Eg4KBGRhdGEYASABKAxIABIvCgRvcGVuGAIgASgLMh8uaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJPcGVuSABCBgoEcGFydCKGAQoSU3RyZWFtVG9MZWFkZXJPcGVuEj8KCG1ldGFkYXRhGAEgAygLMi0uaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJPcGVuLk1ldGFkYXRhRW50cnkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIiYKFlN0cmVhbVRvTGVhZGVyUmVzcG9uc2USDAoEZGF0YRgBIAEoDCJiChZTdHJlYW1Ccm9hZGNhc3RSZXF1ZXN0Eg4KBGRhdGEYASABKAxIABIwCgRvcGVuGAIgASgLMiAuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0T3BlbkgAQgYKBHBhcnQisQEKE1N0cmVhbUJyb2FkY2FzdE9wZW4SQAoIbWV0YWRhdGEYASADKAsyLi5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RPcGVuLk1ldGFkYXRhRW50cnkSEQoJc2tpcF9zZWxmGAIgASgIEhQKDG9ubHlfc2VuZF90bxgDIAMoCRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEicQoXU3RyZWFtQnJvYWRjYXN0UmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgRkYXRhGAIgASgMSAASLQoHZmFpbHVyZRgDIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmVIAEIJCgdvdXRjb21lIi4KDVN0cmVhbUZhaWx1cmUSDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJIlQKD1dhdGNoTG9nUmVxdWVzdBILCgNrZXkYASABKAkSFAoHZnJvbV9pZBgCIAEoCUgAiAEBEhIKCmhlYXJ0YmVhdHMYAyABKAhCCgoIX2Zyb21faWQiNQoQV2F0Y2hMb2dSZXNwb25zZRIhCgVlbnRyeRgBIAEoCzISLmhlZGdlcm93LnYxLkVudHJ5IkgKEldhdGNoUHJlZml4UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDgoGY3Vyc29yGAIgASgJEhIKCmhlYXJ0YmVhdHMYAyABKAgilwEKE1dhdGNoUHJlZml4UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIOCgZzeW5jZWQYAyABKAgSDwoHcGFydGlhbBgEIAEoCBIqCgZvdXRhZ2UYBSABKAsyGi5oZWRnZXJvdy52MS5TdHJlYW1GYWlsdXJlIncKD0hvbGRMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCGxlYXNlX21zGAIgASgNEicKBHdhaXQYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDAoEaG9sZBgEIAEoCRINCgVsYWJlbBgFIAEoCSJLChBIb2xkTG9ja1Jlc3BvbnNlEg0KBXRva2VuGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uInkKFEhvbGRTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SDQoFb3duZXIYAyABKAkSJwoEd2FpdBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAUgASgJIlAKFUhvbGRTZW1hcGhvcmVSZXNwb25zZRINCgVvd25lchgBIAEoCRIoCgVsZWFzZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiIfCg9LZWVwSG9sZFJlcXVlc3QSDAoEaG9sZBgBIAEoCSI8ChBLZWVwSG9sZFJlc3BvbnNlEigKBWxlYXNlGAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIqYBChJBY3F1aXJlTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghsZWFzZV9tcxgCIAEoDRInCgR3YWl0GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBXRva2VuGAQgASgJEikKBndhaXRlZBgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgVsYWJlbBgGIAEoCSJOChNBY3F1aXJlTG9ja1Jlc3BvbnNlEg0KBXRva2VuGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjEKElJlbGVhc2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIicKE1JlbGVhc2VMb2NrUmVzcG9uc2USEAoIcmVsZWFzZWQYASABKAgipwEKF0FjcXVpcmVTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SDQoFb3duZXIYAyABKAkSJwoEd2FpdBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAUgASgJEikKBndhaXRlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJTChhBY3F1aXJlU2VtYXBob3JlUmVzcG9uc2USDQoFb3duZXIYASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iNgoXUmVsZWFzZVNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVvd25lchgCIAEoCSIsChhSZWxlYXNlU2VtYXBob3JlUmVzcG9uc2USEAoIcmVsZWFzZWQYASABKAgiHQoNQ2xhaW1zUmVxdWVzdBIMCgRuYW1lGAEgASgJIqgBCg5DbGFpbXNSZXNwb25zZRItCgpsZWFzZV9sZWZ0GAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEicKBWxvY2tzGAIgAygLMhguaGVkZ2Vyb3cudjEuQ2xhaW1TdGF0dXMSLAoKc2VtYXBob3JlcxgDIAMoCzIYLmhlZGdlcm93LnYxLkNsYWltU3RhdHVzEhAKCGxlZnRfb3V0GAQgASgNItcBCgtDbGFpbVN0YXR1cxIMCgRuYW1lGAEgASgJEg0KBWxpbWl0GAIgASgNEiYKB2hvbGRlcnMYAyADKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIMCgRoZWxkGAQgASgNEiYKB3dhaXRlcnMYBSADKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIPCgd3YWl0aW5nGAYgASgNEg0KBXRva2VuGAcgASgJEi0KCmxlYXNlX2xlZnQYCCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24inQEKCENsYWltYW50EgwKBG5vZGUYASABKAkSDQoFb3duZXIYAiABKAkSKQoGd2FpdGVkGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWxhYmVsGAQgASgJEikKBXNpbmNlGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdyZXZva2VkGAYgASgIIjAKEVJldm9rZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiZwoSUmV2b2tlTG9ja1Jlc3BvbnNlEiUKBmhvbGRlchgBIAEoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50EioKB2ZyZWVfaW4YAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iMgoTUmV2b2tlUGVybWl0UmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBW93bmVyGAIgASgJImkKFFJldm9rZVBlcm1pdFJlc3BvbnNlEiUKBmhvbGRlchgBIAEoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50EioKB2ZyZWVfaW4YAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iLAoPU3RlcERvd25SZXF1ZXN0EgoKAnRvGAEgASgJEg0KBXRva2VuGAIgASgJIkEKEFN0ZXBEb3duUmVzcG9uc2USDgoGZm9ybWVyGAEgASgJEg4KBmxlYWRlchgCIAEoCRINCgV0b2tlbhgDIAEoCSIPCg1TaGFyZHNSZXF1ZXN0IkkKDlNoYXJkc1Jlc3BvbnNlEg4KBnNoYXJkcxgBIAEoDRInCgZvd25lcnMYAiADKAsyFy5oZWRnZXJvdy52MS5TaGFyZE93bmVyIi0KClNoYXJkT3duZXISDwoHYWRkcmVzcxgBIAEoCRIOCgZzaGFyZHMYAiADKA0iEgoQU2NoZWR1bGVzUmVxdWVzdCJDChFTY2hlZHVsZXNSZXNwb25zZRIuCglzY2hlZHVsZXMYASADKAsyGy5oZWRnZXJvdy52MS5TY2hlZHVsZVN0YXR1cyLYAQoOU2NoZWR1bGVTdGF0dXMSDAoEbmFtZRgBIAEoCRIMCgRjcm9uGAIgASgJEhEKCXRpbWVfem9uZRgDIAEoCRIoCgRuZXh0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxsYXN0X3N1Y2Nlc3MYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiQKBHJ1bnMYBiADKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMSFQoNbGVnYWN5X2hvbGRlchgHIAEoCSLaAQoJUnVuU3RhdHVzEigKBHRpbWUYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB2F0dGVtcHQYAiABKA0SDAoEbm9kZRgDIAEoCRIpCgViZWdhbhgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKQoFZW5kZWQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB291dGNvbWUYBiABKAkSDQoFZXJyb3IYByABKAkSDgoGbWFudWFsGAggASgIIiMKE1NjaGVkdWxlUnVuc1JlcXVlc3QSDAoEbmFtZRgBIAEoCSI8ChRTY2hlZHVsZVJ1bnNSZXNwb25zZRIkCgRydW5zGAEgAygLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIiIKElJ1blNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIjoKE1J1blNjaGVkdWxlUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIiUKFURlbGV0ZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhgKFkRlbGV0ZVNjaGVkdWxlUmVzcG9uc2UigAIKEUFjcXVpcmVSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkSEAoIYXR0ZW1wdHMYBCABKA0SDwoHcmV0cmllcxgFIAEoDRIqCgd0aW1lb3V0GAYgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhUKCGNhdGNoX3VwGAcgASgISACIAQESDgoGd29ya2VyGAggASgJEicKBHdhaXQYCSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEAoIZGVjbGFyZWQYCiABKAhCCwoJX2NhdGNoX3VwIqgBChJBY3F1aXJlUnVuUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzEgwKBGxvY2sYAiABKAkSDQoFdG9rZW4YAyABKAkSKAoFbGVhc2UYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEAoIZGVjbGFyZWQYBSABKAgSFAoMb3ZlcnJ1bGVkX2J5GAYgASgJIi4KD1JlbmV3UnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIk8KEFJlbmV3UnVuUmVzcG9uc2USKAoFbGVhc2UYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEQoJdGltZWRfb3V0GAIgASgIIk8KEEZpbmlzaFJ1blJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCRIPCgdvdXRjb21lGAMgASgJEg0KBWVycm9yGAQgASgJIjgKEUZpbmlzaFJ1blJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyJcChFTcGlsbFdyaXRlUmVxdWVzdBIMCgRuYW1lGAEgASgJEigKBmxpbWl0cxgCIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsTGltaXRzEg8KB3JlY29yZHMYAyADKAwijAEKC1NwaWxsTGltaXRzEhkKDG1lbW9yeV9ieXRlcxgBIAEoBEgAiAEBEhcKCmRpc2tfYnl0ZXMYAiABKARIAYgBARIpCgZleHBpcnkYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb25CDwoNX21lbW9yeV9ieXRlc0INCgtfZGlza19ieXRlcyJfChJTcGlsbFdyaXRlUmVzcG9uc2USDwoHcmVjb3JkcxgBIAEoBBInCgVzdG9yZRgCIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsU3RhdHVzEg8KB2NyZWF0ZWQYAyABKAgi0wIKC1NwaWxsU3RhdHVzEg8KB3JlY29yZHMYASABKAQSDQoFYnl0ZXMYAiABKAQSLAoMbG9jYWxfbWVtb3J5GAMgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEioKCmxvY2FsX2Rpc2sYBCABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISLQoNcmVtb3RlX21lbW9yeRgFIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIrCgtyZW1vdGVfZGlzaxgGIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIMCgRuYW1lGAcgASgJEigKBmxpbWl0cxgIIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsTGltaXRzEhIKCnJlZmVyZW5jZXMYCSABKA0SDAoEbG9zdBgKIAEoBBIUCgxvdXRfb2ZfcmVhY2gYCyABKAQiKwoJU3BpbGxUaWVyEg8KB3JlY29yZHMYASABKAQSDQoFYnl0ZXMYAiABKAQiLgoQU3BpbGxSZWFkUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGZyb20YAiABKAQiMwoRU3BpbGxSZWFkUmVzcG9uc2USDQoFZmlyc3QYASABKAQSDwoHcmVjb3JkcxgCIAMoDCIhChFTcGlsbENsb3NlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhQKElNwaWxsQ2xvc2VSZXNwb25zZSIhChFTcGlsbFN0YXRzUmVxdWVzdBIMCgRuYW1lGAEgASgJIj4KElNwaWxsU3RhdHNSZXNwb25zZRIoCgZzdG9yZXMYASADKAsyGC5oZWRnZXJvdy52MS5TcGlsbFN0YXR1cyK7AQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SEAoIcmVsZWFzZWQYBSABKAgSFAoHY3VycmVudBgGIAEoCUgAiAEBEiYKBGxvc3QYByABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxILCgNrZXkYCCABKAlCCgoIX2N1cnJlbnQiJwoLTG9zdFJlY29yZHMSDAoEZnJvbRgBIAEoBBIKCgJ0bxgCIAEoBDKYGAoPSGVkZ2Vyb3dTZXJ2aWNlEkEKBlN0YXR1cxIaLmhlZGdlcm93LnYxLlN0YXR1c1JlcXVlc3QaGy5oZWRnZXJvdy52MS5TdGF0dXNSZXNwb25zZRI4CgNQdXQSFy5oZWRnZXJvdy52MS5QdXRSZXF1ZXN0GhguaGVkZ2Vyb3cudjEuUHV0UmVzcG9uc2USRwoIVHJhbnNhY3QSHC5oZWRnZXJvdy52MS5UcmFuc2FjdFJlcXVlc3QaHS5oZWRnZXJvdy52MS5UcmFuc2FjdFJlc3BvbnNlEkEKBkRlbGV0ZRIaLmhlZGdlcm93LnYxLkRlbGV0ZVJlcXVlc3QaGy5oZWRnZXJvdy52MS5EZWxldGVSZXNwb25zZRI+CgVQdXJnZRIZLmhlZGdlcm93LnYxLlB1cmdlUmVxdWVzdBoaLmhlZGdlcm93LnYxLlB1cmdlUmVzcG9uc2USOAoDR2V0EhcuaGVkZ2Vyb3cudjEuR2V0UmVxdWVzdBoYLmhlZGdlcm93LnYxLkdldFJlc3BvbnNlEjsKBEtleXMSGC5oZWRnZXJvdy52MS5LZXlzUmVxdWVzdBoZLmhlZGdlcm93LnYxLktleXNSZXNwb25zZRI7CgRMaXN0EhguaGVkZ2Vyb3cudjEuTGlzdFJlcXVlc3QaGS5oZWRnZXJvdy52MS5MaXN0UmVzcG9uc2USOwoEU2VuZBIYLmhlZGdlcm93LnYxLlNlbmRSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuU2VuZFJlc3BvbnNlEj4KBU93bmVyEhkuaGVkZ2Vyb3cudjEuT3duZXJSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuT3duZXJSZXNwb25zZRJQCgtTZW5kVG9Pd25lchIfLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVxdWVzdBogLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVzcG9uc2USTAoJQnJvYWRjYXN0Eh0uaGVkZ2Vyb3cudjEuQnJvYWRjYXN0UmVxdWVzdBoeLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlc3BvbnNlMAESXQoOU3RyZWFtVG9MZWFkZXISIi5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlclJlcXVlc3QaIy5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlclJlc3BvbnNlKAEwARJgCg9TdHJlYW1Ccm9hZGNhc3QSIy5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVzcG9uc2UoATABElUKDFdhdGNoTWVtYmVycxIgLmhlZGdlcm93LnYxLldhdGNoTWVtYmVyc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXNwb25zZTABEkkKCFdhdGNoTG9nEhwuaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXNwb25zZTABElIKC1dhdGNoUHJlZml4Eh8uaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXNwb25zZTABEkkKCEhvbGRMb2NrEhwuaGVkZ2Vyb3cudjEuSG9sZExvY2tSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuSG9sZExvY2tSZXNwb25zZTABElgKDUhvbGRTZW1hcGhvcmUSIS5oZWRnZXJvdy52MS5Ib2xkU2VtYXBob3JlUmVxdWVzdBoiLmhlZGdlcm93LnYxLkhvbGRTZW1hcGhvcmVSZXNwb25zZTABEkcKCEtlZXBIb2xkEhwuaGVkZ2Vyb3cudjEuS2VlcEhvbGRSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuS2VlcEhvbGRSZXNwb25zZRJQCgtBY3F1aXJlTG9jaxIfLmhlZGdlcm93LnYxLkFjcXVpcmVMb2NrUmVxdWVzdBogLmhlZGdlcm93LnYxLkFjcXVpcmVMb2NrUmVzcG9uc2USUAoLUmVsZWFzZUxvY2sSHy5oZWRnZXJvdy52MS5SZWxlYXNlTG9ja1JlcXVlc3QaIC5oZWRnZXJvdy52MS5SZWxlYXNlTG9ja1Jlc3BvbnNlEl8KEEFjcXVpcmVTZW1hcGhvcmUSJC5oZWRnZXJvdy52MS5BY3F1aXJlU2VtYXBob3JlUmVxdWVzdBolLmhlZGdlcm93LnYxLkFjcXVpcmVTZW1hcGhvcmVSZXNwb25zZRJfChBSZWxlYXNlU2VtYXBob3JlEiQuaGVkZ2Vyb3cudjEuUmVsZWFzZVNlbWFwaG9yZVJlcXVlc3QaJS5oZWRnZXJvdy52MS5SZWxlYXNlU2VtYXBob3JlUmVzcG9uc2USQQoGQ2xhaW1zEhouaGVkZ2Vyb3cudjEuQ2xhaW1zUmVxdWVzdBobLmhlZGdlcm93LnYxLkNsYWltc1Jlc3BvbnNlEk0KClJldm9rZUxvY2sSHi5oZWRnZXJvdy52MS5SZXZva2VMb2NrUmVxdWVzdBofLmhlZGdlcm93LnYxLlJldm9rZUxvY2tSZXNwb25zZRJTCgxSZXZva2VQZXJtaXQSIC5oZWRnZXJvdy52MS5SZXZva2VQZXJtaXRSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVzcG9uc2USRwoIU3RlcERvd24SHC5oZWRnZXJvdy52MS5TdGVwRG93blJlcXVlc3QaHS5oZWRnZXJvdy52MS5TdGVwRG93blJlc3BvbnNlEkEKBlNoYXJkcxIaLmhlZGdlcm93LnYxLlNoYXJkc1JlcXVlc3QaGy5oZWRnZXJvdy52MS5TaGFyZHNSZXNwb25zZRJKCglTY2hlZHVsZXMSHS5oZWRnZXJvdy52MS5TY2hlZHVsZXNSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU2NoZWR1bGVzUmVzcG9uc2USUwoMU2NoZWR1bGVSdW5zEiAuaGVkZ2Vyb3cudjEuU2NoZWR1bGVSdW5zUmVxdWVzdBohLmhlZGdlcm93LnYxLlNjaGVkdWxlUnVuc1Jlc3BvbnNlElAKC1J1blNjaGVkdWxlEh8uaGVkZ2Vyb3cudjEuUnVuU2NoZWR1bGVSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUnVuU2NoZWR1bGVSZXNwb25zZRJZCg5EZWxldGVTY2hlZHVsZRIiLmhlZGdlcm93LnYxLkRlbGV0ZVNjaGVkdWxlUmVxdWVzdBojLmhlZGdlcm93LnYxLkRlbGV0ZVNjaGVkdWxlUmVzcG9uc2USTQoKQWNxdWlyZVJ1bhIeLmhlZGdlcm93LnYxLkFjcXVpcmVSdW5SZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQWNxdWlyZVJ1blJlc3BvbnNlEkcKCFJlbmV3UnVuEhwuaGVkZ2Vyb3cudjEuUmVuZXdSdW5SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuUmVuZXdSdW5SZXNwb25zZRJKCglGaW5pc2hSdW4SHS5oZWRnZXJvdy52MS5GaW5pc2hSdW5SZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuRmluaXNoUnVuUmVzcG9uc2USTwoKU3BpbGxXcml0ZRIeLmhlZGdlcm93LnYxLlNwaWxsV3JpdGVSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxXcml0ZVJlc3BvbnNlKAESTAoJU3BpbGxSZWFkEh0uaGVkZ2Vyb3cudjEuU3BpbGxSZWFkUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNwaWxsUmVhZFJlc3BvbnNlMAESTQoKU3BpbGxDbG9zZRIeLmhlZGdlcm93LnYxLlNwaWxsQ2xvc2VSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxDbG9zZVJlc3BvbnNlEk0KClNwaWxsU3RhdHMSHi5oZWRnZXJvdy52MS5TcGlsbFN0YXRzUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsU3RhdHNSZXNwb25zZWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+var StatusRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 0);
+var StatusResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 1);
+var ClusterReportSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 2);
+var NodeReportSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 3);
+var NodeConditionSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 4);
+var NodeRoleSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 5);
+var ProcessLimitsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 6);
+var NodeSettingsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 7);
+var MemberStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 8);
+var WatchMembersRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 9);
+var WatchMembersResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 10);
+var PutRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 11);
+var FenceSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 12);
+var PutResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 13);
+var TransactRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 14);
+var KeyConditionSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 15);
+var KeyPutSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 16);
+var TransactResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 17);
+var DeleteRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 18);
+var DeleteResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 19);
+var PurgeRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 20);
+var PurgeResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 21);
+var GetRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 22);
+var GetResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 23);
+var EntrySchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 24);
+var ListRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 25);
+var ListResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 26);
+var KeysRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 27);
+var KeysResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 28);
+var KeyInfoSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 29);
+var SendRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 30);
+var SendResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 31);
+var OwnerRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 32);
+var OwnerResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 33);
+var SendToOwnerRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 34);
+var SendToOwnerResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 35);
+var BroadcastRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 36);
+var BroadcastResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 37);
+var StreamToLeaderRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 38);
+var StreamToLeaderOpenSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 39);
+var StreamToLeaderResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 40);
+var StreamBroadcastRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 41);
+var StreamBroadcastOpenSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 42);
+var StreamBroadcastResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 43);
+var StreamFailureSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 44);
+var WatchLogRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 45);
+var WatchLogResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 46);
+var WatchPrefixRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 47);
+var WatchPrefixResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 48);
+var HoldLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 49);
+var HoldLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 50);
+var HoldSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 51);
+var HoldSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 52);
+var KeepHoldRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 53);
+var KeepHoldResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 54);
+var AcquireLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 55);
+var AcquireLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 56);
+var ReleaseLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 57);
+var ReleaseLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 58);
+var AcquireSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 59);
+var AcquireSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 60);
+var ReleaseSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 61);
+var ReleaseSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 62);
+var ClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 63);
+var ClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 64);
+var ClaimStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 65);
+var ClaimantSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 66);
+var RevokeLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 67);
+var RevokeLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 68);
+var RevokePermitRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 69);
+var RevokePermitResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 70);
+var StepDownRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 71);
+var StepDownResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 72);
+var ShardsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 73);
+var ShardsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 74);
+var ShardOwnerSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 75);
+var SchedulesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 76);
+var SchedulesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 77);
+var ScheduleStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 78);
+var RunStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 79);
+var ScheduleRunsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 80);
+var ScheduleRunsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 81);
+var RunScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 82);
+var RunScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 83);
+var DeleteScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 84);
+var DeleteScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 85);
+var AcquireRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 86);
+var AcquireRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 87);
+var RenewRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 88);
+var RenewRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 89);
+var FinishRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 90);
+var FinishRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 91);
+var SpillWriteRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 92);
+var SpillLimitsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 93);
+var SpillWriteResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 94);
+var SpillStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 95);
+var SpillTierSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 96);
+var SpillReadRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 97);
+var SpillReadResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 98);
+var SpillCloseRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 99);
+var SpillCloseResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 100);
+var SpillStatsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 101);
+var SpillStatsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 102);
+var ErrorDetailSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 103);
+var LostRecordsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 104);
+var HedgerowService = /* @__PURE__ */ serviceDesc(file_hedgerow_v1_hedgerow, 0);
+
+// src/gen/hedgerow/v1/peer_pb.ts
+import { fileDesc as fileDesc2, messageDesc as messageDesc2, serviceDesc as serviceDesc2 } from "@bufbuild/protobuf/codegenv2";
+var file_hedgerow_v1_peer = /* @__PURE__ */ fileDesc2("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUitgEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCI+CgpMZWFkZXJIaW50Eg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSEAoIcmVsZWFzZWQYAyABKAgiiAEKDUFwcGVuZFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARISCgpmZW5jZV9uYW1lGAUgASgJEhMKC2ZlbmNlX3Rva2VuGAYgASgEQg0KC19pZl92ZXJzaW9uIiMKDkFwcGVuZFJlc3BvbnNlEhEKCXRpbWVzdGFtcBgBIAEoASJiCg5EZWxpdmVyUmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iHwoPRGVsaXZlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiawoXRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIigKGERlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRIMCgRkYXRhGAEgASgMIjoKD0Fubm91bmNlUmVxdWVzdBInCgZsZWFkZXIYASABKAsyFy5oZWRnZXJvdy52MS5MZWFkZXJIaW50IhIKEEFubm91bmNlUmVzcG9uc2UiMAoTUmVzaWduTGVhZGVyUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoBCJFChRSZXNpZ25MZWFkZXJSZXNwb25zZRIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEg0KBXN0YXlzGAMgASgIIjoKFlByZWZlclN1Y2Nlc3NvclJlcXVlc3QSDQoFdG9rZW4YASABKAQSEQoJc3VjY2Vzc29yGAIgASgJIhkKF1ByZWZlclN1Y2Nlc3NvclJlc3BvbnNlIhAKDkV4YW1pbmVSZXF1ZXN0IkAKD0V4YW1pbmVSZXNwb25zZRItCgljb25kaXRpb24YASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uIjgKDENhcnJ5UmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSI5Cg1DYXJyeVJlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIl4KC0xpbmtSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIl8KDExpbmtSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSKDAgoJQ2FsbEZyYW1lEgoKAmlkGAEgASgNEg4KBm1ldGhvZBgCIAEoDRISCgp0aW1lb3V0X21zGAMgASgNEg8KB21lc3NhZ2UYBCABKAwSJgoFZXJyb3IYBSABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEgwKBG5hbWUYBiABKAkSDgoGY2FuY2VsGAcgASgIEg8KB2xlYXZpbmcYCCABKAgSEAoIZmluaXNoZWQYCSABKAgSEwoLdG90YWxfYnl0ZXMYCiABKA0SDgoGY3JlZGl0GAsgASgNEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAkimgEKC1N0cmVhbUZyYW1lEg4KBnN0cmVhbRgBIAEoDRIQCghtZXNzYWdlcxgCIAMoDBIOCgZjcmVkaXQYAyABKA0SJQoEb3BlbhgEIAEoCzIXLmhlZGdlcm93LnYxLlN0cmVhbU9wZW4SDQoFdGFrZW4YBSABKAgSIwoDZW5kGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3RyZWFtRW5kIlQKClN0cmVhbU9wZW4SDAoEa2luZBgBIAEoCRIPCgdvcGVuaW5nGAIgASgMEhMKC3RyYWNlcGFyZW50GAMgASgJEhIKCnRyYWNlc3RhdGUYBCABKAkiMwoJU3RyZWFtRW5kEiYKBWVycm9yGAEgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvciKKAQoNU3RyZWFtT3BlbmluZxI6CghtZXRhZGF0YRgBIAMoCzIoLmhlZGdlcm93LnYxLlN0cmVhbU9wZW5pbmcuTWV0YWRhdGFFbnRyeRIMCgRmcm9tGAIgASgJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ATL+BQoLUGVlclNlcnZpY2USPgoFQmF0Y2gSGS5oZWRnZXJvdy52MS5CYXRjaFJlcXVlc3QaGi5oZWRnZXJvdy52MS5CYXRjaFJlc3BvbnNlEkEKBkFwcGVuZBIaLmhlZGdlcm93LnYxLkFwcGVuZFJlcXVlc3QaGy5oZWRnZXJvdy52MS5BcHBlbmRSZXNwb25zZRJECgdEZWxpdmVyEhsuaGVkZ2Vyb3cudjEuRGVsaXZlclJlcXVlc3QaHC5oZWRnZXJvdy52MS5EZWxpdmVyUmVzcG9uc2USXwoQRGVsaXZlckJyb2FkY2FzdBIkLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlc3BvbnNlEkcKCEFubm91bmNlEhwuaGVkZ2Vyb3cudjEuQW5ub3VuY2VSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuQW5ub3VuY2VSZXNwb25zZRJTCgxSZXNpZ25MZWFkZXISIC5oZWRnZXJvdy52MS5SZXNpZ25MZWFkZXJSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVzcG9uc2USXAoPUHJlZmVyU3VjY2Vzc29yEiMuaGVkZ2Vyb3cudjEuUHJlZmVyU3VjY2Vzc29yUmVxdWVzdBokLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlc3BvbnNlEkQKB0V4YW1pbmUSGy5oZWRnZXJvdy52MS5FeGFtaW5lUmVxdWVzdBocLmhlZGdlcm93LnYxLkV4YW1pbmVSZXNwb25zZRJCCgVDYXJyeRIZLmhlZGdlcm93LnYxLkNhcnJ5UmVxdWVzdBoaLmhlZGdlcm93LnYxLkNhcnJ5UmVzcG9uc2UoATABEj8KBExpbmsSGC5oZWRnZXJvdy52MS5MaW5rUmVxdWVzdBoZLmhlZGdlcm93LnYxLkxpbmtSZXNwb25zZSgBMAFiBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
+var LeaderHintSchema = /* @__PURE__ */ messageDesc2(file_hedgerow_v1_peer, 5);
+
+// src/rpc/leader-hint.ts
+import { create } from "@bufbuild/protobuf";
+function hintFromWire(hint) {
+  if (hint === undefined)
+    return null;
+  const token = Number(hint.token);
+  if (!Number.isSafeInteger(token) || token <= 0 || hint.address === "")
+    return null;
+  return { address: hint.address, token, released: hint.released };
+}
+
+// src/runtime/text.ts
+function unquoted(text) {
+  return /^(["'])(.*)\1$/s.exec(text)?.[2] ?? text;
+}
+function settingText(text) {
+  return unquoted(text.trim()).trim();
+}
+function shownUrl(text) {
+  const [, scheme = "", rest = ""] = /^(\s*[a-z][\w+.-]*:\/*)?(.*)$/is.exec(text) ?? [];
+  const user = rest.lastIndexOf("@");
+  const query = rest.search(/[?#=]/);
+  if (user !== -1 && (query !== -1 || rest.includes(",")))
+    return `${scheme}...`;
+  return scheme + (query === -1 ? rest.slice(user + 1) : rest.slice(0, query));
+}
+
+// src/rpc/proxy-error.ts
+var MEANINGS = {
+  400: ["invalid_argument", "see its log"],
+  401: ["unauthenticated", "give the credentials that it asks for"],
+  403: ["forbidden", "have it admit this client"],
+  404: ["not_found", "have it pass /hedgerow.v1.HedgerowService/ on to a node"],
+  413: ["too_large", "raise its limit for request bodies, as client_max_body_size of nginx"],
+  429: ["overloaded", "raise its rate limit, or try again later"],
+  502: ["outcome_unknown", "see that the nodes behind it run"],
+  503: ["unavailable", "see that the nodes behind it run"],
+  504: ["outcome_unknown", "raise its time-out, and see that the nodes behind it run"]
+};
+var MAYBE_SENT = /disconnect\/reset before headers/;
+var NOT_SENT = /connection (failure|timeout)|overflow|refused/;
+var NEVER_MS = 2 ** 32 - 1;
+function isProxyStatus(status) {
+  return status in MEANINGS;
+}
+function proxyError(status, headers, body, url, cause) {
+  const [code, fix] = MEANINGS[status] ?? ["outcome_unknown", "see that it is a node's address"];
+  const server = /^[\w.+/ ()-]{1,60}$/.exec(headers.get("server") ?? "")?.[0] ?? "a proxy";
+  const where = url === null ? server : `${server} at ${shownUrl(url)}`;
+  const message = `HTTP status ${status} from ${where}, not from a node: ${fix}`;
+  if (status === 503 && mayHaveArrived(body))
+    return new HedgerowError("outcome_unknown", message, { cause });
+  const retryDelayMs = status === 429 || status === 503 ? retryAfterMs(status, headers) : undefined;
+  return new HedgerowError(code, message, { retryDelayMs, cause });
+}
+function mayHaveArrived(body) {
+  const text = new TextDecoder().decode(body.subarray(0, 1000));
+  return MAYBE_SENT.test(text) && !NOT_SENT.test(text);
+}
+function retryAfterMs(status, headers) {
+  const seconds = /^\d{1,6}$/.exec(headers.get("retry-after") ?? "")?.[0];
+  if (seconds !== undefined)
+    return Number(seconds) * 1000;
+  return status === 429 ? NEVER_MS : undefined;
+}
+
+// src/rpc/errors.ts
+var FOREIGN_CODES = {
+  [Code2.Canceled]: "canceled",
+  [Code2.Unknown]: "outcome_unknown",
+  [Code2.InvalidArgument]: "invalid_argument",
+  [Code2.DeadlineExceeded]: "timeout",
+  [Code2.NotFound]: "not_found",
+  [Code2.AlreadyExists]: "conflict",
+  [Code2.PermissionDenied]: "forbidden",
+  [Code2.ResourceExhausted]: "too_large",
+  [Code2.FailedPrecondition]: "invalid_argument",
+  [Code2.Aborted]: "outcome_unknown",
+  [Code2.OutOfRange]: "invalid_argument",
+  [Code2.Unimplemented]: "not_supported",
+  [Code2.Internal]: "internal",
+  [Code2.Unavailable]: "unavailable",
+  [Code2.DataLoss]: "internal",
+  [Code2.Unauthenticated]: "unauthenticated"
+};
+var NEVER_SENT = new Set([
+  "ECONNREFUSED",
+  "ENOTFOUND",
+  "EAI_AGAIN",
+  "HTTP2Unsupported",
+  "UND_ERR_CONNECT_TIMEOUT"
+]);
+var DISTRUSTED = new Set([
+  "ERR_TLS_CERT_ALTNAME_INVALID",
+  "CERT_CHAIN_TOO_LONG",
+  "CERT_HAS_EXPIRED",
+  "CERT_NOT_YET_VALID",
+  "CERT_REJECTED",
+  "CERT_SIGNATURE_FAILURE",
+  "CERT_UNTRUSTED",
+  "DEPTH_ZERO_SELF_SIGNED_CERT",
+  "INVALID_CA",
+  "INVALID_PURPOSE",
+  "SELF_SIGNED_CERT_IN_CHAIN",
+  "UNABLE_TO_GET_ISSUER_CERT",
+  "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
+  "UNABLE_TO_VERIFY_LEAF_SIGNATURE"
+]);
+function toConnectError(error) {
+  const { code, message, leader, retryDelayMs, current, key = "", lost } = error;
+  const detail = {
+    ...current !== undefined && { current },
+    ...lost !== undefined && { lost: lostToWire(lost) },
+    code,
+    key,
+    leader: leader?.address ?? "",
+    token: BigInt(leader?.token ?? 0),
+    released: leader?.released ?? false,
+    retryDelayMs: retryDelayToWire(retryDelayMs)
+  };
+  return new ConnectError(message, ERROR_CODES[code].connect, undefined, [{ desc: ErrorDetailSchema, value: detail }], error.cause);
+}
+function fromConnectError(error) {
+  return detailOf(error) ?? new HedgerowError(FOREIGN_CODES[error.code] ?? "internal", error.rawMessage, { cause: error });
+}
+function detailOf(error) {
+  for (const detail of error.findDetails(ErrorDetailSchema)) {
+    if (!isErrorCode(detail.code))
+      continue;
+    const hint = create2(LeaderHintSchema, {
+      address: detail.leader,
+      token: detail.token,
+      released: detail.released
+    });
+    return new HedgerowError(detail.code, error.rawMessage, {
+      leader: hintFromWire(hint) ?? undefined,
+      retryDelayMs: retryDelayFromWire(detail.retryDelayMs),
+      current: detail.current,
+      ...detail.key !== "" && { key: detail.key },
+      ...detail.lost && { lost: lostFromWire(detail.lost) }
+    });
+  }
+  return null;
+}
+function errorFromResponse(status, headers, body, url = null) {
+  const error = connectErrorOf(headers, body);
+  const said = error && (detailOf(error) ?? (isProxyStatus(status) ? null : fromConnectError(error)));
+  return said ?? proxyError(status, headers, body, url, error ?? undefined);
+}
+function connectErrorOf(headers, body) {
+  const none = new ConnectError("no error of Connect");
+  try {
+    return errorFromJsonBytes(body, headers, none);
+  } catch (error) {
+    if (error !== none)
+      throw error;
+    return null;
+  }
+}
+function errorFromFetch(thrown, peer) {
+  if (thrown instanceof HedgerowError)
+    return thrown;
+  const code = codeOf(thrown);
+  if (code === "ERR_INVALID_URL") {
+    return new HedgerowError("invalid_argument", `${peer} is not an address: give host:port`);
+  }
+  if (code !== undefined && (NEVER_SENT.has(code) || DISTRUSTED.has(code))) {
+    return new HedgerowError("unavailable", `${peer} cannot be reached: ${code}`, {
+      cause: thrown
+    });
+  }
+  const what = code ?? messageOf(thrown);
+  return new HedgerowError("outcome_unknown", `the connection to ${peer} broke: ${what}`, {
+    cause: thrown
+  });
+}
+function distrustedPeer(thrown) {
+  return DISTRUSTED.has(codeOf(thrown) ?? "");
+}
+function codeOf(thrown) {
+  if (!(thrown instanceof Error) || !("code" in thrown))
+    return;
+  return typeof thrown.code === "string" ? thrown.code : undefined;
+}
+function lostToWire({ from, to }) {
+  return create2(LostRecordsSchema, { from: BigInt(from), to: BigInt(to) });
+}
+function lostFromWire({ from, to }) {
+  return { from: Number(from), to: Number(to) };
+}
+function retryDelayToWire(ms) {
+  return ms === undefined ? 0 : Math.min(Math.ceil(Math.max(0, ms)), 2 ** 32 - 1);
+}
+function retryDelayFromWire(ms) {
+  return ms === 0 ? undefined : ms;
+}
+
+// src/runtime/abort.ts
+var followers = new WeakMap;
+function onAbort(signal, run) {
+  let runs = followers.get(signal);
+  if (runs === undefined) {
+    const shared = new Set;
+    runs = shared;
+    followers.set(signal, shared);
+    const abort = () => {
+      for (const each of shared) {
+        shared.delete(each);
+        each();
+      }
+    };
+    signal.addEventListener("abort", abort, { once: true });
+  }
+  runs.add(run);
+  return () => void runs.delete(run);
+}
+function anySignal(caller, end) {
+  const joint = new AbortController;
+  const unfollows = [];
+  const leave = () => {
+    for (const unfollow of unfollows)
+      unfollow();
+  };
+  for (const signal of [caller, end]) {
+    const abort = () => {
+      leave();
+      joint.abort(signal.reason);
+    };
+    if (signal.aborted)
+      joint.abort(signal.reason);
+    else
+      unfollows.push(onAbort(signal, abort));
+  }
+  return { signal: joint.signal, leave };
+}
+
+// src/runtime/operation.ts
+class Operation {
+  clock;
+  what;
+  shutdown;
+  deadline;
+  timeoutMs;
+  #caller;
+  #controller = null;
+  #reason = null;
+  #armed = false;
+  #disposed = false;
+  #racing = null;
+  #timer = null;
+  #unfollowCaller = null;
+  #unfollowShutdown = null;
+  constructor(clock, what, options, defaultTimeoutMs, shutdown) {
+    this.clock = clock;
+    this.what = what;
+    this.shutdown = shutdown;
+    this.timeoutMs = options.timeoutMs ?? defaultTimeoutMs;
+    this.deadline = clock.now() + this.timeoutMs;
+    this.#caller = options.signal;
+  }
+  get callerSignal() {
+    return this.#caller;
+  }
+  get signal() {
+    if (this.#controller === null) {
+      this.#controller = new AbortController;
+      this.#arm();
+      if (this.#reason !== null)
+        this.#controller.abort(this.#reason);
+    }
+    return this.#controller.signal;
+  }
+  get ended() {
+    if (this.#reason !== null || this.#disposed)
+      return this.#reason;
+    if (this.#caller?.aborted)
+      return givenReason(this.#caller) ?? this.#canceled();
+    if (this.shutdown?.aborted)
+      return givenReason(this.shutdown) ?? this.#stopped();
+    return this.clock.now() >= this.deadline ? this.#timedOut() : null;
+  }
+  remainingMs() {
+    return Math.max(0, this.deadline - this.clock.now());
+  }
+  check() {
+    const { ended } = this;
+    if (ended !== null)
+      throw ended;
+  }
+  race(work) {
+    this.#arm();
+    return new Promise((resolve, reject) => {
+      if (this.#reason !== null) {
+        work.catch(() => {});
+        return reject(this.#reason);
+      }
+      this.#racing ??= new Set;
+      const racing = this.#racing;
+      racing.add(reject);
+      work.then((value) => {
+        racing.delete(reject);
+        resolve(value);
+      }, (error) => {
+        racing.delete(reject);
+        reject(error);
+      });
+    });
+  }
+  abandon() {
+    if (this.#reason !== null || !this.#armed)
+      return;
+    this.#end(new HedgerowError("canceled", `${this.what}: no caller waits any more`));
+  }
+  [disposeSymbol]() {
+    this.#disposed = true;
+    this.#timer?.cancel();
+    this.#unfollowCaller?.();
+    this.#unfollowShutdown?.();
+  }
+  #arm() {
+    if (this.#armed)
+      return;
+    this.#armed = true;
+    this.#reason = this.ended;
+    if (this.#reason !== null || this.#disposed)
+      return;
+    if (this.deadline < Infinity) {
+      this.#timer = this.clock.schedule(this.remainingMs(), () => this.#end(this.#timedOut()));
+    }
+    const { shutdown } = this;
+    const caller = this.#caller;
+    if (caller !== undefined) {
+      this.#unfollowCaller = onAbort(caller, () => this.#end(givenReason(caller) ?? this.#canceled()));
+    }
+    if (shutdown !== undefined) {
+      this.#unfollowShutdown = onAbort(shutdown, () => this.#end(givenReason(shutdown) ?? this.#stopped()));
+    }
+  }
+  #end(reason) {
+    this.#reason = reason;
+    for (const reject of this.#racing ?? [])
+      reject(reason);
+    this.#controller?.abort(reason);
+    this[disposeSymbol]();
+  }
+  #timedOut() {
+    const timeoutMs = Math.round(Math.max(0, this.timeoutMs));
+    return new HedgerowError("timeout", `${this.what}: not done within ${timeoutMs} ms`);
+  }
+  #canceled() {
+    return new HedgerowError("canceled", `${this.what}: canceled by the caller`);
+  }
+  #stopped() {
+    return new HedgerowError("stopped", `${this.what}: the node is stopping`);
+  }
+}
+function givenReason(signal) {
+  const reason = signal.reason;
+  return reason instanceof HedgerowError ? reason : null;
+}
+function sleep(clock, ms, signal) {
+  return new Promise((resolve, reject) => {
+    if (signal?.aborted)
+      return reject(signal.reason);
+    const timer = clock.schedule(ms, () => {
+      unfollow?.();
+      resolve();
+    });
+    const unfollow = signal && onAbort(signal, () => {
+      timer.cancel();
+      reject(signal.reason);
+    });
+  });
+}
+
+// src/client/node-http.ts
+var MAX_STREAMS = 100;
+var PINGS = { pingIntervalMs: 5000, pingTimeoutMs: 5000 };
+var MAX_SESSION_MEMORY = 1000;
+var PROBE_MS = 5000;
+
+class NodeHttp {
+  clock;
+  tls;
+  #servers = new Map;
+  constructor(clock, tls = {}) {
+    this.clock = clock;
+    this.tls = tls;
+  }
+  send = (request) => {
+    const origin = request.url.slice(0, request.url.indexOf("/", "https://".length));
+    let server = this.#servers.get(origin);
+    if (server === undefined) {
+      server = new ServerConnections(this.clock, new URL(origin).origin, this.tls);
+      this.#servers.set(origin, server);
+    }
+    return server.send(request);
+  };
+  close() {
+    for (const server of this.#servers.values())
+      server.close();
+  }
+}
+
+class ServerConnections {
+  clock;
+  origin;
+  tls;
+  #sessions;
+  #agent;
+  #http1;
+  #http2;
+  #closed = new AbortController;
+  #client = null;
+  #probing = null;
+  constructor(clock, origin, tls) {
+    this.clock = clock;
+    this.origin = origin;
+    this.tls = tls;
+    this.#sessions = new SessionPool(origin, tls);
+    const Agent = origin.startsWith("https:") ? HttpsAgent : HttpAgent;
+    this.#agent = new Agent({ ...tls, keepAlive: true });
+    this.#http1 = createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
+    this.#http2 = createNodeHttpClient({ httpVersion: "2", sessionProvider: () => this.#sessions });
+  }
+  async send(request) {
+    const client = this.#client ?? await this.#findClient(request.signal);
+    try {
+      const response = await client(request);
+      return { ...response, body: this.#wholeBody(response, request.signal) };
+    } catch (error) {
+      this.#client = null;
+      throw request.signal?.aborted ? error : reasonOf(error);
+    }
+  }
+  close() {
+    this.#closed.abort();
+    this.#sessions.close();
+    this.#agent.destroy();
+  }
+  async#findClient(signal) {
+    let __stack = [];
+    try {
+      this.#probing ??= this.#speaksHttp2().then((speaks) => this.#client = speaks ? this.#http2 : this.#http1).finally(() => this.#probing = null);
+      const waiting = __using(__stack, new Operation(this.clock, "connect", { signal }, Infinity), 0);
+      return await waiting.race(this.#probing).catch((error) => {
+        throw signal?.aborted ? signal.reason : error;
+      });
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async#speaksHttp2() {
+    let __stack = [];
+    try {
+      const probe = __using(__stack, new Operation(this.clock, "connect", {}, PROBE_MS, this.#closed.signal), 0);
+      const session = connect(this.origin, this.tls);
+      const speaks = new Promise((resolve, reject) => {
+        session.once("remoteSettings", () => resolve(true));
+        session.once("close", () => resolve(false));
+        session.on("error", (error) => {
+          if (errorFromFetch(error, this.origin).code === "unavailable")
+            reject(error);
+          else
+            resolve(false);
+        });
+      });
+      try {
+        return await probe.race(speaks);
+      } catch (error) {
+        if (!HedgerowError.is(error, "timeout"))
+          throw error;
+        const problem = `${this.origin} does not respond to a connection`;
+        throw new HedgerowError("unavailable", `${problem}: check the address and the network`);
+      } finally {
+        session.destroy();
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async* #wholeBody({ header, body }, signal) {
+    let missing = Number(header.get("content-length"));
+    try {
+      for await (const chunk of body) {
+        missing -= chunk.length;
+        yield chunk;
+      }
+      if (missing > 0)
+        throw new Error("the response is incomplete");
+    } catch (error) {
+      throw signal?.aborted ? error : toConnectError(errorFromFetch(reasonOf(error), this.origin));
+    }
+  }
+}
+
+class SessionPool {
+  authority;
+  tls;
+  #sessions = [];
+  constructor(authority, tls) {
+    this.authority = authority;
+    this.tls = tls;
+  }
+  async request(method, path, headers) {
+    const session = this.#sessions.find(({ streams }) => streams < MAX_STREAMS) ?? this.#add();
+    session.streams++;
+    try {
+      const stream = await session.manager.request(method, path, headers, {});
+      return stream.once("close", () => session.streams--);
+    } catch (error) {
+      session.streams--;
+      throw error;
+    }
+  }
+  notifyResponseByteRead(stream) {
+    for (const { manager } of this.#sessions)
+      manager.notifyResponseByteRead(stream);
+  }
+  close() {
+    for (const { manager } of this.#sessions)
+      manager.abort();
+  }
+  #add() {
+    const options = { ...this.tls, maxSessionMemory: MAX_SESSION_MEMORY };
+    const session = {
+      manager: new Http2SessionManager(this.authority, PINGS, options),
+      streams: 0
+    };
+    this.#sessions.push(session);
+    return session;
+  }
+}
+function reasonOf(thrown) {
+  if (!(thrown instanceof ConnectError2))
+    return thrown;
+  return thrown.cause instanceof Error ? thrown.cause : new Error(thrown.rawMessage);
+}
+
+// src/flow/call-gate.ts
+var MAX_BYTES = 256 * 1024 * 1024;
+var IS_ADMITTED = Symbol("isAdmitted");
+var ONE_CALL = { calls: 1, bytes: 0 };
+
+class CallGate {
+  maxCalls;
+  #count = 0;
+  #bytes = 0;
+  #idle = null;
+  constructor(maxCalls = Infinity) {
+    this.maxCalls = maxCalls;
+  }
+  get count() {
+    return this.#count;
+  }
+  enter(load = ONE_CALL) {
+    const isFull = this.#count >= this.maxCalls || load.bytes > 0 && this.#bytes >= MAX_BYTES;
+    if (isFull && load.calls > 0) {
+      const message = `${this.#count} calls are in progress here already: try again later`;
+      throw new HedgerowError("overloaded", message);
+    }
+    this.#count += load.calls;
+    this.#bytes += load.bytes;
+    return load === ONE_CALL ? this.#leaveOne : () => this.#leave(load);
+  }
+  async run(work, load) {
+    const leave = this.enter(load);
+    try {
+      return await work();
+    } finally {
+      leave();
+    }
+  }
+  async* runAll(replies) {
+    const leave = this.enter();
+    try {
+      yield* replies();
+    } finally {
+      leave();
+    }
+  }
+  drained(clock, boundMs) {
+    if (this.#count === 0)
+      return Promise.resolve();
+    return new Promise((resolve) => {
+      const bound = clock.schedule(boundMs, resolve);
+      this.#idle = () => {
+        bound.cancel();
+        resolve();
+      };
+    });
+  }
+  #leaveOne = () => this.#leave(ONE_CALL);
+  #leave({ calls, bytes }) {
+    this.#count -= calls;
+    this.#bytes -= bytes;
+    if (this.#count === 0)
+      this.#idle?.();
+  }
+}
+
+// src/store/ports.ts
+var NO_APPEND_ID = "-";
+
+// src/store/limits.ts
+var MAX_NAME_BYTES = 1024;
+var MAX_VALUE_BYTES = 2 * 1024 * 1024;
+var MAX_ID_BYTES = 128;
+var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+function checkName(name, what = "name") {
+  checkFilled(what, name, MAX_NAME_BYTES);
+}
+var OWN_ROW_PREFIX = "hedge/spindle/";
+var ESCAPED_ROW_PREFIX = "hedge/spindle/named/";
+function checkEntryId(id) {
+  checkText("id", id, MAX_ID_BYTES);
+  if (id === "" || id === NO_APPEND_ID || id.startsWith("limit=")) {
+    throw invalid(`id is not valid: give 1 to ${MAX_ID_BYTES} bytes, not - and not limit=...`);
+  }
+}
+function checkFilled(what, text, maxBytes) {
+  checkText(what, text, maxBytes);
+  if (text === "")
+    throw invalid(`${what} is empty: give one`);
+}
+function checkText(what, text, maxBytes) {
+  if (text.length > maxBytes || text.length * 3 > maxBytes && utf8Length(text) > maxBytes) {
+    throw tooLarge(what, utf8Length(text), maxBytes);
+  }
+  if (!text.isWellFormed()) {
+    throw invalid(`${what} is not well-formed Unicode: encode it as UTF-8`);
+  }
+}
+function tooLarge(what, bytes, maxBytes) {
+  return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
+}
+function invalid(problem) {
+  return new HedgerowError("invalid_argument", problem);
+}
+
+// src/lease/row-name.ts
+function namedRowName(name) {
+  checkName(name, "lock name");
+  if (name.startsWith(OWN_ROW_PREFIX)) {
+    throw new HedgerowError("invalid_argument", `lock names that begin with ${OWN_ROW_PREFIX} are the nodes' own: choose another beginning`);
+  }
+  return fenceRowName(name);
+}
+function fenceRowName(name) {
+  if (name.startsWith(OWN_ROW_PREFIX))
+    return name;
+  const [, beginning, digits] = /^(.*)_(\d+)$/s.exec(name) ?? [];
+  return digits === undefined ? name : `${ESCAPED_ROW_PREFIX}${beginning}/${digits}`;
+}
+
+// src/runtime/runtime.ts
+function backoffMs(random, attempt, baseMs, maxMs) {
+  const full = Math.min(maxMs, baseMs * 2 ** Math.min(attempt, 30));
+  return full * (1 - random.next() / 2);
+}
+var CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
+var TIME_END = 10;
+var SEQUENCE_END = 14;
+var characters = new Uint8Array(26);
+var text = new TextDecoder;
+var lastWallMs = -1;
+function ulid(wallMs, sequence, random5Bits) {
+  if (wallMs !== lastWallMs) {
+    lastWallMs = wallMs;
+    encodeNumber(wallMs, 0, TIME_END);
+  }
+  encodeNumber(sequence, TIME_END, SEQUENCE_END);
+  for (let i = SEQUENCE_END;i < characters.length; i++) {
+    characters[i] = CROCKFORD[random5Bits() & 31];
+  }
+  return text.decode(characters);
+}
+function encodeNumber(value, start, end) {
+  for (let rest = value, i = end;i-- > start; rest = Math.floor(rest / 32)) {
+    characters[i] = CROCKFORD[rest % 32];
+  }
+}
+
+// src/log/expiry/ephemeral-lock.ts
+var RETRY_MS = { first: 200, longest: 5000 };
+
+class EphemeralLock {
+  options;
+  #held = null;
+  #acquiring = null;
+  #unreportedLosses = 0;
+  constructor(options) {
+    this.options = options;
+  }
+  async fence(what, call) {
+    const { name, token } = await this.held(what, call);
+    return { name: namedRowName(name), token: Number(token) };
+  }
+  async held(what, call) {
+    let held = this.#held;
+    if (held === null || held.signal.aborted) {
+      let __stack = [];
+      try {
+        const operation = __using(__stack, new Operation(this.options.runtime.clock, what, call, Infinity), 0);
+        this.#acquiring ??= this.#acquire().finally(() => this.#acquiring = null);
+        held = await operation.race(this.#acquiring);
+      } catch (_catch) {
+        var _err = _catch, _hasErr = 1;
+      } finally {
+        __callDispose(__stack, _err, _hasErr);
+      }
+    }
+    return held;
+  }
+  async#acquire() {
+    const { runtime, self, acquire } = this.options;
+    const held = await acquire(`hedgerow/ephemeral/${self}/${runtime.random.id()}`);
+    held.signal.addEventListener("abort", () => this.#onLoss(held), { once: true });
+    this.#held = held;
+    return held;
+  }
+  #onLoss({ signal }) {
+    const { logger, isStopping } = this.options;
+    if (isStopping())
+      return;
+    const message = "the leader deletes this process's ephemeral keys: put them again in onEphemeralLost";
+    logger.warn(message, errorFields(signal.reason));
+    if (++this.#unreportedLosses === 1)
+      this.#report();
+  }
+  async#report() {
+    const { runtime, logger, onLost, isStopping, shutdown } = this.options;
+    for (let failures = 0, pauseMs = 0;this.#unreportedLosses > 0; ) {
+      await sleep(runtime.clock, pauseMs, shutdown).catch(() => {});
+      if (isStopping())
+        return;
+      const losses = this.#unreportedLosses;
+      try {
+        await onLost?.();
+        this.#unreportedLosses -= losses;
+      } catch (error) {
+        logger.warn("onEphemeralLost failed: calling it again", errorFields(error));
+        pauseMs = backoffMs(runtime.random, failures++, RETRY_MS.first, RETRY_MS.longest);
+      }
+    }
+  }
+}
+
+// src/log/watch/mirror.ts
+var SYNC_TIMEOUT_MS = 30000;
+var PAUSE_MS = { first: 100, longest: 5000 };
+function openMirror(source, options = {}) {
+  return new WatchMirror(source, options).open();
+}
+
+class WatchMirror {
+  source;
+  options;
+  #entries = new Map;
+  #pending = new Map;
+  #isSnapshot = true;
+  #cursor;
+  #synced = false;
+  #error = null;
+  #opening = null;
+  #closed = new AbortController;
+  #following = Promise.resolve();
+  constructor(source, options) {
+    this.source = source;
+    this.options = options;
+  }
+  async open() {
+    let __stack = [];
+    try {
+      const { clock } = this.source.runtime;
+      const operation = __using(__stack, new Operation(clock, "mirror", this.options, SYNC_TIMEOUT_MS), 0);
+      this.#opening = promiseWithResolvers();
+      this.#following = this.#follow();
+      try {
+        await operation.race(this.#opening.promise);
+        return this;
+      } catch (error) {
+        const cause = this.#error;
+        await this.close();
+        if (cause === null || !HedgerowError.is(error, "timeout"))
+          throw error;
+        throw new HedgerowError("timeout", `${error.message} (${cause.message})`, { cause });
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  get synced() {
+    return this.#synced;
+  }
+  get error() {
+    return this.#error;
+  }
+  close() {
+    this.#closed.abort();
+    this.#synced = false;
+    this.#error = null;
+    return this.#following;
+  }
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+  get size() {
+    return this.#entries.size;
+  }
+  get(key) {
+    return this.#entries.get(key);
+  }
+  has(key) {
+    return this.#entries.has(key);
+  }
+  keys() {
+    return this.#entries.keys();
+  }
+  values() {
+    return this.#entries.values();
+  }
+  entries() {
+    return this.#entries.entries();
+  }
+  [Symbol.iterator]() {
+    return this.#entries.entries();
+  }
+  forEach(visit, self) {
+    for (const [key, entry] of this.#entries)
+      visit.call(self, entry, key, this);
+  }
+  async#follow() {
+    const { clock, random } = this.source.runtime;
+    const { signal } = this.#closed;
+    for (let failures = 0;!signal.aborted; failures++) {
+      try {
+        for await (const batch of this.source.watch(this.#cursor, signal)) {
+          if (signal.aborted)
+            return;
+          this.#receive(batch);
+          if (batch.synced)
+            failures = 0;
+        }
+      } catch (error) {
+        if (signal.aborted || !this.#recover(HedgerowError.from(error)))
+          return;
+      }
+      const pauseMs = backoffMs(random, failures, PAUSE_MS.first, PAUSE_MS.longest);
+      await sleep(clock, pauseMs, signal).catch(() => {});
+    }
+  }
+  #receive({ entries, cursor, synced, error }) {
+    for (const entry of entries)
+      this.#pending.set(entry.key, entry);
+    this.#cursor = cursor;
+    if (error !== undefined)
+      this.#fail(error);
+    if (!synced)
+      return;
+    const changes = this.#applyPending();
+    this.#synced = true;
+    this.#error = null;
+    if (this.#opening !== null)
+      this.#opening.resolve();
+    else if (changes.length > 0)
+      this.#notify(changes);
+    this.#opening = null;
+  }
+  #applyPending() {
+    const changes = [];
+    const apply = (key, entry) => {
+      const previous = this.#entries.get(key);
+      if (entry?.timestamp === previous?.timestamp && entry?.id === previous?.id)
+        return;
+      if (entry === undefined)
+        this.#entries.delete(key);
+      else
+        this.#entries.set(key, entry);
+      changes.push({ key, entry, previous });
+    };
+    if (this.#isSnapshot) {
+      for (const key of this.#entries.keys())
+        if (!this.#pending.has(key))
+          apply(key, undefined);
+    }
+    for (const [key, entry] of this.#pending)
+      apply(key, entry.deleted ? undefined : entry);
+    this.#pending.clear();
+    this.#isSnapshot = false;
+    return changes;
+  }
+  #recover(error) {
+    this.#fail(error);
+    if (error.code === "expired") {
+      this.#cursor = undefined;
+      this.#pending.clear();
+      this.#isSnapshot = true;
+      return true;
+    }
+    this.#opening?.reject(error);
+    return this.#opening === null && error.code !== "stopped";
+  }
+  #fail(error) {
+    const isNew = this.#error?.code !== error.code;
+    this.#synced = false;
+    this.#error = error;
+    if (isNew && this.#opening === null)
+      this.#report(error);
+  }
+  async#notify(changes) {
+    try {
+      await this.options.onChange?.(changes);
+    } catch (error) {
+      await this.#report(callbackError("onChange", error));
+    }
+  }
+  async#report(error) {
+    if (error.code !== "stopped")
+      this.source.logError(error);
+    try {
+      await this.options.onError?.(error);
+    } catch (thrown) {
+      this.source.logError(callbackError("onError", thrown));
+    }
+  }
+}
+function callbackError(name, cause) {
+  const { message } = HedgerowError.from(cause);
+  return new HedgerowError("handler_failed", `mirror: ${name} failed: ${message}`, { cause });
+}
+
+// src/node/arguments.ts
+var isText2 = (given) => typeof given === "string";
+var isNumber = (given) => typeof given === "number" && !Number.isNaN(given);
+var TEXT = ["a string", isText2];
+var TEXTS = ["an array of strings", (given) => Array.isArray(given) && given.every(isText2)];
+var YES_NO = ["true or false", (given) => typeof given === "boolean"];
+var NUMBER = ["a number", isNumber];
+var MILLISECONDS = ["a number of milliseconds", isNumber];
+var CALLBACK = ["a function", (given) => typeof given === "function"];
+var KINDS = {
+  addresses: TEXTS,
+  attempts: NUMBER,
+  catchUp: YES_NO,
+  cron: TEXT,
+  cursor: TEXT,
+  data: [
+    "a string or a Uint8Array",
+    (given) => typeof given === "string" || given instanceof Uint8Array
+  ],
+  delete: TEXTS,
+  detached: YES_NO,
+  directWrite: YES_NO,
+  diskBytes: NUMBER,
+  ephemeral: YES_NO,
+  expiryMs: MILLISECONDS,
+  fence: [
+    "{ name, token } of a held lock, two strings",
+    (given) => isObject(given) && isText2(Reflect.get(given, "name")) && isText2(Reflect.get(given, "token"))
+  ],
+  fromId: TEXT,
+  graceMs: MILLISECONDS,
+  id: TEXT,
+  if: ["an array of { key, version }", isObjectArray],
+  ifVersion: TEXT,
+  input: [
+    "an iterable of strings and Uint8Arrays, such as an array or an async generator",
+    (given) => typeof given === "object" && given !== null && !(given instanceof Uint8Array) && ((Symbol.asyncIterator in given) || (Symbol.iterator in given))
+  ],
+  job: CALLBACK,
+  key: TEXT,
+  label: TEXT,
+  leaseMs: MILLISECONDS,
+  limit: ["a whole number", Number.isSafeInteger],
+  memoryBytes: NUMBER,
+  metadata: [
+    "an object of strings",
+    (given) => isObject(given) && Object.values(given).every(isText2)
+  ],
+  name: TEXT,
+  noAppend: YES_NO,
+  observer: CALLBACK,
+  onChange: CALLBACK,
+  onError: CALLBACK,
+  onlySendTo: TEXTS,
+  openMetrics: YES_NO,
+  owner: TEXT,
+  pageToken: TEXT,
+  participantsOnly: YES_NO,
+  prefix: TEXT,
+  put: ["an array of { key, value }", isObjectArray],
+  retries: NUMBER,
+  signal: ["an AbortSignal", (given) => given instanceof AbortSignal],
+  skipSelf: YES_NO,
+  state: [
+    '"viewer", "participant" or "terminating"',
+    (given) => given === "viewer" || given === "participant" || given === "terminating"
+  ],
+  task: CALLBACK,
+  timeoutMs: MILLISECONDS,
+  timeZone: TEXT,
+  to: TEXT,
+  token: TEXT,
+  transaction: ["an object with if, put, delete", isObject],
+  ttl: [
+    'a text such as "30s", or a number of milliseconds',
+    (given) => isText2(given) || isNumber(given)
+  ],
+  value: TEXT,
+  version: TEXT,
+  work: CALLBACK
+};
+var CALL_OPTIONS = ["timeoutMs", "signal"];
+var PREFIX_DELETE_OPTIONS = [...CALL_OPTIONS, "directWrite", "fence"];
+var TRANSACTION_OPTIONS = [...PREFIX_DELETE_OPTIONS, "id"];
+var DELETE_OPTIONS = [...TRANSACTION_OPTIONS, "ifVersion"];
+var PUT_OPTIONS = [...DELETE_OPTIONS, "noAppend", "ttl", "ephemeral"];
+var GET_OPTIONS = [...CALL_OPTIONS, "limit"];
+var PAGE_OPTIONS = [...GET_OPTIONS, "pageToken"];
+var KEYS_OPTIONS = [...PAGE_OPTIONS, "prefix"];
+var WATCH_OPTIONS = ["fromId", "signal"];
+var PREFIX_WATCH_OPTIONS = ["prefix", "cursor", "signal"];
+var MIRROR_OPTIONS = [...CALL_OPTIONS, "onChange", "onError"];
+var SEND_TO_LEADER_OPTIONS = [...CALL_OPTIONS, "retries"];
+var BROADCAST_OPTIONS = [...CALL_OPTIONS, "skipSelf", "onlySendTo"];
+var STREAM_OPTIONS = [...CALL_OPTIONS, "metadata"];
+var STREAM_BROADCAST_OPTIONS = [...STREAM_OPTIONS, "skipSelf", "onlySendTo"];
+var LOCK_OPTIONS = ["leaseMs", "label"];
+var WITH_LOCK_OPTIONS = [...LOCK_OPTIONS, ...CALL_OPTIONS];
+var CLAIM_LIST_OPTIONS = [...CALL_OPTIONS, "name"];
+var REVOKE_LOCK_OPTIONS = [...CALL_OPTIONS, "token"];
+var STEP_DOWN_OPTIONS = [...CALL_OPTIONS, "to", "token"];
+var PERMIT_OPTIONS = [...CALL_OPTIONS, "owner", "detached"];
+var SCHEDULE_OPTIONS = [
+  "timeZone",
+  "attempts",
+  "retries",
+  "timeoutMs",
+  "catchUp",
+  "graceMs"
+];
+function check(method, given, options, known = []) {
+  for (const name in given)
+    checkKind(method, name, given[name]);
+  if (options === undefined)
+    return;
+  const names = () => known.join(", ");
+  if (!isObject(options)) {
+    throw usageError(`${method}: options are ${kindOf(options)}: give an object with ${names()}`);
+  }
+  for (const name in options) {
+    if (!known.includes(name)) {
+      throw usageError(`${method}: no option ${JSON.stringify(name)}: there are ${names()}`);
+    }
+    const value = Reflect.get(options, name);
+    if (value !== undefined)
+      checkKind(method, name, value);
+  }
+}
+function checkTransaction(transaction, options) {
+  const method = "transaction";
+  check(method, { transaction }, options, TRANSACTION_OPTIONS);
+  check(method, {}, transaction, ["if", "put", "delete"]);
+  for (const each of transaction.if ?? []) {
+    check(method, { key: each.key, version: each.version }, each, ["key", "version"]);
+  }
+  for (const each of transaction.put ?? []) {
+    check(method, { key: each.key, value: each.value }, each, ["key", "value", "ttl", "ephemeral"]);
+  }
+}
+function checkRemoval(method, target, options) {
+  if (typeof target !== "object" || target === null) {
+    check(method, { key: target }, options, DELETE_OPTIONS);
+  } else {
+    check(method, { prefix: target.prefix }, target, ["prefix"]);
+    check(method, {}, options, PREFIX_DELETE_OPTIONS);
+  }
+}
+function checkWatch(target, options) {
+  if (typeof target !== "object" || target === null) {
+    check("watch", { key: target }, options, WATCH_OPTIONS);
+    return;
+  }
+  check("watch", { prefix: target.prefix }, target, PREFIX_WATCH_OPTIONS);
+  if (options !== undefined)
+    throw usageError("watch: a prefix takes no second argument: give { prefix, cursor, signal }");
+}
+function checkKind(method, name, given) {
+  const [fix, is] = KINDS[name];
+  if (!is(given))
+    throw usageError(`${method}: ${name} is ${kindOf(given)}: give ${fix}`);
+}
+function isObjectArray(given) {
+  return Array.isArray(given) && given.every(isObject);
+}
+
+// src/observe/format.ts
+function withFields(message, fields) {
+  const head = oneLine(message);
+  const texts = Object.entries(fields).filter(([, value]) => value !== undefined).map(([name, value]) => `${name}=${quoted(String(value))}`);
+  return texts.length === 0 ? head : `${head}  ${texts.join(" ")}`;
+}
+var OWN_NAMES = new Set(["time", "level", "severity", "message"]);
+function quoted(text) {
+  return text === "" || /[\s"=]/.test(text) || hasControl(text) ? oneLine(JSON.stringify(text)) : text;
+}
+function oneLine(text) {
+  return hasControl(text) ? text.replace(CONTROL, escapeCharacter) : text;
+}
+var CONTROL = /[\p{Cc}\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]/gu;
+function hasControl(text) {
+  return text.search(CONTROL) !== -1;
+}
+function escapeCharacter(character) {
+  if (character === `
+`)
+    return "\\n";
+  if (character === "\t")
+    return "\\t";
+  if (character === "\r")
+    return "\\r";
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+}
+var stderrLogger = {
+  debug() {},
+  info() {},
+  warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
+  error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
+};
+
+// src/observe/rate-limited-warner.ts
+var SILENCE_MS = 1e4;
+
+class RateLimitedWarner {
+  clock;
+  logger;
+  #kinds = new Map;
+  constructor(clock, logger) {
+    this.clock = clock;
+    this.logger = logger;
+  }
+  warn(kind, message, fields) {
+    const now = this.clock.now();
+    const known = this.#kinds.get(kind);
+    const times = (known?.times ?? 0) + 1;
+    if (known !== undefined && now - known.saidAt < SILENCE_MS) {
+      known.times = times;
+      this.logger.debug(message, fields);
+      return;
+    }
+    this.#kinds.set(kind, { saidAt: now, times: 0 });
+    this.logger.warn(message, times === 1 ? fields : { ...fields, times });
+  }
+}
+
+// src/runtime/web.ts
+var clock = {
+  now: () => performance.now(),
+  wallMicros: () => Date.now() * 1000,
+  schedule(ms, run) {
+    const timer = setTimeout(run, Math.min(Math.max(0, ms), 2 ** 31 - 1));
+    return { cancel: () => clearTimeout(timer) };
+  },
+  bootId: ""
+};
+function webRandom() {
+  const pool = new Uint8Array(4096);
+  let used = pool.length;
+  const nextByte = () => {
+    if (used === pool.length) {
+      crypto.getRandomValues(pool);
+      used = 0;
+    }
+    return pool[used++];
+  };
+  let lastWallMs = -1;
+  let sequence = 0;
+  const id = () => {
+    const wallMs = Date.now();
+    if (wallMs === lastWallMs)
+      sequence++;
+    else
+      sequence = nextByte() << 11 | nextByte() << 3 | nextByte() & 7;
+    lastWallMs = wallMs;
+    return ulid(wallMs, sequence, nextByte);
+  };
+  return { next: Math.random, id };
+}
+function webRuntime() {
+  return { clock, random: webRandom() };
+}
+var SUSPEND_MS = 1000;
+function leaseRuntime() {
+  let suspendedMs = 0;
+  let lastLead = Date.now() - clock.now();
+  const now = () => {
+    const awake = clock.now();
+    const lead = Date.now() - awake;
+    const jumpMs = lead - lastLead - (clock.now() - awake);
+    if (jumpMs > SUSPEND_MS)
+      suspendedMs += jumpMs;
+    lastLead = lead;
+    return awake + suspendedMs;
+  };
+  return { clock: { ...clock, now }, random: webRandom() };
+}
+
+// src/tasks/held-task.ts
+var PAUSE_MS2 = { first: 1000, longest: 60000 };
+
+class HeldTask {
+  name;
+  options;
+  task;
+  #end = new AbortController;
+  #running = Promise.resolve();
+  constructor(name, options, task) {
+    this.name = name;
+    this.options = options;
+    this.task = task;
+  }
+  begin(held) {
+    this.#running = this.#running.then(() => this.#run(held));
+    return this.#running;
+  }
+  end() {
+    this.#end.abort();
+  }
+  async#run(held) {
+    const { runtime, logger, onFailure } = this.options;
+    const { signal, leave } = anySignal(held, this.#end.signal);
+    for (let failures = 0;!signal.aborted; failures++) {
+      try {
+        await this.task(signal);
+        break;
+      } catch (error) {
+        if (signal.aborted)
+          break;
+        onFailure?.();
+        logger.error("task failed", { task: this.name, error: messageOf(error) });
+      }
+      const pauseMs = backoffMs(runtime.random, failures, PAUSE_MS2.first, PAUSE_MS2.longest);
+      await sleep(runtime.clock, pauseMs, signal).catch(() => {});
+    }
+    leave();
+  }
+}
+
+// src/tasks/run-task.ts
+function untilEnded(clock, tasks, limitMs) {
+  if (tasks.length === 0)
+    return null;
+  return new Promise((resolve) => {
+    const limit = clock.schedule(limitMs, resolve);
+    Promise.allSettled(tasks).then(() => {
+      limit.cancel();
+      resolve();
+    });
+  });
+}
+
+// src/tasks/locked-tasks.ts
+var STOP_MS = 1000;
+var PAUSE_MS3 = { first: 1000, longest: 1e4 };
+async function withLock(lock, work, call) {
+  const held = await lock.acquire(call);
+  try {
+    const result = await work(held);
+    held.signal.throwIfAborted();
+    return result;
+  } finally {
+    await held.release();
+  }
+}
+
+class LockedTasks {
+  options;
+  #loops = new Map;
+  constructor(options) {
+    this.options = options;
+  }
+  add(lock, task) {
+    const end = new AbortController;
+    const loop = this.#run(lock, task, end.signal).finally(() => this.#loops.delete(end));
+    this.#loops.set(end, loop);
+    return () => end.abort();
+  }
+  stop() {
+    for (const end of this.#loops.keys())
+      end.abort();
+    return untilEnded(this.options.runtime.clock, [...this.#loops.values()], STOP_MS);
+  }
+  async#run(lock, task, ended) {
+    const { runtime, logger } = this.options;
+    const name = `whileLocked ${lock.name}`;
+    for (let failures = 0;!ended.aborted; ) {
+      try {
+        await withLock(lock, (held) => this.#runWhileHeld(name, held, task, ended), {
+          signal: ended
+        });
+      } catch (error) {
+        if (ended.aborted)
+          return;
+        const fields = { task: name, ...errorFields(error) };
+        if (fields.code === "claim_lost") {
+          logger.warn("a task has lost its lock: waiting for it again", fields);
+          failures = 0;
+        } else {
+          logger.warn("a task cannot acquire its lock: trying again", fields);
+          const pauseMs = backoffMs(runtime.random, failures++, PAUSE_MS3.first, PAUSE_MS3.longest);
+          await sleep(runtime.clock, pauseMs, ended).catch(() => {});
+        }
+      }
+    }
+  }
+  async#runWhileHeld(name, held, task, ended) {
+    const { signal, leave } = anySignal(held.signal, ended);
+    const tenure = {
+      name: held.name,
+      token: held.token,
+      get signal() {
+        held.signal;
+        return signal;
+      }
+    };
+    await new HeldTask(name, this.options, () => task(tenure)).begin(signal);
+    if (!signal.aborted)
+      await new Promise((resolve) => onAbort(signal, resolve));
+    leave();
+  }
+}
+
+// src/client/calls.ts
+import {
+  create as create3,
+  isMessage as isMessage2
+} from "@bufbuild/protobuf";
+import { durationMs } from "@bufbuild/protobuf/wkt";
+import { createClient } from "@connectrpc/connect";
+
+// src/rpc/acknowledgement.ts
+var FIELDS = {
+  "hedgerow.v1.AppendResponse": "timestamp",
+  "hedgerow.v1.AcquirePermitResponse": "outcome",
+  "hedgerow.v1.PutResponse": "timestamp",
+  "hedgerow.v1.TransactResponse": "timestamp",
+  "hedgerow.v1.ListResponse": "cursor",
+  "hedgerow.v1.AcquireSemaphoreResponse": "owner",
+  "hedgerow.v1.StatusResponse": "node"
+};
+function checkAcknowledgement(reply) {
+  const field = FIELDS[reply.$typeName];
+  if (field === undefined || reply[field])
+    return reply;
+  throw new HedgerowError("outcome_unknown", `the reply has no ${field}, so no Hedgerow node sent it: check the address`);
+}
+
+// src/observe/trace-context.ts
+var storage = null;
+function inPresentTrace(run) {
+  return storage === null ? run : storage.bind(run);
+}
+
+// src/flow/deadlines.ts
+var SCAN_AHEAD_MS = 5;
+var EXPIRED_PER_TURN = 100;
+
+class Deadlines {
+  clock;
+  #entries = new Set;
+  #soon = [];
+  #scanAt = Number.POSITIVE_INFINITY;
+  #timer = null;
+  #firesAt = Number.POSITIVE_INFINITY;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  add(entry) {
+    this.#entries.add(entry);
+    if (entry.deadline < this.#scanAt)
+      this.#scanAt = entry.deadline;
+    if (entry.deadline < this.#firesAt)
+      this.#arm(entry.deadline);
+  }
+  delete(entry) {
+    if (this.#entries.delete(entry) && this.#entries.size === 0)
+      this.#clear();
+  }
+  get open() {
+    return this.#entries;
+  }
+  #arm(at) {
+    this.#timer?.cancel();
+    this.#firesAt = at;
+    this.#timer = this.clock.schedule(at - this.clock.now(), () => this.#fire());
+  }
+  #disarm() {
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.#firesAt = Number.POSITIVE_INFINITY;
+  }
+  #clear() {
+    this.#disarm();
+    if (this.#soon.length > 0)
+      this.#soon = [];
+    this.#scanAt = Number.POSITIVE_INFINITY;
+  }
+  #fire() {
+    this.#disarm();
+    const now = this.clock.now();
+    if (this.#scanAt <= now && this.#soonestAt > now)
+      this.#scan(now + SCAN_AHEAD_MS);
+    const due = [];
+    while (this.#soonestAt <= now && due.length < EXPIRED_PER_TURN) {
+      const entry = this.#soon.pop();
+      if (this.#entries.delete(entry))
+        due.push(entry);
+    }
+    const next = Math.min(this.#soonestAt, this.#scanAt);
+    if (this.#entries.size === 0)
+      this.#clear();
+    else if (next < Number.POSITIVE_INFINITY)
+      this.#arm(Math.max(now, next));
+    for (const entry of due)
+      entry.expire();
+  }
+  get #soonestAt() {
+    return this.#soon.at(-1)?.deadline ?? Number.POSITIVE_INFINITY;
+  }
+  #scan(until) {
+    const soon = [];
+    let scanAt = Number.POSITIVE_INFINITY;
+    for (const entry of this.#entries) {
+      if (entry.deadline <= until)
+        soon.push(entry);
+      else if (entry.deadline < scanAt)
+        scanAt = entry.deadline;
+    }
+    this.#soon = soon.sort((a, b) => a.deadline - b.deadline).reverse();
+    this.#scanAt = scanAt;
+  }
+}
+
+// src/flow/event-loop-budget.ts
+var TURN_MS = 10;
+var MESSAGE_BYTES = 64 * 1024;
+var ofStreams = new WeakMap;
+var ofCalls = new WeakMap;
+function shared(all, clock) {
+  const known = all.get(clock);
+  if (known !== undefined)
+    return known;
+  const budget = new EventLoopBudget(clock);
+  all.set(clock, budget);
+  return budget;
+}
+
+class EventLoopBudget {
+  clock;
+  onUsedUp = null;
+  #endsAt = null;
+  #waiting = new Set;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  static of(clock) {
+    return shared(ofStreams, clock);
+  }
+  static ofCalls(clock) {
+    return shared(ofCalls, clock);
+  }
+  hasTime() {
+    this.#endsAt ??= this.#begin();
+    return this.clock.now() < this.#endsAt;
+  }
+  over() {
+    if (this.hasTime())
+      return;
+    return new Promise((resolve) => void this.#waiting.add(resolve));
+  }
+  #begin() {
+    this.clock.schedule(0, () => {
+      this.#endsAt = null;
+      if (this.#waiting.size === 0)
+        return;
+      this.onUsedUp?.();
+      this.#letIn();
+    });
+    return this.clock.now() + TURN_MS;
+  }
+  async#letIn() {
+    const endsAt = this.#begin();
+    this.#endsAt = endsAt;
+    for (const letIn of this.#waiting) {
+      this.#waiting.delete(letIn);
+      letIn();
+      await null;
+      if (this.clock.now() >= endsAt)
+        return;
+    }
+  }
+}
+
+// src/flow/call-limiter.ts
+var MIB = 1024 * 1024;
+var CALL_BOUNDS = {
+  running: 1024,
+  runningBytes: 64 * MIB,
+  waiting: 65536,
+  waitingBytes: 256 * MIB
+};
+var LONGEST_WAIT = 0.9;
+
+class CallLimiter {
+  clock;
+  bounds;
+  #running = 0;
+  #runningBytes = 0;
+  #waiting = 0;
+  #waitingBytes = 0;
+  #first = null;
+  #last = null;
+  #beginning = false;
+  #deadlines;
+  #budget;
+  constructor(clock, shutdown, bounds = CALL_BOUNDS) {
+    this.clock = clock;
+    this.bounds = bounds;
+    this.#deadlines = new Deadlines(clock);
+    this.#budget = EventLoopBudget.ofCalls(clock);
+    onAbort(shutdown, () => {
+      while (this.#first !== null)
+        this.#first.cancel();
+    });
+  }
+  run(operation, bytes, work) {
+    return new Promise((resolve, reject) => {
+      operation.check();
+      if (this.#mayStartNow(bytes))
+        return this.#begin({ bytes, work, resolve, reject });
+      this.#checkRoom(operation, bytes);
+      this.#push(operation, { bytes, work: inPresentTrace(work), resolve, reject });
+      this.#beginNext();
+    });
+  }
+  #mayStartNow(bytes) {
+    const isFirst = this.#waiting === 0 && !this.#beginning;
+    return isFirst && this.#fits(bytes) && this.#budget.hasTime();
+  }
+  #begin({ work, bytes, resolve, reject }) {
+    this.#running++;
+    this.#runningBytes += bytes;
+    const end = () => {
+      this.#running--;
+      this.#runningBytes -= bytes;
+      if (this.#waiting > 0)
+        this.#beginNext();
+    };
+    let running;
+    try {
+      running = work();
+    } catch (error) {
+      running = Promise.reject(error);
+    }
+    running.then((result) => {
+      end();
+      resolve(result);
+    }, (error) => {
+      end();
+      reject(error);
+    });
+  }
+  #checkRoom({ what }, bytes) {
+    const { waiting, waitingBytes } = this.bounds;
+    const isFull = this.#waiting >= waiting;
+    if (!isFull && (this.#waiting === 0 || this.#waitingBytes + bytes <= waitingBytes))
+      return;
+    const message = `${what}: ${this.#waiting} calls are waiting here already: try again later`;
+    throw new HedgerowError("overloaded", message, { retryDelayMs: 100 });
+  }
+  #push(operation, work) {
+    const { callerSignal, deadline, timeoutMs } = operation;
+    const fail = (error) => {
+      this.#leave(call);
+      work.reject(error);
+    };
+    const cancel = () => fail(operation.ended ?? tooLate(operation));
+    const call = {
+      ...work,
+      next: null,
+      isOver: false,
+      deadline: deadline === Infinity ? Infinity : deadline - (1 - LONGEST_WAIT) * timeoutMs,
+      expire: () => fail(tooLate(operation)),
+      cancel,
+      unfollow: callerSignal && onAbort(callerSignal, cancel)
+    };
+    if (this.#last === null)
+      this.#first = call;
+    else
+      this.#last.next = call;
+    this.#last = call;
+    this.#waiting++;
+    this.#waitingBytes += call.bytes;
+    this.#deadlines.add(call);
+  }
+  #leave(call) {
+    call.isOver = true;
+    for (let first = this.#first;first?.isOver === true; first = this.#first) {
+      this.#first = first.next;
+      first.next = null;
+    }
+    if (this.#first === null)
+      this.#last = null;
+    this.#waiting--;
+    this.#waitingBytes -= call.bytes;
+    this.#deadlines.delete(call);
+    call.unfollow?.();
+  }
+  async#beginNext() {
+    if (this.#beginning)
+      return;
+    this.#beginning = true;
+    for (let call = this.#next();call !== null; call = this.#next()) {
+      const turn = this.#budget.over();
+      if (turn !== undefined) {
+        await turn;
+        continue;
+      }
+      if (call.deadline <= this.clock.now()) {
+        call.expire();
+      } else {
+        this.#leave(call);
+        this.#begin(call);
+      }
+      await null;
+    }
+    this.#beginning = false;
+  }
+  #next() {
+    return this.#first !== null && this.#fits(this.#first.bytes) ? this.#first : null;
+  }
+  #fits(bytes) {
+    if (this.#running === 0)
+      return true;
+    const { running, runningBytes } = this.bounds;
+    return this.#running < running && this.#runningBytes + bytes <= runningBytes;
+  }
+}
+function tooLate({ what, timeoutMs }) {
+  const waitedMs = Math.round(LONGEST_WAIT * timeoutMs);
+  const message = `${what}: not started within ${waitedMs} ms: make fewer calls at once`;
+  return new HedgerowError("overloaded", message);
+}
+
+// src/rpc/limits.ts
+var MAX_CALL_BYTES = MAX_MESSAGE_BYTES + 64 * 1024;
+var MESSAGE_LIMIT_RANGE = { min: 1024, max: 64 * 1024 * 1024 };
+var MAX_STREAM_TIMEOUT_MS = 2 ** 31 - 1;
+
+// src/client/connection.ts
+import { Code as Code3, ConnectError as ConnectError3 } from "@connectrpc/connect";
+import { createTransport } from "@connectrpc/connect/protocol-connect";
+
+// src/client/http-client.ts
+import {
+  universalClientResponseFromFetch
+} from "@connectrpc/connect/protocol";
+function fetchClient(fetch2) {
+  return async ({ url, method, header, body, signal }, isStreamed) => {
+    const init = {
+      method,
+      headers: header,
+      redirect: "error",
+      timeout: false,
+      signal: signal ?? null,
+      body: null
+    };
+    if (body !== undefined && isStreamed) {
+      init.body = streamOf(body);
+      init.duplex = "half";
+    } else if (body !== undefined) {
+      init.body = await bytesOf(body);
+    }
+    const response = universalClientResponseFromFetch(await fetch2(url, init));
+    return { ...response, header: decodedHeader(response.header) };
+  };
+}
+function decodedHeader(header) {
+  const decoded = new Headers(header);
+  decoded.delete("content-encoding");
+  decoded.delete("content-length");
+  return decoded;
+}
+async function bytesOf(body) {
+  const chunks = [];
+  for await (const chunk of body)
+    chunks.push(chunk);
+  return new Uint8Array(await new Blob(chunks).arrayBuffer());
+}
+function streamOf(body) {
+  const chunks = body[Symbol.asyncIterator]();
+  return new ReadableStream({
+    async pull(controller) {
+      const { done, value } = await chunks.next();
+      if (done)
+        controller.close();
+      else
+        controller.enqueue(value);
+    },
+    async cancel() {
+      await chunks.return?.();
+    }
+  }, { highWaterMark: 0 });
+}
+
+// src/client/connection.ts
+var MAX_BYTES2 = 64 * 1024 * 1024 + 64 * 1024;
+function connectionTo(options) {
+  const transportWith = (isStreamed) => createTransport({
+    baseUrl: options.url,
+    httpClient: (request) => exchange(options, request, isStreamed),
+    useBinaryFormat: true,
+    interceptors: [...options.interceptors ?? []],
+    acceptCompression: [],
+    sendCompression: null,
+    compressMinBytes: Number.MAX_SAFE_INTEGER,
+    readMaxBytes: MAX_BYTES2,
+    writeMaxBytes: MAX_BYTES2
+  });
+  const whole = transportWith(false);
+  const streamed = transportWith(true);
+  return {
+    unary: whole.unary,
+    stream: (method, ...call) => (method.methodKind === "server_streaming" ? whole : streamed).stream(method, ...call)
+  };
+}
+
+class FetchFailure extends Error {
+  url;
+  constructor(url, cause) {
+    super("fetch failed", { cause });
+    this.url = url;
+  }
+}
+
+class UnknownMethod extends Error {
+  method;
+  constructor(method, cause) {
+    super(`unknown method ${method}`, { cause });
+    this.method = method;
+  }
+}
+var UNKNOWN_METHOD = /^nothing is served at \S*\/(\w*)/;
+function failureOf(thrown) {
+  if (thrown instanceof HedgerowError)
+    return thrown;
+  const error = ConnectError3.from(thrown);
+  const ended = error.code === Code3.Canceled || error.code === Code3.DeadlineExceeded;
+  if (error.isWireError || ended || error.details.length > 0) {
+    const told = fromConnectError(error);
+    if (error.cause instanceof FetchFailure)
+      return withCause(told, error.cause);
+    const method = UNKNOWN_METHOD.exec(told.message)?.[1];
+    if (method === undefined)
+      return told;
+    const cause = new UnknownMethod(method, error);
+    return new HedgerowError("not_supported", `${told.message}: update the node`, { cause });
+  }
+  const unsent = unsentError(error);
+  if (unsent !== null)
+    return unsent;
+  const message = `the response is incomplete or unreadable: ${error.rawMessage}`;
+  return new HedgerowError("outcome_unknown", message, { cause: error });
+}
+function withFix(error) {
+  if (!HedgerowError.is(error) || !(error.cause instanceof FetchFailure))
+    return error;
+  const { code, message, cause } = error;
+  const fix = distrustedPeer(cause.cause) ? "give its authority as tls.ca, and use a host name of its certificate" : code === "unavailable" ? 'start a node there, as with "hedgerow dev", or correct the address' : "if it happens again, see that the address is a node's http listener, with https if that has TLS";
+  return new HedgerowError(code, `${message}: ${fix}`, { cause: error });
+}
+function unsentError(cause) {
+  const { rawMessage } = cause;
+  if (rawMessage.startsWith("serialize binary: ")) {
+    const problem = rawMessage.replace("serialize binary: ", "");
+    return new HedgerowError("invalid_argument", `${problem}: correct the request`, { cause });
+  }
+  if (!rawMessage.includes("larger than configured writeMaxBytes"))
+    return null;
+  return new HedgerowError("too_large", "the request exceeds 64 MiB: split it", { cause });
+}
+async function exchange({ url, http, headers, graceMs = 0 }, request, isStreamed) {
+  const all = await headers().catch((error) => {
+    throw toConnectError(HedgerowError.from(error));
+  });
+  for (const [name, value] of request.header)
+    all.set(name, value);
+  all.delete("user-agent");
+  const timeoutMs = all.get("connect-timeout-ms");
+  if (timeoutMs !== null)
+    all.set("connect-timeout-ms", String(Math.max(1, Number(timeoutMs) - graceMs)));
+  try {
+    const response = await http({ ...request, header: all }, isStreamed);
+    const isAnswer = CONNECT.test(response.header.get("content-type") ?? "");
+    if (response.status === 200 && !isAnswer)
+      throw noNode(url);
+    if (response.status === 200)
+      return response;
+    const body = await bytesOf(response.body);
+    throw errorFromResponse(response.status, response.header, body, url);
+  } catch (thrown) {
+    if (request.signal?.aborted)
+      throw thrown;
+    const reason = reasonOf2(thrown);
+    if (reason instanceof HedgerowError)
+      throw toConnectError(reason);
+    const error = errorFromFetch(reason, shownUrl(url));
+    throw toConnectError(withCause(error, new FetchFailure(url, reason)));
+  }
+}
+function withCause({ code, message }, cause) {
+  return new HedgerowError(code, message, { cause });
+}
+var CONNECT = /^application\/(connect\+)?proto\b/;
+function noNode(url) {
+  const fix = "name a node's http listener, or let the proxy there forward this host name to one";
+  return new HedgerowError("outcome_unknown", `${url} answered, but is no node: ${fix}`);
+}
+function reasonOf2(thrown) {
+  return thrown instanceof TypeError && thrown.cause !== undefined ? thrown.cause : thrown;
+}
+
+// src/client/fill-versions.ts
+import { isMessage } from "@bufbuild/protobuf";
+function fillVersions(response) {
+  for (const each of versionsIn(response))
+    each.version ||= each.id;
+}
+function versionsIn(response) {
+  if (isMessage(response, PutResponseSchema))
+    return [response];
+  if (isMessage(response, GetResponseSchema))
+    return response.entries;
+  return isMessage(response, WatchLogResponseSchema) && response.entry ? [response.entry] : [];
+}
+
+// src/client/idle-timeout.ts
+var IDLE_TIMEOUT_MS = 12000;
+function withIdleTimeout(http, clock) {
+  function unlessIdle(url, arrival) {
+    return new Promise((resolve, reject) => {
+      const timer = clock.schedule(IDLE_TIMEOUT_MS, () => reject(idleError(url)));
+      arrival.finally(() => timer.cancel()).then(resolve, reject);
+    });
+  }
+  async function* chunksOf(url, body) {
+    const chunks = body[Symbol.asyncIterator]();
+    for (;; ) {
+      const next = await unlessIdle(url, chunks.next());
+      if (next.done)
+        return;
+      yield next.value;
+    }
+  }
+  return async (request, isStreamed) => {
+    const response = await unlessIdle(request.url, http(request, isStreamed));
+    return { ...response, body: chunksOf(request.url, response.body) };
+  };
+}
+function idleError(url) {
+  const problem = `${shownUrl(new URL(url).origin)} has sent nothing for ${IDLE_TIMEOUT_MS / 1000} s`;
+  return new HedgerowError("timeout", `${problem}: check the node and the network`);
+}
+
+// src/client/pages.ts
+function needsPages({ limit, pageToken }) {
+  return pageToken === undefined && (limit > 1n || limit === -1n);
+}
+async function* pagesOf(request, ask) {
+  let lastId;
+  for (let pageToken = "";; ) {
+    const page = await ask({ ...request, pageToken });
+    const { entries, nextPageToken } = page;
+    if (nextPageToken === undefined && lastId !== undefined) {
+      const last = entries.findIndex(({ id }) => id === lastId);
+      page.entries = last === -1 ? [] : entries.slice(last + 1);
+    }
+    yield page;
+    if (nextPageToken === undefined || nextPageToken === "")
+      return;
+    pageToken = nextPageToken;
+    lastId = entries.at(-1)?.id;
+  }
+}
+async function wholeHistory(request, ask) {
+  const pages = pagesOf(request, ask);
+  const whole = (await pages.next()).value;
+  for await (const { entries } of pages)
+    for (const entry of entries)
+      whole.entries.push(entry);
+  delete whole.nextPageToken;
+  return whole;
+}
+
+// src/client/retry.ts
+import { Code as Code4, ConnectError as ConnectError4 } from "@connectrpc/connect";
+var IDEMPOTENCY = {
+  status: "none",
+  put: "by id",
+  transact: "by id",
+  delete: "by id",
+  purge: "by id",
+  get: "none",
+  keys: "none",
+  list: "none",
+  owner: "none",
+  watchLog: "none",
+  watchPrefix: "none",
+  watchMembers: "none",
+  spillRead: "none",
+  spillStats: "none",
+  claims: "none",
+  shards: "none",
+  schedules: "none",
+  scheduleRuns: "none",
+  keepHold: "same",
+  acquireLock: "same",
+  releaseLock: "same",
+  acquireSemaphore: "same",
+  releaseSemaphore: "same",
+  acquireRun: "same",
+  renewRun: "same",
+  finishRun: "same",
+  runSchedule: "twice",
+  deleteSchedule: "twice",
+  revokeLock: "twice",
+  revokePermit: "twice",
+  stepDown: "twice",
+  send: "twice",
+  sendToOwner: "twice",
+  broadcast: "twice",
+  streamToLeader: "twice",
+  streamBroadcast: "twice",
+  holdLock: "twice",
+  holdSemaphore: "twice",
+  spillWrite: "twice",
+  spillClose: "twice"
+};
+function idempotencyOf({ parent, localName }, request) {
+  if (parent !== HedgerowService)
+    return "twice";
+  const idempotency = IDEMPOTENCY[localName];
+  if (idempotency !== "by id")
+    return idempotency;
+  const write = request;
+  return allowsId(write) && write.id !== "" ? "same" : "twice";
+}
+function lacksId({ parent, localName }, request) {
+  if (parent !== HedgerowService || IDEMPOTENCY[localName] !== "by id")
+    return false;
+  const write = request;
+  return allowsId(write) && write.id === "";
+}
+function allowsId({ noAppend, prefix }) {
+  return noAppend !== true && !prefix;
+}
+function mayRepeat(error, idempotency) {
+  if (isUnreadable(error))
+    return false;
+  switch (error.code) {
+    case "no_leader":
+    case "not_leader":
+    case "moved":
+    case "unavailable":
+    case "overloaded":
+      return true;
+    default:
+      return isVague(error) && idempotency !== "twice";
+  }
+}
+function isUnreadable({ cause }) {
+  if (!(cause instanceof ConnectError4) || cause.isWireError)
+    return false;
+  return cause.code === Code4.Internal && cause.details.length === 0;
+}
+function isVague(error) {
+  return mayHaveTakenEffect(error) || error.code === "stopped";
+}
+function finalError(last, idempotency, doubtful) {
+  if (!doubtful || idempotency !== "same" || isVague(last))
+    return last;
+  const { code, leader, retryDelayMs } = last;
+  if (code === "conflict" || code === "canceled")
+    return last;
+  const message = `an earlier attempt may have succeeded; ${last.message}`;
+  return new HedgerowError("outcome_unknown", message, { cause: last, leader, retryDelayMs });
+}
+
+// src/client/calls.ts
+var PAUSE = { first: 50, longest: 1000 };
+var MIN_ATTEMPT_MS = 1000;
+var RETRIES_WITHOUT_DEADLINE = 20;
+var RECOVERED_MS = 5000;
+var LOCATE_TIMEOUT_MS = 1000;
+var LIMITED = new Set([
+  HedgerowService.method.put,
+  HedgerowService.method.transact,
+  HedgerowService.method.delete,
+  HedgerowService.method.purge,
+  HedgerowService.method.get,
+  HedgerowService.method.keys,
+  HedgerowService.method.list,
+  HedgerowService.method.send,
+  HedgerowService.method.sendToOwner
+]);
+var WITH_HEARTBEATS = new Set([
+  HedgerowService.method.watchLog,
+  HedgerowService.method.watchPrefix
+]);
+
+class Calls {
+  options;
+  runtime;
+  shutdown;
+  #addresses;
+  #limiters;
+  #connections;
+  constructor(options, runtime, shutdown, addresses = new Addresses(options.urls)) {
+    this.options = options;
+    this.runtime = runtime;
+    this.shutdown = shutdown;
+    this.#addresses = addresses;
+    const { signal } = new AbortController;
+    this.#limiters = new Map([...LIMITED].map((method) => [method, new CallLimiter(runtime.clock, signal)]));
+    this.#connections = new Map(options.urls.map((url) => [url, connectionTo({ ...options, url })]));
+  }
+  get currentUrl() {
+    return this.#addresses.current;
+  }
+  with(changed) {
+    const addresses = changed.urls === undefined ? this.#addresses : undefined;
+    return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, addresses);
+  }
+  unary(method, given, options) {
+    const request = this.#withId(method, create3(method.input, given));
+    return this.#call(method, options, (ask) => ask(request));
+  }
+  get(given, options) {
+    const request = create3(GetRequestSchema, given);
+    return this.#call(HedgerowService.method.get, options, (ask) => needsPages(request) ? wholeHistory(request, ask) : ask(request));
+  }
+  async#call(method, options, make) {
+    const operation = this.#begin(method.name, options, this.options.timeoutMs);
+    const call = () => make((request) => this.#ask(method, request, options, operation));
+    try {
+      return await (this.#limiters.get(method)?.run(operation, 0, call) ?? call());
+    } finally {
+      operation[disposeSymbol]();
+    }
+  }
+  async* stream(method, requests, options, defaultRetries) {
+    const operation = this.#begin(method.name, options, Infinity);
+    const { signal } = operation;
+    const again = Symbol.asyncIterator in requests ? null : requests;
+    const retries = again === null ? 0 : this.#retriesOf(operation, defaultRetries);
+    const idempotency = again === null ? "twice" : idempotencyOf(method, again[0]);
+    let url = "";
+    const open = async (shared, _, opened) => {
+      url = opened;
+      const connection = WITH_HEARTBEATS.has(method) ? this.#connectionWithIdleTimeout(url) : shared;
+      const input = Symbol.asyncIterator in requests ? requests : fromArray(requests);
+      const headers = new Headers(options.headers);
+      if (operation.deadline !== Infinity)
+        headers.set("connect-timeout-ms", `${wireMs(operation.remainingMs())}`);
+      const response = await connection.stream(method, signal, undefined, headers, input);
+      const messages = response.message[Symbol.asyncIterator]();
+      return { ...response, messages, first: await messages.next() };
+    };
+    try {
+      const opened = await this.#attempts(idempotency, operation, open, retries);
+      options.onHeader?.(opened.header);
+      for (let next = opened.first;!next.done; next = await opened.messages.next()) {
+        fillVersions(next.value);
+        yield next.value;
+      }
+      options.onTrailer?.(opened.trailer);
+    } catch (error) {
+      const failure = operation.ended ?? failureOf(error);
+      if (mayRepeat(failure, "none"))
+        this.#addresses.leave(url);
+      throw failure;
+    } finally {
+      operation.abandon();
+    }
+  }
+  #connectionWithIdleTimeout(url) {
+    const http = withIdleTimeout(this.options.http, this.runtime.clock);
+    return connectionTo({ ...this.options, url, http });
+  }
+  async#ask(method, request, options, operation) {
+    const idempotency = idempotencyOf(method, request);
+    const call = async (connection, timeoutMs, url) => {
+      const { signal } = operation;
+      const ms = wireMs(timeoutMs);
+      const answer = await connection.unary(method, signal, ms, options.headers, request);
+      if (answer.header.get("connection") === "close")
+        this.#addresses.leave(url);
+      checkAcknowledgement(answer.message);
+      fillVersions(answer.message);
+      return answer;
+    };
+    const retries = this.#retriesOf(operation);
+    const response = await this.#attempts(idempotency, operation, call, retries, waitMsOf(request));
+    options.onHeader?.(response.header);
+    options.onTrailer?.(response.trailer);
+    return response.message;
+  }
+  async#attempts(idempotency, operation, call, retries, waitMs = 0) {
+    const { clock } = this.runtime;
+    let doubtful = false;
+    for (let attempt = 0;; attempt++) {
+      const url = this.#addresses.current;
+      const began = clock.now();
+      try {
+        operation.check();
+        const timeoutMs = attempt < retries ? this.#attemptMs(idempotency, operation, waitMs) : operation.remainingMs();
+        return await call(this.#connections.get(url), timeoutMs, url);
+      } catch (thrown) {
+        const error = operation.ended ?? failureOf(thrown);
+        const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
+        if (operation.deadline === Infinity && isRecovered)
+          attempt = 0;
+        const pauseMs = this.#pauseMs(attempt, error);
+        const remainingMs = Math.min(MAX_STREAM_TIMEOUT_MS, operation.remainingMs() - this.options.graceMs);
+        const over = operation.ended !== null || pauseMs >= remainingMs;
+        if (over || attempt >= retries || !mayRepeat(error, idempotency)) {
+          if (error.code === "timeout" || error.code === "stopped")
+            this.#addresses.leave(url);
+          throw finalError(error, idempotency, doubtful);
+        }
+        doubtful ||= isVague(error);
+        this.options.onRetry(error);
+        await this.#turn(url, error, operation);
+        await sleep(clock, pauseMs, operation.signal);
+      }
+    }
+  }
+  #retriesOf({ deadline }, withoutDeadline = RETRIES_WITHOUT_DEADLINE) {
+    return this.options.retries ?? (deadline === Infinity ? withoutDeadline : Infinity);
+  }
+  #attemptMs(idempotency, operation, waitMs) {
+    const remainingMs = operation.remainingMs();
+    if (idempotency === "twice" || this.#addresses.urls.length === 1)
+      return remainingMs;
+    return Math.min(remainingMs, Math.max(waitMs + MIN_ATTEMPT_MS, remainingMs / 2));
+  }
+  #pauseMs(attempt, { retryDelayMs = 0 }) {
+    const round = attempt - (this.#addresses.urls.length - 1);
+    if (round < 0)
+      return retryDelayMs;
+    return Math.max(retryDelayMs, backoffMs(this.runtime.random, round, PAUSE.first, PAUSE.longest));
+  }
+  async#turn(url, { leader }, operation) {
+    this.#addresses.leave(url);
+    if (leader === undefined || leader.released || this.#addresses.urls.length === 1)
+      return;
+    const { byNode } = this.#addresses;
+    if (!byNode.has(leader.address))
+      await this.#locate(operation);
+    const leaders = byNode.get(leader.address);
+    if (leaders !== undefined && leaders !== url)
+      this.#addresses.prefer(leaders);
+  }
+  async#locate(operation) {
+    const timeoutMs = wireMs(Math.min(LOCATE_TIMEOUT_MS, operation.remainingMs()));
+    const asked = [...this.#connections].map(async ([url, connection]) => {
+      const client = createClient(HedgerowService, connection);
+      const { node, members } = await client.status({}, { timeoutMs, signal: operation.signal });
+      const address = members.find(({ name }) => name === node)?.address ?? node;
+      this.#addresses.byNode.set(address, url);
+    });
+    await Promise.allSettled(asked);
+  }
+  #begin(what, options, defaultMs) {
+    const timeoutMs = (options.timeoutMs ?? defaultMs) + this.options.graceMs;
+    const { signal } = options;
+    return new Operation(this.runtime.clock, what, { timeoutMs, signal }, defaultMs, this.shutdown);
+  }
+  #withId(method, request) {
+    return lacksId(method, request) ? { ...request, id: this.runtime.random.id() } : request;
+  }
+}
+function waitMsOf(request) {
+  const isClaim = isMessage2(request, AcquireLockRequestSchema) || isMessage2(request, AcquireSemaphoreRequestSchema);
+  return isClaim && request.wait !== undefined ? durationMs(request.wait) : 0;
+}
+function wireMs(ms) {
+  return Math.min(Math.max(1, Math.ceil(ms)), 2 ** 31 - 1);
+}
+async function* fromArray(items) {
+  yield* items;
+}
+
+class Addresses {
+  urls;
+  #current = 0;
+  byNode = new Map;
+  constructor(urls) {
+    this.urls = urls;
+  }
+  get current() {
+    return this.urls[this.#current];
+  }
+  leave(url) {
+    if (url === this.current)
+      this.#current = (this.#current + 1) % this.urls.length;
+  }
+  prefer(url) {
+    const index = this.urls.indexOf(url);
+    if (index >= 0)
+      this.#current = index;
+  }
+}
+
+// src/flow/waiting-list.ts
+class WaitingList {
+  #waiters = new Set;
+  get size() {
+    return this.#waiters.size;
+  }
+  get first() {
+    return this.#waiters.values().next().value?.request;
+  }
+  wait(operation, request, onUnused) {
+    const { promise, resolve: admit } = promiseWithResolvers();
+    const waiter = { request, admit };
+    this.#waiters.add(waiter);
+    return operation.race(promise).catch((error) => {
+      if (!this.#waiters.delete(waiter))
+        onUnused?.();
+      throw error;
+    });
+  }
+  admitFirst() {
+    const [first] = this.#waiters;
+    if (first === undefined)
+      return false;
+    this.#waiters.delete(first);
+    first.admit();
+    return true;
+  }
+}
+
+// src/flow/keyed-mutex.ts
+var MAX_WAITING = 1e4;
+
+class KeyedMutex {
+  what;
+  #held = new Map;
+  #waiting = 0;
+  constructor(what = "locks") {
+    this.what = what;
+  }
+  get waiting() {
+    return this.#waiting;
+  }
+  take(name, operation) {
+    if (this.#waiting >= MAX_WAITING) {
+      const message = `${MAX_WAITING} callers wait for ${this.what} on this node already: try again later`;
+      throw new HedgerowError("overloaded", message);
+    }
+    this.#waiting++;
+    const waiters = this.#held.get(name);
+    if (waiters === undefined) {
+      this.#held.set(name, new WaitingList);
+      return this.#holding(name);
+    }
+    return waiters.wait(operation, undefined, () => this.#passOn(name)).then(() => this.#holding(name), (error) => {
+      this.#waiting--;
+      throw error;
+    });
+  }
+  #holding(name) {
+    let isHeld = true;
+    const release = () => {
+      if (!isHeld)
+        return;
+      isHeld = false;
+      this.#waiting--;
+      this.#passOn(name);
+    };
+    return { [disposeSymbol]: release };
+  }
+  #passOn(name) {
+    if (this.#held.get(name)?.admitFirst() === false)
+      this.#held.delete(name);
+  }
+}
+
+// src/lease/held-claim.ts
+class HeldClaim {
+  what;
+  giveBack;
+  #lost = null;
+  #controller = null;
+  #releasing = null;
+  constructor(what, giveBack) {
+    this.what = what;
+    this.giveBack = giveBack;
+  }
+  get heldForMs() {
+    const isOver = this.#releasing !== null || this.#lost !== null;
+    return isOver ? 0 : Math.max(0, this.remainingMs);
+  }
+  get held() {
+    return this.heldForMs > 0;
+  }
+  get signal() {
+    if (!this.held)
+      this.lose("not renewed in time");
+    if (this.#controller === null) {
+      this.#controller = new AbortController;
+      if (this.#lost !== null)
+        this.#controller.abort(this.#lost);
+    }
+    return this.#controller.signal;
+  }
+  lose(why) {
+    if (this.#releasing !== null || this.#lost !== null)
+      return;
+    this.#lost = new HedgerowError("claim_lost", `${this.what} is lost: ${why}`);
+    this.#controller?.abort(this.#lost);
+    this.onLost();
+  }
+  release() {
+    this.#releasing ??= this.giveBack();
+    return this.#releasing;
+  }
+  [Symbol.asyncDispose]() {
+    return this.release();
+  }
+  onLost() {}
+}
+function withReason(error, reason, cause = error) {
+  if (!HedgerowError.is(error, "timeout"))
+    return error;
+  return new HedgerowError(error.code, `${error.message} (${reason})`, { cause });
+}
+
+// src/lease/timing.ts
+var DEFAULT_LOCK_LEASE_MS = 1e4;
+var MIN_LOCK_LEASE_MS = 1000;
+var MAX_LEASE_MS = 86400000;
+function leaseTiming(leaseMs, untoldLeaseMs = leaseMs) {
+  return {
+    leaseMs,
+    renewEveryMs: leaseMs / 3,
+    holdMs: 0.9 * leaseMs - 100,
+    takeOverAgeMs: leaseMs + Math.min(1000, leaseMs / 4),
+    retryMs: Math.min(1000, leaseMs / 20),
+    untoldLeaseMs
+  };
+}
+function withoutDeadline(timing) {
+  return { ...timing, holdMs: Infinity };
+}
+function lockTiming(leaseMs, protections) {
+  if (!(leaseMs >= MIN_LOCK_LEASE_MS && leaseMs <= MAX_LEASE_MS)) {
+    const message = `lock: a lease of ${leaseMs} ms: give ${MIN_LOCK_LEASE_MS} to ${MAX_LEASE_MS}`;
+    throw new HedgerowError("invalid_argument", message);
+  }
+  return protections ? leaseTiming(leaseMs) : withoutDeadline(leaseTiming(leaseMs));
+}
+
+// src/semaphore/check.ts
+var MAX_LIMIT = 2 ** 32 - 1;
+function checkSemaphore(name, limit) {
+  checkSemaphoreName(name);
+  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT) {
+    const message = `a semaphore's limit of ${limit}: give a whole number from 1 to ${MAX_LIMIT}`;
+    throw new HedgerowError("invalid_argument", message);
+  }
+}
+function checkSemaphoreName(name) {
+  checkName(name, "semaphore name");
+  if (/\s/.test(name)) {
+    const message = `semaphore name ${JSON.stringify(name)} has whitespace: remove it`;
+    throw new HedgerowError("invalid_argument", message);
+  }
+}
+
+// src/client/claims/claim-calls.ts
+function lockCalls(lock) {
+  return {
+    async acquire(client, { wait, waited }, call) {
+      const { token, lease } = await client.acquireLock({ ...lock, wait, waited }, call);
+      return { id: token, lease };
+    },
+    renew: async (client, { id }, call) => (await client.acquireLock({ ...lock, token: id }, call)).lease,
+    release: (client, { id }, call) => client.releaseLock({ name: lock.name, token: id }, call),
+    async* open(client, request, call) {
+      for await (const { token, lease } of client.holdLock({ ...lock, ...request }, call))
+        yield { id: token, lease };
+    }
+  };
+}
+function permitCalls(permit) {
+  const { name } = permit;
+  return {
+    async acquire(client, request, call) {
+      const isOlder = permit.owner !== "" && (await client.status({}, call)).settings === undefined;
+      if (isOlder)
+        throw new HedgerowError("not_supported", "the node does not know holds");
+      const { owner, lease } = await client.acquireSemaphore({ ...permit, ...request }, call);
+      return { id: owner, lease };
+    },
+    renew: async (client, { id, hold }, call) => (await client.acquireSemaphore({ ...permit, hold, owner: id, wait: {} }, call)).lease,
+    release: (client, { id }, call) => client.releaseSemaphore({ name, owner: id }, call),
+    async* open(client, request, call) {
+      for await (const { owner, lease } of client.holdSemaphore({ ...permit, ...request }, call))
+        yield { id: owner, lease };
+    }
+  };
+}
+
+// src/client/claims/take-claim.ts
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+
+// src/client/claims/client-claim.ts
+import { durationMs as durationMs3 } from "@bufbuild/protobuf/wkt";
+
+// src/client/claims/remote-hold.ts
+import { durationMs as durationMs2 } from "@bufbuild/protobuf/wkt";
+var SHORTEST_MS = 10;
+var LONGEST_UNCONFIRMED_MS = 500;
+
+class RemoteHold {
+  options;
+  #deadline = Number.NEGATIVE_INFINITY;
+  #renewAt = Number.POSITIVE_INFINITY;
+  #forMs;
+  constructor(options) {
+    this.options = options;
+    this.#forMs = options.forMs;
+  }
+  get remainingMs() {
+    return this.#deadline - this.options.clock.now();
+  }
+  async confirmed() {
+    const { clock, signal, forMs, sentAt = Number.NEGATIVE_INFINITY } = this.options;
+    if (forMs > 0 && clock.now() < sentAt + this.#intervalMs) {
+      this.#deadline = sentAt + forMs;
+      this.#renewAt = sentAt + this.#intervalMs;
+      return true;
+    }
+    const giveUpAt = clock.now() + forMs;
+    while (!signal.aborted && clock.now() < giveUpAt) {
+      const everyMs = Math.min(this.#timeoutMs, LONGEST_UNCONFIRMED_MS);
+      this.#deadline = await this.#renew(everyMs) ?? this.#deadline;
+      this.#renewAt = clock.now() + this.#intervalMs;
+      if (clock.now() < this.#deadline)
+        return true;
+      await this.#pause(everyMs);
+    }
+    return false;
+  }
+  async untilOver() {
+    const { clock, signal } = this.options;
+    for (let now = clock.now();now < this.#deadline && !signal.aborted; now = clock.now()) {
+      if (now >= this.#renewAt)
+        this.#extend();
+      const nextMs = Math.max(this.#renewAt - now, this.#retryMs);
+      await this.#pause(Math.min(nextMs, this.#deadline - now));
+    }
+  }
+  async#extend() {
+    const { clock } = this.options;
+    const deadline = await this.#renew(this.#timeoutMs);
+    if (deadline === null || clock.now() >= this.#deadline)
+      return;
+    this.#deadline = Math.max(this.#deadline, deadline);
+    this.#renewAt = clock.now() + this.#intervalMs;
+  }
+  get #intervalMs() {
+    return Math.max(SHORTEST_MS, this.#forMs / 8);
+  }
+  get #retryMs() {
+    return Math.max(SHORTEST_MS, this.#forMs / 32);
+  }
+  get #timeoutMs() {
+    return Math.max(SHORTEST_MS, this.#forMs / 4);
+  }
+  async#renew(timeoutMs) {
+    const sentAt = this.options.clock.now();
+    const lease = await this.options.renew(timeoutMs).catch(() => {
+      return;
+    });
+    if (lease === undefined)
+      return null;
+    this.#forMs = durationMs2(lease);
+    return sentAt + this.#forMs;
+  }
+  #pause(ms) {
+    return sleep(this.options.clock, ms, this.options.signal).catch(() => {});
+  }
+}
+
+// src/client/claims/client-claim.ts
+var RELEASE_MS = 5000;
+var RELEASE_LOST_MS = 500;
+
+class ClientClaim extends HeldClaim {
+  id;
+  isOfStream;
+  #hold;
+  #grant;
+  #options;
+  #renewals = new Set;
+  #renewalsEnd = new AbortController;
+  #loss = promiseWithResolvers();
+  #end = promiseWithResolvers();
+  constructor(options, grant) {
+    super(options.what, () => this.#release());
+    this.id = grant.id;
+    this.isOfStream = grant.lost !== undefined;
+    this.#grant = grant;
+    this.#options = options;
+    this.#hold = new RemoteHold({
+      clock: options.clock,
+      renew: (timeoutMs) => this.#renew(timeoutMs),
+      forMs: grant.lease === undefined ? 0 : durationMs3(grant.lease),
+      sentAt: grant.sentAt,
+      signal: this.#renewalsEnd.signal
+    });
+    grant.lost?.then((error) => this.#loseBy(error));
+  }
+  static async confirm(options, grant) {
+    const claim = new ClientClaim(options, grant);
+    const confirmed = await Promise.race([claim.#hold.confirmed(), claim.lost]);
+    if (confirmed !== true) {
+      await claim.release();
+      throw confirmed || unconfirmedError();
+    }
+    claim.#hold.untilOver().then(() => claim.lose("not renewed in time"));
+    return claim;
+  }
+  get lost() {
+    return this.#loss.promise;
+  }
+  get ended() {
+    return this.#end.promise;
+  }
+  get remainingMs() {
+    return this.#hold.remainingMs;
+  }
+  onLost() {
+    this.#renewalsEnd.abort();
+    this.#loss.resolve(unconfirmedError());
+    this.#end.resolve();
+  }
+  #loseBy(error) {
+    this.#loss.resolve(error);
+    this.lose(error.message.replace(/^.* is lost: /, ""));
+  }
+  #renew(timeoutMs) {
+    const renewal = this.#grant.renew({ timeoutMs });
+    this.#renewals.add(renewal);
+    renewal.catch((error) => {
+      if (HedgerowError.is(error, "claim_lost"))
+        this.#loseBy(error);
+    }).finally(() => this.#renewals.delete(renewal));
+    return renewal;
+  }
+  async#release() {
+    const wasHeld = this.remainingMs > 0 && !this.#renewalsEnd.signal.aborted;
+    this.#renewalsEnd.abort();
+    await Promise.allSettled(this.#renewals);
+    try {
+      await this.#grant.release({ timeoutMs: wasHeld ? RELEASE_MS : RELEASE_LOST_MS });
+    } catch (error) {
+      if (wasHeld)
+        this.#options.onUnreleased(HedgerowError.from(error));
+    }
+    this.#end.resolve();
+  }
+}
+function unconfirmedError() {
+  return new HedgerowError("claim_lost", "the node has not confirmed it in time");
+}
+
+// src/client/claims/take-claim.ts
+var LONGEST_WAIT_MS = 8000;
+var ANSWER_MS = 5000;
+var PAUSE_MS4 = 500;
+var AGAIN_MS = 100;
+var MAX_DURATION_MS = 24 * 86400000;
+var OLDER_NODES_SAY = ["not_supported", "not_found", "invalid_argument"];
+async function takeClaim(clients, calls, options) {
+  const { clock } = clients.runtime;
+  const { what, signal, onUnreleased } = options;
+  const since = clock.now();
+  for (;; ) {
+    const grant = await awaitGrant(clients, calls, options, since);
+    try {
+      const claim = await ClientClaim.confirm({ clock, what, onUnreleased }, grant);
+      if (!signal.aborted)
+        return claim;
+      await claim.release();
+      throw new HedgerowError("canceled", `${what}: canceled by the caller`);
+    } catch (error) {
+      const isOver = clock.now() >= since + options.waitMs;
+      if (isOver || !HedgerowError.is(error, "claim_lost"))
+        throw error;
+      options.onGrantLost?.(error);
+    }
+    await sleep(clock, AGAIN_MS, signal);
+  }
+}
+async function awaitGrant(clients, calls, { waitMs, waitedMs = 0, reachMs = Infinity, waitsForOwner = false, signal }, since) {
+  const { clock } = clients.runtime;
+  const remainingMs = () => Math.max(0, since + waitMs - clock.now());
+  let refusal = null;
+  let giveUpAt = clock.now() + reachMs;
+  let mayBeOwnPermit = waitsForOwner;
+  for (;; ) {
+    const wholeMs = remainingMs();
+    const nextMs = Math.min(LONGEST_WAIT_MS, wholeMs);
+    let hasWaitedAll = nextMs === wholeMs;
+    const wait = { waitMs: nextMs, waitedMs: waitedMs + clock.now() - since, signal };
+    try {
+      return await grantByCall(clients, calls, wait).catch((error) => {
+        if (!HedgerowError.is(error, ...OLDER_NODES_SAY))
+          throw error;
+        hasWaitedAll = true;
+        return grantByStream(clients, calls, wholeMs, signal);
+      });
+    } catch (error) {
+      if (wholeMs < PAUSE_MS4 && HedgerowError.is(error, "not_acquired"))
+        throw refusal ?? error;
+      refusal = HedgerowError.is(error, "already_held") ? error : null;
+      const leftMs = remainingMs();
+      const isOver = leftMs < 1 || signal.aborted;
+      if (isOver || !(error instanceof HedgerowError) || !mayWaitOn(error))
+        throw error;
+      if (refusal !== null && !mayBeOwnPermit)
+        throw error;
+      mayBeOwnPermit ||= isVague(error) || error.code === "canceled";
+      if (!isVague(error) && error.code !== "unavailable")
+        giveUpAt = Infinity;
+      if (clock.now() >= giveUpAt)
+        throw error;
+      if (error.code === "not_acquired") {
+        if (hasWaitedAll)
+          throw error;
+        continue;
+      }
+      if (!HedgerowError.is(error, "already_held", "canceled"))
+        clients.onRetry(error);
+      await sleep(clock, Math.min(leftMs, Math.max(PAUSE_MS4, error.retryDelayMs ?? 0)), signal);
+    }
+  }
+}
+function mayWaitOn(error) {
+  return HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") || mayRepeat(error, "none");
+}
+async function grantByCall({ runtime, acquiring, holding }, calls, { waitMs, waitedMs, signal }) {
+  const hold = runtime.random.id();
+  const request = { hold, wait: durationOf(waitMs), waited: durationOf(waitedMs) };
+  const sentAt = runtime.clock.now();
+  const timeoutMs = waitMs + ANSWER_MS;
+  const { id, lease } = await calls.acquire(acquiring, request, { timeoutMs, signal });
+  return {
+    ...{ id, lease, sentAt },
+    renew: (call) => calls.renew(holding, { id, hold }, call),
+    release: (call) => calls.release(holding, { id, hold }, call)
+  };
+}
+async function grantByStream({ runtime: { clock, random }, acquiring, lastNode }, calls, waitMs, canceled) {
+  const stream = new AbortController;
+  const unfollow = onAbort(canceled, () => stream.abort());
+  try {
+    let __stack = [];
+    try {
+      const hold = random.id();
+      const request = { hold, wait: durationOf(waitMs) };
+      const { signal } = stream;
+      const messages = calls.open(acquiring, request, { signal })[Symbol.asyncIterator]();
+      const waiting = __using(__stack, new Operation(clock, "the node's answer", {}, waitMs + ANSWER_MS), 0);
+      const { done, value: granted } = await waiting.race(messages.next());
+      if (done)
+        throw new HedgerowError("outcome_unknown", "the node ended the call: try again");
+      const node = lastNode();
+      return {
+        ...granted,
+        renew: async (call) => (await node.keepHold({ hold }, call)).lease,
+        release: async () => stream.abort(),
+        lost: endOf(messages)
+      };
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  } catch (error) {
+    stream.abort();
+    throw error;
+  } finally {
+    unfollow();
+  }
+}
+async function endOf(messages) {
+  try {
+    while (!(await messages.next()).done)
+      ;
+    return new HedgerowError("claim_lost", "the node has ended it");
+  } catch (thrown) {
+    return HedgerowError.from(thrown);
+  }
+}
+function durationOf(ms) {
+  return durationFromMs(Math.round(Math.min(ms, MAX_DURATION_MS)));
+}
+
+// src/client/claims/client-claims.ts
+class ClientClaims {
+  options;
+  #held = new Map;
+  #taking = new Set;
+  #queues = new KeyedMutex("locks and permits");
+  #stopped = new AbortController;
+  constructor(options) {
+    this.options = options;
+  }
+  lock(name, { leaseMs = DEFAULT_LOCK_LEASE_MS, label = "" } = {}) {
+    namedRowName(name);
+    lockTiming(leaseMs, true);
+    const what = `lock ${JSON.stringify(name)}`;
+    const calls = lockCalls({ name, leaseMs: Math.round(leaseMs), label });
+    const take = (how) => async (call) => {
+      check(how, {}, call, CALL_OPTIONS);
+      const claim = await this.#take(how, { what, queue: what, calls }, name, call);
+      return Object.assign(claim, { name, token: claim.id });
+    };
+    return { name, acquire: take("acquire"), tryAcquire: take("tryAcquire") };
+  }
+  semaphore(name, limit) {
+    checkSemaphore(name, limit);
+    const what = `semaphore ${JSON.stringify(name)}`;
+    const take = (how) => async (call) => {
+      check(how, {}, call, PERMIT_OPTIONS);
+      const calls = permitCalls({ name, limit, owner: call?.owner ?? this.options.owner });
+      const claim = await this.#take(how, { what, queue: `${what} ${limit}`, calls }, null, call);
+      return Object.assign(claim, { semaphore: name, owner: claim.id });
+    };
+    return { name, limit, acquire: take("acquire"), tryAcquire: take("tryAcquire") };
+  }
+  invalidate({ name, token }) {
+    for (const [claim, lock] of this.#held)
+      if (lock === name && claim.id === token)
+        claim.lose("another caller has taken it");
+  }
+  async stop(reason) {
+    this.#stopped.abort(reason);
+    await Promise.allSettled(this.#taking);
+    const claims = [...this.#held.keys()];
+    for (const claim of claims)
+      claim.lose(reason.message);
+    await Promise.all(claims.map((claim) => claim.release()));
+  }
+  #take(how, wanted, lock, call = {}) {
+    const waits = how === "acquire" && (call.timeoutMs ?? Infinity) > 0;
+    const taking = (waits ? this.#wait(wanted, call) : this.#try(wanted, call)).then((claim) => {
+      this.#held.set(claim, lock);
+      claim.ended.then(() => this.#held.delete(claim));
+      return claim;
+    });
+    this.#taking.add(taking);
+    return taking.catch((error) => Promise.reject(withFix(error))).finally(() => this.#taking.delete(taking));
+  }
+  async#try({ what, calls }, call) {
+    let __stack = [];
+    try {
+      const { runtime, trying, timeoutMs } = this.options;
+      const limits = {
+        signal: call.signal,
+        timeoutMs: Math.max(0, call.timeoutMs ?? 0) || timeoutMs
+      };
+      const operation = __using(__stack, new Operation(runtime.clock, what, limits, timeoutMs, this.#stopped.signal), 0);
+      operation.check();
+      const clients = { ...this.options, acquiring: trying };
+      const { signal } = operation;
+      return await takeClaim(clients, calls, { ...this.#reporting(what), waitMs: 0, signal });
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async#wait({ what, queue, calls }, call) {
+    let __stack2 = [];
+    try {
+      const { clock } = this.options.runtime;
+      const since = clock.now();
+      const operation = __using(__stack2, new Operation(clock, what, call, Infinity, this.#stopped.signal), 0);
+      operation.check();
+      const { signal, leave } = anySignal(call.signal ?? this.#stopped.signal, this.#stopped.signal);
+      try {
+        let __stack = [];
+        try {
+          const _ = __using(__stack, await this.#queues.take(queue, operation), 0);
+          return await takeClaim(this.options, calls, {
+            ...this.#reporting(what),
+            waitMs: Math.max(1, operation.remainingMs()),
+            waitedMs: clock.now() - since,
+            reachMs: this.options.timeoutMs,
+            signal
+          });
+        } catch (_catch) {
+          var _err = _catch, _hasErr = 1;
+        } finally {
+          __callDispose(__stack, _err, _hasErr);
+        }
+      } catch (error) {
+        if (signal.aborted)
+          throw operation.ended;
+        if (!HedgerowError.is(error, "not_acquired", "taken", "claim_lost"))
+          throw error;
+        const late = new HedgerowError("timeout", `${what}: not done within ${call.timeoutMs} ms`);
+        throw withReason(late, /\((.*)\)$/.exec(error.message)?.[1] ?? error.message, error);
+      } finally {
+        leave();
+      }
+    } catch (_catch2) {
+      var _err2 = _catch2, _hasErr2 = 1;
+    } finally {
+      __callDispose(__stack2, _err2, _hasErr2);
+    }
+  }
+  #reporting(what) {
+    const message = `${what} is not released: it is free when its lease is over`;
+    const onUnreleased = (error) => this.options.logger.warn(message, errorFields(error));
+    return { what, onUnreleased };
+  }
+}
+
+// src/client/client.ts
+import { makeAnyClient } from "@connectrpc/connect";
+
+// src/client/watch-log.ts
+import { create as create4 } from "@bufbuild/protobuf";
+
+// src/client/resumed-stream.ts
+var REOPEN_PAUSE_MS = 50;
+async function* resumedStream(calls, clock, { method, request, failureIn, deadline, isEstablished = false }, options) {
+  for (let retries = isEstablished ? Infinity : undefined;; retries = Infinity) {
+    const call = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
+    const responses = calls.stream(method, [request()], call, retries);
+    let hasResponded = false;
+    try {
+      for await (const response of responses) {
+        hasResponded = true;
+        yield response;
+        const failure = failureIn?.(response);
+        if (failure)
+          await responses.throw(failure);
+      }
+      return;
+    } catch (error) {
+      if (!hasResponded || !mayRepeat(HedgerowError.from(error), "none"))
+        throw error;
+      if (clock.now() >= deadline)
+        throw error;
+    }
+    await sleep(clock, REOPEN_PAUSE_MS, options.signal).catch(() => {});
+  }
+}
+
+// src/client/watch-log.ts
+async function* watchLog(calls, clock, given, { timeoutMs = Infinity, ...options }) {
+  const { key, fromId } = create4(WatchLogRequestSchema, given);
+  const deadline = clock.now() + timeoutMs;
+  const readNewest = async () => {
+    const { signal, headers } = options;
+    const limit = deadline < Infinity && { timeoutMs: Math.max(1, deadline - clock.now()) };
+    const call = { ...limit, ...signal && { signal }, ...headers && { headers } };
+    return (await calls.get({ key, limit: 2n }, call)).entries;
+  };
+  const position = new WatchPosition(fromId ?? "");
+  if (fromId === undefined)
+    position.begin(await readNewest());
+  const method = HedgerowService.method.watchLog;
+  const request = () => ({ key, fromId: position.after, heartbeats: true });
+  for (let isEstablished = fromId === undefined;; isEstablished = true) {
+    const watch = { method, request, deadline, isEstablished };
+    try {
+      for await (const response of resumedStream(calls, clock, watch, options)) {
+        if (response.entry !== undefined && position.pass(response.entry))
+          yield response;
+      }
+      return;
+    } catch (error) {
+      if (!HedgerowError.is(error, "invalid_argument") || !position.isAfterSeenVersion)
+        throw error;
+      if (!position.skipErased(await readNewest()))
+        throw expiredError(key, position.after);
+    }
+  }
+}
+function expiredError(key, after) {
+  const versions = `versions of ${JSON.stringify(key)} after ${JSON.stringify(after)}`;
+  return new HedgerowError("expired", `watch: ${versions} may have been deleted: start a new watch`);
+}
+var NO_APPEND_ID2 = "-";
+
+class WatchPosition {
+  after;
+  #newest = null;
+  constructor(after) {
+    this.after = after;
+  }
+  get isAfterSeenVersion() {
+    return this.#newest !== null && this.after !== "";
+  }
+  begin(newest) {
+    this.#newest = newest[0] ?? null;
+    this.after = newest.find(({ id }) => id !== NO_APPEND_ID2)?.id ?? "";
+  }
+  pass(entry) {
+    if (this.#newest !== null && !isLater(entry, this.#newest))
+      return false;
+    this.#newest = entry;
+    if (entry.id !== NO_APPEND_ID2)
+      this.after = entry.id;
+    return true;
+  }
+  skipErased(newest) {
+    const hasMissedDeletion = newest.length === 0 && this.#newest?.deleted !== true;
+    if (hasMissedDeletion || newest.some(({ id }) => id !== NO_APPEND_ID2))
+      return false;
+    this.after = "";
+    return true;
+  }
+}
+function isLater(entry, other) {
+  const order = compare(entry.timestamp, other.timestamp);
+  return order > 0 || order === 0 && entry.id > other.id;
+}
+function compare(a, b) {
+  return Number((a?.seconds ?? 0n) - (b?.seconds ?? 0n)) || (a?.nanos ?? 0) - (b?.nanos ?? 0);
+}
+
+// src/client/watch-prefix.ts
+import { create as create5 } from "@bufbuild/protobuf";
+async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...options }) {
+  const { prefix, cursor, heartbeats } = create5(WatchPrefixRequestSchema, given);
+  let last = null;
+  let collected = [];
+  let outages = 0;
+  const request = () => {
+    collected = [];
+    outages = 0;
+    return { prefix, cursor: last?.cursor ?? cursor, heartbeats: true };
+  };
+  const failureIn = ({ outage }) => {
+    outages = outage === undefined ? 0 : outages + 1;
+    return outage && outages > 1 ? new HedgerowError("unavailable", outage.message) : null;
+  };
+  const method = HedgerowService.method.watchPrefix;
+  const watch = { method, request, failureIn, deadline: clock.now() + timeoutMs };
+  for await (const response of resumedStream(calls, clock, watch, options)) {
+    collected = collected.concat(response.entries);
+    if (response.partial)
+      continue;
+    const batch = { ...response, entries: collected };
+    const state = stateOf(response);
+    const isNews = collected.length > 0 || last === null || !isSameState(state, last);
+    collected = [];
+    last = state;
+    if (isNews || heartbeats)
+      yield batch;
+  }
+}
+function stateOf({ cursor, synced, outage }) {
+  return { cursor, synced, hasOutage: outage !== undefined };
+}
+function isSameState(a, b) {
+  return a.cursor === b.cursor && a.synced === b.synced && a.hasOutage === b.hasOutage;
+}
+
+// src/runtime/hosts.ts
+function isIpv4(host) {
+  return /^\d{1,3}(\.\d{1,3}){3}$/.test(host);
+}
+var LOCALHOST = /^([\w-]+\.)*localhost$/i;
+function isLoopback(host) {
+  if (host === "::1" || LOCALHOST.test(host))
+    return true;
+  return isIpv4(host) && host.startsWith("127.");
+}
+function isLoopbackUrl(url) {
+  return isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, ""));
+}
+
+// src/client/options.ts
+function checkClientOptions(options) {
+  const { addresses, token, timeoutMs = 1e4, retries = null, graceMs = 0, tls } = options;
+  const urls = (typeof addresses === "string" ? [addresses] : [...addresses]).map(checkUrl);
+  if (urls.length === 0)
+    throw usageError("addresses is empty: give the URL of a node's HTTP listener");
+  if (!(timeoutMs > 0))
+    throw usageError(`timeoutMs ${timeoutMs}: give milliseconds above 0`);
+  if (retries !== null && !(retries >= 0))
+    throw usageError(`retries ${retries}: give 0 or more`);
+  const ownFetch = (url, init) => platformFetch(url, { ...init, ...tls && { tls } });
+  return {
+    urls,
+    timeoutMs,
+    retries,
+    onRetry: options.onRetry ?? (() => {}),
+    graceMs,
+    interceptors: options.interceptors ?? [],
+    http: fetchClient(options.fetch ?? ownFetch),
+    headers: () => headersOf(token)
+  };
+}
+function platformFetch(url, init) {
+  return fetch(url, isLoopbackUrl(url) ? { ...init, proxy: false } : init);
+}
+async function headersOf(token) {
+  const given = await tokenOf(token);
+  if (given === undefined)
+    return new Headers;
+  const shown = settingText(given);
+  if (TOKEN.test(shown))
+    return new Headers({ authorization: `Bearer ${shown}` });
+  throw new HedgerowError("unauthenticated", "the token is invalid: give one line without spaces");
+}
+var TOKEN = /^[\x21-\x7e]+$/;
+async function tokenOf(token) {
+  try {
+    return typeof token === "function" ? await token() : token;
+  } catch (cause) {
+    const message = `cannot read the token: ${messageOf(cause)}`;
+    throw new HedgerowError("unauthenticated", message, { cause });
+  }
+}
+function checkUrl(given) {
+  const text = settingText(given);
+  if (/^https?:\/\//.test(text) && URL.canParse(text))
+    return text.replace(/\/+$/, "");
+  throw usageError(`${shownUrl(text)} is not a URL: give one such as http://127.0.0.1:9090`);
+}
+
+// src/client/request-checker.ts
+import { ScalarType } from "@bufbuild/protobuf";
+var { method: METHODS } = HedgerowService;
+var LENIENT = new Set([
+  METHODS.status,
+  METHODS.put,
+  METHODS.get,
+  METHODS.keys,
+  METHODS.send,
+  METHODS.owner,
+  METHODS.sendToOwner,
+  METHODS.broadcast,
+  METHODS.streamToLeader,
+  METHODS.streamBroadcast,
+  METHODS.watchMembers,
+  METHODS.watchLog,
+  METHODS.holdLock,
+  METHODS.holdSemaphore,
+  METHODS.keepHold,
+  METHODS.acquireLock,
+  METHODS.releaseLock,
+  METHODS.acquireSemaphore,
+  METHODS.releaseSemaphore,
+  METHODS.claims,
+  METHODS.spillWrite,
+  METHODS.spillRead,
+  METHODS.spillClose,
+  METHODS.spillStats
+]);
+var MAX_WARNINGS = 100;
+
+class RequestChecker {
+  warn;
+  #warned = new Set;
+  constructor(warn) {
+    this.warn = warn;
+  }
+  check(method, request) {
+    const faults = [];
+    findInMessage(method.input, request ?? {}, "", faults);
+    for (const { text, isTolerable } of faults) {
+      const message = `${method.localName}: ${text}`;
+      if (this.warn === null || !isTolerable || !LENIENT.has(method))
+        throw usageError(message);
+      if (this.#warned.has(message) || this.#warned.size >= MAX_WARNINGS)
+        continue;
+      this.#warned.add(message);
+      this.warn(message);
+    }
+  }
+}
+function findInMessage(schema, given, path, faults) {
+  const subject = path || "the request";
+  if (!isObject(given)) {
+    faults.push(wrongType(subject, given, `an object with ${fieldNames(schema)}`));
+    return;
+  }
+  for (const name of Object.keys(given)) {
+    const value = Reflect.get(given, name);
+    if (value === undefined || value === null || name.startsWith("$"))
+      continue;
+    const member = schema.members.find(({ localName }) => localName === name);
+    const inner = path === "" ? name : `${path}.${name}`;
+    if (member === undefined)
+      faults.push(unknownField(schema, subject, name));
+    else if (member.kind === "oneof")
+      findInOneof(member.fields, value, inner, faults);
+    else
+      findInField(member, value, inner, faults);
+  }
+}
+function findInOneof(fields, given, path, faults) {
+  const { case: chosen, value } = given;
+  const field = fields.find(({ localName }) => localName === chosen);
+  if (field !== undefined)
+    return findInField(field, value, `${path}.value`, faults);
+  if (isObject(given) && chosen === undefined && value === undefined)
+    return;
+  const cases = fields.map(({ localName }) => `"${localName}"`).join(" or ");
+  const text = `${path} has no known case: give { case, value } with the case ${cases}`;
+  faults.push({ text, isTolerable: true });
+}
+function findInField(field, given, path, faults) {
+  if (field.fieldKind === "list") {
+    if (Array.isArray(given))
+      for (const item of given)
+        findInValue(field, item, `${path}[]`, faults);
+    else
+      faults.push(wrongType(path, given, "an array"));
+  } else if (field.fieldKind === "map") {
+    if (!isObject(given))
+      faults.push(wrongType(path, given, "an object"));
+    else
+      for (const item of Object.values(given))
+        findInValue(field, item, `${path}[]`, faults);
+  } else {
+    findInValue(field, given, path, faults);
+  }
+}
+function findInValue(field, given, path, faults) {
+  if (field.message === undefined) {
+    const [fix, is, isConverted] = SCALARS[field.scalar ?? ScalarType.INT32] ?? WHOLE_NUMBER;
+    if (!is(given))
+      faults.push(wrongType(path, given, fix, isConverted(given)));
+  } else {
+    findInMessage(field.message, given, path, faults);
+  }
+}
+var isDigits = (given) => typeof given === "string" && /^-?\d+$/.test(given);
+var isWhole = (given) => typeof given === "bigint" || Number.isSafeInteger(given);
+var WHOLE_NUMBER = ["a whole number", Number.isSafeInteger, isDigits];
+var LONG_NUMBER = ["a bigint", isWhole, isDigits];
+var SCALARS = {
+  [ScalarType.STRING]: [
+    "a string",
+    (given) => typeof given === "string" && !LONE_SURROGATE.test(given),
+    (given) => Object(given).toString !== Object.prototype.toString
+  ],
+  [ScalarType.BYTES]: [
+    "a Uint8Array, such as new TextEncoder().encode(text)",
+    (given) => ArrayBuffer.isView(given) && Reflect.get(given, "BYTES_PER_ELEMENT") === 1,
+    Array.isArray
+  ],
+  [ScalarType.BOOL]: ["true or false", (given) => typeof given === "boolean", () => true],
+  [ScalarType.INT64]: LONG_NUMBER,
+  [ScalarType.UINT64]: LONG_NUMBER
+};
+var LONE_SURROGATE = /\p{Surrogate}/u;
+function wrongType(path, given, fix, isTolerable = false) {
+  const isBrokenText = typeof given === "string" && fix === "a string";
+  const problem = isBrokenText ? `${path} has a lone surrogate: give well-formed text` : `${path} is ${kindOf(given)}: give ${fix}`;
+  return { text: problem, isTolerable };
+}
+function unknownField(schema, subject, name) {
+  const isLifetime = schema === METHODS.put.input && (name === "ttl" || name === "ephemeral");
+  const fix = isLifetime ? "use transact" : `there are ${fieldNames(schema)}`;
+  return { text: `${subject} has no field ${JSON.stringify(name)}: ${fix}`, isTolerable: true };
+}
+function fieldNames({ members }) {
+  return members.map(({ localName }) => localName).join(", ") || "no fields";
+}
+
+// src/client/client.ts
+function createClient2(options) {
+  const runtime = webRuntime();
+  const calls = new Calls(checkClientOptions(options), runtime);
+  return clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
+}
+function clientOf(calls, clock, checker) {
+  const functions = (method) => checked(checker, method, functionOf(calls, clock, method));
+  return makeAnyClient(HedgerowService, functions);
+}
+function functionOf(calls, clock, method) {
+  return (request, options) => {
+    if (method === HedgerowService.method.get)
+      return calls.get(request, options);
+    if (method === HedgerowService.method.watchLog)
+      return watchLog(calls, clock, request, options);
+    if (method === HedgerowService.method.watchPrefix)
+      return watchPrefix(calls, clock, request, options);
+    switch (method.methodKind) {
+      case "unary":
+        return calls.unary(method, request, options);
+      case "server_streaming":
+        return calls.stream(method, [request], options);
+      case "bidi_streaming":
+        return calls.stream(method, request, options);
+      case "client_streaming":
+        return onlyOne(calls.stream(method, request, options));
+    }
+  };
+}
+function checked(checker, method, call) {
+  const { methodKind } = method;
+  const takesStream = methodKind === "client_streaming" || methodKind === "bidi_streaming";
+  const givesStream = methodKind === "server_streaming" || methodKind === "bidi_streaming";
+  async function* checkedRequests(requests) {
+    for await (const request of requests) {
+      checker.check(method, request);
+      yield request;
+    }
+  }
+  return (given, options = {}) => {
+    try {
+      checkHeaders(method, options);
+      if (takesStream && Symbol.asyncIterator in Object(given))
+        return call(checkedRequests(given), options);
+      for (const request of takesStream && Array.isArray(given) ? given : [given])
+        checker.check(method, request);
+    } catch (error) {
+      return givesStream ? failingStream(error) : Promise.reject(error);
+    }
+    return call(given, options);
+  };
+}
+function checkHeaders({ localName }, { headers }) {
+  try {
+    if (headers !== undefined)
+      new Headers(headers);
+  } catch {
+    throw usageError(`${localName}: headers are invalid: give names and values of one line each`);
+  }
+}
+async function* failingStream(error) {
+  yield await Promise.reject(error);
+}
+async function onlyOne(messages) {
+  for await (const message of messages)
+    return message;
+  throw new HedgerowError("outcome_unknown", "the stream ended without a reply: check whether the call took effect");
+}
+
+// src/client/client-keys.ts
+import { durationFromMs as durationFromMs2 } from "@bufbuild/protobuf/wkt";
+
+// src/runtime/duration.ts
+var UNIT_MS = {
+  ms: 1,
+  s: 1000,
+  m: 60000,
+  h: 3600000,
+  d: 86400000
+};
+var DURATION_PART = /(\d+(?:\.\d+)?)\s*(ms|[smhd])\s*/g;
+function parseDuration(text) {
+  const typed = settingText(text).toLowerCase();
+  if (typed === "0")
+    return 0;
+  if (typed === "" || typed.replaceAll(DURATION_PART, "") !== "")
+    return null;
+  let ms = 0;
+  for (const [, number, unit = ""] of typed.matchAll(DURATION_PART))
+    ms += Number(number) * (UNIT_MS[unit] ?? 0);
+  return Number.isFinite(ms) ? ms : null;
+}
+
+// src/log/ttl.ts
+var TTL_MS = { min: 1000, max: 3650 * 86400000 };
+function parseTtl(ttl) {
+  const ms = typeof ttl === "string" ? parseDuration(ttl) : ttl;
+  return ms !== null && ms >= TTL_MS.min && ms <= TTL_MS.max ? Math.ceil(ms) : null;
+}
+function requireTtl(what, ttl) {
+  const ms = parseTtl(ttl);
+  if (ms !== null)
+    return ms;
+  const fix = 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds, minimum 1000';
+  const given = typeof ttl === "string" ? JSON.stringify(ttl.slice(0, 40)) : `${ttl} ms`;
+  throw usageError(`${what}: ttl ${given} is not valid: ${fix}`);
+}
+
+// src/client/from-wire.ts
+import { durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
+
+// src/http/api/timestamp.ts
+import { create as create6 } from "@bufbuild/protobuf";
+import { TimestampSchema } from "@bufbuild/protobuf/wkt";
+var FIRST_SECOND = -62135596800n;
+var LAST_SECOND = 253402300799n;
+function microsOf(timestamp) {
+  if (timestamp === undefined)
+    return 0;
+  const { seconds, nanos } = timestamp;
+  if (seconds < FIRST_SECOND || seconds > LAST_SECOND || nanos < 0 || nanos >= 1e9) {
+    throw new HedgerowError("outcome_unknown", "the response is unreadable: it has an invalid time");
+  }
+  return Number(seconds) * 1e6 + Math.floor(nanos / 1000);
+}
+function timeText(timestamp) {
+  return rfc3339Micros(microsOf(timestamp));
+}
+function rfc3339Micros(micros) {
+  const seconds = Math.floor(micros / 1e6);
+  const text = new Date(seconds * 1000).toISOString().slice(0, -".000Z".length);
+  const fraction = String(micros - seconds * 1e6).padStart(6, "0");
+  const exact = `${text}.${fraction}`.replace(/\.?0+$/, "");
+  return `${exact}Z`;
+}
+
+// src/client/from-wire.ts
+function entryFromWire(entry) {
+  const { key, id, value, leader, version, deleted, ttl, ephemeral } = entry;
+  return {
+    ...{ key, id, value, leader, timestamp: microsOf(entry.timestamp), version },
+    ...deleted && { deleted },
+    ...ttl && { ttlMs: durationMs4(ttl) },
+    ...ephemeral && { ephemeral }
+  };
+}
+function resultFromWire(response) {
+  const { id, version, timestamp } = response;
+  return { id, version, timestamp: microsOf(timestamp) };
+}
+function keyFromWire({ key, oldest, newest }) {
+  return { key, oldest: microsOf(oldest), newest: microsOf(newest) };
+}
+function batchFromWire(response) {
+  const { entries, cursor, synced, outage } = response;
+  const batch = { entries: entries.map(entryFromWire), cursor, synced };
+  if (outage === undefined)
+    return batch;
+  const code = isErrorCode(outage.code) ? outage.code : "unavailable";
+  return { ...batch, error: new HedgerowError(code, outage.message) };
+}
+function replyFromWire({ node, outcome }) {
+  return outcome.case === "error" ? { node, error: new Error(outcome.value) } : { node, data: outcome.value ?? new Uint8Array };
+}
+function memberFromWire(member) {
+  const { name, address, incarnation, release } = member;
+  const suspect = member.state === "suspect";
+  const state = suspect ? "participant" : member.state;
+  const known = { name, address, incarnation: Number(incarnation), state, suspect };
+  return { ...known, release: release || undefined };
+}
+function scheduleFromWire(schedule) {
+  const { name, cron, timeZone, next, lastSuccess, runs, legacyHolder } = schedule;
+  const times = { next: dateOf(next), lastSuccess: dateOf(lastSuccess) };
+  const history = { runs: runs.map(runFromWire), legacyHolder: legacyHolder || null };
+  return { name, cron, timeZone, ...times, ...history };
+}
+function runFromWire(run) {
+  const { attempt, node, manual } = run;
+  return {
+    ...{ time: new Date(microsOf(run.time) / 1000), attempt, node },
+    ...{ began: dateOf(run.began), ended: dateOf(run.ended) },
+    ...{ outcome: run.outcome || null, error: run.error || null, manual }
+  };
+}
+function dateOf(timestamp) {
+  return timestamp === undefined ? null : new Date(microsOf(timestamp) / 1000);
+}
+
+// src/client/client-keys.ts
+class ClientKeys {
+  options;
+  #client;
+  constructor(options) {
+    this.options = options;
+    this.#client = options.client;
+  }
+  async put(key, value, options = {}) {
+    const { ifVersion, noAppend = false, ttl, ephemeral } = options;
+    if (ttl !== undefined || ephemeral === true) {
+      const conditions = ifVersion === undefined ? [] : [{ key, version: ifVersion }];
+      const transaction = { if: conditions, put: [{ key, value, ttl, ephemeral }] };
+      return await this.transact(transaction, options, "put");
+    }
+    const request = { key, value, ifVersion, noAppend, ...writeFields(options) };
+    return resultFromWire(await this.#write(request, this.#client.put, options));
+  }
+  async transact(transaction, options = {}, what = "transaction") {
+    const puts = (transaction.put ?? []).map(({ key, value, ttl, ephemeral = false }) => {
+      const duration = ttl === undefined ? undefined : durationFromMs2(requireTtl(what, ttl));
+      return { key, value, ttl: duration, ephemeral };
+    });
+    const request = {
+      conditions: [...transaction.if ?? []],
+      puts,
+      deletes: [...transaction.delete ?? []],
+      noAppend: options.noAppend ?? false,
+      ...writeFields(options)
+    };
+    if (request.fence === undefined && puts.some(({ ephemeral }) => ephemeral))
+      request.fence = fenceOf(await this.options.ephemeralFence(what, callOf(options)));
+    return resultFromWire(await this.#write(request, this.#client.transact, options));
+  }
+  async remove(what, key, options = {}) {
+    const request = { key, ifVersion: options.ifVersion, ...writeFields(options) };
+    return resultFromWire(await this.#write(request, (...call) => this.#remove(what, ...call), options));
+  }
+  async removePrefix(what, prefix, options = {}) {
+    const request = { prefix, ...writeFields(options) };
+    return (await this.#write(request, (...call) => this.#remove(what, ...call), options)).count ?? 0;
+  }
+  async get(key, options = {}) {
+    const request = { key, limit: BigInt(options.limit ?? 0) };
+    return (await this.#client.get(request, callOf(options))).entries.map(entryFromWire);
+  }
+  async getPage(key, options = {}) {
+    const request = { key, limit: BigInt(options.limit ?? 0), pageToken: options.pageToken ?? "" };
+    const { entries, nextPageToken } = await this.#client.get(request, callOf(options));
+    return { entries: entries.map(entryFromWire), nextPageToken: nextPageToken || null };
+  }
+  async keys(options = {}) {
+    const page = await this.#client.keys(pageRequest("keys", options), callOf(options));
+    return { keys: page.keys.map(keyFromWire), nextPageToken: page.nextPageToken || null };
+  }
+  async list(options = {}) {
+    const page = await this.#client.list(pageRequest("list", options), callOf(options));
+    const { entries, cursor, nextPageToken } = page;
+    return { entries: entries.map(entryFromWire), cursor, nextPageToken: nextPageToken || null };
+  }
+  async* watch(key, { fromId, signal } = {}) {
+    const responses = this.#client.watchLog({ key, fromId }, callOf({ signal }));
+    for await (const { entry } of untilAborted(responses, signal))
+      if (entry !== undefined)
+        yield entryFromWire(entry);
+  }
+  async* watchPrefix(options) {
+    const { prefix, cursor = "", signal } = options;
+    const responses = this.#client.watchPrefix({ prefix, cursor }, callOf({ signal }));
+    for await (const response of untilAborted(responses, signal))
+      yield batchFromWire(response);
+  }
+  async#remove(what, request, call) {
+    return await this.#client[what](request, call);
+  }
+  async#write(request, send, options) {
+    try {
+      return await send(request, callOf(options));
+    } catch (error) {
+      if (request.fence && HedgerowError.is(error, "fenced"))
+        this.options.onFenced(request.fence);
+      throw error;
+    }
+  }
+}
+function callOf({ timeoutMs, signal } = {}) {
+  return { ...timeoutMs !== undefined && { timeoutMs }, ...signal && { signal } };
+}
+function writeFields({ id, directWrite = false, fence }) {
+  if (id === "")
+    checkEntryId(id);
+  return { id: id ?? "", directWrite, fence: fence && fenceOf(fence) };
+}
+function fenceOf({ name, token }) {
+  return { name, token };
+}
+function pageRequest(what, { prefix = "", limit, pageToken = "" }) {
+  if (limit !== undefined && limit < 1)
+    throw usageError(`${what}: limit ${limit}: give 1 to 1000`);
+  return { prefix, limit: limit ?? 0, pageToken };
+}
+async function* untilAborted(responses, signal) {
+  try {
+    yield* responses;
+  } catch (error) {
+    if (!signal?.aborted)
+      throw withFix(error);
+  }
+}
+
+// src/tasks/run-end.ts
+var LINGER_MS = 5000;
+function timedOutEnd(timeoutMs) {
+  return { outcome: "timed_out", error: `not done within ${timeoutMs} ms` };
+}
+
+// src/tasks/call-job.ts
+async function callJob(clock, { definition: { timeoutMs, graceMs }, job, stopping }, { run, held }) {
+  const controller = new AbortController;
+  const { signal } = controller;
+  const { promise: ended, resolve } = promiseWithResolvers();
+  const timers = [];
+  const after = (ms, run) => timers.push(clock.schedule(ms, run));
+  let abortedAs = null;
+  const abort = (reason, end) => {
+    if (signal.aborted)
+      return;
+    abortedAs = end;
+    after(LINGER_MS, () => resolve(end));
+    controller.abort(reason);
+  };
+  const interrupt = () => abort(stopping.reason, { outcome: "interrupted", error: messageOf(stopping.reason) });
+  const onStop = () => graceMs === 0 ? interrupt() : after(graceMs, interrupt);
+  const onLost = () => abort(held.signal.reason, null);
+  const unfollows = [onAbort(held.signal, onLost), onAbort(stopping, onStop)];
+  if (stopping.aborted)
+    onStop();
+  if (held.signal.aborted)
+    onLost();
+  if (timeoutMs !== null) {
+    const end = timedOutEnd(timeoutMs);
+    after(timeoutMs, () => abort(new HedgerowError("timeout", `scheduled job: ${end.error}`), end));
+  }
+  const settle = (end) => resolve(signal.aborted ? abortedAs : end);
+  const scheduled = {
+    time: new Date(run.time),
+    attempt: run.attempt,
+    name: held.name,
+    token: held.token,
+    get signal() {
+      if (held.signal.aborted)
+        onLost();
+      return signal;
+    }
+  };
+  const call = async () => job(scheduled);
+  call().then(() => settle({ outcome: "ok" }), (error) => settle({ outcome: "failed", error: thrownText(error) }));
+  const end = await ended;
+  for (const unfollow of unfollows)
+    unfollow();
+  for (const timer of timers)
+    timer.cancel();
+  return end;
+}
+function thrownText(thrown) {
+  const text = thrown instanceof Error ? messageOf(thrown) : thrown;
+  if (typeof text === "string")
+    return text;
+  if (typeof Bun !== "undefined")
+    return Bun.inspect(text, { compact: true });
+  try {
+    return JSON.stringify(text) ?? String(text);
+  } catch {
+    return `the job threw ${kindOf(text)}`;
+  }
+}
+
+// src/tasks/schedule-definition.ts
+var SCHEDULE_PREFIX = "schedule/";
+var MAX_DURATION_MS2 = 24 * 86400000;
+var MAX_COUNT = 1e6;
+function scheduleRules(name, options) {
+  const { attempts = 3, retries = 0, timeoutMs = Infinity, catchUp = true, graceMs = 0 } = options;
+  checkScheduleName(name);
+  checkCount("attempts", attempts, 1);
+  checkCount("retries", retries, 0);
+  if (timeoutMs !== Infinity)
+    checkDuration("timeoutMs", timeoutMs, 1);
+  checkDuration("graceMs", graceMs, 0);
+  const limitMs = timeoutMs === Infinity ? null : timeoutMs;
+  return { name, attempts, retries, timeoutMs: limitMs, catchUp, graceMs };
+}
+function checkScheduleName(name) {
+  const maxBytes = MAX_NAME_BYTES - SCHEDULE_PREFIX.length;
+  const bytes = utf8Length(name);
+  if (bytes > maxBytes) {
+    const message = `schedule name is ${bytes} bytes, the limit is ${maxBytes}: shorten it`;
+    throw new HedgerowError("too_large", message);
+  }
+  checkName(`${SCHEDULE_PREFIX}${name}`, "schedule name");
+}
+function checkCount(option, count, least) {
+  if (Number.isInteger(count) && count >= least && count <= MAX_COUNT)
+    return;
+  const fix = `give a whole number from ${least} to ${MAX_COUNT}`;
+  throw usageError(`schedule: ${option} is ${count}: ${fix}`);
+}
+function checkDuration(option, ms, leastMs) {
+  if (ms >= leastMs && ms <= MAX_DURATION_MS2)
+    return;
+  throw usageError(`schedule: ${option} is ${ms}: give ${leastMs} ms to 24 days`);
+}
+
+// src/client/schedule-loop.ts
+import { durationFromMs as durationFromMs3 } from "@bufbuild/protobuf/wkt";
+var ASK_TIMEOUT_MS = 25000;
+var CALL_TIMEOUT_MS = 1e4;
+var AGAIN_MS2 = 1000;
+
+class ScheduleLoop {
+  options;
+  #overruledBy = "";
+  #declared = false;
+  #begun = null;
+  constructor(options) {
+    this.options = options;
+  }
+  async declare() {
+    await this.#ask({ wait: {} }, CALL_TIMEOUT_MS);
+  }
+  async run() {
+    const { clock, signal, onRetry } = this.options;
+    for (;; ) {
+      const begun = this.#begun;
+      this.#begun = null;
+      if (begun !== null)
+        await this.#attempt(begun);
+      if (signal.aborted)
+        return;
+      try {
+        await this.#ask({}, ASK_TIMEOUT_MS);
+      } catch (error) {
+        if (signal.aborted)
+          return;
+        onRetry(HedgerowError.from(error));
+        await sleep(clock, AGAIN_MS2, signal).catch(() => {});
+      }
+    }
+  }
+  async#ask(waiting, timeoutMs) {
+    const { clock, client, rules, cron, timeZone, worker, signal, onOverruled } = this.options;
+    const { name, attempts, retries, catchUp } = rules;
+    const timeout = rules.timeoutMs === null ? undefined : durationFromMs3(rules.timeoutMs);
+    const schedule = { name, cron, timeZone, attempts, retries, timeout, catchUp };
+    const request = { ...schedule, ...waiting, worker, declared: this.#declared };
+    const sentAt = clock.now();
+    const response = await client.acquireRun(request, { signal, timeoutMs });
+    const { declared, overruledBy, run } = response;
+    if (overruledBy !== this.#overruledBy && overruledBy !== "")
+      onOverruled(overruledBy);
+    this.#overruledBy = overruledBy;
+    this.#declared = declared;
+    if (run !== undefined)
+      this.#begun = { run, granted: response, sentAt };
+  }
+  async#attempt({ run, granted, sentAt }) {
+    const { client, rules, runJob, onProblem } = this.options;
+    const held = await this.#hold(granted, sentAt);
+    const end = held && await runJob({ run, held });
+    if (end === null)
+      return onProblem(run, "lost: no node has confirmed it in time");
+    if (end.outcome !== "ok")
+      onProblem(run, `${end.outcome}: ${end.error}`);
+    const outcome = {
+      outcome: end.outcome,
+      error: end.error?.slice(0, 1000).toWellFormed() ?? ""
+    };
+    const request = { name: rules.name, token: granted.token, ...outcome };
+    await client.finishRun(request, { timeoutMs: CALL_TIMEOUT_MS }).catch((error) => onProblem(run, `its outcome is not recorded: ${messageOf(error)}`));
+    await held?.release();
+  }
+  async#hold({ lock, token, lease }, sentAt) {
+    const { clock, holding, rules } = this.options;
+    const what = `the attempt of schedule ${JSON.stringify(rules.name)}`;
+    try {
+      const claim = await ClientClaim.confirm({ clock, what, onUnreleased: () => {} }, {
+        ...{ id: token, lease, sentAt },
+        renew: async (call) => (await holding.renewRun({ name: rules.name, token }, call)).lease,
+        release: async () => {}
+      });
+      return Object.assign(claim, { name: lock, token });
+    } catch {
+      return null;
+    }
+  }
+}
+
+// src/client/client-schedules.ts
+class ClientSchedules {
+  options;
+  #loops = new Map;
+  #declaring = Promise.resolve();
+  constructor(options) {
+    this.options = options;
+  }
+  add(name, cron, job, options = {}) {
+    const { clock, logger, warner } = this.options;
+    const rules = scheduleRules(name, options);
+    checkCron(cron);
+    const end = new AbortController;
+    const local = { definition: rules, job, stopping: end.signal };
+    const onRetry = (error) => {
+      const fields = { schedule: name, ...errorFields(withFix(error)) };
+      if (HedgerowError.is(error, "invalid_argument", "conflict")) {
+        logger.error("the schedule was refused, and does not run", fields);
+        end.abort(error);
+      } else {
+        warner.warn("schedule", "a schedule cannot run: trying again", fields);
+      }
+    };
+    const loop = new ScheduleLoop({
+      ...this.options,
+      ...{ rules, cron, timeZone: zoneOf(options), signal: end.signal, onRetry },
+      runJob({ run, held }) {
+        const time = runFromWire(run).time.getTime();
+        return callJob(clock, local, { run: { time, attempt: run.attempt }, held });
+      },
+      onProblem({ time, attempt }, error) {
+        const fields = { schedule: name, due: timeText(time), attempt, error };
+        logger.error("a scheduled job did not end well", fields);
+      },
+      onOverruled(declared) {
+        const message = "a process that started later has declared other times: following it";
+        logger.warn(message, { schedule: name, declared });
+      }
+    });
+    const declaring = loop.declare().catch((error) => end.signal.aborted || onRetry(error));
+    this.#declaring = Promise.all([this.#declaring, declaring]).then(() => {});
+    const running = declaring.then(() => loop.run()).finally(() => this.#loops.delete(end));
+    this.#loops.set(end, running);
+    return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
+  }
+  declared() {
+    return this.#declaring;
+  }
+  async stop(reason) {
+    for (const end of this.#loops.keys())
+      end.abort(reason);
+    await Promise.all(this.#loops.values());
+  }
+}
+var FIELD_LIMITS = [59, 23, 31, 12, 7];
+function checkCron(cron) {
+  const fields = cron.trim().split(/\s+/);
+  const isInRange = (field, i) => (field.match(/(?<![/\d])\d+/g) ?? []).every((each) => Number(each) <= (FIELD_LIMITS[i] ?? 0));
+  if (fields.length === 5 ? fields.every(isInRange) : /^\s*@\w+\s*$/.test(cron))
+    return;
+  const problem = `schedule: ${JSON.stringify(cron)} is not a cron expression`;
+  throw usageError(`${problem}: give five fields, as in "30 2 * * *"`);
+}
+function zoneOf({ timeZone }) {
+  try {
+    const own = new Intl.DateTimeFormat("en", { timeZone }).resolvedOptions().timeZone;
+    return timeZone ?? (own === undefined || own === "Etc/Unknown" ? "UTC" : own);
+  } catch {
+    const problem = `schedule: ${JSON.stringify(timeZone)} is not a time zone`;
+    throw usageError(`${problem}: give an IANA name, such as "Europe/Berlin"`);
+  }
+}
+
+// src/client/remote-cluster.ts
+var GRACE_MS = 250;
+var DRAIN_MS = 2000;
+var utf8 = new TextEncoder;
+
+class RemoteCluster {
+  #runtime = leaseRuntime();
+  #logger;
+  #timeoutMs;
+  #http;
+  #client;
+  #keys;
+  #claims;
+  #tasks;
+  #schedules;
+  #inFlight = new CallGate;
+  #shutdown = new AbortController;
+  #closing = null;
+  #takesCalls = true;
+  constructor({ tls, logger = stderrLogger, onEphemeralLost, ...options }, platform) {
+    const runtime = this.#runtime;
+    const { clock } = runtime;
+    const shutdown = this.#shutdown.signal;
+    const checked = checkClientOptions({ ...options, graceMs: GRACE_MS });
+    this.#logger = logger;
+    this.#timeoutMs = checked.timeoutMs;
+    this.#http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
+    const calls = new Calls({ ...checked, http: this.#http?.send ?? checked.http }, runtime, shutdown);
+    const checker = new RequestChecker(null);
+    const clientWith = (changed) => clientOf(calls.with(changed), clock, checker);
+    const client = clientOf(calls, clock, checker);
+    const holding = clientWith({ graceMs: 0 });
+    const warner = new RateLimitedWarner(clock, logger);
+    this.#client = client;
+    this.#claims = new ClientClaims({
+      ...{ runtime, logger, holding, trying: client, timeoutMs: checked.timeoutMs },
+      acquiring: clientWith({ retries: checked.urls.length - 1 }),
+      lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
+      owner: `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
+      onRetry(error) {
+        if (error.code === "stopped")
+          return;
+        warner.warn("claim", "a wait for a lock or permit failed: trying again", errorFields(withFix(error)));
+      }
+    });
+    const ephemeralLock = new EphemeralLock({
+      ...{ runtime, logger, shutdown, self: "client", onLost: onEphemeralLost },
+      acquire: (name) => this.#claims.lock(name).acquire({ timeoutMs: checked.timeoutMs }),
+      isStopping: () => this.#closing !== null
+    });
+    this.#keys = new ClientKeys({
+      client,
+      ephemeralFence: (what, call) => ephemeralLock.held(what, call),
+      onFenced: (fence) => this.#claims.invalidate(fence)
+    });
+    this.#tasks = new LockedTasks({ runtime, logger });
+    this.#schedules = new ClientSchedules({
+      clock,
+      client,
+      holding,
+      logger,
+      warner,
+      worker: platform.worker
+    });
+  }
+  put = (key, value, options) => this.#call(() => {
+    check("put", { key, value }, options, PUT_OPTIONS);
+    return this.#keys.put(key, value, options);
+  });
+  delete = this.#removal("delete");
+  purge = this.#removal("purge");
+  transaction = (transaction, options) => this.#call(() => {
+    checkTransaction(transaction, options);
+    return this.#keys.transact(transaction, options);
+  });
+  get = (key, options) => this.#call(() => {
+    check("get", { key }, options, GET_OPTIONS);
+    return this.#keys.get(key, options);
+  });
+  getPage = (key, options) => this.#call(() => {
+    check("getPage", { key }, options, PAGE_OPTIONS);
+    return this.#keys.getPage(key, options);
+  });
+  keys = (options) => this.#call(() => {
+    check("keys", {}, options, KEYS_OPTIONS);
+    return this.#keys.keys(options);
+  });
+  list = (options) => this.#call(() => {
+    check("list", {}, options, KEYS_OPTIONS);
+    return this.#keys.list(options);
+  });
+  watch = (target, options) => {
+    checkWatch(target, options);
+    return typeof target === "string" ? this.#keys.watch(target, options) : this.#keys.watchPrefix(target);
+  };
+  mirror = (prefix, options) => this.#call(() => {
+    check("mirror", { prefix }, options, MIRROR_OPTIONS);
+    const source = {
+      runtime: this.#runtime,
+      watch: (cursor, signal) => this.#keys.watchPrefix({ prefix, cursor, signal }),
+      logError: (error) => this.#logger.warn("a mirror has failed", { prefix, ...errorFields(error) })
+    };
+    return openMirror(source, options);
+  });
+  send = (data, options) => this.#call(async () => {
+    check("send", { data }, options, CALL_OPTIONS);
+    return (await this.#client.send({ data: bytesOf2(data) }, callOf(options))).data;
+  });
+  sendToOwner = (key, data, options) => this.#call(async () => {
+    check("sendToOwner", { key, data }, options, CALL_OPTIONS);
+    return (await this.#client.sendToOwner({ key, data: bytesOf2(data) }, callOf(options))).data;
+  });
+  broadcast = (data, options) => this.#call(async () => {
+    check("broadcast", { data }, options, BROADCAST_OPTIONS);
+    const { skipSelf = false, onlySendTo, signal, timeoutMs = this.#timeoutMs } = options ?? {};
+    const replies = [];
+    if (onlySendTo?.length === 0)
+      return replies;
+    const request = { data: bytesOf2(data), skipSelf, onlySendTo: [...onlySendTo ?? []] };
+    for await (const reply of this.#client.broadcast(request, callOf({ signal, timeoutMs })))
+      replies.push(replyFromWire(reply));
+    return replies;
+  });
+  listMembers = (options) => this.#call(async () => {
+    check("listMembers", {}, options, CALL_OPTIONS);
+    return (await this.#client.status({}, callOf(options))).members.map(memberFromWire);
+  });
+  lock = (name, options) => {
+    check("lock", { name }, options, LOCK_OPTIONS);
+    return this.#claims.lock(name, options);
+  };
+  semaphore = (name, limit) => {
+    check("semaphore", { name, limit });
+    return this.#claims.semaphore(name, limit);
+  };
+  withLock = async (name, work, options) => {
+    check("withLock", { name, work }, options, WITH_LOCK_OPTIONS);
+    const { timeoutMs, signal, ...terms } = options ?? {};
+    return await withLock(this.#claims.lock(name, terms), work, { timeoutMs, signal });
+  };
+  whileLocked = (name, task, options) => {
+    if (this.#closing !== null)
+      throw closedError();
+    check("whileLocked", { name, task }, options, LOCK_OPTIONS);
+    return this.#tasks.add(this.#claims.lock(name, options), task);
+  };
+  schedule = (name, cron, job, options) => {
+    if (this.#closing !== null)
+      throw closedError();
+    check("schedule", { name, cron, job }, options, SCHEDULE_OPTIONS);
+    return this.#schedules.add(name, cron, job, options);
+  };
+  schedules = (options) => this.#call(async () => {
+    check("schedules", {}, options, CALL_OPTIONS);
+    await this.#schedules.declared();
+    return (await this.#client.schedules({}, callOf(options))).schedules.map(scheduleFromWire);
+  });
+  runs = (name, options) => this.#call(async () => {
+    check("runs", { name }, options, CALL_OPTIONS);
+    await this.#schedules.declared();
+    return (await this.#client.scheduleRuns({ name }, callOf(options))).runs.map(runFromWire);
+  });
+  runSchedule = (name, options) => this.#call(async () => {
+    check("runSchedule", { name }, options, CALL_OPTIONS);
+    await this.#schedules.declared();
+    const { run } = await this.#client.runSchedule({ name }, callOf(options));
+    if (run !== undefined)
+      return runFromWire(run);
+    throw new HedgerowError("outcome_unknown", "the response has no run: check the address");
+  });
+  deleteSchedule = (name, options) => this.#call(async () => {
+    check("deleteSchedule", { name }, options, CALL_OPTIONS);
+    await this.#client.deleteSchedule({ name }, callOf(options));
+  });
+  close = () => {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  };
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+  async#close() {
+    const reason = closedError();
+    await Promise.all([this.#schedules.stop(reason), this.#tasks.stop()]);
+    this.#takesCalls = false;
+    await this.#claims.stop(reason);
+    await this.#inFlight.drained(this.#runtime.clock, DRAIN_MS);
+    this.#shutdown.abort(reason);
+    this.#http?.close();
+  }
+  #removal(method) {
+    const remove = (target, options) => this.#call(() => {
+      checkRemoval(method, target, options);
+      return typeof target === "string" ? this.#keys.remove(method, target, options) : this.#keys.removePrefix(method, target.prefix, options);
+    });
+    return remove;
+  }
+  async#call(call) {
+    if (!this.#takesCalls)
+      throw closedError();
+    const leave = this.#inFlight.enter();
+    try {
+      return await call();
+    } catch (error) {
+      throw withFix(error);
+    } finally {
+      leave();
+    }
+  }
+}
+function bytesOf2(data) {
+  return typeof data === "string" ? utf8.encode(data) : data;
+}
+function closedError() {
+  return new HedgerowError("stopped", "the client is closed");
+}
+// src/observe/logger.ts
+var silentLogger = {
+  debug() {},
+  info() {},
+  warn() {},
+  error() {}
+};
+// src/client/node.ts
+var NODE = {
+  worker: `${hostname()}/${process.pid}`,
+  openHttp: (clock, tls) => new NodeHttp(clock, tls)
+};
+var connect3 = (addresses, options) => new RemoteCluster(connectOptionsOf(addresses, options), NODE);
+export {
+  AcquireLockRequestSchema,
+  AcquireLockResponseSchema,
+  AcquireRunRequestSchema,
+  AcquireRunResponseSchema,
+  AcquireSemaphoreRequestSchema,
+  AcquireSemaphoreResponseSchema,
+  BroadcastRequestSchema,
+  BroadcastResponseSchema,
+  ClaimStatusSchema,
+  ClaimantSchema,
+  ClaimsRequestSchema,
+  ClaimsResponseSchema,
+  ClusterReportSchema,
+  DeleteRequestSchema,
+  DeleteResponseSchema,
+  DeleteScheduleRequestSchema,
+  DeleteScheduleResponseSchema,
+  EntrySchema,
+  ErrorDetailSchema,
+  FenceSchema,
+  FinishRunRequestSchema,
+  FinishRunResponseSchema,
+  GetRequestSchema,
+  GetResponseSchema,
+  HedgerowError,
+  HedgerowService,
+  HoldLockRequestSchema,
+  HoldLockResponseSchema,
+  HoldSemaphoreRequestSchema,
+  HoldSemaphoreResponseSchema,
+  KeepHoldRequestSchema,
+  KeepHoldResponseSchema,
+  KeyConditionSchema,
+  KeyInfoSchema,
+  KeyPutSchema,
+  KeysRequestSchema,
+  KeysResponseSchema,
+  ListRequestSchema,
+  ListResponseSchema,
+  LostRecordsSchema,
+  MemberStatusSchema,
+  NodeConditionSchema,
+  NodeReportSchema,
+  NodeRoleSchema,
+  NodeSettingsSchema,
+  OwnerRequestSchema,
+  OwnerResponseSchema,
+  ProcessLimitsSchema,
+  PurgeRequestSchema,
+  PurgeResponseSchema,
+  PutRequestSchema,
+  PutResponseSchema,
+  ReleaseLockRequestSchema,
+  ReleaseLockResponseSchema,
+  ReleaseSemaphoreRequestSchema,
+  ReleaseSemaphoreResponseSchema,
+  RenewRunRequestSchema,
+  RenewRunResponseSchema,
+  RevokeLockRequestSchema,
+  RevokeLockResponseSchema,
+  RevokePermitRequestSchema,
+  RevokePermitResponseSchema,
+  RunScheduleRequestSchema,
+  RunScheduleResponseSchema,
+  RunStatusSchema,
+  ScheduleRunsRequestSchema,
+  ScheduleRunsResponseSchema,
+  ScheduleStatusSchema,
+  SchedulesRequestSchema,
+  SchedulesResponseSchema,
+  SendRequestSchema,
+  SendResponseSchema,
+  SendToOwnerRequestSchema,
+  SendToOwnerResponseSchema,
+  ShardOwnerSchema,
+  ShardsRequestSchema,
+  ShardsResponseSchema,
+  SpillCloseRequestSchema,
+  SpillCloseResponseSchema,
+  SpillLimitsSchema,
+  SpillReadRequestSchema,
+  SpillReadResponseSchema,
+  SpillStatsRequestSchema,
+  SpillStatsResponseSchema,
+  SpillStatusSchema,
+  SpillTierSchema,
+  SpillWriteRequestSchema,
+  SpillWriteResponseSchema,
+  StatusRequestSchema,
+  StatusResponseSchema,
+  StepDownRequestSchema,
+  StepDownResponseSchema,
+  StreamBroadcastOpenSchema,
+  StreamBroadcastRequestSchema,
+  StreamBroadcastResponseSchema,
+  StreamFailureSchema,
+  StreamToLeaderOpenSchema,
+  StreamToLeaderRequestSchema,
+  StreamToLeaderResponseSchema,
+  TransactRequestSchema,
+  TransactResponseSchema,
+  WatchLogRequestSchema,
+  WatchLogResponseSchema,
+  WatchMembersRequestSchema,
+  WatchMembersResponseSchema,
+  WatchPrefixRequestSchema,
+  WatchPrefixResponseSchema,
+  connect3 as connect,
+  createClient2 as createClient,
+  file_hedgerow_v1_hedgerow,
+  silentLogger
+};

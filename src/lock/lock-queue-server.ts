@@ -22,7 +22,7 @@ const MAX_WAITERS = 100_000;
 export const HANDOVER_MS = 500;
 
 /** The fields of a message. */
-export type MessageFields<Message> = Omit<Message, "$typeName" | "$unknown">;
+export type RequestFields<Message> = Omit<Message, "$typeName" | "$unknown">;
 
 /**
  * Queues of all named locks, in the leader's memory. The queues are only hints: the database decides who holds a
@@ -38,7 +38,7 @@ export class LockQueueServer {
   constructor(private readonly options: LeaderAccess) {}
 
   /** Enters a waiter, or keeps its position. Returns the number of waiters ahead. Throws `not_leader`, `overloaded`. */
-  serveAwait({ name, contender, member, waitedMs }: MessageFields<AwaitLockRequest>): {
+  serveAwait({ name, contender, member, waitedMs }: RequestFields<AwaitLockRequest>): {
     ahead: number;
   } {
     checkName(contender, "contender");
@@ -61,7 +61,7 @@ export class LockQueueServer {
     contender,
     token,
     member,
-  }: MessageFields<LeaveLockRequest>): Record<string, never> {
+  }: RequestFields<LeaveLockRequest>): Record<string, never> {
     this.#checkLeads(name);
     const queue = this.#queues.get(name);
     queue?.take(Number(token), member);
@@ -70,7 +70,7 @@ export class LockQueueServer {
   }
 
   /** Handles a release: tells the first waiter, unless the holder has done so. */
-  serveReleased({ name, token, told }: MessageFields<LockReleasedRequest>): Record<string, never> {
+  serveReleased({ name, token, told }: RequestFields<LockReleasedRequest>): Record<string, never> {
     this.#checkLeads(name);
     this.#queues.get(name)?.release(Number(token), told);
     return {};

@@ -27,7 +27,7 @@ import {
 import {
   LockQueueServer,
   type LockWaiter,
-  type MessageFields,
+  type RequestFields,
   tellTurn,
 } from "./lock-queue-server.ts";
 import { deleteReleasedLocks } from "./released-locks.ts";
@@ -144,14 +144,14 @@ export class Locks {
     token,
     contender,
     member,
-  }: MessageFields<LockNextRequest>): Record<string, never> {
+  }: RequestFields<LockNextRequest>): Record<string, never> {
     const held = this.#held.get(name);
     if (held?.token === String(token)) held.next = { contender, member, since: 0 };
     return {};
   }
 
   /** Handles the message that a lock is free and a waiter of this node is next. */
-  #serveTurn({ contender, token }: MessageFields<LockTurnRequest>): { waiting: boolean } {
+  #serveTurn({ contender, token }: RequestFields<LockTurnRequest>): { waiting: boolean } {
     const acquisition = this.#acquisitions.get(contender);
     acquisition?.turn(Number(token));
     return { waiting: acquisition !== undefined };

@@ -36,7 +36,7 @@ export class Holders {
   readonly defects: string[] = [];
   /** Writes under the lock so far. */
   guardedWrites = 0;
-  /** Whether the clients do not ask for the lock. */
+  /** Whether the clients neither ask for the lock nor write under it. */
   lockRests = false;
   readonly #claims: { readonly name: string; readonly limit: number; readonly own: OwnClaim }[] =
     [];
@@ -145,7 +145,7 @@ export class Holders {
     if (recorder.calls(`guarded-${this.#guarded}`) >= CALLS_PER_KEY) this.#guarded++;
     const key = `guarded-${this.#guarded}`;
     const ids = await recorder.get(node, key, 0);
-    if (ids === null || !claim.held) return false;
+    if (ids === null || !claim.held || this.lockRests) return false;
     const fence = { name: LOCK, token: claim.token };
     const put = { key, follows: ids[0] ?? "", ...(this.options.fenced && { fence }) };
     const { kind } = await recorder.put(node, put);

@@ -57,9 +57,10 @@ async function repeatUnreplicatedPut(route: Route, interrupt: Fault): Promise<bo
   await using cluster = await Cluster.start({ store: postgres.settings });
   const [, writer, reader] = await cluster.leaderAndFollowers();
   await using trial = new Trial(POSTGRES, cluster);
-  const { recorder, callers } = trial;
+  const { recorder, callers, holders } = trial;
   await trial.settled();
-  // The put must not queue behind another commit of its node, since no commit ends without the replica.
+  // The put must not queue behind another commit: a table has one at a time, and none ends without the replica.
+  holders.lockRests = true;
   await callers.pause();
   await recorder.put(writer, { key: "key", directWrite: true });
   const put = { key: "key", id: "unreplicated", directWrite: true };
@@ -67,6 +68,7 @@ async function repeatUnreplicatedPut(route: Route, interrupt: Fault): Promise<bo
   recorder.latePromotion = await postgres.promoteLate(async () => {
     const first = recorder.put(writer, put);
     await Bun.sleep(STATEMENT_MS);
+    holders.lockRests = false;
     callers.resume();
     await Bun.sleep(2 * POSTGRES.pauseMs); // the callers' puts wait for the replica, too
     await postgres.commitsWait(1);

@@ -21,6 +21,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   load: ["test/process/measured/steady-load.test.ts"],
   members: ["test/process/members"],
   migration: ["test/unit/store/postgres/migration.test.ts"],
+  operator: ["test/process/revoke.test.ts", "test/process/step-down.test.ts"],
   owners: [
     "test/unit/owners",
     "test/unit/router/connections.test.ts",

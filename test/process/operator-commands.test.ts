@@ -8,7 +8,6 @@ import { serve, startProcess } from "../kit/cli/serve-kit.ts";
 import { expectCode } from "../kit/errors.ts";
 import { start } from "../kit/started.ts";
 import { until } from "../kit/wait.ts";
-import { LONG } from "./processes.ts";
 
 async function withNode(...flags: string[]) {
   const folder = await testFolder();
@@ -78,9 +77,10 @@ test("a passive node refuses handlers and tasks that would never run", async () 
 
 test("J7: `locks` shows a stuck lock, and `locks revoke` ends its command and fences its writes", async () => {
   const { folder, node, server, call, client } = await withNode();
+  const times = ["--lease", "5s", "--wait", "50s"];
   const hold = (label: string, ...command: string[]) =>
     startProcess(
-      ["lock", "billing", "--lease", "2s", "--label", label, ...server, "--", ...command],
+      ["lock", "billing", ...times, "--label", label, ...server, "--", ...command],
       folder,
     );
   const listed = async () => JSON.parse((await call("locks", "--json")).stdout).locks[0];
@@ -98,7 +98,7 @@ test("J7: `locks` shows a stuck lock, and `locks revoke` ends its command and fe
   const stale = await call("locks", "revoke", "billing", "--token", "7");
   expect([stale.code, stale.stderr]).toEqual([1, expect.stringContaining("(conflict)")]);
   expect((await call("locks", "revoke", "billing", "--token", token)).stdout).toMatch(
-    /^revoked lock billing from night shift at \S+: the next holder can begin in 2\.5 s\n$/,
+    /^revoked lock billing from night shift at \S+: the next holder can begin in 6\.0 s\n$/,
   );
   await expectCode(client.put({ key: "k", fence: { name: "billing", token } }), "fenced");
   expect((await client.releaseLock({ name: "billing", token })).released).toBe(false);
@@ -137,6 +137,20 @@ test("J7: a revoked permit counts until its lease ends, its hold stays refused, 
   await client.acquireSemaphore({ ...lease, hold: "h2", wait: { seconds: 10n } });
 });
 
+test("J7: `semaphore acquire` ends its command when the permit is revoked", async () => {
+  const { folder, server, call } = await withNode();
+  const flags = ["--limit", "1", "--owner", "night", ...server];
+  const command = ["sh", "-c", "echo begun; sleep 60"];
+  const stuck = startProcess(
+    ["semaphore", "acquire", "exports", ...flags, "--", ...command],
+    folder,
+  );
+  await until("the command runs", () => stuck.stdout === "begun\n");
+  expect((await call("locks", "revoke", "exports", "--owner", "night")).code).toBe(0);
+  expect(await stuck.ended()).toBe(125);
+  expect(stuck.stderr).toContain("it was revoked");
+});
+
 test("J7: `lock release billing` says what it runs, and is quiet with --", async () => {
   const { server } = await withNode();
   const { stderr } = await cli(["lock", "release", "true", ...server]);
@@ -167,48 +181,3 @@ test("a leader that steps down ends its tasks first, and keeps its locks", async
   expect(events).toEqual(["begin 0", "end 0", "begin 1", "end 1", "begin 0"]);
   await pods[0].put("key", "value", { fence: held });
 });
-
-test(
-  "under load `leader step-down` moves the leadership to the named node, and no put, send or lock fails",
-  async () => {
-    const { folder, node, call, client } = await withNode();
-    const nodes = [node, await serve(folder), await serve(folder)];
-    const clients = nodes.map(({ url }) => createClient({ addresses: url, retries: 0 }));
-    for (const each of clients) {
-      await until("all have joined", async () => (await each.status({})).members.length === 3);
-    }
-    let isOver = false;
-    let puts = 0;
-    const repeat = async (work: () => Promise<unknown>) => {
-      while (!isOver) await work();
-    };
-    const load = Promise.all(
-      clients.flatMap((each) => [
-        repeat(() => each.put({ key: "log", value: "x" }).then(() => puts++)),
-        repeat(() => each.put({ key: "state", value: "x", noAppend: true })),
-        repeat(() => each.send({})),
-        repeat(async () => {
-          const { token } = await each.acquireLock({ name: "shared" });
-          await each.releaseLock({ name: "shared", token });
-        }),
-      ]),
-    );
-    const stepDowns = async () => {
-      for (let i = 0; i < (LONG ? 100 : 6); i++) {
-        const before = puts;
-        await until("the load goes on", () => puts > before + 10);
-        const { members, leader } = await client.status({});
-        const to = members.filter(({ address }) => address !== leader)[i % 2]?.address ?? "";
-        const { stdout, stderr } = await call("leader", "step-down", "--to", to);
-        expect(stdout + stderr).toBe(`${to} leads instead of ${leader}\n`);
-        await until(
-          "the node knows the leader",
-          async () => (await client.status({})).leader === to,
-        );
-      }
-    };
-    await Promise.all([load, stepDowns().finally(() => (isOver = true))]);
-    expect((await client.get({ key: "log", limit: -1n })).entries).toHaveLength(puts);
-  },
-  LONG ? 300_000 : 60_000,
-);

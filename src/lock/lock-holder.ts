@@ -33,7 +33,9 @@ export function revokedWriterOf({ token, writer }: LockRow): string {
 
 export function holderOf({ writer, token }: LockRow): LockHolder {
   const [, revoked, node = writer, label = ""] = WRITER.exec(writer) ?? [];
-  return { node, label, token: Number(revoked ?? token), isRevoked: revoked !== undefined };
+  if (revoked === undefined) return { node, label, token, isRevoked: false };
+  // A writer that was edited by hand may name any number.
+  return { node, label, token: Math.min(Number(revoked), token), isRevoked: true };
 }
 
 /** Milliseconds until another caller may take the lock; null if the row does not tell. */

@@ -85,7 +85,7 @@ export class ClientSchedules {
 const FIELD_LIMITS = [59, 23, 31, 12, 7];
 
 /** Finds the usual mistakes at once. Only a node can parse the expression. */
-function checkCron(cron: string): void {
+export function checkCron(cron: string): void {
   const fields = cron.trim().split(/\s+/);
   const isInRange = (field: string, i: number) =>
     (field.match(/(?<![/\d])\d+/g) ?? []).every((each) => Number(each) <= (FIELD_LIMITS[i] ?? 0));

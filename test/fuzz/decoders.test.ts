@@ -13,6 +13,7 @@ const DECODES =
 /** Examples in docstrings decode nothing. */
 const DOCSTRING_LINE = /^ *\* .*$/gm;
 
+const CHECKED_ADDRESS = "parses an address that the client has checked";
 const MESSAGE_TEXT = "converts a message's bytes to text, which cannot fail";
 const SYSTEM = "decodes data of the kernel";
 
@@ -24,7 +25,12 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "cli/exit.ts": "parses the end of an error's message",
   "cli/keys/txn.ts": "command-line.test.ts",
   "cli/output.ts": "cli-replies.test.ts",
+  "client/claims/client-claims.ts": "takes the reason from the end of an error's message",
+  "client/client-schedules.ts": "client-cron.test.ts",
+  "client/connect-options.ts": "decodes nothing: an error's fix names readFileSync",
   "client/connection.ts": "client-answers.test.ts",
+  "client/idle-timeout.ts": CHECKED_ADDRESS,
+  "client/node-http.ts": CHECKED_ADDRESS,
   "cli/spill/explain.ts": "parses the limit in an error of a node",
   "cli/values.ts": "flags.test.ts",
   "http/access/access.ts": "client-access.test.ts",
@@ -38,6 +44,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "http/access/trusted-proxies.ts": "flags.test.ts",
   "http/connect/web-text.ts": "client-api.test.ts",
   "lease/row-name.ts": "rows-cluster.test.ts",
+  "lock/lock-holder.ts": "lock-holder.test.ts",
   "log/read/cursor.ts": "cursors.test.ts",
   "log/expiry/due-rows.ts": "rows-due.test.ts",
   "log/read/page.ts": "client-api.test.ts",
@@ -65,6 +72,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "rpc/server.ts": "peer-wire.test.ts",
   "peers/link/frames.ts": "stream-frames.test.ts",
   "peers/http1.ts": "http1.test.ts",
+  "peers/plain-codec.ts": "plain-codec.test.ts",
   "runtime/hosts.ts": "flags.test.ts",
   "runtime/passwords.ts": "passwords.test.ts",
   "runtime/process": SYSTEM,

@@ -63,6 +63,8 @@ export interface LocksOptions extends LeaderAccess {
 export class LockLeases {
   /** Leases in milliseconds by claim, as the locks' rows have them. */
   readonly #leases = new RecentMap<string, number>(MAX_KNOWN);
+  /** The claims that this node has renewed. A client's work may wait for its first renewal. */
+  readonly #renewed = new RecentMap<string, true>(MAX_KNOWN);
 
   /** `onReleased` informs the waiters of a released lock. */
   constructor(
@@ -106,7 +108,10 @@ export class LockLeases {
     const acquiredMs = this.#leases.get(claim) ?? (await store.read(row, call))?.leaseMs ?? leaseMs;
     this.#leases.set(claim, acquiredMs);
     const deadline = clock.now() + lockTiming(Math.min(leaseMs, acquiredMs), protections).holdMs;
-    const outcome = await store.renew(row, renewed, call);
+    const isUrgent = this.#renewed.get(claim) === undefined;
+    this.#renewed.set(claim, true);
+    const { timeoutMs, signal } = call;
+    const outcome = await store.renew(row, renewed, { timeoutMs, signal, isUrgent });
     if (outcome === "lost" && protections) {
       const message = `lock ${JSON.stringify(name)} is lost: it was released, or has another token`;
       throw new HedgerowError("claim_lost", message);

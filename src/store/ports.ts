@@ -105,6 +105,11 @@ export interface ListedLock {
   readonly row: LockRow;
 }
 
+export interface RenewOptions extends CallOptions {
+  /** Whether work waits for this renewal. The store then does not wait for others to share its transaction. */
+  readonly isUrgent?: boolean;
+}
+
 export interface LockStore {
   read(name: string, options?: CallOptions): Promise<LockRow | null>;
   /** All lock rows whose names begin with `prefix`, sorted by name. */
@@ -120,7 +125,7 @@ export interface LockStore {
    */
   acquire(takeOver: TakeOver, options?: CallOptions): Promise<TakeOverResult>;
   /** Sets the heartbeat to now if the row has this token and is not released. Never changes token or writer. */
-  renew(name: string, token: number, options?: CallOptions): Promise<"renewed" | "lost">;
+  renew(name: string, token: number, options?: RenewOptions): Promise<"renewed" | "lost">;
   /** Releases the lock if the row has this token. Any contender may then take it over at once. */
   release(name: string, token: number, options?: CallOptions): Promise<"released" | "lost">;
   /** Released locks of users after a name (null: from the first), at most `limit`, in the store's own order. */

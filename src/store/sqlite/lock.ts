@@ -128,7 +128,12 @@ export function sqliteLocks(connection: Connection, lockTable: string): LockStor
     async renew(name, token, options = {}) {
       checkClaim(name, token);
       const work = () => setHeartbeat.run(nowMicros(), clock.bootId, name, token).changes === 1;
-      const isSet = await heartbeats.write("renew the lock", options, work, false);
+      const isSet = await heartbeats.write(
+        "renew the lock",
+        options,
+        work,
+        options.isUrgent === true,
+      );
       return isSet ? "renewed" : "lost";
     },
 

@@ -91,13 +91,13 @@ export class PermitLeases {
     }
   }
 
-  /** Releases the owner's permit. Returns false if the owner holds none. */
-  async release(semaphore: string, owner: string, call: CallOptions): Promise<boolean> {
+  /** Releases the owner's permit. Returns false if the owner holds none, or one of another `hold`. */
+  async release(semaphore: string, owner: string, call: CallOptions, hold = ""): Promise<boolean> {
     checkSemaphoreName(semaphore);
     checkName(owner, "owner");
     using operation = this.#begin(semaphore, call);
     const found = await this.#find({ semaphore, owner }, operation);
-    if (found === null || found.waiting || !found.grant.startsWith(LEASE_PREFIX)) return false;
+    if (found === null || found.waiting || !isOfHold(found.grant, hold)) return false;
     const claim = { semaphore, owner, grant: found.grant };
     await askLeader(this.options, operation, releasePermit, () => ({ claim }));
     this.#known.delete(keyOf(claim));

@@ -73,7 +73,8 @@ export function permitCalls(permit: { name: string; limit: number; owner: string
     },
     renew: async (client, { id, hold }, call) =>
       (await client.acquireSemaphore({ ...permit, hold, owner: id, wait: {} }, call)).lease,
-    release: (client, { id }, call) => client.releaseSemaphore({ name, owner: id }, call),
+    release: (client, { id, hold }, call) =>
+      client.releaseSemaphore({ name, owner: id, hold }, call),
     async *open(client, request, call) {
       for await (const { owner, lease } of client.holdSemaphore({ ...permit, ...request }, call))
         yield { id: owner, lease };

@@ -53,8 +53,8 @@ export function claimRoutes(address: string, { locks, semaphores }: ClientParts)
         lease: durationFromMs(await semaphores.leases.acquire(request, call)),
       };
     }),
-    serve(releaseSemaphore, async ({ name, owner }, call) => ({
-      released: await semaphores.leases.release(name, owner, call),
+    serve(releaseSemaphore, async ({ name, owner, hold }, call) => ({
+      released: await semaphores.leases.release(name, owner, call, hold),
     })),
   ];
 }

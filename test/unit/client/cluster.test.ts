@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { connect } from "../../../src/client/node.ts";
+import { connect, createClient } from "../../../src/client/node.ts";
 import type { Hedgerow } from "../../../src/hedgerow.ts";
 import { CASES } from "../../kit/cluster-suite/cases.ts";
 import { NETWORK_CASES, type NetworkTargets } from "../../kit/cluster-suite/network-cases.ts";
@@ -54,12 +54,18 @@ describe("on a client", () => {
       await until("the second put", async () => (await leader.get(name))[0]?.value === "again");
     }));
 
-  test("a revoked permit is lost", () =>
+  test("a revoked permit is lost, and its late release leaves the owner's next permit alone", () =>
     runCase(connect, async ({ connect, name }) => {
       const permit = await connect(targets.urls).semaphore(name, 2).acquire();
       const heldUntil = performance.now() + permit.heldForMs;
       await leader.revokePermit(name, permit.owner);
       await until("the loss", () => permit.signal.aborted);
       expect(performance.now()).toBeLessThan(heldUntil);
+
+      const client = createClient({ addresses: targets.urls });
+      const next = { name, owner: "next" };
+      await client.acquireSemaphore({ ...next, limit: 2, hold: "new" });
+      expect((await client.releaseSemaphore({ ...next, hold: "old" })).released).toBe(false);
+      expect((await client.releaseSemaphore({ ...next, hold: "new" })).released).toBe(true);
     }));
 });

@@ -23,7 +23,7 @@ import { CallLimiter } from "../flow/call-limiter.ts";
 import { MAX_STREAM_TIMEOUT_MS } from "../rpc/limits.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../runtime/runtime.ts";
-import { connectionTo, failureOf } from "./connection.ts";
+import { connectionTo, failureOf, plainCall } from "./connection.ts";
 import { fillVersions } from "./fill-versions.ts";
 import { withIdleTimeout } from "./idle-timeout.ts";
 import type { CheckedClientOptions } from "./options.ts";
@@ -127,13 +127,9 @@ export class Calls {
     options: CallOptions,
     make: (ask: (request: MessageShape<I>) => Promise<MessageShape<O>>) => Promise<MessageShape<O>>,
   ): Promise<MessageShape<O>> {
-    const operation = this.#begin(method.name, options, this.options.timeoutMs);
+    using operation = this.#begin(method.name, options, this.options.timeoutMs);
     const call = () => make((request) => this.#ask(method, request, options, operation));
-    try {
-      return await (this.#limiters.get(method)?.run(operation, 0, call) ?? call());
-    } finally {
-      operation[Symbol.dispose](); // older browsers lack the symbol for `using`
-    }
+    return await (this.#limiters.get(method)?.run(operation, 0, call) ?? call());
   }
 
   /**
@@ -195,10 +191,13 @@ export class Calls {
     operation: Operation,
   ): Promise<MessageShape<O>> {
     const idempotency = idempotencyOf(method, request);
+    const isPlain =
+      this.options.interceptors.length === 0 && !options.headers && !options.onTrailer;
     const call = async (connection: Transport, timeoutMs: number, url: string) => {
-      const { signal } = operation;
       const ms = wireMs(timeoutMs);
-      const answer = await connection.unary(method, signal, ms, options.headers, request);
+      const answer = await (isPlain
+        ? this.#plainCall(url, method, request, ms, operation)
+        : connection.unary(method, operation.signal, ms, options.headers, request));
       // The node is about to stop: a call that comes too late would fail, and perhaps not be safe to repeat.
       if (answer.header.get("connection") === "close") this.#addresses.leave(url);
       checkAcknowledgement(answer.message);
@@ -208,8 +207,19 @@ export class Calls {
     const retries = this.#retriesOf(operation);
     const response = await this.#attempts(idempotency, operation, call, retries, waitMsOf(request));
     options.onHeader?.(response.header);
-    options.onTrailer?.(response.trailer);
+    if (response.trailer) options.onTrailer?.(response.trailer);
     return response.message;
+  }
+
+  async #plainCall<I extends DescMessage, O extends DescMessage>(
+    url: string,
+    method: DescMethodUnary<I, O>,
+    request: MessageShape<I>,
+    timeoutMs: number,
+    { what, callerSignal: signal }: Operation,
+  ): Promise<{ header: Headers; message: MessageShape<O>; trailer?: Headers }> {
+    using attempt = new Operation(this.runtime.clock, what, { signal }, timeoutMs, this.shutdown);
+    return await plainCall({ ...this.options, url }, method, request, attempt);
   }
 
   async #attempts<T>(

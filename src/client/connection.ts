@@ -1,5 +1,12 @@
+import type { DescMessage, DescMethodUnary, MessageShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
-import type { UniversalClientRequest, UniversalClientResponse } from "@connectrpc/connect/protocol";
+import {
+  createAsyncIterable,
+  createMethodSerializationLookup,
+  readAllBytes,
+  type UniversalClientRequest,
+  type UniversalClientResponse,
+} from "@connectrpc/connect/protocol";
 import { createTransport } from "@connectrpc/connect/protocol-connect";
 import { HedgerowError } from "../errors.ts";
 import {
@@ -9,6 +16,7 @@ import {
   fromConnectError,
   toConnectError,
 } from "../rpc/errors.ts";
+import type { Operation } from "../runtime/operation.ts";
 import { shownUrl } from "../runtime/text.ts";
 import { bytesOf } from "./http-client.ts";
 import type { CheckedClientOptions } from "./options.ts";
@@ -23,6 +31,7 @@ interface ConnectionOptions
 
 /** Maximum bytes of a message: the maximum that a node accepts, plus the message's other fields. */
 const MAX_BYTES = 64 * 1024 * 1024 + 64 * 1024;
+const LIMITS = { readMaxBytes: MAX_BYTES, writeMaxBytes: MAX_BYTES };
 
 /** A Connect transport to one node. */
 export function connectionTo(options: ConnectionOptions): Transport {
@@ -35,8 +44,7 @@ export function connectionTo(options: ConnectionOptions): Transport {
       acceptCompression: [],
       sendCompression: null,
       compressMinBytes: Number.MAX_SAFE_INTEGER,
-      readMaxBytes: MAX_BYTES,
-      writeMaxBytes: MAX_BYTES,
+      ...LIMITS,
     });
   const whole = transportWith(false);
   const streamed = transportWith(true);
@@ -45,6 +53,35 @@ export function connectionTo(options: ConnectionOptions): Transport {
     stream: (method, ...call) =>
       (method.methodKind === "server_streaming" ? whole : streamed).stream(method, ...call),
   };
+}
+
+/**
+ * Makes a unary call without interceptors, headers and trailers. It skips Connect's transport, whose signals and pipes
+ * are slow on Node. `attempt` has a timeout of whole milliseconds.
+ */
+export async function plainCall<I extends DescMessage, O extends DescMessage>(
+  options: ConnectionOptions,
+  method: DescMethodUnary<I, O>,
+  request: MessageShape<I>,
+  attempt: Operation,
+): Promise<{ readonly header: Headers; readonly message: MessageShape<O> }> {
+  const codec = createMethodSerializationLookup(method, undefined, undefined, LIMITS);
+  const header = new Headers();
+  header.set("content-type", "application/proto");
+  header.set("connect-protocol-version", "1");
+  header.set("connect-timeout-ms", `${attempt.timeoutMs}`);
+  const url = `${options.url}/${method.parent.typeName}/${method.name}`;
+  const body = createAsyncIterable([codec.getI(true).serialize(request)]);
+  try {
+    const { signal } = attempt;
+    const response = await exchange(options, { url, method: "POST", header, body, signal }, false);
+    const bytes = await readAllBytes(response.body, MAX_BYTES);
+    return { header: response.header, message: codec.getO(true).parse(bytes) };
+  } catch (error) {
+    const { ended } = attempt;
+    attempt.abandon(); // ends a response that is not read to its end
+    throw ended ?? error;
+  }
 }
 
 /** The `cause` of a call's error if its connection failed. The call's code is `unavailable` if nothing was sent. */

@@ -1909,6 +1909,13 @@ type ReleaseSemaphoreRequest = Message<"hedgerow.v1.ReleaseSemaphoreRequest"> & 
      * @generated from field: string owner = 2;
      */
     owner: string;
+    /**
+     * The `hold` with which you got the permit. A late release then leaves the owner's next permit alone. Empty: releases
+     * any permit of the owner, as nodes of earlier releases always do.
+     *
+     * @generated from field: string hold = 3;
+     */
+    hold: string;
 };
 /**
  * Describes the message hedgerow.v1.ReleaseSemaphoreRequest.

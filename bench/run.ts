@@ -11,6 +11,7 @@ const BENCHMARKS: Benchmarks = {
   rpc: () => import("./rpc.ts"),
   put: () => import("./put.ts"),
   get: () => import("./get.ts"),
+  client: () => import("./client.ts"),
   expiry: () => import("./expiry.ts"),
   prefix: () => import("./prefix.ts"),
   send: () => import("./send.ts"),

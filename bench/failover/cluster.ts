@@ -14,6 +14,8 @@ export type Signal = "SIGKILL" | "SIGSTOP" | "SIGTERM";
 
 /** A member of a cluster of processes. */
 export interface Member {
+  /** URL of its listener for clients. */
+  readonly url: string;
   /** The command that starts the member, also after a kill. */
   readonly command: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;

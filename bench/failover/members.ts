@@ -40,6 +40,7 @@ export async function hedgerowMembers({ store, emulator }: NodeStore): Promise<M
     const api = `${url}/hedgerow.v1.HedgerowService`;
     const client = createClient({ addresses: url });
     return {
+      url,
       command: [binary, ...serveArguments(node)],
       environment: { SPANNER_EMULATOR_HOST: emulator },
       ready: async () => (await post(`${api}/Status`, {})) !== null,
@@ -70,6 +71,7 @@ export async function etcdMembers(folder: string): Promise<Member[]> {
   const cluster = nodes.map(({ name, peer }) => `${name}=${peer}`).join(",");
   const ids = new Map<unknown, number>();
   return nodes.map(({ name, client, peer }, number) => ({
+    url: client,
     command: [
       ["etcd", `--name=${name}`, `--data-dir=${join(folder, name)}`, "--log-level=error"],
       [`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],

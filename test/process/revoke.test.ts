@@ -139,6 +139,7 @@ async function revokeUnderLoad({
   expect(isDone(), JSON.stringify({ hits, misses, log: node.process.stderr.slice(-1_000) })).toBe(
     true,
   );
+  expect([pausable, current, old].filter(hasEnded).map(({ stderr }) => stderr)).toEqual([]);
   const hasSuccessor = (name: string) => spansOf(pods, name).some(({ from }) => from > lastHitAt);
   await until(
     "a revoked claim has a new holder",
@@ -153,6 +154,10 @@ async function revokeUnderLoad({
       JSON.stringify({ kind, hits, misses, holds: spans.flat().length, most }),
     );
   return most;
+}
+
+function hasEnded({ child }: Process): boolean {
+  return child.exitCode !== null;
 }
 
 function addressOf({ stdout }: Process): string | undefined {

@@ -8,7 +8,7 @@ import { sleep } from "../../runtime/operation.ts";
 import { RecentMap } from "../../runtime/recent-map.ts";
 import type { Permit, SemaphoreStore } from "../../store/ports.ts";
 import type { SemaphoreContext } from "../context.ts";
-import { withoutSuffix } from "../lease-grants.ts";
+import { LEASE_PREFIX, withoutSuffix } from "../lease-grants.ts";
 import { type AllocatorTerm, PermitAllocator, PermitCommitter } from "./permit-allocator.ts";
 import type { PermitRef } from "./permit-queue.ts";
 import type { PermitHolder } from "./state.ts";
@@ -156,8 +156,9 @@ export class SemaphoreTerm implements AllocatorTerm {
     return holder;
   }
 
-  /** A client's renewal would otherwise acquire a new permit. */
+  /** A client's renewal would otherwise acquire a new permit. A node asks again only if it never had the permit. */
   checkNotRevoked(semaphore: string, permit: PermitRef): void {
+    if (!permit.grant.startsWith(LEASE_PREFIX)) return;
     if (this.#revoked.get(holdKey(semaphore, permit)) === undefined) return;
     const message = `permit of ${semaphore} is lost: it was revoked: stop the work`;
     throw new HedgerowError("claim_lost", message);

@@ -1,5 +1,10 @@
 // Revocations and step-downs, with changes of leader between their steps.
 import { afterEach, beforeEach, expect, test } from "bun:test";
+import { create } from "@bufbuild/protobuf";
+import {
+  AcquirePermitRequestSchema,
+  AcquirePermitResponse_Outcome as Outcome,
+} from "../../../src/gen/hedgerow/v1/claims_pb.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { EXPIRY_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
 import { LEASE_MS } from "./world.ts";
@@ -91,4 +96,17 @@ test("if the leader is paused, a step-down and a list end when another node lead
     leader: story.settledLeader().address,
   });
   expect(tookMs).toBeLessThan(2 * LEASE_MS);
+});
+
+test("a node that repeats its request after a lost grant and a revocation waits for another permit", () => {
+  const [leader, , other] = nodes;
+  const claim = { semaphore: "jobs", owner: "stuck", grant: "g1" };
+  const holder = { holder: other.address, incarnation: 1n, detached: true };
+  const request = create(AcquirePermitRequestSchema, { claim, limit: 1, wait: true, ...holder });
+  const ask = () => story.value(leader.core.semaphores.server.serveAcquire(request)).outcome;
+  expect(ask()).toBe(Outcome.ACQUIRED);
+  revoke(leader);
+  expect(ask()).toBe(Outcome.OTHER_LIMIT);
+  story.pass(EXPIRY_MS);
+  expect(ask()).toBe(Outcome.ACQUIRED);
 });

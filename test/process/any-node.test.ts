@@ -9,7 +9,7 @@ import {
   timeUntil,
 } from "../kit/real-time.ts";
 import { Balancer } from "./balancer.ts";
-import { HoldFailure, holdStream } from "./faults/hold-stream.ts";
+import { StreamFailure, serverStream } from "./faults/server-stream.ts";
 import { HoldCommand } from "./hold-command.ts";
 import { type Answer, callApi, Cluster, LONG, type Node } from "./processes.ts";
 import { TcpBalancer } from "./tcp-balancer.ts";
@@ -56,7 +56,7 @@ const byStream =
   async (url, name, held) => {
     const hold = crypto.randomUUID();
     const { signal } = new AbortController();
-    const stream = holdStream({ url }, method, { ...request, name, hold }, signal);
+    const stream = serverStream({ url }, method, { ...request, name, hold }, signal);
     expect((await stream.next()).done).toBe(false);
     held();
     await keepRenewed(() => callApi(url, "KeepHold", { hold }));
@@ -94,10 +94,10 @@ async function refusal(name: string, { method, request }: Claim) {
   const ended = new AbortController();
   const [node] = cluster.nodes as [Node];
   try {
-    await holdStream(node, method, { ...request, name, wait: "0s" }, ended.signal).next();
+    await serverStream(node, method, { ...request, name, wait: "0s" }, ended.signal).next();
     return null;
   } catch (error) {
-    return error instanceof HoldFailure ? error.code : String(error);
+    return error instanceof StreamFailure ? error.code : String(error);
   } finally {
     ended.abort();
   }

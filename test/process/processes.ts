@@ -21,6 +21,8 @@ export interface Entry {
   readonly timestamp: string;
   readonly id: string;
   readonly leader: string;
+  readonly version?: string;
+  readonly deleted?: boolean;
 }
 
 export interface Status {

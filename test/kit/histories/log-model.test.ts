@@ -58,6 +58,32 @@ test("the second put of the same version is acknowledged, and does nothing", () 
   expect(violations(["a", "b"], put(0, 1, "a"), put(2, 3, "b"), put(4, 5, "a"))).toEqual([]);
 });
 
+test("a conflict of a put whose version exists is a violation", () => {
+  const repetition = put(2, 3, "a", { ifVersion: "", conflictsWith: "a" });
+  expect(violations(["a"], put(0, 1, "a", { ifVersion: "" }), repetition)).not.toEqual([]);
+});
+
+test("after a delete a key is absent for gets and conditions, and its history has the tombstone", () => {
+  const writes = [put(0, 1, "a"), put(2, 3, "d", { isDelete: true })];
+  const after = (operation: Operation<LogCall>, ...more: string[]) =>
+    violations(["a", "d", ...more], ...writes, operation);
+  const getValue = (ids: string[]) => {
+    return {
+      startedAt: 4,
+      endedAt: 5,
+      call: { kind: "get", ids, count: 1, skipsDeleted: true } as const,
+    };
+  };
+  expect(after(getValue([]))).toEqual([]);
+  expect(after(getValue(["a"]))).not.toEqual([]);
+  expect(after(getValue(["d"]))).not.toEqual([]);
+  expect(after(get(4, 5, ["d", "a"], 2))).toEqual([]);
+  expect(after(put(4, 5, "b", { ifVersion: "" }), "b")).toEqual([]);
+  expect(after(put(4, 5, "b", { ifVersion: "a" }), "b")).not.toEqual([]);
+  expect(after(put(4, 5, "b", { ifVersion: "a", conflictsWith: "" }))).toEqual([]);
+  expect(after(put(4, 5, "b", { ifVersion: "", conflictsWith: "d" }))).not.toEqual([]);
+});
+
 test("an undecided history is also a violation", () => {
   const calls = new Map([["key", [put(0, 1, "a"), put(2, 3, "b")]]]);
   expect(checkLogHistories(calls, new Map([["key", ["a", "b"]]]), 1)).toEqual([

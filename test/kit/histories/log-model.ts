@@ -4,7 +4,9 @@ import { checkLinearizable, type Model, type Operation } from "./linearizable.ts
 interface PutCall {
   readonly kind: "put";
   readonly id: string;
-  /** Expected newest version, "" for none; undefined: any. */
+  /** Whether the version is a tombstone. */
+  readonly isDelete?: boolean;
+  /** Expected newest version, "" for none or a tombstone; undefined: any. */
   readonly ifVersion?: string | undefined;
   /** Newest version that the rejection names; undefined: the put was acknowledged, refused, or is open. */
   readonly conflictsWith?: string | undefined;
@@ -18,9 +20,11 @@ interface GetCall {
   readonly ids: readonly string[];
   /** Maximum number of versions; Infinity for all. */
   readonly count: number;
+  /** Whether the get returns nothing if the newest version is a tombstone. */
+  readonly skipsDeleted?: boolean;
 }
 
-/** A put or a get of one key. Versions are named by their ids, and `noAppend` puts by their unique values. */
+/** A put, a delete or a get of one key. Versions are named by their ids, and `noAppend` puts by their unique values. */
 export type LogCall = PutCall | GetCall;
 
 /** The promotion of a synchronous replica that was away until the primary stopped. Times are those of the calls. */
@@ -81,17 +85,21 @@ interface KeyState<State> {
 
 function keyModel<State extends string | number>(
   versions: Versions<State>,
+  tombstones: ReadonlySet<string>,
 ): Model<KeyState<State>, LogCall | ServerEvent> {
   const read = ({ durable, unreplicated }: KeyState<State>, count: number) =>
     [...(unreplicated ?? []), ...versions.newest(durable, count)].slice(0, count);
   const newest = (state: KeyState<State>) => read(state, 1)[0] ?? "";
+  const isDeleted = (state: KeyState<State>) => tombstones.has(newest(state));
+  const current = (state: KeyState<State>) => (isDeleted(state) ? "" : newest(state));
   const meets = (state: KeyState<State>, { ifVersion }: PutCall) =>
-    ifVersion === undefined || ifVersion === newest(state);
+    ifVersion === undefined || ifVersion === newest(state) || ifVersion === current(state);
 
   function put(state: KeyState<State>, call: PutCall, open: boolean): KeyState<State> | null {
     if (call.isRefused === true) return state;
     if (call.conflictsWith !== undefined) {
-      return !meets(state, call) && call.conflictsWith === newest(state) ? state : null;
+      if (versions.has(state.durable, call.id)) return null; // a repetition succeeds whatever its condition
+      return !meets(state, call) && call.conflictsWith === current(state) ? state : null;
     }
     if (!open && versions.has(state.durable, call.id)) return state;
     // The replica cannot have a commit without all earlier ones.
@@ -112,8 +120,10 @@ function keyModel<State extends string | number>(
     key: ({ durable, unreplicated }) => `${durable} ${unreplicated}`,
     step(state, call, open) {
       switch (call.kind) {
-        case "get":
-          return read(state, call.count).join("\n") === call.ids.join("\n") ? state : null;
+        case "get": {
+          const ids = call.skipsDeleted === true && isDeleted(state) ? [] : read(state, call.count);
+          return ids.join("\n") === call.ids.join("\n") ? state : null;
+        }
         case "put":
           return put(state, call, open);
         case "unreplicated":
@@ -136,14 +146,14 @@ export function withLatePromotion(
   { replicaLostAt, primaryStoppingAt, primaryStoppedAt }: LatePromotion,
 ): KeyHistory {
   const pendingAt = (time: number) => calls.filter(({ endedAt }) => (endedAt ?? Infinity) >= time);
-  // Versions that no caller saw explain nothing, and would only prolong the search.
+  // Versions that no caller saw explain nothing, and would only prolong the search. A tombstone shows without its id.
   const shown = new Set(
     pendingAt(replicaLostAt).flatMap(({ call }) =>
       call.kind === "get" ? call.ids : (call.conflictsWith ?? []),
     ),
   );
   const unreplicated = pendingAt(primaryStoppingAt).flatMap(({ call, startedAt }) =>
-    call.kind === "put" && startedAt < primaryStoppedAt && shown.has(call.id)
+    call.kind === "put" && startedAt < primaryStoppedAt && (shown.has(call.id) || call.isDelete)
       ? [{ call: { kind: "unreplicated", put: call } as const, startedAt, endedAt: null }]
       : [],
   );
@@ -183,7 +193,10 @@ function checkKey<State extends string | number>(
   history: KeyHistory,
   maxSteps?: number,
 ): string[] {
-  const verdict = checkLinearizable(keyModel(versions), history, maxSteps);
+  const deletes = history.flatMap(({ call }) =>
+    call.kind === "put" && call.isDelete ? call.id : [],
+  );
+  const verdict = checkLinearizable(keyModel(versions, new Set(deletes)), history, maxSteps);
   if (verdict.kind === "linearizable") return [];
   if (verdict.kind === "undecided") {
     return [`${key}: not decided in ${verdict.steps} steps whether it is linearizable`];

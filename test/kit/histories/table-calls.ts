@@ -54,6 +54,8 @@ export interface GetRecord {
   readonly endedAt: number;
 }
 
+type PeriodFilter = (from: number, to: number) => boolean;
+
 /**
  * Checks the results of writes and gets against the table's history. The order of the commits is the sequential order,
  * so all calls together are linearizable if each result fits a moment between its start and its end.
@@ -78,16 +80,19 @@ export class TableCalls {
     );
   }
 
-  check(): string[] {
+  /** `isExempt` names the periods in which gets and conflicts may show versions that the table's history lacks. */
+  check(isExempt: PeriodFilter = () => false): string[] {
     return [
       ...this.writes.flatMap((write) =>
-        [...this.#problemsOf(write)].map((problem) => `write ${write.id} ${problem}`),
+        [...this.#problemsOf(write, isExempt)].map((problem) => `write ${write.id} ${problem}`),
       ),
-      ...this.gets.filter((get) => !this.#fitsAMoment(get)).map(describeGet),
+      ...this.gets
+        .filter((get) => !isExempt(get.startedAt, get.endedAt) && !this.#fitsAMoment(get))
+        .map(describeGet),
     ];
   }
 
-  *#problemsOf(write: WriteRecord): Generator<string> {
+  *#problemsOf(write: WriteRecord, isExempt: PeriodFilter): Generator<string> {
     const versions = this.versionsOf(write);
     const [first] = versions;
     const timestamp = Math.max(...versions.map((version) => version.timestamp));
@@ -101,7 +106,11 @@ export class TableCalls {
         else if (outcome.timestamp !== timestamp) yield "has another time";
       } else if (outcome.code === "internal") {
         yield `ended with an internal error: ${outcome.message}`;
-      } else if (outcome.code === "conflict" && !this.#hasConflict(write, outcome, startedAt, at)) {
+      } else if (
+        outcome.code === "conflict" &&
+        !isExempt(startedAt, at) &&
+        !this.#hasConflict(write, outcome, startedAt, at)
+      ) {
         yield `ended with a conflict that fits no moment: ${outcome.message}`;
       }
     }

@@ -1,4 +1,6 @@
+import { setTimeout } from "node:timers/promises";
 import type { Cluster, Node } from "../processes.ts";
+import { chance, pick } from "./random.ts";
 import type { Put, Recorder } from "./recorder.ts";
 
 /** Number of keys in use at a time. */
@@ -15,15 +17,24 @@ const NO_APPEND_KEYS = 8;
 export interface PutShares {
   readonly noAppend: number;
   readonly directWrite: number;
+  /** Share of the appending writes that are deletes. */
+  readonly delete: number;
 }
 
-/** Callers of each node that put, put on conditions and get, one call after another. */
+/** Further work, with one caller on each node. */
+export interface Workload {
+  /** Average pause between two turns, in milliseconds. */
+  readonly pauseMs: number;
+  readonly turn: (node: Node) => Promise<void>;
+}
+
+/** Callers of each node that put and delete, with and without conditions, and get, one call after another. */
 export class Callers {
   readonly #keys = Array.from({ length: KEYS }, (_, i) => ({ name: `key-${i}-0`, generation: 0 }));
   #isPaused = false;
   /** The turns in progress. */
   readonly #turns = new Set<Promise<void>>();
-  #going = true;
+  readonly #stopped = new AbortController();
   #noAppendGeneration = 0;
   readonly #callers: Promise<void>[];
 
@@ -32,11 +43,15 @@ export class Callers {
     private readonly recorder: Recorder,
     perNode: number,
     /** Average pause of each caller between two calls, in milliseconds. */
-    private readonly pauseMs: number,
-    private readonly shares: PutShares = { noAppend: 0, directWrite: 0 },
+    pauseMs: number,
+    private readonly shares: PutShares = { noAppend: 0, directWrite: 0, delete: 0 },
+    workloads: readonly Workload[] = [],
   ) {
+    const turn = (node: Node) =>
+      chance(shares.noAppend) ? this.#replace(node) : this.#append(node);
+    const all = [...Array.from({ length: perNode }, () => ({ pauseMs, turn })), ...workloads];
     this.#callers = cluster.nodes.flatMap((node) =>
-      Array.from({ length: perNode }, () => this.#call(node)),
+      all.map((workload) => this.#call(node, workload)),
     );
   }
 
@@ -52,33 +67,40 @@ export class Callers {
 
   /** Resolves when the last call has ended. */
   async stop(): Promise<void> {
-    this.#going = false;
+    this.#stopped.abort();
     await Promise.all(this.#callers);
   }
 
-  async #call(node: Node): Promise<void> {
-    while (this.#going) {
-      await Bun.sleep(this.pauseMs * 2 * Math.random());
-      if (!node.running || this.#isPaused) continue;
-      const turn = Math.random() < this.shares.noAppend ? this.#replace(node) : this.#append(node);
+  async #call(node: Node, workload: Workload): Promise<void> {
+    const { signal } = this.#stopped;
+    while (!signal.aborted) {
+      await this.#sleep(workload.pauseMs * 2 * Math.random());
+      if (!node.running || this.#isPaused || signal.aborted) continue;
+      const turn = workload.turn(node);
       this.#turns.add(turn);
       await turn;
       this.#turns.delete(turn);
     }
   }
 
+  /** Ends early at `stop`. */
+  async #sleep(ms: number): Promise<void> {
+    await setTimeout(ms, null, { signal: this.#stopped.signal }).catch(() => {});
+  }
+
   async #append(node: Node): Promise<void> {
     const key = this.#key();
     const dice = Math.random();
     if (dice < 0.4) return this.#put(node, { key });
-    const limit = LIMITS[Math.floor(Math.random() * LIMITS.length)] as number;
+    const limit = pick(LIMITS);
     const ids = await this.recorder.get(node, key, limit);
     if (dice < 0.7 && ids !== null) await this.#put(node, { key, ifVersion: ids[0] ?? "" });
   }
 
   /** After an unknown outcome, repeats the put with its id through another node. */
   async #put(node: Node, put: Put): Promise<void> {
-    const request = { ...put, directWrite: this.#writesDirectly() };
+    const isDelete = chance(this.shares.delete);
+    const request = { ...put, isDelete, directWrite: this.#writesDirectly() };
     const result = await this.recorder.put(node, request);
     if (result.kind !== "unknown") return;
     await this.recorder.put(this.#other(node), { ...request, id: result.id });
@@ -96,7 +118,7 @@ export class Callers {
   }
 
   #writesDirectly(): boolean {
-    return Math.random() < this.shares.directWrite;
+    return chance(this.shares.directWrite);
   }
 
   #key(): string {
@@ -110,6 +132,6 @@ export class Callers {
 
   #other(node: Node): Node {
     const others = this.cluster.living.filter((each) => each !== node);
-    return others[Math.floor(Math.random() * others.length)] ?? node;
+    return others.length > 0 ? pick(others) : node;
   }
 }

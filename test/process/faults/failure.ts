@@ -2,16 +2,36 @@
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
 import type { Answer } from "../processes.ts";
 
+/** Errors after which certainly nothing was written. After other errors the outcome is unknown. */
+export const NOTHING_DONE: ReadonlySet<string> = new Set([
+  "refused",
+  "no_leader",
+  "not_leader",
+  "fenced",
+  "unavailable",
+  "overloaded",
+  "store_failed",
+]);
+
+/** Errors that are violations under every fault. */
+export const DEFECTS: ReadonlySet<string> = new Set([
+  "internal",
+  "invalid_argument",
+  "not_found",
+  "not_supported",
+]);
+
 export interface Failure {
   /** Hedgerow's own code. Without an error detail: Connect's code or "unreachable". */
   readonly code: string;
   /** After a failed condition: id of the key's newest version; "" if there is none. */
   readonly current?: string;
+  /** After a failed condition: its key. */
+  readonly key?: string;
 }
 
-/** Fields of hedgerow.v1.ErrorDetail. */
-const CODE = 1;
-const CURRENT = 6;
+/** The text fields of hedgerow.v1.ErrorDetail, by their numbers. */
+const FIELDS: Readonly<Record<number, keyof Failure>> = { 1: "code", 6: "current", 8: "key" };
 
 export function failureOf(answer: Extract<Answer<unknown>, { ok: false }>): Failure {
   const detail = answer.details?.find(({ type }) => type === "hedgerow.v1.ErrorDetail");
@@ -20,13 +40,9 @@ export function failureOf(answer: Extract<Answer<unknown>, { ok: false }>): Fail
   let failure: Failure = { code: answer.code };
   while (reader.pos < reader.len) {
     const [field, wireType] = reader.tag();
-    if (field === CODE && wireType === WireType.LengthDelimited) {
-      failure = { ...failure, code: reader.string() };
-    } else if (field === CURRENT && wireType === WireType.LengthDelimited) {
-      failure = { ...failure, current: reader.string() };
-    } else {
-      reader.skip(wireType, field);
-    }
+    const name = wireType === WireType.LengthDelimited ? FIELDS[field] : undefined;
+    if (name === undefined) reader.skip(wireType, field);
+    else failure = { ...failure, [name]: reader.string() };
   }
   return failure;
 }

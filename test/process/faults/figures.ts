@@ -13,6 +13,10 @@ export class Figures {
     this.#sums.set(what, Math.max(this.#sums.get(what) ?? 0, Math.round(value)));
   }
 
+  sum(what: string): number {
+    return this.#sums.get(what) ?? 0;
+  }
+
   print(name: string): void {
     const counts = [...this.#sums].map(([what, count]) => `${count} ${what}`);
     console.log(`${name}: ${counts.join(", ")}`);

@@ -1,7 +1,7 @@
 import type { Node } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import { type Claim, overAdmissions } from "./claims.ts";
-import { HoldFailure } from "./hold-stream.ts";
+import { StreamFailure } from "./server-stream.ts";
 import { holdOnce, type OwnClaim, type Wanted } from "./own-claim.ts";
 import type { Recorder } from "./recorder.ts";
 
@@ -172,7 +172,7 @@ export class Holders {
         await holdOnce(node, wanted, signal, granted, work);
       } catch (error) {
         // The claim was refused or lost, or the node is gone. The loop asks again.
-        if (error instanceof HoldFailure && DEFECTS.has(error.code)) {
+        if (error instanceof StreamFailure && DEFECTS.has(error.code)) {
           this.defects.push(`${name}: ${error.code}: ${error.message}`);
         }
         await Bun.sleep(AFTER_FAILURE_MS);

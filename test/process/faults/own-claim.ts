@@ -1,11 +1,17 @@
 // One claim of a client, judged by the client's own clock alone. Imports nothing of src.
 import type { Node } from "../processes.ts";
-import { holdStream } from "./hold-stream.ts";
+import { serverStream } from "./server-stream.ts";
 
 /** Request for a claim. */
 export interface Wanted {
   readonly method: "HoldLock" | "HoldSemaphore";
   readonly request: { readonly name: string };
+}
+
+/** A message of the node: the grant or a renewal. */
+interface Held {
+  /** Fencing token of a lock, decimal. */
+  readonly token?: string;
 }
 
 /** Milliseconds after which a renewal without a response is repeated. */
@@ -43,7 +49,7 @@ export class OwnClaim {
   }
 }
 
-/** Acquires a claim at `node`, runs `work`, and releases the claim. Throws HoldFailure, and the errors of `work`. */
+/** Acquires a claim at `node`, runs `work`, and releases the claim. Throws StreamFailure, and the errors of `work`. */
 export async function holdOnce(
   node: Node,
   { method, request }: Wanted,
@@ -70,7 +76,12 @@ export async function holdOnce(
     }
   };
   try {
-    for await (const { token } of holdStream(node, method, { ...request, hold }, signal)) {
+    for await (const { token = "" } of serverStream<Held>(
+      node,
+      method,
+      { ...request, hold },
+      signal,
+    )) {
       working ??= begin(token);
     }
   } catch (error) {

@@ -7,6 +7,7 @@ import { MISSING_FOR_NETWORKS, Network } from "./network.ts";
 import { describeUnless } from "../../kit/root.ts";
 import { MAX_RUNS, type TimeBounds, withTimeBounds } from "./time-bounds.ts";
 import { Trial } from "./trial.ts";
+import { upgradeFormat } from "./upgrade-format.ts";
 
 const LEASE_MS = 2_000;
 const CLUSTERS = LONG ? 2 : 1;
@@ -56,6 +57,7 @@ async function cutOff(
 /** Runs all faults on one cluster. */
 async function survive(kind: StoreKind, figures: Figures, bounds: TimeBounds): Promise<void> {
   const store = await kind.make();
+  await upgradeFormat(store);
   await using network = await Network.make(3);
   await using cluster = await network.startCluster(store);
   let leader = await cluster.settled();

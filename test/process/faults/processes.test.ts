@@ -3,6 +3,7 @@ import { Cluster, LONG, type Node } from "../processes.ts";
 import { describeOnStores, type StoreKind } from "../stores.ts";
 import { Figures } from "./figures.ts";
 import { Trial } from "./trial.ts";
+import { upgradeFormat } from "./upgrade-format.ts";
 
 const LEASE_MS = 2_000;
 const STOP_MS = 1.5 * LEASE_MS;
@@ -13,6 +14,16 @@ const STOPS = 2;
 /** Number of faults after which other semaphores are used, since permits at killed nodes are free only after 7 s. */
 const KILLS_PER_SEMAPHORE = 3;
 const GIVEN_ON_MS = 15_000;
+/** Figures that must not be 0, or their checkers have had nothing to check. */
+const COVERED = [
+  "deletes",
+  "transfers repeated",
+  "transfers without a leader",
+  "lists",
+  "watches resumed at another node",
+  "keys expired with their ttl",
+  "keys expired with their lock",
+];
 
 /**
  * Kills a node, and restarts it at its address, at once or when the others work again. Returns the milliseconds until
@@ -40,7 +51,9 @@ async function stop(trial: Trial, victim: Node): Promise<boolean> {
 
 /** Runs all faults on one cluster. Returns the violations. */
 async function surviving(kind: StoreKind, figures: Figures): Promise<string[]> {
-  await using cluster = await Cluster.start({ store: await kind.make() });
+  const store = await kind.make();
+  await upgradeFormat(store);
+  await using cluster = await Cluster.start({ store });
   let leader = await cluster.settled();
   await using trial = new Trial(kind, cluster);
   for (let i = 1; i <= KILLS; i++) {
@@ -69,6 +82,7 @@ describeOnStores("processes that are killed or stopped", (kind) => {
       const figures = new Figures();
       for (let i = 0; i < CLUSTERS; i++) expect(await surviving(kind, figures)).toEqual([]);
       figures.print(kind.name);
+      for (const what of COVERED) expect(figures.sum(what), what).toBeGreaterThan(0);
     },
     CLUSTERS * 200_000,
   );

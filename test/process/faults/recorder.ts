@@ -9,21 +9,7 @@ import {
   withLatePromotion,
 } from "../../kit/histories/log-model.ts";
 import type { Entry, Node } from "../processes.ts";
-import { failureOf } from "./failure.ts";
-
-/** Errors after which certainly nothing was written. After other errors the outcome is unknown. */
-const NOTHING_DONE: ReadonlySet<string> = new Set([
-  "refused",
-  "no_leader",
-  "not_leader",
-  "fenced",
-  "unavailable",
-  "overloaded",
-  "store_failed",
-]);
-
-/** Errors that are violations under every fault. */
-const DEFECTS: ReadonlySet<string> = new Set(["internal", "invalid_argument", "not_found"]);
+import { DEFECTS, failureOf, NOTHING_DONE } from "./failure.ts";
 
 const DEFAULT_TIMEOUT_MS = 4_000;
 /** The id of all versions that `noAppend` puts write. Their values tell them apart. */
@@ -42,6 +28,8 @@ export interface Put {
   /** A key takes only such puts, or none. The id is sent as part of the value alone. */
   readonly noAppend?: boolean;
   readonly directWrite?: boolean;
+  /** Deletes the key instead. The tombstone is a version like the others. */
+  readonly isDelete?: boolean;
   /** Minimum length of the value. */
   readonly characters?: number;
 }
@@ -52,7 +40,7 @@ export type PutResult =
   | { readonly kind: "unknown"; readonly id: string };
 
 /**
- * Records puts and gets with their times by this process's monotonic clock, and finds violations in the end. Assumes
+ * Records puts, deletes and gets with their times by this process's monotonic clock, and finds violations in the end. Assumes
  * that no other caller writes the keys.
  */
 export class Recorder {
@@ -63,11 +51,12 @@ export class Recorder {
   acknowledged = 0;
   /** Acknowledged puts with these options. */
   readonly acknowledgedWith = { noAppend: 0, directWrite: 0 };
+  acknowledgedDeletes = 0;
   /** Set after the promotion of a replica that was away. */
   latePromotion: LatePromotion | null = null;
   readonly #calls = new Map<string, Operation<LogCall>[]>();
   readonly #noAppendKeys = new Set<string>();
-  /** Key and value of every id that was tried, acknowledged or not. */
+  /** Key and value of every id that was tried, acknowledged or not. A delete has an empty value. */
   readonly #tried = new Map<string, { readonly key: string; readonly value: string }>();
   /** Ids of the acknowledged puts that append. */
   readonly #acknowledged = new Set<string>();
@@ -82,25 +71,31 @@ export class Recorder {
 
   async put(node: Node, put: Put): Promise<PutResult> {
     const { key, id = `entry-${this.#next++}`, ifVersion, follows, fence, characters = 0 } = put;
-    const { noAppend = false, directWrite = false } = put;
-    const value = `${VALUE_PREFIX}${id}`.padEnd(characters, ".");
+    const { noAppend = false, directWrite = false, isDelete = false } = put;
+    const value = isDelete ? "" : `${VALUE_PREFIX}${id}`.padEnd(characters, ".");
     this.#tried.set(id, { key, value });
     if (noAppend) this.#noAppendKeys.add(key);
     const request = {
       key,
-      value,
+      ...(!isDelete && { value }),
       ifVersion,
       fence,
       directWrite,
       ...(noAppend ? { noAppend } : { id }),
     };
     const startedAt = performance.now();
-    const answer = await node.call("Put", request, this.timeoutMs);
+    const answer = await node.call(isDelete ? "Delete" : "Put", request, this.timeoutMs);
     const endedAt = performance.now();
     this.operations++;
-    const call = { kind: "put", id, ifVersion: ifVersion ?? follows } as const;
+    const call = {
+      kind: "put",
+      id,
+      ifVersion: ifVersion ?? follows,
+      ...(isDelete && { isDelete }),
+    } as const;
     if (answer.ok) {
       this.acknowledged++;
+      if (isDelete) this.acknowledgedDeletes++;
       if (directWrite) this.acknowledgedWith.directWrite++;
       if (noAppend) this.acknowledgedWith.noAppend++;
       else this.#acknowledged.add(id);
@@ -140,7 +135,11 @@ export class Recorder {
     }
     const ids = (answer.value.entries ?? []).map(idOf);
     const count = limit < 0 ? Number.POSITIVE_INFINITY : Math.max(1, limit);
-    this.#add(key, { call: { kind: "get", ids, count }, startedAt, endedAt });
+    this.#add(key, {
+      call: { kind: "get", ids, count, skipsDeleted: limit === 0 },
+      startedAt,
+      endedAt,
+    });
     return ids;
   }
 
@@ -188,11 +187,12 @@ export class Recorder {
     const violations: string[] = [];
     const stored = new Set<string>();
     for (const [key, entries] of final) {
-      for (const { id, value } of entries) {
+      for (const { id, value = "", deleted = false } of entries) {
         if (stored.has(id)) violations.push(`${id} is there twice`);
         stored.add(id);
         const tried = this.#tried.get(id);
-        if (tried?.key !== key || tried.value !== value) violations.push(`${id} was never put`);
+        const isAsTried = tried?.key === key && tried.value === value && deleted === (value === "");
+        if (!isAsTried) violations.push(`${id} was never put`);
         const refusal = this.#refused.get(id);
         if (refusal !== undefined && !this.#unknown.has(id)) {
           violations.push(`${id} is there, though refused: ${refusal}`);

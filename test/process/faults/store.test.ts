@@ -13,6 +13,7 @@ import { LeaderWatch } from "./leader-watch.ts";
 import { PERFECT, type Quality, TcpProxy } from "../../kit/tcp-proxy.ts";
 import { MAX_RUNS, withTimeBounds } from "./time-bounds.ts";
 import { Trial } from "./trial.ts";
+import { upgradeFormat } from "./upgrade-format.ts";
 
 const LEASE_MS = 2_000;
 /** Maximum time from the end of an outage until writes are accepted. */
@@ -56,7 +57,7 @@ async function start<Server extends OwnServer>(
     const store = served.settingsAt(relay.host);
     const cluster = stack.use(await Cluster.start({ store, binary }));
     await cluster.settled();
-    return { server, relay, cluster, [Symbol.asyncDispose]: () => stack.disposeAsync() };
+    return { server, relay, store, cluster, [Symbol.asyncDispose]: () => stack.disposeAsync() };
   } catch (error) {
     await stack.disposeAsync();
     throw error;
@@ -74,6 +75,7 @@ function testFaults(
     async () => {
       await using world = await start(startServer);
       const { server, cluster } = world;
+      await upgradeFormat(world.store);
       await using trial = new Trial(kind, cluster);
       await using watch = new LeaderWatch(cluster.nodes, LEASE_MS);
       const figures = new Figures();
@@ -101,6 +103,7 @@ function testFaults(
     async () => {
       await using world = await start(startServer);
       const { relay, cluster } = world;
+      await upgradeFormat(world.store);
       await using trial = new Trial(kind, cluster);
       const figures = new Figures();
       relay.quality = BAD;

@@ -6,12 +6,20 @@ import { until } from "../../kit/wait.ts";
 import type { StoreKind } from "../stores.ts";
 import { Callers, type PutShares } from "./callers.ts";
 import { Holders, LOCK } from "./holders.ts";
+import { Lifetimes } from "./lifetimes.ts";
+import { PrefixReaders } from "./prefix-readers.ts";
+import { chance, pick } from "./random.ts";
 import { Recorder } from "./recorder.ts";
+import { BANK, Transfers } from "./transfers.ts";
 
 /** Maximum time after a fault until writes are accepted, and until the cluster is whole. */
 const RECOVERY_MS = 15_000;
 const CALLERS_PER_NODE = 2;
-const PUT_SHARES: PutShares = { noAppend: 0.3, directWrite: 0.25 };
+const PUT_SHARES: PutShares = { noAppend: 0.3, directWrite: 0.25, delete: 0.2 };
+/** Pauses of the other clients, as multiples of the callers' pause. */
+const PAUSES = { transfers: 3, lifetimes: 12, readers: 4 };
+/** A watcher that missed a report reads at the sync interval of 30 s. */
+const CATCH_UP_MS = 40_000;
 const LAST_LINES = 30;
 /** Share of faults that hit the leader. */
 const LEADERS = 0.7;
@@ -23,11 +31,14 @@ function useMs(longMs: number): number {
   return Math.random() < 0.1 ? longMs : 50 + 500 * Math.random();
 }
 
-/** A cluster under faults, whose clients write, read, and hold permits and a lock. */
+/** A cluster under faults, whose clients write, read, transfer, watch, let keys expire, and hold permits and a lock. */
 export class Trial implements AsyncDisposable {
   readonly recorder = new Recorder();
   readonly holders: Holders;
   readonly callers: Callers;
+  readonly #transfers: Transfers;
+  readonly #lifetimes = new Lifetimes();
+  readonly #readers: PrefixReaders;
   #probes = 0;
 
   /** Starts the clients of a settled cluster. Some permits are held for `longUseMs`. */
@@ -36,7 +47,12 @@ export class Trial implements AsyncDisposable {
     readonly cluster: Cluster,
     longUseMs = 5_000,
   ) {
-    this.callers = new Callers(cluster, this.recorder, CALLERS_PER_NODE, pauseMs, PUT_SHARES);
+    this.#transfers = new Transfers(cluster);
+    this.#readers = new PrefixReaders(cluster, BANK, PAUSES.readers * pauseMs);
+    this.callers = new Callers(cluster, this.recorder, CALLERS_PER_NODE, pauseMs, PUT_SHARES, [
+      { pauseMs: PAUSES.transfers * pauseMs, turn: (node) => this.#transfers.transfer(node) },
+      { pauseMs: PAUSES.lifetimes * pauseMs, turn: (node) => this.#lifetimes.write(node) },
+    ]);
     this.holders = new Holders(this.recorder, {
       usePermitMs: () => useMs(longUseMs),
       useLockMs: () => useMs(LOCK_USE_MS),
@@ -49,8 +65,7 @@ export class Trial implements AsyncDisposable {
   /** The node for the next fault: usually the leader. */
   victim(leader: Node): Node {
     const others = this.cluster.nodes.filter((node) => node !== leader);
-    if (Math.random() < LEADERS) return leader;
-    return others[Math.floor(Math.random() * others.length)] as Node;
+    return chance(LEADERS) ? leader : pick(others);
   }
 
   /** Waits until each of `nodes` has acknowledged a new write. Returns the milliseconds. */
@@ -91,22 +106,36 @@ export class Trial implements AsyncDisposable {
 
   /** Stops all clients. Returns the violations; with any, the last line names a folder with the history and the logs. */
   async finish(): Promise<string[]> {
-    await this[Symbol.asyncDispose]();
+    await Promise.all([this.callers.stop(), this.holders.stop()]);
     const [node] = this.cluster.living;
     if (node === undefined) return ["no node is left"];
-    const violations = [...(await this.recorder.violations(node)), ...this.holders.violations()];
+    const { recorder } = this;
+    const transfers = this.#transfers;
+    await this.#explained(this.#readers.catchUp(() => transfers.close(node), CATCH_UP_MS));
+    await transfers.readTable(node);
+    const violations = [
+      ...(await recorder.violations(node)),
+      ...this.holders.violations(),
+      ...transfers.violations(recorder.latePromotion),
+      ...this.#readers.violations(transfers.table, recorder.latePromotion),
+      ...(await this.#lifetimes.violations(node)),
+    ];
     return violations.length === 0 ? [] : [...violations, `see ${this.#keepHistory()}`];
   }
 
   /** Stops all clients, which would otherwise run on after a failed test. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.callers.stop();
-    await this.holders.stop();
+    await Promise.all([
+      this.callers.stop(),
+      this.holders.stop(),
+      this.#readers[Symbol.asyncDispose](),
+    ]);
   }
 
-  /** Number of calls and grants so far. */
+  /** Numbers that show what the run has covered. Complete after `finish`. */
   get figures(): Record<string, number> {
-    const { operations, acknowledged, acknowledgedWith, unknown } = this.recorder;
+    const { operations, acknowledged, acknowledgedWith, acknowledgedDeletes, unknown } =
+      this.recorder;
     const { grants, guardedWrites } = this.holders;
     return {
       operations,
@@ -116,6 +145,10 @@ export class Trial implements AsyncDisposable {
       unknown,
       grants,
       "writes under the lock": guardedWrites,
+      deletes: acknowledgedDeletes,
+      ...this.#transfers.figures,
+      ...this.#readers.figures,
+      ...this.#lifetimes.figures,
     };
   }
 
@@ -126,6 +159,8 @@ export class Trial implements AsyncDisposable {
       timeOrigin: new Date(performance.timeOrigin),
       calls: Object.fromEntries(this.recorder.histories()),
       claims: this.holders.claims,
+      transfers: this.#transfers,
+      readings: this.#readers,
     };
     writeFileSync(join(folder, "history.json"), JSON.stringify(history));
     for (const { address, stderr } of this.cluster.nodes) {

@@ -1,15 +1,9 @@
-// HoldLock and HoldSemaphore of the client API, as Connect's JSON streams. Imports nothing of src.
+// Server streams of the client API, as Connect's JSON streams. Imports nothing of src.
 import type { Answer, Node } from "../processes.ts";
 import { failureOf } from "./failure.ts";
 
-/** A message of the node: the grant or a renewal. */
-export interface Held {
-  /** Fencing token of a lock, decimal. */
-  readonly token: string;
-}
-
-/** The claim was not granted, or it was lost. */
-export class HoldFailure extends Error {
+/** The node refused the stream, or ended it with an error. */
+export class StreamFailure extends Error {
   /** `code`: Hedgerow's own. */
   constructor(
     readonly code: string,
@@ -22,21 +16,20 @@ export class HoldFailure extends Error {
 const HEADER_BYTES = 5;
 const END_FLAG = 2;
 
-/** Yields the messages of a hold, until the claim ends. Throws HoldFailure. */
-export async function* holdStream(
+/** Yields the messages of a stream until it ends. Throws StreamFailure, and the errors of `fetch`. */
+export async function* serverStream<Message>(
   node: Pick<Node, "url">,
-  method: "HoldLock" | "HoldSemaphore",
+  method: string,
   request: object,
   signal: AbortSignal,
-): AsyncGenerator<Held, void> {
+): AsyncGenerator<Message, void> {
   for await (const { flags, text } of envelopes(await open(node, method, request, signal))) {
     if ((flags & END_FLAG) !== 0) {
       const { error } = JSON.parse(text) as { error?: Extract<Answer<unknown>, { ok: false }> };
-      if (error !== undefined) throw new HoldFailure(failureOf(error).code, error.message);
+      if (error !== undefined) throw new StreamFailure(failureOf(error).code, error.message);
       return;
     }
-    const { token = "" } = JSON.parse(text) as { token?: string };
-    yield { token };
+    yield JSON.parse(text) as Message;
   }
 }
 
@@ -53,7 +46,7 @@ async function open(
     signal,
   });
   if (response.ok && response.body !== null) return response.body;
-  throw new HoldFailure(`${response.status}`, await response.text());
+  throw new StreamFailure(`${response.status}`, await response.text());
 }
 
 async function* envelopes(body: AsyncIterable<Uint8Array>) {

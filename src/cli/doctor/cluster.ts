@@ -68,8 +68,11 @@ function checkLeaders(answers: readonly Answer[], holder: string | null): Findin
   if (byLeader.size === 1 && known !== "" && (holder === null || holder === known)) {
     return fine("leader", `${known}, as all nodes say`);
   }
-  if (byLeader.size === 1 && known === "" && holder === null) {
-    return failed("leader", "no node leads", "ask again after a few seconds, then see the logs");
+  // During an outage of the store, its row and some nodes may still name the former leader.
+  const isLeading = answers.some(({ address, leader }) => address === leader);
+  if (!isLeading && (holder === null || answers.some(({ address }) => address === holder))) {
+    const fix = "ask again after a few seconds, then check the database and the nodes' logs";
+    return failed("leader", "no node that responds leads", fix);
   }
   const named = holder === null ? "" : `; the store: ${holder}`;
   return failed(

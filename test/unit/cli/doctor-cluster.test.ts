@@ -1,11 +1,17 @@
 // Runs `hedgerow doctor` against nodes with faults, in real processes.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
+import { create } from "@bufbuild/protobuf";
 import { ORDERS } from "../../../src/cli/dev/orders.ts";
+import { checkCluster } from "../../../src/cli/doctor/cluster.ts";
+import { NodeReportSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Finding } from "../../../src/observe/finding.ts";
 import { FIRST_RELEASE } from "../../kit/released.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
+import { describeWithPostgres } from "../../kit/postgres/rule.ts";
+import { PostgresServer } from "../../kit/postgres/server.ts";
+import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 
@@ -13,8 +19,8 @@ const MAIN = PROGRAM.at(-1) as string;
 const FAST_CLOCK = join(import.meta.dir, "children/fast-clock.ts");
 
 /** Checks the node with this URL and its cluster. Returns the failed checks and the others, as texts. */
-async function doctor(url: string) {
-  const { stdout } = await cli(["doctor", "--http-addr", new URL(url).host, "--json"]);
+async function doctor(url: string, ...flags: string[]) {
+  const { stdout } = await cli(["doctor", "--http-addr", new URL(url).host, "--json", ...flags]);
   const findings = JSON.parse(stdout) as Finding[];
   const said = (wanted: boolean) =>
     findings.filter(({ ok }) => ok === wanted).map(({ check, says }) => `${check}: ${says}`);
@@ -86,4 +92,38 @@ test("a stopped node, and a leader that is cut off, are reported with the nodes 
   const split = await failure("leader: the nodes are split");
   expect(split).toContain(`(${first}: `);
   expect(split).toMatch(/; the store: 127\.0\.0\.1:\d+\)/);
+});
+
+test.each([
+  ["", "a:1", null, "no node that responds leads"],
+  ["", "a:1", "a:1", "no node that responds leads"],
+  ["", "", "a:1", "no node that responds leads"],
+  ["a:1", "", "a:1", "the nodes are split"],
+  ["a:1", "", null, "the nodes are split"],
+  ["", "c:1", "c:1", "the nodes are split"],
+])("if a:1 names the leader %j, b:1 %j and the store %j, then %s", (ofA, ofB, holder, problem) => {
+  const nodes = Object.entries({ "a:1": ofA, "b:1": ofB }).map(([address, leader]) =>
+    create(NodeReportSchema, { address, condition: { leader } }),
+  );
+  const finding = checkCluster(nodes, holder).find(({ check }) => check === "leader");
+  expect(finding).toMatchObject({ ok: false, says: expect.stringContaining(problem) });
+});
+
+describeWithPostgres("on PostgreSQL", () => {
+  test("nodes that have lost the database have no leader, and are not called split", async () => {
+    await using server = await PostgresServer.start();
+    await using proxy = await TcpProxy.before(server.host);
+    const folder = await testFolder();
+    const flags = ["--store", server.url.replace(server.host, proxy.host)];
+    const { url } = await serve(folder, flags);
+    await serve(folder, flags);
+    await untilMembers(url, 2);
+    await proxy.refuse();
+    // The lock's row still names the former leader.
+    const failure = await until("the leader's lease has ended", async () => {
+      const { failures } = await doctor(url, "--store", server.url);
+      return failures.find((text) => text.startsWith("leader: "));
+    });
+    expect(failure).toMatch(/^leader: no node that responds leads: .*database/);
+  });
 });

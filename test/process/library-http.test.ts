@@ -64,6 +64,24 @@ test("a pod with http serves probes, metrics, the dashboard, clients and the com
   expect(modules).not.toEqual([]); // control of the next test
 });
 
+test("a pod with the default logger prints each operator's call with the caller's address", async () => {
+  const { pod, url } = await startPod(await testFolder(), { http: ANY_PORT });
+  await until("readiness", async () => (await ask(`${url}/readyz`)) === "200 ok\n");
+  const client = createClient({ addresses: [url] });
+  const calls = {
+    "to revoke a lock": () => client.revokeLock({ name: "missing" }),
+    "to revoke a permit": () => client.revokePermit({ name: "missing", owner: "a" }),
+    "the leader to step down": () => client.stepDown({}),
+    "to run a schedule": () => client.runSchedule({ name: "missing" }),
+    "to delete a schedule": () => client.deleteSchedule({ name: "missing" }),
+  };
+  for (const [action, call] of Object.entries(calls)) {
+    await expect(call()).rejects.toThrow(/see `hedgerow locks`|no other member|no schedule/);
+    const line = new RegExp(`a client asks ${action}.*caller\\W+127\\.0\\.0\\.1`);
+    await until(`the log has the call ${action}`, () => line.test(pod.stderr));
+  }
+});
+
 test("a pod without http loads none of the listener's modules", async () => {
   expect(await startPod(await testFolder(), {})).toMatchObject({ url: null, modules: [] });
 });

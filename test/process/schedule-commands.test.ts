@@ -63,7 +63,7 @@ test("a command's exit code is the outcome, which the list, the history, the log
     /^hedgerow schedule: run of \S+, attempt 1: failed: exit code 3\n$/,
   );
   expect(node.process.stderr).toMatch(
-    /requests a run of a schedule +schedule=schedule\/job caller=127.0.0.1/,
+    /asks to run a schedule +schedule=schedule\/job caller=127.0.0.1/,
   );
   const metrics = await (await fetch(`${node.url}/metrics`)).text();
   expect(metrics).toContain('hedgerow_schedule_runs_total{schedule="job",outcome="failed"} 1');
@@ -78,7 +78,7 @@ test("a schedule can be deleted once its process has ended, and then declared ag
   await until("it is deleted", async () => (await call("schedules", "delete", "job")).code === 0);
   expect((await call("schedules")).stderr).toBe("there are no schedules\n");
   await until("the node logs it", () =>
-    /deleted a schedule .*caller=127/.test(node.process.stderr),
+    /asks to delete a schedule .*caller=127/.test(node.process.stderr),
   );
   expect(await (await fetch(`${node.url}/metrics`)).text()).not.toContain('schedule="job"');
   await declare("true");

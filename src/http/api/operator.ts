@@ -3,10 +3,12 @@ import type { ClientParts } from "../../node/core.ts";
 import type { LogFields } from "../../observe/logger.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import { MAX_NAME_BYTES } from "../../store/limits.ts";
+import { SCHEDULE_PREFIX } from "../../tasks/schedule-definition.ts";
+import { runToWire } from "./schedules.ts";
 
 const { method } = HedgerowService;
 
-/** Handlers for the operator's calls about locks, permits, the leader and shards. `callerOf` gives a client's address. */
+/** Handlers for the operator's calls. `callerOf` gives a client's address. */
 export function operatorRoutes(
   parts: ClientParts,
   callerOf: (call: ServedCall) => string,
@@ -29,6 +31,17 @@ export function operatorRoutes(
       log("the leader to step down", call, { to: shortened(to) || undefined });
       const { timeoutMs, signal } = call;
       return parts.handover.stepDown({ to, token: token || undefined, timeoutMs, signal });
+    }),
+    serve(method.runSchedule, async ({ name }, call) => {
+      log("to run a schedule", call, { schedule: shortened(SCHEDULE_PREFIX + name) });
+      const { timeoutMs, signal } = call;
+      return { run: runToWire(await parts.schedules.admin.runNow(name, { timeoutMs, signal })) };
+    }),
+    serve(method.deleteSchedule, async ({ name }, call) => {
+      log("to delete a schedule", call, { schedule: shortened(SCHEDULE_PREFIX + name) });
+      const { timeoutMs, signal } = call;
+      await parts.schedules.admin.delete(name, { timeoutMs, signal });
+      return {};
     }),
     serve(method.shards, async () => parts.owners.shardsByNode()),
   ];

@@ -12,11 +12,7 @@ import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { RunInfo, ScheduleInfo } from "../../tasks/api.ts";
 import type { RunEnd } from "../../tasks/run-end.ts";
-import {
-  checkScheduleName,
-  defineSchedule,
-  type ScheduleDefinition,
-} from "../../tasks/schedule-definition.ts";
+import { defineSchedule, type ScheduleDefinition } from "../../tasks/schedule-definition.ts";
 import { runInfo } from "../../tasks/schedule-state.ts";
 import type { Schedules } from "../../tasks/schedules.ts";
 
@@ -25,7 +21,7 @@ const { method } = HedgerowService;
 /** Share of a call's timeout for which AcquireRun waits at most. The rest is left to begin the run. */
 const LONGEST_WAIT = 0.8;
 
-/** Handlers for the operator's calls about schedules, and for clients that run jobs. `callerOf` gives a client's address. */
+/** Handlers that list schedules and runs, and for clients that run jobs. `callerOf` gives a client's address. */
 export function scheduleRoutes(
   schedules: Schedules,
   callerOf: (call: ServedCall) => string,
@@ -42,18 +38,6 @@ export function scheduleRoutes(
     serve(method.scheduleRuns, async ({ name }, call) => ({
       runs: (await schedules.admin.runs(name, limitsOf(call))).map(runToWire),
     })),
-    serve(method.runSchedule, async ({ name }, call) => {
-      checkScheduleName(name);
-      const fields = { caller: callerOf(call) };
-      schedules.monitor.log(name, ["info", "a client requests a run of a schedule", fields]);
-      return { run: runToWire(await schedules.admin.runNow(name, limitsOf(call))) };
-    }),
-    serve(method.deleteSchedule, async ({ name }, call) => {
-      await schedules.admin.delete(name, limitsOf(call));
-      const fields = { caller: callerOf(call) };
-      schedules.monitor.log(name, ["info", "a client has deleted a schedule", fields]);
-      return {};
-    }),
     serve(method.acquireRun, async (request, call) => {
       const { name, wait, declared } = request;
       const { leased, isDeclared, overruledBy } = await schedules.clients.acquire(
@@ -118,7 +102,7 @@ function scheduleToWire(schedule: ScheduleInfo): MessageInitShape<typeof Schedul
   return { ...named, ...times, runs: runs.map(runToWire), legacyHolder: legacyHolder ?? "" };
 }
 
-function runToWire(run: RunInfo): MessageInitShape<typeof RunStatusSchema> {
+export function runToWire(run: RunInfo): MessageInitShape<typeof RunStatusSchema> {
   const { time, began, ended, outcome, error, ...same } = run;
   const times = { time: timeToWire(time), began: timeToWire(began), ended: timeToWire(ended) };
   return { ...same, ...times, outcome: outcome ?? "", error: error ?? "" };

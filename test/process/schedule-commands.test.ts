@@ -85,6 +85,25 @@ test("a schedule can be deleted once its process has ended, and then declared ag
   expect(await runs()).toEqual([]);
 });
 
+test("while a process runs a long job, --wait keeps waiting", async () => {
+  const { call, declare } = await withNode();
+  await declare("sleep 5");
+  expect((await call("schedules", "run", "job", "--wait")).code).toBe(0);
+});
+
+test("if the only process is killed during a run, --wait ends with an error that names it", async () => {
+  const { call, declare } = await withNode();
+  const worker = await declare("echo running; while kill -0 $PPID; do sleep 0.1; done");
+  const waiting = call("schedules", "run", "job", "--wait");
+  await until("the command runs", () => worker.stdout);
+  worker.child.kill("SIGKILL");
+  expect(await waiting).toEqual({
+    code: 1,
+    stdout: "",
+    stderr: expect.stringContaining(`/${worker.child.pid} has ended or lost the schedule's lock`),
+  });
+});
+
 test("after --timeout the command is ended, and the run is timed_out", async () => {
   const { call, declare } = await withNode();
   await declare("sleep 60", "--timeout", "300ms");

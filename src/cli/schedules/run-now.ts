@@ -1,14 +1,19 @@
 import { HedgerowError } from "../../errors.ts";
 import type { RunStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { microsOf } from "../../http/api/timestamp.ts";
+import { oneLine } from "../../observe/format.ts";
 import { sleep } from "../../runtime/operation.ts";
-import { withClient } from "../client.ts";
+import { SCHEDULE_PREFIX } from "../../tasks/schedule-definition.ts";
+import { type HedgerowClient, withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
 import { printJson } from "../output.ts";
 import { runJson, runsTable } from "./run-output.ts";
 
 const POLL_EVERY_MS = 500;
+const CLAIMS_TIMEOUT_MS = 1_000;
+/** Milliseconds in which another process may take the lock of a crashed attempt, and record its outcome. */
+const TAKE_OVER_MS = 3_000;
 
 export default command({
   operands: { NAME: "of the schedule" },
@@ -26,8 +31,13 @@ export default command({
       (await withClient(context, config, (client) => client.runSchedule({ name }))).run,
     );
     const requestedAt = microsOf(run.time);
+    const { clock } = context.runtime;
+    let freeSince: number | null = null;
     while (config.wait && run.outcome === "") {
-      await sleep(context.runtime.clock, POLL_EVERY_MS, context.stop);
+      if (freeSince !== null && clock.now() - freeSince > TAKE_OVER_MS) throw abandonedError(run);
+      await sleep(clock, POLL_EVERY_MS, context.stop);
+      const isFree = await withClient(context, config, (client) => isLockFree(client, name));
+      freeSince = isFree ? (freeSince ?? clock.now()) : null;
       const { runs } = await withClient(context, config, (client) => client.scheduleRuns({ name }));
       run = requireRun(runs.find(({ manual, time }) => manual && microsOf(time) === requestedAt));
     }
@@ -36,6 +46,20 @@ export default command({
     return config.wait && run.outcome !== "ok" ? 1 : 0;
   },
 });
+
+/** Whether the schedule's lock is known to be free. A running attempt holds that lock. */
+async function isLockFree(client: HedgerowClient, schedule: string): Promise<boolean> {
+  const request = { name: `${SCHEDULE_PREFIX}${schedule}` };
+  // The list needs a leader, and the run does not. The read of the history reports all other failures.
+  const claims = await client.claims(request, { timeoutMs: CLAIMS_TIMEOUT_MS }).catch(() => null);
+  return claims?.leftOut === 0 && claims.locks.every(({ held }) => held === 0);
+}
+
+function abandonedError({ node }: RunStatus): HedgerowError {
+  const problem = `${oneLine(node)} has ended or lost the schedule's lock, and the run has no outcome`;
+  const fix = "see that process's log, and start one that declares the schedule";
+  return new HedgerowError("outcome_unknown", `${problem}: ${fix}`);
+}
 
 function requireRun(run: RunStatus | undefined): RunStatus {
   if (run !== undefined) return run;

@@ -1910,12 +1910,12 @@ type ReleaseSemaphoreRequest = Message<"hedgerow.v1.ReleaseSemaphoreRequest"> & 
      */
     owner: string;
     /**
-     * The `hold` with which you got the permit. A late release then leaves the owner's next permit alone. Empty: releases
+     * The `hold` with which you got the permit. A late release then leaves the owner's next permit alone. Unset: releases
      * any permit of the owner, as nodes of earlier releases always do.
      *
-     * @generated from field: string hold = 3;
+     * @generated from field: optional string hold = 3;
      */
-    hold: string;
+    hold?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.ReleaseSemaphoreRequest.

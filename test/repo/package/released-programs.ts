@@ -38,7 +38,8 @@ export function releasedPrograms(): Record<string, string> {
     "released/index.d.ts": library.replace(/^ *(#private;|private (?!constructor).*)\n/gm, ""),
     "released/client.d.ts": client,
     // Errors may get new codes.
-    "released/errors.d.ts": 'export * from "../node_modules/hedgerow/src/gen/package/errors.js";',
+    "released/errors.d.ts":
+      'export { type ErrorCode as E, HedgerowError as H, type LeaderHint as L, type LostRecords as a } from "hedgerow";',
     "released/released-errors.d.ts": LAST_RELEASE.text(`${DECLARATIONS}/errors.d.ts`),
   };
 }

@@ -1579,9 +1579,9 @@ type HoldLockRequest = Message<"hedgerow.v1.HoldLockRequest"> & {
     /**
      * Your name in Claims, such as a host and a process, maximum 200 bytes.
      *
-     * @generated from field: string label = 5;
+     * @generated from field: optional string label = 5;
      */
-    label: string;
+    label?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.HoldLockRequest.
@@ -1753,9 +1753,9 @@ type AcquireLockRequest = Message<"hedgerow.v1.AcquireLockRequest"> & {
     /**
      * Your name in Claims, such as a host and a process, maximum 200 bytes. Ignored in renewals.
      *
-     * @generated from field: string label = 6;
+     * @generated from field: optional string label = 6;
      */
-    label: string;
+    label?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.AcquireLockRequest.
@@ -1945,9 +1945,9 @@ type ClaimsRequest = Message<"hedgerow.v1.ClaimsRequest"> & {
     /**
      * Lists only the lock and the semaphore of this name. Empty: all.
      *
-     * @generated from field: string name = 1;
+     * @generated from field: optional string name = 1;
      */
-    name: string;
+    name?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.ClaimsRequest.

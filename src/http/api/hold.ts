@@ -70,7 +70,7 @@ export async function* holdLock(
   using holder = holds.listen(hold);
   const lock = node.lock(name, {
     ...(leaseMs !== 0 && { leaseMs }),
-    ...(label !== "" && { label }),
+    ...(label && { label }),
   });
   const held = await acquire(lock, wait, { signal });
   const { token } = held;

@@ -17,7 +17,7 @@ export function operatorRoutes(
   const log = (action: string, call: ServedCall, fields: LogFields) =>
     parts.logger.warn(`a client asks ${action}`, { ...fields, caller: callerOf(call) });
   return [
-    serve(method.claims, ({ name }, call) => parts.claims.list(name, call)),
+    serve(method.claims, ({ name = "" }, call) => parts.claims.list(name, call)),
     serve(method.revokeLock, ({ name, token }, call) => {
       log("to revoke a lock", call, { lock: shortened(name) });
       const { timeoutMs, signal } = call;

@@ -51,9 +51,9 @@ export class ClientSchedules {
         const time = runFromWire(run).time.getTime();
         return callJob(clock, local, { run: { time, attempt: run.attempt }, held });
       },
-      onProblem({ time, attempt }, error) {
+      onProblem({ time, attempt }, error, stack) {
         const fields = { schedule: name, due: timeText(time), attempt, error };
-        logger.error("a scheduled job did not end well", fields);
+        logger.error("a scheduled job did not end well", { ...fields, ...(stack && { stack }) });
       },
       onOverruled(declared) {
         const message = "a process that started later has declared other times: following it";

@@ -36,7 +36,7 @@ export interface ScheduleLoopOptions {
   /** Runs the job. Returns null if the attempt was lost first. Never rejects. */
   runJob(attempt: ClientAttempt): Promise<RunEnd | null>;
   /** Called with a line about an attempt that did not end as `ok`, or whose outcome is not recorded. */
-  onProblem(run: RunStatus, problem: string): void;
+  onProblem(run: RunStatus, problem: string, stack?: string): void;
   /** Called with the expression and zone of a process that started later, which count instead. */
   onOverruled(declared: string): void;
   /** Called before a failed request for an attempt is repeated. */
@@ -102,7 +102,7 @@ export class ScheduleLoop {
     const held = await this.#hold(granted, sentAt);
     const end = held && (await runJob({ run, held }));
     if (end === null) return onProblem(run, "lost: no node has confirmed it in time");
-    if (end.outcome !== "ok") onProblem(run, `${end.outcome}: ${end.error}`);
+    if (end.outcome !== "ok") onProblem(run, `${end.outcome}: ${end.error}`, end.stack);
     const outcome = {
       outcome: end.outcome,
       error: end.error?.slice(0, 1_000).toWellFormed() ?? "",

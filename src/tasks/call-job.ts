@@ -1,8 +1,8 @@
 import { HedgerowError, messageOf } from "../errors.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Clock, Timer } from "../runtime/runtime.ts";
-import { kindOf } from "../runtime/value-kinds.ts";
 import type { LockTenure, ScheduledJob, ScheduledRun } from "./api.ts";
+import { failedEnd } from "./failed-end.ts";
 import { LINGER_MS, type RunEnd, timedOutEnd } from "./run-end.ts";
 import type { ScheduleRules } from "./schedule-definition.ts";
 
@@ -69,22 +69,10 @@ export async function callJob(
   const call = async () => job(scheduled);
   call().then(
     () => settle({ outcome: "ok" }),
-    (error: unknown) => settle({ outcome: "failed", error: thrownText(error) }),
+    (error: unknown) => settle(failedEnd(error)),
   );
   const end = await ended;
   for (const unfollow of unfollows) unfollow();
   for (const timer of timers) timer.cancel();
   return end;
-}
-
-/** A job may throw any value. */
-function thrownText(thrown: unknown): string {
-  const text: unknown = thrown instanceof Error ? messageOf(thrown) : thrown;
-  if (typeof text === "string") return text;
-  if (typeof Bun !== "undefined") return Bun.inspect(text, { compact: true });
-  try {
-    return JSON.stringify(text) ?? String(text);
-  } catch {
-    return `the job threw ${kindOf(text)}`;
-  }
 }

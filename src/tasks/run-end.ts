@@ -11,6 +11,8 @@ const MAX_ERROR_LENGTH = 500;
 export interface RunEnd {
   readonly outcome: "ok" | "failed" | "timed_out" | "interrupted";
   readonly error?: string | undefined;
+  /** Stack of a thrown error and of its causes. Only the log of the job's process gets it. */
+  readonly stack?: string | undefined;
 }
 
 export function timedOutEnd(timeoutMs: number): RunEnd {

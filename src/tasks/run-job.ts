@@ -27,7 +27,7 @@ export async function runJob(
   const end = await callJob(runtime.clock, schedule, begun);
   if (end === null) return false;
   const ended = endRun(begun.state, end, wallMs(runtime.clock));
-  monitor.onRunEnded(name, ended);
+  monitor.onRunEnded(name, ended, end.stack);
   // Each repetition writes the same values, so a late put is harmless. The token is valid until the next take-over, so
   // an outcome survives an outage of the database that outlasts the lease.
   const write = { fence: { name: held.name, token: held.token } };

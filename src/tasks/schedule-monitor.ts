@@ -52,10 +52,10 @@ export class ScheduleMonitor {
     for (const notice of notices) this.log(name, notice);
   }
 
-  /** Called with the state after the end of an attempt. */
-  onRunEnded(name: string, state: ScheduleState): void {
+  /** Called with the state after the end of an attempt. `stack` is that of a job of this process. */
+  onRunEnded(name: string, state: ScheduleState, stack?: string): void {
     this.onState(name, state);
-    this.#report(name, state.runs[0] as StoredRun);
+    this.#report(name, state.runs[0] as StoredRun, stack);
   }
 
   /** Called when a call to the store or the leader has failed, and will be repeated. */
@@ -71,14 +71,15 @@ export class ScheduleMonitor {
     this.logger[level](message, { schedule: `${SCHEDULE_PREFIX}${name}`, ...fields });
   }
 
-  #report(name: string, run: StoredRun): void {
+  #report(name: string, run: StoredRun, stack?: string): void {
     const { outcome } = run;
     const outcomes = this.stats.get(name)?.outcomes;
     if (outcome === undefined || outcomes === undefined) return;
     outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
     const message = MESSAGES[outcome];
     if (message === undefined) return;
-    this.logger.error(message, { schedule: `${SCHEDULE_PREFIX}${name}`, ...runFields(run) });
+    const fields = { ...runFields(run), ...(stack && { stack }) };
+    this.logger.error(message, { schedule: `${SCHEDULE_PREFIX}${name}`, ...fields });
   }
 }
 

@@ -8,7 +8,7 @@ test("J1: a job and a leader's task that throw are printed on stderr", async () 
   const pod = startJob(await testFolder(), "throws");
   await until("both are printed", () => /no paper/.test(pod.stderr) && /no ink/.test(pod.stderr));
   expect(pod.stderr).toMatch(
-    /^hedgerow: scheduled job failed +schedule=schedule\/job .*error="no paper"$/m,
+    /^hedgerow: scheduled job failed +schedule=schedule\/job .*error="no paper" stack="Error: no paper\\n +at .*"$/m,
   );
   expect(pod.stderr).toMatch(/^hedgerow: task failed +task=whileLeader error="no ink"$/m);
 });

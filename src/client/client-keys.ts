@@ -1,6 +1,6 @@
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { CallOptions as WireCallOptions } from "@connectrpc/connect";
-import { HedgerowError, usageError } from "../errors.ts";
+import { HedgerowError, messageOf, usageError } from "../errors.ts";
 import type * as api from "../log/api.ts";
 import type { LogEntry } from "../log/entry.ts";
 import type { KeyPage, KeysOptions } from "../log/read/key-page.ts";
@@ -18,6 +18,8 @@ type NamedFence = NonNullable<api.TransactionOptions["fence"]>;
 
 export interface ClientKeysOptions {
   readonly client: HedgerowClient;
+  /** Returns a client that calls `onRetry` before it repeats a failed attempt. */
+  reportingClient(onRetry: (error: HedgerowError) => void): HedgerowClient;
   /** Returns the client's own lock, for ephemeral keys without a fence. */
   ephemeralFence(what: string, call: CallOptions): Promise<NamedFence>;
   /** Called when the database rejected a write with this fence. */
@@ -113,6 +115,20 @@ export class ClientKeys {
   async *watchPrefix(options: PrefixWatchOptions): AsyncGenerator<WatchBatch> {
     const { prefix, cursor = "", signal } = options;
     const responses = this.#client.watchPrefix({ prefix, cursor }, callOf({ signal }));
+    for await (const response of untilAborted(responses, signal)) yield batchFromWire(response);
+  }
+
+  /** A mirror's watch. Calls `onOutage` when a stream cannot be opened. Heartbeats show that it has recovered. */
+  async *watchForMirror(
+    { prefix, cursor = "", signal }: PrefixWatchOptions,
+    onOutage: (error: HedgerowError) => void,
+  ): AsyncGenerator<WatchBatch> {
+    const client = this.options.reportingClient((cause) => {
+      // One code for the whole outage, since a mirror reports each new code.
+      const message = `mirror: cannot reach a node: ${messageOf(withFix(cause))}`;
+      onOutage(new HedgerowError("unavailable", message, { cause }));
+    });
+    const responses = client.watchPrefix({ prefix, cursor, heartbeats: true }, callOf({ signal }));
     for await (const response of untilAborted(responses, signal)) yield batchFromWire(response);
   }
 

@@ -43,7 +43,7 @@ export interface OpenHttp {
 
 /** What differs between Node and browsers. */
 export interface Platform {
-  /** Name of this process in the histories of schedules; empty: its IP address. */
+  /** Name of this process in the histories of schedules, and its locks' default label. Empty in browsers. */
   readonly worker: string;
   /** Returns null to use `fetch`. */
   openHttp(clock: Clock, tls: ConnectTls | undefined): OpenHttp | null;

@@ -94,6 +94,7 @@ export class RemoteCluster implements ClusterClient {
       acquiring: clientWith({ retries: checked.urls.length - 1 }),
       lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
       owner: `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
+      label: platform.worker,
       onRetry(error) {
         if (error.code === "stopped") return; // a planned stop
         warner.warn(
@@ -110,6 +111,7 @@ export class RemoteCluster implements ClusterClient {
     });
     this.#keys = new ClientKeys({
       client,
+      reportingClient: (onRetry) => clientWith({ onRetry }),
       ephemeralFence: (what, call) => ephemeralLock.held(what, call),
       onFenced: (fence) => this.#claims.invalidate(fence),
     });
@@ -175,7 +177,8 @@ export class RemoteCluster implements ClusterClient {
       given.check("mirror", { prefix }, options, given.MIRROR_OPTIONS);
       const source: MirrorSource = {
         runtime: this.#runtime,
-        watch: (cursor, signal) => this.#keys.watchPrefix({ prefix, cursor, signal }),
+        watch: (cursor, signal, onOutage) =>
+          this.#keys.watchForMirror({ prefix, cursor, signal }, onOutage),
         logError: (error) =>
           this.#logger.warn("a mirror has failed", { prefix, ...errorFields(error) }),
       };

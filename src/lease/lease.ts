@@ -291,7 +291,7 @@ export class Lease implements Leadership {
       if (state === null) return;
       // The database's token check is also a form of fencing, so the control binary ignores the result.
       if (outcome === "lost" && fenced) {
-        this.#lose("the lock's row is gone or carries another token");
+        this.#lose("the lock was revoked, released or taken over");
         return;
       }
       this.#failures = 0;

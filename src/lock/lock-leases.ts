@@ -14,7 +14,10 @@ const MAX_KNOWN = 10_000;
 export interface LockOptions {
   /** Lease in milliseconds, the same for all users of the lock. Default 10,000, minimum 1,000. */
   readonly leaseMs?: number | undefined;
-  /** The holder's name in `hedgerow locks` and on the dashboard, maximum 200 bytes. Default: none. */
+  /**
+   * The holder's name in `hedgerow locks` and on the dashboard, maximum 200 bytes. Default: `HOST/PID` for `connect`
+   * on Node and Bun, else none.
+   */
   readonly label?: string | undefined;
 }
 
@@ -113,7 +116,7 @@ export class LockLeases {
     const { timeoutMs, signal } = call;
     const outcome = await store.renew(row, renewed, { timeoutMs, signal, isUrgent });
     if (outcome === "lost" && protections) {
-      const message = `lock ${JSON.stringify(name)} is lost: it was released, or has another token`;
+      const message = `lock ${JSON.stringify(name)} is lost: it was revoked, released or taken over`;
       throw new HedgerowError("claim_lost", message);
     }
     return { token, heldForMs: reportedLeaseMs(deadline - clock.now()) };

@@ -23,6 +23,8 @@ export interface ClientClaimsOptions extends ClaimClients {
   readonly timeoutMs: number;
   /** Default owner of permits. */
   readonly owner: string;
+  /** Default label of locks. */
+  readonly label: string;
   readonly logger: Logger;
 }
 
@@ -46,7 +48,8 @@ export class ClientClaims {
   constructor(private readonly options: ClientClaimsOptions) {}
 
   /** Throws `invalid_argument` or `too_large`. */
-  lock(name: string, { leaseMs = DEFAULT_LOCK_LEASE_MS, label = "" }: api.LockOptions = {}) {
+  lock(name: string, options: api.LockOptions = {}) {
+    const { leaseMs = DEFAULT_LOCK_LEASE_MS, label = this.options.label } = options;
     namedRowName(name);
     lockTiming(leaseMs, true);
     const what = `lock ${JSON.stringify(name)}`;

@@ -1180,9 +1180,10 @@ class WatchMirror {
   async#follow() {
     const { clock, random } = this.source.runtime;
     const { signal } = this.#closed;
+    const onOutage = (error) => this.#fail(error);
     for (let failures = 0;!signal.aborted; failures++) {
       try {
-        for await (const batch of this.source.watch(this.#cursor, signal)) {
+        for await (const batch of this.source.watch(this.#cursor, signal, onOutage)) {
           if (signal.aborted)
             return;
           this.#receive(batch);
@@ -3118,7 +3119,8 @@ class ClientClaims {
   constructor(options) {
     this.options = options;
   }
-  lock(name, { leaseMs = DEFAULT_LOCK_LEASE_MS, label = "" } = {}) {
+  lock(name, options = {}) {
+    const { leaseMs = DEFAULT_LOCK_LEASE_MS, label = this.options.label } = options;
     namedRowName(name);
     lockTiming(leaseMs, true);
     const what = `lock ${JSON.stringify(name)}`;
@@ -3842,6 +3844,15 @@ class ClientKeys {
     for await (const response of untilAborted(responses, signal))
       yield batchFromWire(response);
   }
+  async* watchForMirror({ prefix, cursor = "", signal }, onOutage) {
+    const client = this.options.reportingClient((cause) => {
+      const message = `mirror: cannot reach a node: ${messageOf(withFix(cause))}`;
+      onOutage(new HedgerowError("unavailable", message, { cause }));
+    });
+    const responses = client.watchPrefix({ prefix, cursor, heartbeats: true }, callOf({ signal }));
+    for await (const response of untilAborted(responses, signal))
+      yield batchFromWire(response);
+  }
   async#remove(what, request, call) {
     return await this.#client[what](request, call);
   }
@@ -3877,6 +3888,50 @@ async function* untilAborted(responses, signal) {
   } catch (error) {
     if (!signal?.aborted)
       throw withFix(error);
+  }
+}
+
+// src/tasks/failed-end.ts
+var MAX_ERRORS = 8;
+var MAX_STACK_LENGTH = 2000;
+function failedEnd(thrown) {
+  if (!(thrown instanceof Error))
+    return { outcome: "failed", error: thrownText(thrown) };
+  const errors = withCauses(thrown);
+  const isBare = thrown instanceof AggregateError && thrown.message === "";
+  const error = (isBare ? errors : [thrown]).map(thrownText).join("; ");
+  return { outcome: "failed", error, stack: errors.map(stackOf).join(`
+caused by: `) };
+}
+function withCauses(thrown) {
+  const found = new Set([thrown]);
+  for (const error of found) {
+    if (!(error instanceof Error))
+      continue;
+    const inner = error instanceof AggregateError ? [error.errors].flat() : [];
+    for (const cause of [error.cause, ...inner])
+      if (cause !== undefined && found.size < MAX_ERRORS)
+        found.add(cause);
+  }
+  return [...found];
+}
+function stackOf(thrown) {
+  const text = thrownText(thrown);
+  const stack = thrown instanceof Error && typeof thrown.stack === "string" ? thrown.stack : "";
+  const whole = stack.includes(text) ? stack : `${text}
+${stack}`.trimEnd();
+  return whole.slice(0, MAX_STACK_LENGTH);
+}
+function thrownText(thrown) {
+  const text = thrown instanceof Error ? messageOf(thrown) : thrown;
+  if (typeof text === "string")
+    return text;
+  if (typeof Bun !== "undefined")
+    return Bun.inspect(text, { compact: true });
+  try {
+    return JSON.stringify(text) ?? String(text);
+  } catch {
+    return `the job threw ${kindOf(text)}`;
   }
 }
 
@@ -3926,25 +3981,13 @@ async function callJob(clock, { definition: { timeoutMs, graceMs }, job, stoppin
     }
   };
   const call = async () => job(scheduled);
-  call().then(() => settle({ outcome: "ok" }), (error) => settle({ outcome: "failed", error: thrownText(error) }));
+  call().then(() => settle({ outcome: "ok" }), (error) => settle(failedEnd(error)));
   const end = await ended;
   for (const unfollow of unfollows)
     unfollow();
   for (const timer of timers)
     timer.cancel();
   return end;
-}
-function thrownText(thrown) {
-  const text = thrown instanceof Error ? messageOf(thrown) : thrown;
-  if (typeof text === "string")
-    return text;
-  if (typeof Bun !== "undefined")
-    return Bun.inspect(text, { compact: true });
-  try {
-    return JSON.stringify(text) ?? String(text);
-  } catch {
-    return `the job threw ${kindOf(text)}`;
-  }
 }
 
 // src/tasks/schedule-definition.ts
@@ -4042,7 +4085,7 @@ class ScheduleLoop {
     if (end === null)
       return onProblem(run, "lost: no node has confirmed it in time");
     if (end.outcome !== "ok")
-      onProblem(run, `${end.outcome}: ${end.error}`);
+      onProblem(run, `${end.outcome}: ${end.error}`, end.stack);
     const outcome = {
       outcome: end.outcome,
       error: end.error?.slice(0, 1000).toWellFormed() ?? ""
@@ -4097,9 +4140,9 @@ class ClientSchedules {
         const time = runFromWire(run).time.getTime();
         return callJob(clock, local, { run: { time, attempt: run.attempt }, held });
       },
-      onProblem({ time, attempt }, error) {
+      onProblem({ time, attempt }, error, stack) {
         const fields = { schedule: name, due: timeText(time), attempt, error };
-        logger.error("a scheduled job did not end well", fields);
+        logger.error("a scheduled job did not end well", { ...fields, ...stack && { stack } });
       },
       onOverruled(declared) {
         const message = "a process that started later has declared other times: following it";
@@ -4179,6 +4222,7 @@ class RemoteCluster {
       acquiring: clientWith({ retries: checked.urls.length - 1 }),
       lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
       owner: `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
+      label: platform.worker,
       onRetry(error) {
         if (error.code === "stopped")
           return;
@@ -4192,6 +4236,7 @@ class RemoteCluster {
     });
     this.#keys = new ClientKeys({
       client,
+      reportingClient: (onRetry) => clientWith({ onRetry }),
       ephemeralFence: (what, call) => ephemeralLock.held(what, call),
       onFenced: (fence) => this.#claims.invalidate(fence)
     });
@@ -4239,7 +4284,7 @@ class RemoteCluster {
     check("mirror", { prefix }, options, MIRROR_OPTIONS);
     const source = {
       runtime: this.#runtime,
-      watch: (cursor, signal) => this.#keys.watchPrefix({ prefix, cursor, signal }),
+      watch: (cursor, signal, onOutage) => this.#keys.watchForMirror({ prefix, cursor, signal }, onOutage),
       logError: (error) => this.#logger.warn("a mirror has failed", { prefix, ...errorFields(error) })
     };
     return openMirror(source, options);

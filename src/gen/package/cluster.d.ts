@@ -511,7 +511,10 @@ declare function maglev<T extends ShardNode = ShardNode>(options?: MaglevOptions
 interface LockOptions {
     /** Lease in milliseconds, the same for all users of the lock. Default 10,000, minimum 1,000. */
     readonly leaseMs?: number | undefined;
-    /** The holder's name in `hedgerow locks` and on the dashboard, maximum 200 bytes. Default: none. */
+    /**
+     * The holder's name in `hedgerow locks` and on the dashboard, maximum 200 bytes. Default: `HOST/PID` for `connect`
+     * on Node and Bun, else none.
+     */
     readonly label?: string | undefined;
 }
 

@@ -39,8 +39,15 @@ export interface MirrorOptions extends CallOptions {
 /** What a mirror needs of a node or client. */
 export interface MirrorSource {
   readonly runtime: Pick<Runtime, "clock" | "random">;
-  /** Watches the mirror's prefix. The watch ends when the signal aborts. */
-  watch(cursor: string | undefined, signal: AbortSignal): AsyncIterable<WatchBatch>;
+  /**
+   * Watches the mirror's prefix. The watch ends when the signal aborts. It calls `onOutage` with a failure that neither
+   * ends it nor appears in a batch, and yields a batch when it has recovered.
+   */
+  watch(
+    cursor: string | undefined,
+    signal: AbortSignal,
+    onOutage: (error: HedgerowError) => void,
+  ): AsyncIterable<WatchBatch>;
   /** Logs a failure, whether or not the user has an `onError`. */
   logError(error: HedgerowError): void;
 }
@@ -145,9 +152,10 @@ class WatchMirror implements Mirror {
   async #follow(): Promise<void> {
     const { clock, random } = this.source.runtime;
     const { signal } = this.#closed;
+    const onOutage = (error: HedgerowError) => this.#fail(error);
     for (let failures = 0; !signal.aborted; failures++) {
       try {
-        for await (const batch of this.source.watch(this.#cursor, signal)) {
+        for await (const batch of this.source.watch(this.#cursor, signal, onOutage)) {
           if (signal.aborted) return;
           this.#receive(batch);
           if (batch.synced) failures = 0;

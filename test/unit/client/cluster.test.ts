@@ -1,10 +1,13 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { hostname } from "node:os";
 import { connect, createClient } from "../../../src/client/node.ts";
 import type { Hedgerow } from "../../../src/hedgerow.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
 import { CASES } from "../../kit/cluster-suite/cases.ts";
 import { NETWORK_CASES, type NetworkTargets } from "../../kit/cluster-suite/network-cases.ts";
 import { clientsOf, runCase } from "../../kit/cluster-suite/run-cases.ts";
 import { SuiteCluster } from "../../kit/cluster-suite/suite-cluster.ts";
+import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 
 // The suite of the interface, on Bun. The tests of the package run it on Node, and those of browsers in Chromium.
@@ -52,6 +55,40 @@ describe("on a client", () => {
       );
       await leader.revokeLock(lock.name);
       await until("the second put", async () => (await leader.get(name))[0]?.value === "again");
+    }));
+
+  test("a mirror without a node reports that once, keeps its entries, and is synced when a node responds", () =>
+    runCase(connect, async ({ connect, name }) => {
+      await using proxy = await TcpProxy.before(new URL(targets.urls[0] as string).host);
+      const reports: string[] = [];
+      const logger = { ...silentLogger, warn: (line: string) => void reports.push(line) };
+      await leader.put(name, "v");
+      const mirror = await connect(`http://${proxy.host}`, { logger }).mirror(name, {
+        onError: ({ code }) => void reports.push(code),
+      });
+      await proxy.refuse();
+      await until("the report", () => reports.length > 0);
+      expect(mirror).toMatchObject({ synced: false, error: { code: "unavailable" }, size: 1 });
+      await proxy.accept();
+      await until("the recovery", () => mirror.synced);
+      expect([mirror.error, reports]).toEqual([null, ["a mirror has failed", "unavailable"]]);
+    }));
+
+  test("a lock without a label names the client's host and process", () =>
+    runCase(connect, async ({ connect, name }) => {
+      await connect(targets.urls).lock(name).acquire();
+      const { locks } = await createClient({ addresses: targets.urls }).claims({ name });
+      expect(locks).toMatchObject([{ holders: [{ label: `${hostname()}/${process.pid}` }] }]);
+    }));
+
+  test("a revoked lock's holder reads that it may have been revoked", () =>
+    runCase(connect, async ({ connect, name }) => {
+      for (const [i, holder] of [follower, connect(targets.urls)].entries()) {
+        const { signal } = await holder.lock(name + i, { leaseMs: 5_000 }).acquire();
+        await leader.revokeLock(name + i);
+        await until("the loss", () => signal.aborted);
+        expect(signal.reason.message).toContain("revoked");
+      }
     }));
 
   test("a revoked permit is lost, and its late release leaves the owner's next permit alone", () =>

@@ -7,6 +7,7 @@ import type {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { isWildcard } from "../../runtime/hosts.ts";
 import { joinAddress, splitAddress } from "../../node/address.ts";
+import { fine, type Finding } from "../../observe/finding.ts";
 import { Operation } from "../../runtime/operation.ts";
 import { NO_STORE } from "../../store/open.ts";
 import { askStatus } from "../client.ts";
@@ -58,6 +59,7 @@ export default command({
       ...(config.grpcAddr === null ? [] : [await checkGrpcPort(config.grpcAddr, running, clock)]),
       await checkPeerPort(peerAddr, running, clock),
       ...(await asking.race(checkPeers(peers, clock))),
+      ...(running === null ? [noNodeFinding(config.httpAddr)] : []),
       ...checkCluster(
         answered?.cluster?.nodes ?? [],
         question.spec === NO_STORE ? undefined : storage.leader,
@@ -70,6 +72,12 @@ export default command({
     return findings.every(({ ok }) => ok) ? 0 : 1;
   }),
 });
+
+/** Only a warning, since `doctor` also runs before the first start. */
+function noNodeFinding(httpAddr: string): Finding {
+  const fix = "if a cluster runs, give the --http-addr of a node on this machine";
+  return fine("nodes", `warning: no node was checked, since none answers on ${httpAddr}: ${fix}`);
+}
 
 type StoreFlags = Pick<ServeConfig, "store" | "lockTable" | "lockName" | "logTable">;
 

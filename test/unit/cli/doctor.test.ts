@@ -205,7 +205,8 @@ describe("the command", () => {
     const argv = ["doctor", ...ANY_PORTS, "--store", `sqlite:${await testFolder()}/x.db`];
     const good = await cli(argv);
     expect(good.code).toBe(0);
-    expect(good.stdout).toMatch(/^(ok {2}.+\n){7}$/);
+    expect(good.stdout).toMatch(/^(ok {2}.+\n){8}$/);
+    expect(good.stdout).toMatch(/^ok +nodes +warning: no node was checked.*--http-addr/m);
     const bad = await cli([...argv, "--join", `127.0.0.1:${freePort()}`, "--json"]);
     expect(bad.code).toBe(1);
     const failed = (JSON.parse(bad.stdout) as Finding[]).filter(({ ok }) => !ok);
@@ -222,6 +223,7 @@ describe("the command", () => {
       return Object.fromEntries(findings.map(({ check, says }) => [check, says]));
     };
     const found = await doctor("--http-addr", http);
+    expect(found.nodes).toBeUndefined();
     expect(found.store).toStartWith(`${join(folder, "hedgerow.db")} answers in`);
     expect(found.lease).toStartWith(`2s, as ${peer} has it; ends in`);
     expect(found["peer port"]).toBe(`${peer} is served by ${peer}`);

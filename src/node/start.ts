@@ -164,6 +164,10 @@ export async function startNode<N extends { stop(): Promise<void> }>(
     logger.warn("peers speak plain text: use --tls none only in a network that you trust");
   await starting.race(outsideTraces(() => core.start()));
   logger.info("started", { address, name: config.name, label: config.label });
+  if (checked.passive && store !== null && core.members().length === 1) {
+    const fix = "give it the store and the lock name of a running cluster";
+    logger.warn(`this passive node has found no other node: ${fix}`, { lock: config.lockName });
+  }
   const { endpoint } = listener;
   const parts = { core, runtime, inFlight, counts, tracer, endpoint, route: nodeRoute, http };
   node = make({ ...parts, opened: opening.move() });

@@ -67,6 +67,14 @@ test("J6: doctor warns of a node that may lead with the demo's handler, and not 
   }
 });
 
+test("a passive node warns if its store has no cluster, and not beside a pod", async () => {
+  const { folder, node, startPod } = await withNode("--passive");
+  const warning = "this passive node has found no other node";
+  expect(node.process.stderr).toContain(warning);
+  await startPod();
+  expect((await serve(folder, ["--passive"])).process.stderr).not.toContain(warning);
+});
+
 test("a passive node refuses handlers and tasks that would never run", async () => {
   const options = { store: `sqlite:${await testFolder()}/hedgerow.db`, address: "127.0.0.1:0" };
   await expectCode(start({ ...options, passive: true, onSend: () => "" }), "invalid_argument");

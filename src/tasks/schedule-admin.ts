@@ -244,8 +244,9 @@ function requestedRun(state: ScheduleState | null, requestedAt: number): StoredR
 }
 
 function runningError(name: string): HedgerowError {
-  const message = `schedule ${JSON.stringify(name)} is running: try again when the run has ended`;
-  return new HedgerowError("taken", message);
+  const lock = JSON.stringify(`${SCHEDULE_PREFIX}${name}`);
+  const fix = `try again when the run has ended, or end it with: hedgerow locks revoke ${lock}`;
+  return new HedgerowError("taken", `schedule ${JSON.stringify(name)} is running: ${fix}`);
 }
 
 function unknownScheduleError(name: string): HedgerowError {

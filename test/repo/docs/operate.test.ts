@@ -88,6 +88,22 @@ test(
   TIMEOUT_MS,
 );
 
+test(
+  "a job hangs: the error names the lock to revoke, and the revoked run by hand is interrupted",
+  async () => {
+    const { node, other } = await startPods();
+    const signals: AbortSignal[] = [];
+    other.schedule("report", "0 0 29 2 *", ({ signal }) => new Promise(() => signals.push(signal)));
+    await other.runSchedule("report");
+    await expect(node.runSchedule("report")).rejects.toThrow('locks revoke "schedule/report"');
+    await node.revokeLock("schedule/report");
+    await until("the outcome", async () => (await node.runs("report"))[0]?.outcome, 60_000);
+    expect(await node.runs("report")).toMatchObject([{ outcome: "interrupted", manual: true }]);
+    expect(signals).toMatchObject([{ aborted: true }]);
+  },
+  TIMEOUT_MS,
+);
+
 test.skipIf(findPostgres() === null)(
   "while the database is away the commands of OPERATE.md say so, and afterwards the nodes serve again",
   async () => {

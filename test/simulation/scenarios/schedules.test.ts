@@ -1,4 +1,5 @@
 import { describe, expect, spyOn, test } from "bun:test";
+import { SCHEDULE_ROWS } from "../../../src/log/read/prefix-rules.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { prometheusText } from "../../../src/observe/prometheus.ts";
 import { defineSchedule } from "../../../src/tasks/schedule-definition.ts";
@@ -112,7 +113,9 @@ describe("outcomes", () => {
       Array.from({ length: 100 }, (_, i) => i + 31),
     );
     const { log } = story.anyNode.core;
-    const { keys } = story.value(log.reader.keys());
+    const keys = ["", SCHEDULE_ROWS].flatMap(
+      (prefix) => story.value(log.reader.keys({ prefix })).keys,
+    );
     expect(keys.map(({ key }) => story.value(log.get(key, { limit: -1 })).length)).toEqual([
       1, 1, 1,
     ]);

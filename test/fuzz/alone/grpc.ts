@@ -97,6 +97,7 @@ test("the gRPC listener continues to serve, whatever bytes arrive at its socket"
 });
 
 function body(prng: Prng, method: DescMethod): Uint8Array {
+  if (prng.chance(0.25)) return envelope(new Uint8Array()); // valid for the methods that need no field
   const messages = Array.from({ length: prng.int(4) }, () => {
     const framed = envelope(hostileBytes(prng, method.input));
     if (prng.chance(0.2)) framed[0] = prng.int(256);
@@ -142,7 +143,7 @@ function call(session: ClientHttp2Session, prng: Prng): Promise<string> {
 }
 
 test("every gRPC call gets a response, whatever it contains, and affects no other caller", async () => {
-  const statuses = await rounds(12, async (prng) => {
+  const statuses = await rounds(30, async (prng) => {
     const session = connectHttp2(`http://${listener.address}`);
     session.on("error", () => {}); // its calls end too
     const calls = Array.from({ length: 20 }, () => call(session, prng.fork()));

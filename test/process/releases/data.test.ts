@@ -9,7 +9,8 @@ const ODD_KEY = `grüße/🦔 "'\\ ${"k".repeat(700)}`;
 const KEYS = ["history", "register", ODD_KEY, "document"];
 
 const contentOf = async (pod: Pod) => ({
-  keys: await pod.call("keys"),
+  // The released library lists the rows of schedules, which the current one hides.
+  keys: (await pod.call("keys")).keys.filter(({ key }) => !key.startsWith("__schedule/")),
   histories: await Promise.all(KEYS.map((key) => versionsOf(pod, key))),
 });
 

@@ -43,6 +43,19 @@ export function lookUpContract(makeWorld: MakeWorld): void {
       expect(found.tokens).toEqual([null, claim.token, claim.token]);
     });
 
+    test("among 500 keys, those that exist have their newest versions", async () => {
+      const row = (key: string, id: string) => ({ key, id, value: "v", leader: "writer" });
+      await append(store().log, [row("k7", "a"), row("k499", "a")]);
+      await append(store().log, [row("k7", "b")]);
+      const keys = Array.from({ length: 500 }, (_, i) => `k${i}`);
+      const { newest } = await store().log.lookUp({ keys, ids: [], locks: [] });
+      const found = newest.flatMap((head, i) => (head === null ? [] : [[i, head.id]]));
+      expect(found).toEqual([
+        [7, "b"],
+        [499, "a"],
+      ]);
+    });
+
     test("an empty lookup returns the log's time", async () => {
       const timestamp = await put("k", "1");
       const { time, ...lists } = await lookUp({});

@@ -4,6 +4,9 @@ import { ENTRY_COLUMNS, entryOf } from "./log-row.ts";
 import type { SpannerTransaction } from "./transaction.ts";
 import { microsOf, statement } from "./values.ts";
 
+/** More keys are first reduced to those that exist, since the emulator scans the table for each key of a subquery. */
+const FEW_KEYS = 100;
+
 /**
  * Reads the database's clock, tokens and newest versions in one query, and versions by their ids in a second read.
  * Of a lock's row it reads only the token. Renewals write only `heartbeat`, so they and commits never block each other.
@@ -20,8 +23,12 @@ export async function lookUp(
     );
   }
   if (keys.length > 0) {
+    const wanted =
+      keys.length <= FEW_KEYS
+        ? "UNNEST(@keys) AS k"
+        : `(SELECT DISTINCT key AS k FROM \`${logTable}\` JOIN UNNEST(@keys) AS key USING (key))`;
     selects.push(
-      `SELECT "key", k, id, "", leader, timestamp FROM UNNEST(@keys) AS k, UNNEST(ARRAY(
+      `SELECT "key", k, id, "", leader, timestamp FROM ${wanted}, UNNEST(ARRAY(
         SELECT AS STRUCT id, leader, timestamp FROM \`${logTable}\` WHERE key = k AND timestamp IS NOT NULL
         ORDER BY timestamp DESC, id DESC LIMIT 1))`,
     );

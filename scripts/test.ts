@@ -18,7 +18,8 @@ const SLOW = [
   "test/contract/{erasure,spanner}.test.ts",
   "test/unit/node/{database-outage,released}.test.ts",
   "test/unit/{cli/doctor-cluster,client/cluster,lease/row-name,members/swarm,router/processes}.test.ts",
-  "test/simulation/{controls,key-controls,even-seeds,odd-seeds,scenarios/{copies-of-writes,rolling-restart,schedules},schedules/schedules}.test.ts",
+  "test/simulation/{controls,key-controls,even-seeds,odd-seeds,owners,schedules/schedules}.test.ts",
+  "test/simulation/scenarios/{cleaning,copies-of-writes,released-locks,rolling-restart,schedules,spill-random,ttl}.test.ts",
 ];
 const LEFT_OUT = `Left out: PostgreSQL and Spanner, former releases, the package, the manual's programs, fuzzing, long simulations,
 and the built binary under faults, in browsers and beside other programs. "bun run test:all" runs all tests.`;

@@ -66,6 +66,8 @@ export class SimulatedCluster {
   readonly nodes: SimulatedNode[] = [];
   /** Time of the last forward jump of the database's clock. */
   databaseJumpedForwardAt = -Infinity;
+  /** The connection of each address's newest process. */
+  readonly #storeLinks = new Map<string, StoreLink>();
   #healed = false;
 
   constructor(
@@ -153,6 +155,7 @@ export class SimulatedCluster {
     this.#healed = true;
     this.network.healAll();
     Object.assign(this.storeFaults, NO_STORE_FAULTS);
+    for (const link of this.#storeLinks.values()) link.closeSilentConnections();
     for (const node of this.nodes) {
       if (node.machine.paused) this.resume(node);
       if (!node.machine.alive) this.restart(node);
@@ -178,6 +181,7 @@ export class SimulatedCluster {
       observer,
       this.options.generations,
     );
+    this.#storeLinks.set(address, link);
     const incarnation = Math.floor(machine.wallMicros() / 1e3);
     const core = new Core(this.#config(address, incarnation), {
       runtime: { clock: clock(machine), random: this.prng.fork() },

@@ -26,6 +26,9 @@ const LATE_MS = [2_000, 5_000] as const;
 /** Share of late calls that arrive after a purge has erased ids, and their delay in milliseconds. */
 const VERY_LATE = { share: 0.2, ms: [60_000, 120_000] } as const;
 
+/** Milliseconds in which PostgreSQL's adapter finds a silent connection, once the server is reachable. */
+const SILENT_MS = 500;
+
 /** The database's current faults. */
 export interface StoreFaults {
   /** Milliseconds one way. */
@@ -87,6 +90,8 @@ export class StoreLink {
     WriterName,
     { readonly generations: WriteGenerations; stored: number }
   >();
+  /** Ends each call without a response. */
+  readonly #unanswered = new Set<() => void>();
 
   constructor(
     private readonly database: Store,
@@ -100,6 +105,15 @@ export class StoreLink {
     /** Whether writes name their generations. Otherwise an abandoned write takes effect whenever it arrives. */
     private readonly hasGenerations = false,
   ) {}
+
+  /** Called when the faults end. Like PostgreSQL's adapter, ends the calls that were lost before their timeouts. */
+  closeSilentConnections(): void {
+    if (!this.hasGenerations) return;
+    const lost = [...this.#unanswered];
+    this.machine.schedule(SILENT_MS, () => {
+      for (const end of lost) if (this.#unanswered.has(end)) end();
+    });
+  }
 
   #shards(shards: ShardStore): ShardStore {
     return {
@@ -278,13 +292,17 @@ export class StoreLink {
     const { machine, faults, prng } = this;
     const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     return new Promise((resolve, reject) => {
-      const timer = machine.schedule(timeoutMs, () =>
-        reject(new HedgerowError("timeout", `store: ${what} not answered`)),
-      );
+      const end = () => {
+        this.#unanswered.delete(end);
+        reject(new HedgerowError("timeout", `store: ${what} not answered`));
+      };
+      this.#unanswered.add(end);
+      const timer = machine.schedule(timeoutMs, end);
       const answer = (settle: () => void) =>
         this.#travel(`${what} answer`, () =>
           machine.arrive(() => {
             timer.cancel();
+            this.#unanswered.delete(end);
             settle();
           }),
         );

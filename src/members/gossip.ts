@@ -84,6 +84,7 @@ export class Gossip {
       this.#health.worsen(1);
       this.#table.extendSuspicions(ms);
     });
+    options.directory.onChange(() => this.#pingNewLeader());
   }
 
   members(): readonly MemberRecord[] {
@@ -167,6 +168,18 @@ export class Gossip {
 
   askToPing(helper: MemberRecord, target: MemberRecord, timeoutMs: number): Promise<boolean> {
     return this.#exchange.askToPing(helper, target, timeoutMs);
+  }
+
+  /**
+   * A restarted leader finds only itself in the lock's row, and waits for a ping. Its responses to other calls would make
+   * all probes of it needless.
+   */
+  #pingNewLeader(): void {
+    const { directory, timing } = this.options;
+    const address = directory.leader?.address;
+    if (!this.#running || address === this.#table.self.address) return;
+    const leader = this.members().find((member) => member.address === address);
+    if (leader !== undefined) void this.#pingQuietly(leader, timing.probeIntervalMs);
   }
 
   /** Called after anything that may have changed the table. */

@@ -74,3 +74,23 @@ test("observers are called when a member becomes suspect, and when it is trusted
   story.until("the follower is trusted", 5_000, () => suspicions.at(-1) === false);
   expect(leader.core.members().length).toBe(3);
 });
+
+test("a leader restarts and leads again while the others keep calling it: it knows them within seconds", () => {
+  story = new Story({ configure: () => ({ onBroadcast: (data) => data }) });
+  const [leader, ...followers] = story.leaderFirst();
+  const { cluster } = story;
+  const call = () => {
+    // Responses make probes needless, and the new process has no address to join.
+    for (const { core } of followers)
+      void Array.fromAsync(core.messaging.broadcast("hello", { timeoutMs: 100 }));
+    cluster.scheduler.after(50, call);
+  };
+  call();
+  cluster.scheduler.runUntil(cluster.scheduler.now + 3_000);
+  cluster.storeFaults.cutOff = new Set(followers.map(({ address }) => address));
+  cluster.crash(leader);
+  cluster.restart(leader);
+  story.until("the new process leads", 10_000, () => leader.core.isLeader);
+  cluster.storeFaults.cutOff = new Set();
+  story.until("it knows all members", 5_000, () => leader.core.members().length === 3);
+});

@@ -7,7 +7,8 @@ import { changed, changedStore, type StoreChanges } from "./world/changed-store.
 import { type RunOptions, runSeed } from "./world/run-seed.ts";
 
 const SECONDS = 1_000;
-setDefaultTimeout(60 * SECONDS);
+// A search may need all of MOST_RUNS, and each change of the code changes the seeds that find a violation.
+setDefaultTimeout(300 * SECONDS);
 
 const FEW = [1, 2, 3];
 const MOST_RUNS = 100;

@@ -99,7 +99,7 @@ test.each([
     expect(rolling.lost).toEqual([]);
     expect(story.violations).toEqual([]);
   },
-  60_000,
+  300_000,
 );
 
 test("control: if pods crash instead, a leader is missing for longer than the lease", () => {

@@ -180,11 +180,12 @@ export class LeaderHandover {
   }
 
   async #resign(token: number, successor: Address | null): Promise<void> {
-    const { endLeaderWork, leaseMs, release } = this.options;
+    const { endLeaderWork, leadership, leaseMs, release } = this.options;
     await endLeaderWork();
     if (successor !== null) await this.#nameSuccessor(token, successor);
     this.#resigned = this.#abstain(token, leaseMs);
-    await release();
+    // The term may have ended meanwhile. The work of a later one has not been ended.
+    if ((leadership.heldLease()?.token ?? token) === token) await release();
   }
 
   /** A candidate that misses the message contends as usual. */

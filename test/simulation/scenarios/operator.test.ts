@@ -86,6 +86,26 @@ test("a leader that has stepped down leads again at once if it is named, and aft
   expect(story.now - since).toBeWithin(1_000, 1_200);
 });
 
+test("the leader's term ends while a step-down waits for its task: its next term is not released", () => {
+  const [leader, ...followers] = nodes;
+  const { storeFaults } = story.cluster;
+  leader.core.tasks.whileLeader(() => new Promise(() => {}));
+  const first = leader.core.token;
+  // The term ends, and the next one begins, within the second for which the step-down waits.
+  storeFaults.cutOff = new Set(nodes.map(({ address }) => address));
+  story.pass((leader.core.election?.lease.heldForMs ?? 0) - 20);
+  const stepping = followers[0].core.handover.stepDown().catch((error) => error.code);
+  story.pass(10);
+  storeFaults.cutOff = new Set(followers.map(({ address }) => address));
+  story.until("the term has ended", 100, () => !leader.core.isLeader);
+  story.until("the node leads again", 950, () => leader.core.isLeader);
+  const second = leader.core.token;
+  expect(second).not.toBe(first);
+  story.pass(500);
+  expect([leader.core.isLeader, leader.core.token]).toEqual([true, second]);
+  expect(story.value(stepping)).toBe("not_enough_nodes");
+});
+
 test("if the leader is paused, a step-down and a list end when another node leads", () => {
   const [leader, , { core }] = nodes;
   story.cluster.pause(leader);

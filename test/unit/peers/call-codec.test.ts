@@ -9,6 +9,7 @@ import {
   DeliverRequestSchema,
 } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { decodeCallMessage, encodeCallMessage } from "../../../src/peers/call-codec.ts";
+import { PlainCodec } from "../../../src/peers/plain-codec.ts";
 import { decode, encode } from "../../../src/rpc/codec.ts";
 
 const text = fc.oneof(fc.string(), fc.string({ unit: "binary" }), fc.constant("x".repeat(1_020)));
@@ -83,5 +84,20 @@ test.each([{ attempt: -1 }, { attempt: 1.5 }, { attempt: 2 ** 32 }, { data: 5 }]
   "a value that does not fit its field is refused: %j",
   (given) => {
     expect(() => encodeCallMessage(DeliverRequestSchema as DescMessage, given)).toThrow();
+  },
+);
+
+const PUT = { id: "a", changes: [{ key: "k", value: "v".repeat(200) }], validUntil: 1.7e15 };
+
+test.each([
+  ["a user's message", DeliverRequestSchema, { data: new Uint8Array(64), id: "a", attempt: 1 }],
+  ["a request with 64 puts", CommitRequestSchema, { id: 0.5, writes: Array(64).fill(PUT) }],
+  ["its response", CommitResponseSchema, { timestamps: Array(64).fill(1.7e15), failures: [] }],
+] as [string, DescMessage, Record<string, unknown>][])(
+  "%s is plain, and needs no fallback to protobuf's own codec",
+  (_, schema, given) => {
+    const bytes = encode(schema, given);
+    expect(PlainCodec.of(schema).encode(given)).toEqual(bytes);
+    expect(PlainCodec.of(schema).decode(bytes)).toEqual(decode(schema, bytes));
   },
 );

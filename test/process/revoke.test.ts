@@ -194,7 +194,7 @@ for (const store of LONG ? [SQLITE, POSTGRES, SPANNER] : [SQLITE, POSTGRES]) {
       async () => expect(await revokeUnderLoad({ store, kind: "lock" })).toBe(1),
       LIMIT_MS,
     );
-    test.if(LONG || store === POSTGRES)(
+    test(
       "J7: revoked permits, also of a released node, never exceed the limit",
       async () => expect(await revokeUnderLoad({ store, kind: PERMITS })).toBe(PERMITS),
       LIMIT_MS,
@@ -216,7 +216,7 @@ test(
   LIMIT_MS,
 );
 
-test.if(LONG)(
+test(
   "control: pods that give a greater limit exceed the checked one",
   async () => {
     expect(

@@ -1,6 +1,6 @@
 // The limit for put and get on PostgreSQL: Bun's client with Hedgerow's statements, and nothing else.
 import { SQL } from "bun";
-import { MAX_BATCH_ENTRIES } from "../../src/store/limits.ts";
+import { MAX_BATCH_ENTRIES } from "../../src/limits.ts";
 import { orderedCommit } from "../../src/store/postgres/commit-statement.ts";
 import { selectVersions } from "../../src/store/postgres/log.ts";
 import { schemaScript } from "../../src/store/postgres/ddl.ts";

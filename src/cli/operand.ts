@@ -1,5 +1,5 @@
 import { HedgerowError, usageError } from "../errors.ts";
-import { MAX_MESSAGE_BYTES } from "../store/limits.ts";
+import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import type { CliContext } from "./context.ts";
 import { strictText } from "./output.ts";
 

@@ -9,7 +9,7 @@ import type { ListOptions, ListPage } from "../log/read/snapshot.ts";
 import { requireTtl } from "../log/ttl.ts";
 import type { PrefixWatchOptions, WatchBatch } from "../log/watch/api.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import { checkEntryId } from "../store/limits.ts";
+import { checkEntryId } from "../store/argument-checks.ts";
 import type { HedgerowClient } from "./api.ts";
 import { withFix } from "./connection.ts";
 import { batchFromWire, entryFromWire, keyFromWire, resultFromWire } from "./from-wire.ts";

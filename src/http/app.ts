@@ -9,7 +9,7 @@ import { connectHandlers } from "./connect/handlers.ts";
 import { DEFAULT_TIMEOUT_MS } from "../rpc/limits.ts";
 import { type IdleControl, unaryRoutes, type WireHandler } from "../rpc/server.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { MAX_MESSAGE_BYTES } from "../store/limits.ts";
+import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import { accessRefusal, type ClientTokens } from "./access/access.ts";
 import { withClientAddress } from "./access/client-address.ts";
 import { drainBody, readText } from "./body.ts";

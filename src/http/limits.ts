@@ -1,4 +1,4 @@
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../store/limits.ts";
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../limits.ts";
 
 /**
  * Maximum bytes of a request or reply of the client API. In JSON a byte of a value may need six bytes (`\u0000`), and

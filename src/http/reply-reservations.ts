@@ -3,7 +3,7 @@ import type { GetRequest, ListRequest } from "../gen/hedgerow/v1/hedgerow_pb.ts"
 import type { PeerRoute } from "../rpc/port.ts";
 import { ReplyReservation, type UnsentReplies } from "../rpc/unsent-replies.ts";
 import type { IdleControl } from "../rpc/server.ts";
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../store/limits.ts";
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../limits.ts";
 import { MAX_API_BYTES } from "./limits.ts";
 
 const { get, list, send, sendToOwner } = HedgerowService.method;

@@ -1,5 +1,5 @@
 import type { CallOptions } from "../runtime/runtime.ts";
-import { YIELD_ROW_PREFIX } from "../store/limits.ts";
+import { YIELD_ROW_PREFIX } from "../store/reserved-names.ts";
 import type { LockStore } from "../store/ports.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
 

@@ -1,5 +1,6 @@
 import { HedgerowError } from "../errors.ts";
-import { checkName, ESCAPED_ROW_PREFIX, LOCK_ROW_PREFIX, OWN_ROW_PREFIX } from "../store/limits.ts";
+import { checkName } from "../limits.ts";
+import { ESCAPED_ROW_PREFIX, LOCK_ROW_PREFIX, OWN_ROW_PREFIX } from "../store/reserved-names.ts";
 import type { LockStore } from "../store/ports.ts";
 
 /** Name of the leader lock's row, the same as in the Go system. */

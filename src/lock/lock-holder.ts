@@ -1,6 +1,6 @@
 import { usageError } from "../errors.ts";
 import { leaseTiming } from "../lease/timing.ts";
-import { checkBytes } from "../store/limits.ts";
+import { checkBytes } from "../limits.ts";
 import type { LockRow } from "../store/ports.ts";
 
 // The column `writer` of a user's lock: `ADDRESS`, `ADDRESS LABEL`, or `revoked/TOKEN ` before one of them.

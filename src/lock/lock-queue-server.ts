@@ -5,7 +5,7 @@ import {
   type LeaveLockRequest,
   type LockReleasedRequest,
 } from "../gen/hedgerow/v1/claims_pb.ts";
-import { checkName } from "../store/limits.ts";
+import { checkName } from "../limits.ts";
 import { callNode, type LeaderAccess, notLeaderError } from "../leader/call-leader.ts";
 import { namedRowName } from "../lease/row-name.ts";
 import type { Timer } from "../runtime/runtime.ts";

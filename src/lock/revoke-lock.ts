@@ -4,7 +4,7 @@ import { DEFAULT_LOCK_LEASE_MS, leaseTiming } from "../lease/timing.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { DEFAULT_TIMEOUT_MS } from "../store/calls.ts";
-import { OWN_ROW_PREFIX } from "../store/limits.ts";
+import { OWN_ROW_PREFIX } from "../store/reserved-names.ts";
 import type { LockRow } from "../store/ports.ts";
 import { holderOf, leaseLeftMs, type LockHolder, revokedWriterOf } from "./lock-holder.ts";
 import type { LocksOptions } from "./lock-leases.ts";

@@ -3,7 +3,8 @@ import { type Admission, IS_ADMITTED } from "../flow/call-gate.ts";
 import { CallLimiter } from "../flow/call-limiter.ts";
 import { fenceRowName, parseToken } from "../lease/row-name.ts";
 import { Operation } from "../runtime/operation.ts";
-import { checkEntryId, checkUserKey } from "../store/limits.ts";
+import { checkEntryId } from "../store/argument-checks.ts";
+import { checkUserKey } from "../store/reserved-names.ts";
 import { type Fence, NO_APPEND_ID } from "../store/ports.ts";
 import type {
   DeleteOptions,

@@ -1,11 +1,7 @@
 import { HedgerowError, usageError } from "../errors.ts";
-import {
-  checkFence,
-  checkUserKey,
-  checkValue,
-  checkVersionId,
-  MAX_MESSAGE_BYTES,
-} from "../store/limits.ts";
+import { checkFence, checkVersionId } from "../store/argument-checks.ts";
+import { checkUserKey } from "../store/reserved-names.ts";
+import { checkValue, MAX_MESSAGE_BYTES } from "../limits.ts";
 import { type Fence, NO_APPEND_ID } from "../store/ports.ts";
 import { isTombstone, type Mark } from "./marks.ts";
 

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { usageError } from "../errors.ts";
 import { Liveness, type Member, MemberSchema, PeerState } from "../gen/hedgerow/v1/gossip_pb.ts";
-import { MAX_NAME_BYTES } from "../store/limits.ts";
+import { MAX_NAME_BYTES } from "../limits.ts";
 
 export { Liveness, PeerState };
 

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { HedgerowError, usageError } from "../errors.ts";
 import { type Notice as NoticeMessage, NoticeSchema } from "../gen/hedgerow/v1/gossip_pb.ts";
-import { MAX_NAME_BYTES } from "../store/limits.ts";
+import { MAX_NAME_BYTES } from "../limits.ts";
 import { GossipQueue } from "./gossip-queue.ts";
 
 /** Information that a member publishes, and others pass on. Only a member's newest notice counts. */

@@ -7,7 +7,7 @@ import { copyBytes } from "../runtime/copy-bytes.ts";
 import { Operation } from "../runtime/operation.ts";
 import { thenNow } from "../runtime/ready-value.ts";
 import { kindOf } from "../runtime/value-kinds.ts";
-import { checkBytes, MAX_MESSAGE_BYTES } from "../store/limits.ts";
+import { checkBytes, MAX_MESSAGE_BYTES } from "../limits.ts";
 import { AbandonedHandlers, type AbandonedHandlersOptions } from "./abandoned-handlers.ts";
 import type { Bytes, MessageHandler, StreamHandler } from "./api.ts";
 

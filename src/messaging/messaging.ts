@@ -6,7 +6,7 @@ import { type PeerRoute, serve } from "../rpc/port.ts";
 import type { StreamLimits } from "../peers/link/limits.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import { MAX_MESSAGE_BYTES } from "../store/limits.ts";
+import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import type * as api from "./api.ts";
 import { HandlerRunner, type Message, messageBytes, newMessage } from "./handler-runner.ts";
 

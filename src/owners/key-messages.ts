@@ -14,7 +14,7 @@ import type { ServedCall } from "../rpc/port.ts";
 import { anySignal } from "../runtime/abort.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import { checkKey, MAX_MESSAGE_BYTES } from "../store/limits.ts";
+import { checkKey, MAX_MESSAGE_BYTES } from "../limits.ts";
 import type { ShardRowNames } from "../store/shard-rows.ts";
 import { callOwner } from "./call-owner.ts";
 import { type Caller, checkCallers, currentCallers, hasCallers, runAsCaller } from "./callers.ts";

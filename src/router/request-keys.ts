@@ -1,6 +1,6 @@
 import { messageOf } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
-import { checkKey } from "../store/limits.ts";
+import { checkKey } from "../limits.ts";
 import type { KeyFinder, KeySource, PathPattern } from "./key-source.ts";
 import { RefusedRequest } from "./rules.ts";
 

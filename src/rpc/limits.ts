@@ -1,4 +1,4 @@
-import { MAX_MESSAGE_BYTES } from "../store/limits.ts";
+import { MAX_MESSAGE_BYTES } from "../limits.ts";
 
 /** Maximum bytes of an encoded request or reply: a user's largest message, and 64 KiB for the other fields. */
 export const MAX_CALL_BYTES = MAX_MESSAGE_BYTES + 64 * 1024;

@@ -1,5 +1,5 @@
 import { HedgerowError } from "../errors.ts";
-import { checkName } from "../store/limits.ts";
+import { checkName } from "../limits.ts";
 
 export const MAX_LIMIT = 2 ** 32 - 1;
 

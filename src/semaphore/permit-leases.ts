@@ -6,7 +6,7 @@ import { reportedLeaseMs } from "../lease/timing.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import { backoffMs, type CallOptions } from "../runtime/runtime.ts";
-import { checkName } from "../store/limits.ts";
+import { checkName } from "../limits.ts";
 import { checkSemaphore, checkSemaphoreName } from "./check.ts";
 import type { PermitClaim, PermitRequest } from "./held-permit.ts";
 import { isOfHold, LEASE_PREFIX, SUFFIX_LENGTH } from "./lease-grants.ts";

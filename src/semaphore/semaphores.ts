@@ -10,7 +10,7 @@ import { CALL_BOUNDS, CallLimiter } from "../flow/call-limiter.ts";
 import { type PeerRoute, serve } from "../rpc/port.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import { checkName } from "../store/limits.ts";
+import { checkName } from "../limits.ts";
 import { checkSemaphore } from "./check.ts";
 import type { SemaphoreContext } from "./context.ts";
 import { HeldPermit, type PermitClaim, type PermitRequest } from "./held-permit.ts";

@@ -10,7 +10,7 @@ import { errorFromFetch, refusedConnection } from "../rpc/errors.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { backoffMs, type Runtime, type Timer } from "../runtime/runtime.ts";
-import { MAX_MESSAGE_BYTES } from "../store/limits.ts";
+import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import { sign, SIGNATURE_HEADER } from "./signature.ts";
 import { CallLimiter } from "../flow/call-limiter.ts";
 

@@ -4,7 +4,7 @@ import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import type { ScratchFiles } from "../runtime/scratch.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { checkName } from "../store/limits.ts";
+import { checkName } from "../limits.ts";
 import type { SpillLimits, SpillStore } from "./api.ts";
 import { Budget } from "./budget.ts";
 import { BufferPool } from "./buffer-pool.ts";

@@ -1,4 +1,4 @@
-import { isName, MAX_NAME_BYTES } from "./limits.ts";
+import { isName, MAX_NAME_BYTES } from "../limits.ts";
 import type { AcquireOutcome, Entry, Permit, PermitChange, SemaphoreRows } from "./ports.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { SHARD_ROW_PREFIX } from "./limits.ts";
+import { SHARD_ROW_PREFIX } from "./reserved-names.ts";
 
 /** Names of the rows of a cluster's shards and sessions in the lock table. No user's lock has such a name. */
 export class ShardRowNames {

@@ -4,7 +4,7 @@ import { reportedLeaseMs } from "../lease/timing.ts";
 import { anySignal } from "../runtime/abort.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import { checkName } from "../store/limits.ts";
+import { checkName } from "../limits.ts";
 import { endRun, LINGER_MS, type RunEnd, timedOutEnd } from "./run-end.ts";
 import {
   checkScheduleName,

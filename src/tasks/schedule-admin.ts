@@ -4,7 +4,7 @@ import { leaseTiming } from "../lease/timing.ts";
 import type { HeldLock } from "../lock/held-lock.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import { ESCAPED_ROW_PREFIX } from "../store/limits.ts";
+import { ESCAPED_ROW_PREFIX } from "../store/reserved-names.ts";
 import type { LockRow, LockStore } from "../store/ports.ts";
 import type { RunInfo, ScheduleInfo } from "./api.ts";
 import { checkScheduleName, SCHEDULE_PREFIX } from "./schedule-definition.ts";

@@ -1,5 +1,5 @@
 import { HedgerowError, usageError } from "../errors.ts";
-import { checkName, MAX_NAME_BYTES } from "../store/limits.ts";
+import { checkName, MAX_NAME_BYTES } from "../limits.ts";
 import type { ScheduleOptions } from "./api.ts";
 import { Timetable } from "./timetable.ts";
 

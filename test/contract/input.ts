@@ -1,11 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import type { ErrorCode } from "../../src/errors.ts";
-import {
-  MAX_ID_BYTES,
-  MAX_KEY_BYTES,
-  MAX_NAME_BYTES,
-  MAX_VALUE_BYTES,
-} from "../../src/store/limits.ts";
+import { MAX_ID_BYTES, MAX_KEY_BYTES, MAX_NAME_BYTES, MAX_VALUE_BYTES } from "../../src/limits.ts";
 import type { Permit } from "../../src/store/ports.ts";
 import { append, commitOf } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";

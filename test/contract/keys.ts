@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { type KeysOptions, readKeyPage } from "../../src/log/read/key-page.ts";
-import { MAX_KEY_BYTES } from "../../src/store/limits.ts";
+import { MAX_KEY_BYTES } from "../../src/limits.ts";
 import { append } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";
 import { entry, type MakeWorld, useWorld } from "./world.ts";

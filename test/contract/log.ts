@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { MAX_VALUE_BYTES } from "../../src/store/limits.ts";
+import { MAX_VALUE_BYTES } from "../../src/limits.ts";
 import { NO_APPEND_ID } from "../../src/store/ports.ts";
 import { append, commitOf } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { MAX_BATCH_ENTRIES } from "../../src/store/limits.ts";
+import { MAX_BATCH_ENTRIES } from "../../src/limits.ts";
 import { type Lookup, NO_APPEND_ID } from "../../src/store/ports.ts";
 import { append } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import { DUE_PREFIX, MAX_KEY_BYTES } from "../../src/store/limits.ts";
+import { DUE_PREFIX } from "../../src/store/reserved-names.ts";
+import { MAX_KEY_BYTES } from "../../src/limits.ts";
 import { NO_APPEND_ID, type PageSize, type StoredEntry } from "../../src/store/ports.ts";
 import { append } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";

@@ -1,7 +1,7 @@
 import { HedgerowError } from "../../errors.ts";
 import type { OwnerResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { oneLine } from "../../observe/format.ts";
-import { MAX_KEY_BYTES } from "../../store/limits.ts";
+import { MAX_KEY_BYTES } from "../../limits.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";

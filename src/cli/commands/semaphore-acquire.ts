@@ -1,5 +1,5 @@
 import { permitCalls } from "../../client/claims/claim-calls.ts";
-import { MAX_NAME_BYTES } from "../../store/limits.ts";
+import { MAX_NAME_BYTES } from "../../limits.ts";
 import { command } from "../command.ts";
 import { HOLD_EXIT_HELP } from "../exit.ts";
 import { SERVER_FLAGS, typedFlags, values } from "../flags.ts";

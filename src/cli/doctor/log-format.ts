@@ -6,7 +6,7 @@ import {
   NOT_MIGRATED,
   readFormatSetting,
 } from "../../store/format-setting.ts";
-import { LOCK_ROW_PREFIX } from "../../store/limits.ts";
+import { LOCK_ROW_PREFIX } from "../../store/reserved-names.ts";
 import type { Store } from "../../store/ports.ts";
 
 const CHECK = "log format";

@@ -1,5 +1,5 @@
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../../store/limits.ts";
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../../limits.ts";
 import { parseTtl } from "../../log/ttl.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";

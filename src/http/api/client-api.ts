@@ -26,7 +26,7 @@ import { CallGate } from "../../flow/call-gate.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { replyReservationOf, UnsentReplies } from "../../rpc/unsent-replies.ts";
 import type { Clock } from "../../runtime/runtime.ts";
-import { MAX_MESSAGE_BYTES } from "../../store/limits.ts";
+import { MAX_MESSAGE_BYTES } from "../../limits.ts";
 import {
   callerOf,
   clientAddressOf,

@@ -6,7 +6,7 @@ import { Chunks } from "../connect/chunks.ts";
 import { type ClientCallOptions, mediaTypeOf, openCall } from "../connect/open-call.ts";
 import { registeredMethods } from "../connect/handlers.ts";
 import { ReplyReservation } from "../../rpc/unsent-replies.ts";
-import { MAX_MESSAGE_BYTES } from "../../store/limits.ts";
+import { MAX_MESSAGE_BYTES } from "../../limits.ts";
 import { accessRefusal } from "../access/access.ts";
 import type { HttpAppOptions } from "../app.ts";
 import { withClientAddress } from "../access/client-address.ts";

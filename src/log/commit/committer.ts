@@ -5,7 +5,7 @@ import type { HeldLease, Leadership } from "../../lease/lease.ts";
 import { currentParents, type Parents, withParents } from "../../observe/trace-context.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
-import { MAX_BATCH_ENTRIES } from "../../store/limits.ts";
+import { MAX_BATCH_ENTRIES } from "../../limits.ts";
 import {
   type Commit,
   type CommitOutcome,

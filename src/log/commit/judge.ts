@@ -1,6 +1,6 @@
 import { HedgerowError } from "../../errors.ts";
 import { nameOfRow } from "../../lease/row-name.ts";
-import { mayFollow } from "../../store/limits.ts";
+import { mayFollow } from "../../store/argument-checks.ts";
 import {
   type Commit,
   type Entry,

@@ -2,7 +2,7 @@ import { errorFields } from "../../errors.ts";
 import { LogService } from "../../gen/hedgerow/v1/log_pb.ts";
 import { askLeader, type LeaderAccess } from "../../leader/call-leader.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
-import { DUE_PREFIX } from "../../store/limits.ts";
+import { DUE_PREFIX } from "../../store/reserved-names.ts";
 import type { LogStore, PageSize, StoredEntry } from "../../store/ports.ts";
 import { BackgroundLoop } from "./background-loop.ts";
 import { type DueKind, type DueRow, duePrefix, parseDueRow } from "./due-rows.ts";

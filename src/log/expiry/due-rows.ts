@@ -1,4 +1,4 @@
-import { DUE_PREFIX } from "../../store/limits.ts";
+import { DUE_PREFIX } from "../../store/reserved-names.ts";
 import { type Fence, NO_APPEND_ID, type StoredEntry, type VersionHead } from "../../store/ports.ts";
 import { type Mark, ttlOf } from "../marks.ts";
 import type { Change, Write } from "../write.ts";

@@ -1,6 +1,6 @@
 import { contendFrom, type Contending, decideTakeOver } from "../../lease/lease-state.ts";
 import { FIRST_RELEASE_LEASE_MS, leaseTiming } from "../../lease/timing.ts";
-import { isUsersRow } from "../../store/limits.ts";
+import { isUsersRow } from "../../store/reserved-names.ts";
 import type { Fence } from "../../store/ports.ts";
 import { BackgroundLoop, RETRY_MS } from "./background-loop.ts";
 import { DueScan } from "./due-feed.ts";

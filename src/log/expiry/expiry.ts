@@ -1,5 +1,5 @@
 import { onAbort } from "../../runtime/abort.ts";
-import { DUE_PREFIX } from "../../store/limits.ts";
+import { DUE_PREFIX } from "../../store/reserved-names.ts";
 import type { Entry, Fence } from "../../store/ports.ts";
 import { BackgroundLoop } from "./background-loop.ts";
 import { Compactor } from "./compactor.ts";

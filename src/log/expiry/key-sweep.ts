@@ -1,4 +1,4 @@
-import { isReservedKey, pastReserved } from "../../store/limits.ts";
+import { isReservedKey, pastReserved } from "../../store/reserved-names.ts";
 import type { KeyStart, ListedKey } from "../../store/ports.ts";
 import type { Retention } from "../options.ts";
 import { BackgroundLoop, REST } from "./background-loop.ts";

@@ -1,4 +1,4 @@
-import { isReservedKey } from "../../store/limits.ts";
+import { isReservedKey } from "../../store/reserved-names.ts";
 import type { Entry, ListedKey, Trim } from "../../store/ports.ts";
 import type { Retention } from "../options.ts";
 import { BackgroundLoop, REST } from "./background-loop.ts";

@@ -1,5 +1,5 @@
 import type { CallOptions } from "../../runtime/runtime.ts";
-import { MAX_BATCH_ENTRIES } from "../../store/limits.ts";
+import { MAX_BATCH_ENTRIES } from "../../limits.ts";
 import type { LogStore, StoredEntry, VersionHead } from "../../store/ports.ts";
 import { MIN_KEEP_MS } from "../expiry/timeline.ts";
 import { cursorExpiredError } from "./cursor.ts";

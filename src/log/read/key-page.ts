@@ -1,6 +1,7 @@
 import { usageError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
-import { checkKey, pastReserved } from "../../store/limits.ts";
+import { checkKey } from "../../limits.ts";
+import { pastReserved } from "../../store/reserved-names.ts";
 import type { KeyHistory, KeyStart, LogStore } from "../../store/ports.ts";
 import { isDeleted } from "../entry.ts";
 import { readPurgeTombstones } from "./hidden-versions.ts";

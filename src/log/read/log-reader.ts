@@ -4,7 +4,7 @@ import { ClaimService } from "../../gen/hedgerow/v1/claims_pb.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
-import { checkUserKey } from "../../store/limits.ts";
+import { checkUserKey } from "../../store/reserved-names.ts";
 import type { GetOptions, WatchOptions } from "../api.ts";
 import type { LogEntry } from "../entry.ts";
 import { type KeyPage, type KeysOptions, readKeyPage } from "./key-page.ts";

@@ -1,7 +1,7 @@
 import { usageError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { readRange } from "../../store/store-rules.ts";
-import { checkVersionId } from "../../store/limits.ts";
+import { checkVersionId } from "../../store/argument-checks.ts";
 import type { LogCursor, LogStore, PageSize, ReadLimit, StoredEntry } from "../../store/ports.ts";
 import { entryOf, isDeleted, type LogEntry } from "../entry.ts";
 import { isPurge, readPurgeTombstones, withoutPurged } from "./hidden-versions.ts";

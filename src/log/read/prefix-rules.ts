@@ -1,4 +1,4 @@
-import { checkUserKey } from "../../store/limits.ts";
+import { checkUserKey } from "../../store/reserved-names.ts";
 
 /** Prefix of the rows of schedules. It is not reserved, since leaders of former releases refuse to write such keys. */
 export const SCHEDULE_ROWS = "__schedule/";

@@ -1,6 +1,6 @@
 import { HedgerowError, usageError } from "../../errors.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
-import { checkVersionId } from "../../store/limits.ts";
+import { checkVersionId } from "../../store/argument-checks.ts";
 import {
   type LogCursor,
   type LogStore,

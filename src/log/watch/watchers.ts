@@ -1,6 +1,6 @@
 import { onAbort } from "../../runtime/abort.ts";
 import { Operation } from "../../runtime/operation.ts";
-import { checkUserKey } from "../../store/limits.ts";
+import { checkUserKey } from "../../store/reserved-names.ts";
 import type { WatchOptions } from "../api.ts";
 import type { LogEntry } from "../entry.ts";
 import { checkPrefix } from "../read/prefix-rules.ts";

@@ -20,7 +20,7 @@ import type { CallOptions } from "../../runtime/runtime.ts";
 import type { SemaphoreServer } from "../../semaphore/leader/semaphore-server.ts";
 import type { PermitHolder } from "../../semaphore/leader/state.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../store/calls.ts";
-import { isUsersRow } from "../../store/limits.ts";
+import { isUsersRow } from "../../store/reserved-names.ts";
 import type { ListedLock, LockRow, LockStore } from "../../store/ports.ts";
 
 const { listClaims, forwardRevokePermit } = ClaimService.method;

@@ -5,7 +5,7 @@ import { MESSAGE_LIMIT_RANGE } from "../../rpc/limits.ts";
 import { parseDuration } from "../../runtime/duration.ts";
 import { isListenAddress } from "../../runtime/hosts.ts";
 import { settingText, shownUrl } from "../../runtime/text.ts";
-import { isName, MAX_NAME_BYTES } from "../../store/limits.ts";
+import { isName, MAX_NAME_BYTES } from "../../limits.ts";
 import { shownStore, storeProblem } from "../../store/open.ts";
 
 // Kinds of settings: how a text becomes a value, and the placeholder in the help. Every message names the valid values.

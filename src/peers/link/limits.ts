@@ -1,6 +1,6 @@
 import type { DescMethodUnary } from "@bufbuild/protobuf";
 import { HedgerowError } from "../../errors.ts";
-import { MAX_MESSAGE_BYTES } from "../../store/limits.ts";
+import { MAX_MESSAGE_BYTES } from "../../limits.ts";
 
 /** Limits for streams between nodes. Each has its own error. */
 export interface StreamLimits {

@@ -4,7 +4,7 @@ import type { StreamFrame, StreamFrameSchema } from "../../gen/hedgerow/v1/peer_
 import type { TraceHeaders } from "../../observe/trace-context.ts";
 import { fromBatchError, publicError, toBatchError } from "../../rpc/errors.ts";
 import type { Received, ServedStream, PeerStreamInput, StreamRules } from "../../rpc/port.ts";
-import { MAX_MESSAGE_BYTES } from "../../store/limits.ts";
+import { MAX_MESSAGE_BYTES } from "../../limits.ts";
 import { StreamBudget, type EventLoopBudget } from "../../flow/event-loop-budget.ts";
 import { Inbox } from "./inbox.ts";
 import { checkMessage, iteratorOf, type InputIterator } from "./input.ts";

@@ -9,7 +9,7 @@ import {
   type RenewPermitsRequest,
 } from "../../gen/hedgerow/v1/claims_pb.ts";
 import type { ServedCall } from "../../rpc/port.ts";
-import { checkName } from "../../store/limits.ts";
+import { checkName } from "../../limits.ts";
 import { checkSemaphore, checkSemaphoreName } from "../check.ts";
 import type { SemaphoreContext } from "../context.ts";
 import type { PermitClaim } from "../held-permit.ts";

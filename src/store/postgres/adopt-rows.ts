@@ -1,6 +1,6 @@
 import type { Logger } from "../../observe/logger.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
-import { settingRow } from "../limits.ts";
+import { settingRow } from "../reserved-names.ts";
 import type { ConnectionPool } from "./pool.ts";
 import type { PrimaryServer } from "./server-reader.ts";
 import { DURABLE, TIMELINE } from "./sql.ts";

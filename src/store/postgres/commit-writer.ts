@@ -1,7 +1,7 @@
 import { HedgerowError } from "../../errors.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { fenced, timeLeft } from "../calls.ts";
-import { checkCommit } from "../limits.ts";
+import { checkCommit } from "../argument-checks.ts";
 import type { Commit, CommitOutcome, Entry, Fence, LogAbilities } from "../ports.ts";
 import { type CommitRow, orderedCommit, unorderedCommit } from "./commit-statement.ts";
 import { isDenied, isLockTimeout, isTableLockTimeout, isUntranslatable } from "./errors.ts";

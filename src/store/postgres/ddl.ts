@@ -1,6 +1,7 @@
 import type { TableNames } from "../adapter.ts";
 import { LOG_FORMAT_SETTING, NEW_TABLES_FORMAT } from "../format-setting.ts";
-import { checkTableNames, settingRow } from "../limits.ts";
+import { checkTableNames } from "../argument-checks.ts";
+import { settingRow } from "../reserved-names.ts";
 import {
   createOrderIndex,
   createOrderObjects,

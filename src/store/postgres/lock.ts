@@ -1,12 +1,6 @@
 import { timeLeft } from "../calls.ts";
-import {
-  checkClaim,
-  checkLockRow,
-  checkTakeOver,
-  ESCAPED_ROW_PREFIX,
-  isUsersRow,
-  OWN_ROW_PREFIX,
-} from "../limits.ts";
+import { checkClaim, checkTakeOver } from "../argument-checks.ts";
+import { checkLockRow, ESCAPED_ROW_PREFIX, isUsersRow, OWN_ROW_PREFIX } from "../reserved-names.ts";
 import type { LockRow, LockStore, TakeOver } from "../ports.ts";
 import { soundLease, soundToken } from "../store-rules.ts";
 import type { Value } from "./connection.ts";

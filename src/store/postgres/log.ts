@@ -1,5 +1,6 @@
 import { fenced, timeLeft } from "../calls.ts";
-import { checkCount, checkKey, checkLookup, checkPrefixRead, checkTrim } from "../limits.ts";
+import { checkCount, checkLookup, checkPrefixRead, checkTrim } from "../argument-checks.ts";
+import { checkKey } from "../../limits.ts";
 import type { LogStore } from "../ports.ts";
 import { LAST_MICROS, readRange } from "../store-rules.ts";
 import { CommitWriter } from "./commit-writer.ts";

@@ -1,5 +1,10 @@
 import type { CallOptions } from "../../runtime/runtime.ts";
-import { isReservedKey, matchesPrefix, pastReserved, RESERVED_PREFIXES } from "../limits.ts";
+import {
+  isReservedKey,
+  matchesPrefix,
+  pastReserved,
+  RESERVED_PREFIXES,
+} from "../reserved-names.ts";
 import type { ChangePage, PageSize, SnapshotPage } from "../ports.ts";
 import { BoundValues } from "./bound-values.ts";
 import { entryOf, type Version } from "./newest-reader.ts";

@@ -1,6 +1,7 @@
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { fenced, timeLeft } from "../calls.ts";
-import { checkChanges, checkName } from "../limits.ts";
+import { checkChanges } from "../argument-checks.ts";
+import { checkName } from "../../limits.ts";
 import type { Entry, Fence, PermitChange, SemaphoreStore } from "../ports.ts";
 import {
   CALLER_PREFIX,

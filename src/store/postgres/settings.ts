@@ -1,6 +1,7 @@
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { timeLeft } from "../calls.ts";
-import { checkSetting, settingRow } from "../limits.ts";
+import { checkSetting } from "../argument-checks.ts";
+import { settingRow } from "../reserved-names.ts";
 import type { SettingStore } from "../ports.ts";
 import { type GuardedWriter, writeGuard } from "./guarded-writer.ts";
 import type { Tables } from "./tables.ts";

@@ -1,11 +1,6 @@
 import type { TableNames } from "../adapter.ts";
-import {
-  invalid,
-  LOCK_ROW_PREFIX,
-  MAX_KEY_BYTES,
-  MAX_NAME_BYTES,
-  MAX_VALUE_BYTES,
-} from "../limits.ts";
+import { invalid, MAX_KEY_BYTES, MAX_NAME_BYTES, MAX_VALUE_BYTES } from "../../limits.ts";
+import { LOCK_ROW_PREFIX } from "../reserved-names.ts";
 import { semaphoreKey } from "../semaphore-rows.ts";
 import { markerName } from "./lock-row.ts";
 

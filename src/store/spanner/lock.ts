@@ -1,11 +1,6 @@
 import type { CallOptions } from "../../runtime/runtime.ts";
-import {
-  checkClaim,
-  checkLockRow,
-  checkTakeOver,
-  ESCAPED_ROW_PREFIX,
-  OWN_ROW_PREFIX,
-} from "../limits.ts";
+import { checkClaim, checkTakeOver } from "../argument-checks.ts";
+import { checkLockRow, ESCAPED_ROW_PREFIX, OWN_ROW_PREFIX } from "../reserved-names.ts";
 import type { LockStore, TakeOverResult } from "../ports.ts";
 import { mayTakeOver, soundToken } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";

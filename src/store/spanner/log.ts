@@ -4,12 +4,12 @@ import { timeLeft } from "../calls.ts";
 import {
   checkCommit,
   checkCount,
-  checkKey,
   checkLookup,
   checkPrefixRead,
   checkTrim,
   firstKeyFrom,
-} from "../limits.ts";
+} from "../argument-checks.ts";
+import { checkKey } from "../../limits.ts";
 import type { LogAbilities, LogCursor, LogStore, StoredEntry } from "../ports.ts";
 import { fillPage, type ReadRange, readRange } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";

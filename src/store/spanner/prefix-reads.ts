@@ -1,4 +1,4 @@
-import { RESERVED_PREFIXES } from "../limits.ts";
+import { RESERVED_PREFIXES } from "../reserved-names.ts";
 import { type ChangePage, NO_APPEND_ID, type PageSize, type SnapshotPage } from "../ports.ts";
 import { fillPage, LAST_MICROS } from "../store-rules.ts";
 import { ENTRY_BYTES, ENTRY_COLUMNS, entryOf, NEWEST_ID } from "./log-row.ts";

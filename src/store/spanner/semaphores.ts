@@ -1,5 +1,6 @@
 import type { TableNames } from "../adapter.ts";
-import { checkChanges, checkName } from "../limits.ts";
+import { checkChanges } from "../argument-checks.ts";
+import { checkName } from "../../limits.ts";
 import type { Entry, PermitChange, SemaphoreStore } from "../ports.ts";
 import {
   CALLER_END,

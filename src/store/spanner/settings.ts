@@ -1,4 +1,5 @@
-import { checkSetting, settingRow } from "../limits.ts";
+import { checkSetting } from "../argument-checks.ts";
+import { settingRow } from "../reserved-names.ts";
 import type { SettingStore } from "../ports.ts";
 import type { Connection } from "./connection.ts";
 import { insertOrUpdate, statement } from "./values.ts";

@@ -1,10 +1,5 @@
-import {
-  checkClaim,
-  checkLockRow,
-  checkTakeOver,
-  ESCAPED_ROW_PREFIX,
-  OWN_ROW_PREFIX,
-} from "../limits.ts";
+import { checkClaim, checkTakeOver } from "../argument-checks.ts";
+import { checkLockRow, ESCAPED_ROW_PREFIX, OWN_ROW_PREFIX } from "../reserved-names.ts";
 import type { Fence, ListedLock, LockRow, LockStore, TakeOver, TakeOverResult } from "../ports.ts";
 import { mayTakeOver, soundAge, soundLease, soundToken } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";

@@ -1,13 +1,7 @@
 import type { TableNames } from "../adapter.ts";
-import {
-  checkCount,
-  checkKey,
-  checkLookup,
-  checkPrefixRead,
-  firstKeyFrom,
-  matchesPrefix,
-  pastReserved,
-} from "../limits.ts";
+import { checkCount, checkLookup, checkPrefixRead, firstKeyFrom } from "../argument-checks.ts";
+import { checkKey } from "../../limits.ts";
+import { matchesPrefix, pastReserved } from "../reserved-names.ts";
 import {
   type ChangePage,
   type ListedKey,

@@ -1,5 +1,5 @@
 import type { TableNames } from "../adapter.ts";
-import { checkCommit, checkTrim } from "../limits.ts";
+import { checkCommit, checkTrim } from "../argument-checks.ts";
 import {
   type Commit,
   type CommitOutcome,

@@ -2,7 +2,8 @@ import type { Database } from "bun:sqlite";
 import { statSync } from "node:fs";
 import type { TableNames } from "../adapter.ts";
 import { LOG_FORMAT_SETTING, NEW_TABLES_FORMAT } from "../format-setting.ts";
-import { settingRow, type TableNameRules } from "../limits.ts";
+import { settingRow } from "../reserved-names.ts";
+import type { TableNameRules } from "../argument-checks.ts";
 import { fileError } from "./errors.ts";
 
 /** "HDGR" in the header of each of Hedgerow's files. */

@@ -1,4 +1,5 @@
-import { checkChanges, checkName } from "../limits.ts";
+import { checkChanges } from "../argument-checks.ts";
+import { checkName } from "../../limits.ts";
 import type { AcquireOutcome, Entry, PermitChange, SemaphoreStore } from "../ports.ts";
 import {
   CALLER_END,

@@ -1,6 +1,6 @@
 import type { Clock } from "../../../src/runtime/runtime.ts";
 import { LOG_FORMAT_SETTING, NEW_TABLES_FORMAT } from "../../../src/store/format-setting.ts";
-import { settingRow } from "../../../src/store/limits.ts";
+import { settingRow } from "../../../src/store/reserved-names.ts";
 import type { LogAbilities, Store, StoredEntry } from "../../../src/store/ports.ts";
 import type { LockTable } from "./lock-table.ts";
 import { memoryStore } from "./store.ts";

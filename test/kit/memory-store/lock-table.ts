@@ -6,7 +6,7 @@ import {
   soundLease,
   soundToken,
 } from "../../../src/store/store-rules.ts";
-import { isUsersRow } from "../../../src/store/limits.ts";
+import { isUsersRow } from "../../../src/store/reserved-names.ts";
 import { markerName } from "../../../src/store/spanner/lock-row.ts";
 import type {
   Fence,

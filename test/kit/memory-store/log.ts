@@ -2,14 +2,13 @@ import { HedgerowError } from "../../../src/errors.ts";
 import {
   checkCommit,
   checkCount,
-  checkKey,
   checkLookup,
   checkPrefixRead,
   checkTrim,
   firstKeyFrom,
-  invalid,
-  matchesPrefix,
-} from "../../../src/store/limits.ts";
+} from "../../../src/store/argument-checks.ts";
+import { checkKey, invalid } from "../../../src/limits.ts";
+import { matchesPrefix } from "../../../src/store/reserved-names.ts";
 import {
   type ChangePage,
   type Commit,

@@ -3,12 +3,11 @@ import { checkStart, fenced, storeClosed } from "../../../src/store/calls.ts";
 import {
   checkChanges,
   checkClaim,
-  checkLockRow,
-  checkName,
   checkSetting,
   checkTakeOver,
-  settingRow,
-} from "../../../src/store/limits.ts";
+} from "../../../src/store/argument-checks.ts";
+import { checkLockRow, settingRow } from "../../../src/store/reserved-names.ts";
+import { checkName } from "../../../src/limits.ts";
 import type { Fence, LockStore, SemaphoreStore, Store } from "../../../src/store/ports.ts";
 import {
   CALLER_PREFIX,

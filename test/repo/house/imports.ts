@@ -4,6 +4,7 @@ import { type Finding, importsOf, type Source } from "./sources.ts";
 /** Folders and files of src, from low to high. Each imports only lower ones and itself. */
 const RANKS: readonly (readonly string[])[] = [
   ["errors.ts", "gen", "hashing"],
+  ["limits.ts"],
   ["runtime"],
   ["observe"],
   ["flow"],
@@ -42,7 +43,7 @@ function rankOf(part: string): number {
   return RANKS.findIndex((parts) => parts.includes(part));
 }
 
-/** `src/lease/lease.ts` belongs to `lock`, `src/errors.ts` to itself. */
+/** `src/lease/lease.ts` belongs to `lease`, `src/errors.ts` to itself. */
 function partOf(path: string): string {
   return path.split("/")[1] as string;
 }

@@ -1,6 +1,6 @@
 // Puts and messages: deadlines, repetition, and nodes that stop.
 import { afterEach, expect, test } from "bun:test";
-import { MAX_MESSAGE_BYTES } from "../../../src/store/limits.ts";
+import { MAX_MESSAGE_BYTES } from "../../../src/limits.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { LEASE_MS, Story } from "./world.ts";
 

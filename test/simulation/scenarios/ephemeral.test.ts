@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { lockRowName } from "../../../src/lease/row-name.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
-import { DUE_PREFIX } from "../../../src/store/limits.ts";
+import { DUE_PREFIX } from "../../../src/store/reserved-names.ts";
 import type { ClusterOptions } from "../world/cluster.ts";
 import { ERASURE_LATE_MS, LifetimeStory, MINUTE_MS, statsOf } from "./lifetime-kit.ts";
 import { EXPIRY_MS, lockOf } from "./lock-kit.ts";

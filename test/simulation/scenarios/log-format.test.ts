@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { LogService } from "../../../src/gen/hedgerow/v1/log_pb.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { LOG_FORMAT_SETTING, raiseFormatSetting } from "../../../src/store/format-setting.ts";
-import { settingRow } from "../../../src/store/limits.ts";
+import { settingRow } from "../../../src/store/reserved-names.ts";
 import type { Store } from "../../../src/store/ports.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { Story } from "./world.ts";

@@ -1,6 +1,6 @@
 // Keys with a time to live.
 import { expect, test } from "bun:test";
-import { DUE_PREFIX } from "../../../src/store/limits.ts";
+import { DUE_PREFIX } from "../../../src/store/reserved-names.ts";
 import type { LogStore, Store } from "../../../src/store/ports.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import {

@@ -1,5 +1,5 @@
 import { leaseTiming } from "../../../src/lease/timing.ts";
-import { LOCK_ROW_PREFIX } from "../../../src/store/limits.ts";
+import { LOCK_ROW_PREFIX } from "../../../src/store/reserved-names.ts";
 import type { Commit, Fence, StoredEntry, TakeOver } from "../../../src/store/ports.ts";
 import type { SimulatedCluster } from "./cluster.ts";
 import { MAX_DRIFT } from "./machine.ts";

@@ -1,7 +1,7 @@
 import { type ErrorCode, HedgerowError } from "../../../src/errors.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import { timeLeft } from "../../../src/store/calls.ts";
-import { isUsersRow } from "../../../src/store/limits.ts";
+import { isUsersRow } from "../../../src/store/reserved-names.ts";
 import type {
   Commit,
   CommitOutcome,

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { version } from "../../../package.json";
 import { COMMANDS } from "../../../src/cli/commands.ts";
 import { runProgram } from "../../../src/cli/program.ts";
-import { MAX_KEY_BYTES, MAX_NAME_BYTES } from "../../../src/store/limits.ts";
+import { MAX_KEY_BYTES, MAX_NAME_BYTES } from "../../../src/limits.ts";
 import { cli, cliKit } from "../../kit/cli/cli-kit.ts";
 import { PROGRAM } from "../../kit/cli/process-kit.ts";
 

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { runProgram } from "../../../src/cli/program.ts";
 import type * as api from "../../../src/node/api.ts";
 import { MESSAGE_LIMIT_RANGE } from "../../../src/rpc/limits.ts";
-import { MAX_VALUE_BYTES } from "../../../src/store/limits.ts";
+import { MAX_VALUE_BYTES } from "../../../src/limits.ts";
 import { cli, cliKit } from "../../kit/cli/cli-kit.ts";
 import { withServer } from "./server-kit.ts";
 

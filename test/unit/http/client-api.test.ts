@@ -11,7 +11,7 @@ import { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import type * as api from "../../../src/node/api.ts";
 import { envelope } from "../../../src/rpc/envelopes.ts";
 import { fromConnectError } from "../../../src/rpc/errors.ts";
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../../../src/store/limits.ts";
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../../../src/limits.ts";
 import { type AppKit, appKit } from "./app-kit.ts";
 import { fakeNode } from "../../kit/http/fake-node.ts";
 

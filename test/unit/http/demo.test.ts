@@ -4,7 +4,7 @@ import { demoHandlers } from "../../../src/http/demo.ts";
 import type * as api from "../../../src/node/api.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../../src/rpc/limits.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
-import { MAX_MESSAGE_BYTES } from "../../../src/store/limits.ts";
+import { MAX_MESSAGE_BYTES } from "../../../src/limits.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 import { until } from "../../kit/wait.ts";
 import { appKit } from "./app-kit.ts";

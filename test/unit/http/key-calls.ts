@@ -3,7 +3,7 @@ import { ConnectError } from "@connectrpc/connect";
 import type { HedgerowError } from "../../../src/errors.ts";
 import type { Entry, WatchPrefixResponse } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { fromConnectError } from "../../../src/rpc/errors.ts";
-import { MAX_VALUE_BYTES } from "../../../src/store/limits.ts";
+import { MAX_VALUE_BYTES } from "../../../src/limits.ts";
 import type { ServedCluster } from "../../kit/http/served-cluster.ts";
 import { failureOf, until } from "../../kit/wait.ts";
 import type { PROTOCOLS } from "./client-listeners.ts";

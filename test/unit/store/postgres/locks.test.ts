@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { LOCK_ROW_PREFIX } from "../../../../src/store/limits.ts";
+import { LOCK_ROW_PREFIX } from "../../../../src/store/reserved-names.ts";
 import { takeFence } from "../../../contract/world.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { sharedPostgres } from "../../../kit/postgres/server.ts";

@@ -1,0 +1,67 @@
+import { HedgerowError } from "./errors.ts";
+
+// Limits of the sizes of keys, values, names and messages. The checks throw `invalid_argument` or `too_large`.
+
+/** Limits in bytes of UTF-8, the same for every store. */
+export const MAX_NAME_BYTES = 1024;
+export const MAX_KEY_BYTES = 4096;
+export const MAX_VALUE_BYTES = 2 * 1024 * 1024;
+export const MAX_ID_BYTES = 128;
+/** Maximum rows of one commit. */
+export const MAX_BATCH_ENTRIES = 1000;
+/** Maximum bytes of a message or a broadcast, and of its reply. */
+export const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+
+/** Checks the name of a lock or semaphore. Throws `invalid_argument` or `too_large`. */
+export function checkName(name: string, what = "name"): void {
+  checkFilled(what, name, MAX_NAME_BYTES);
+}
+
+/** Whether `checkName` accepts the name. */
+export function isName(name: string): boolean {
+  return name !== "" && Buffer.byteLength(name) <= MAX_NAME_BYTES && name.isWellFormed();
+}
+
+/** Checks any key, including Hedgerow's own. */
+export function checkKey(key: string): void {
+  checkFilled("key", key, MAX_KEY_BYTES);
+}
+
+export function checkValue(value: string): void {
+  checkText("value", value, MAX_VALUE_BYTES);
+}
+
+/** Checks the size. `what` names the bytes in the error, as in "message". */
+export function checkBytes(what: string, bytes: Uint8Array, maxBytes: number): void {
+  if (bytes.length > maxBytes) throw tooLarge(what, bytes.length, maxBytes);
+}
+
+/** Checks a text that must not be empty. */
+export function checkFilled(what: string, text: string, maxBytes: number): void {
+  checkText(what, text, maxBytes);
+  if (text === "") throw invalid(`${what} is empty: give one`);
+}
+
+export function checkText(what: string, text: string, maxBytes: number): void {
+  // A UTF-16 unit takes one to three bytes of UTF-8, so most texts need no exact count.
+  if (
+    text.length > maxBytes ||
+    (text.length * 3 > maxBytes && Buffer.byteLength(text) > maxBytes)
+  ) {
+    throw tooLarge(what, Buffer.byteLength(text), maxBytes);
+  }
+  if (!text.isWellFormed()) {
+    throw invalid(`${what} is not well-formed Unicode: encode it as UTF-8`);
+  }
+}
+
+function tooLarge(what: string, bytes: number, maxBytes: number): HedgerowError {
+  return new HedgerowError(
+    "too_large",
+    `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`,
+  );
+}
+
+export function invalid(problem: string): HedgerowError {
+  return new HedgerowError("invalid_argument", problem);
+}

@@ -19,6 +19,7 @@ const RANKS: readonly (readonly string[])[] = [
   ["messaging"],
   ["lock"],
   ["semaphore"],
+  ["claims"],
   ["owners"],
   ["router"],
   ["tasks"],

@@ -1,4 +1,4 @@
-import type { CallOptions } from "../../runtime/runtime.ts";
+import type { CallOptions } from "../runtime/runtime.ts";
 
 export interface ClaimListOptions extends CallOptions {
   /** Lists only the lock and the semaphore of this name. Default: all. */

@@ -1,8 +1,5 @@
 import { expect, test } from "bun:test";
-import {
-  ClusterClaims,
-  type ClusterClaimsOptions,
-} from "../../../src/node/claims/cluster-claims.ts";
+import { ClusterClaims, type ClusterClaimsOptions } from "../../../src/claims/cluster-claims.ts";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import type { ListedLock } from "../../../src/store/ports.ts";
 import { expectCode } from "../../kit/errors.ts";

@@ -1,10 +1,10 @@
-import { HedgerowError } from "../../errors.ts";
-import { ClaimService } from "../../gen/hedgerow/v1/claims_pb.ts";
-import { reportedLeaseMs } from "../../lease/timing.ts";
-import { type Address, type PeerRoute, type Peers, serve } from "../../rpc/port.ts";
-import { RecentMap } from "../../runtime/recent-map.ts";
-import type { Clock } from "../../runtime/runtime.ts";
-import type { HeldPermit } from "../api.ts";
+import { HedgerowError } from "../errors.ts";
+import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
+import { reportedLeaseMs } from "../lease/timing.ts";
+import { type Address, type PeerRoute, type Peers, serve } from "../rpc/port.ts";
+import { RecentMap } from "../runtime/recent-map.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import type { HeldPermit } from "../node/api.ts";
 
 const { forwardKeepHold } = ClaimService.method;
 

@@ -6,7 +6,7 @@ import {
   ClaimsResponseSchema,
   type ClaimStatus,
   RevokeLockResponseSchema,
-} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+} from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { ClaimInfo, ClaimsInfo, HolderInfo, Revocation } from "./api.ts";
 import type { Revoked } from "./cluster-claims.ts";
 

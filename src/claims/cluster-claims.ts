@@ -1,27 +1,27 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Duration, durationFromMs, timestampFromMs } from "@bufbuild/protobuf/wkt";
-import { HedgerowError } from "../../errors.ts";
-import { ClaimService } from "../../gen/hedgerow/v1/claims_pb.ts";
+import { HedgerowError } from "../errors.ts";
+import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import type {
   ClaimantSchema,
   ClaimsResponseSchema,
   ClaimStatusSchema,
-} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
-import { askLeader, type LeaderAccess } from "../../leader/call-leader.ts";
-import type { Lease } from "../../lease/lease.ts";
-import { fenceRowName, nameOfRow } from "../../lease/row-name.ts";
-import { holderOf, leaseLeftMs, type LockHolder } from "../../lock/lock-holder.ts";
-import type { LockQueueServer } from "../../lock/lock-queue-server.ts";
-import type { RevokeLockOptions } from "../../lock/revoke-lock.ts";
-import { isUnknownMethod } from "../../rpc/errors.ts";
-import { type Address, type PeerRoute, serve } from "../../rpc/port.ts";
-import { Operation } from "../../runtime/operation.ts";
-import type { CallOptions } from "../../runtime/runtime.ts";
-import type { SemaphoreServer } from "../../semaphore/leader/semaphore-server.ts";
-import type { PermitHolder } from "../../semaphore/leader/state.ts";
-import { DEFAULT_TIMEOUT_MS } from "../../store/calls.ts";
-import { isUsersRow } from "../../store/reserved-names.ts";
-import type { ListedLock, LockRow, LockStore } from "../../store/ports.ts";
+} from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { askLeader, type LeaderAccess } from "../leader/call-leader.ts";
+import type { Lease } from "../lease/lease.ts";
+import { fenceRowName, nameOfRow } from "../lease/row-name.ts";
+import { holderOf, leaseLeftMs, type LockHolder } from "../lock/lock-holder.ts";
+import type { LockQueueServer } from "../lock/lock-queue-server.ts";
+import type { RevokeLockOptions } from "../lock/revoke-lock.ts";
+import { isUnknownMethod } from "../rpc/errors.ts";
+import { type Address, type PeerRoute, serve } from "../rpc/port.ts";
+import { Operation } from "../runtime/operation.ts";
+import type { CallOptions } from "../runtime/runtime.ts";
+import type { SemaphoreServer } from "../semaphore/leader/semaphore-server.ts";
+import type { PermitHolder } from "../semaphore/leader/state.ts";
+import { DEFAULT_TIMEOUT_MS } from "../store/calls.ts";
+import { isUsersRow } from "../store/reserved-names.ts";
+import type { ListedLock, LockRow, LockStore } from "../store/ports.ts";
 
 const { listClaims, forwardRevokePermit } = ClaimService.method;
 
@@ -93,7 +93,7 @@ export class ClusterClaims {
 
   /** Needs no leader. */
   async revokeLock(name: string, options: RevokeLockOptions): Promise<Revoked> {
-    const { revokeLock } = await import("../../lock/revoke-lock.ts");
+    const { revokeLock } = await import("../lock/revoke-lock.ts");
     const { holder, freeInMs } = await revokeLock(this.options, name, options);
     this.#locks = null;
     return { holder: lockClaimant(holder), freeIn: durationFromMs(freeInMs) };

@@ -19,7 +19,13 @@ import { demoRoutes } from "./demo.ts";
 import { expose, guard, type GuardRules, isPreflight, preflight } from "./access/guard.ts";
 import { healthRoutes } from "./health.ts";
 import { apiBytesFor, textBytesFor } from "./limits.ts";
-import { isMethodPath, loggedError, noSuchMethod, refuse, wrongMediaType } from "./refuse.ts";
+import {
+  isMethodPath,
+  loggedError,
+  noSuchMethod,
+  refuse,
+  wrongMediaType,
+} from "./error-responses.ts";
 import { maxReplyBytesFor, reservationsByAddress } from "./reply-reservations.ts";
 import { StreamTerminator } from "./stream-terminator.ts";
 import { answerInText, isWebText } from "./connect/web-text.ts";

@@ -5,7 +5,7 @@ import type { BroadcastReply, HedgerowNode } from "../node/api.ts";
 import { oneLine } from "../observe/format.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { loggedError, statusOf } from "./refuse.ts";
+import { loggedError, statusOf } from "./error-responses.ts";
 import { line, plain } from "./text-response.ts";
 import { goTime, rfc3339 } from "./api/timestamp.ts";
 

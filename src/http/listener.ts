@@ -122,7 +122,7 @@ export class HttpListener {
     if (path === "/readyz") return line(503, "the node is starting: try again");
     const served = await this.#startup.wait();
     if (!(served instanceof HedgerowError)) return served.fetch(request, server);
-    const { refuse } = await import("./refuse.ts"); // a large module that is rarely needed before the start
+    const { refuse } = await import("./error-responses.ts"); // a large module that is rarely needed before the start
     return refuse(request, served);
   }
 }

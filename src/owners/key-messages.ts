@@ -20,7 +20,7 @@ import { callOwner } from "./call-owner.ts";
 import { type Caller, checkCallers, currentCallers, hasCallers, runAsCaller } from "./callers.ts";
 import { KeyQueues, type KeyTurn } from "./key-queues.ts";
 import type { ShardKeeper } from "./shard-keeper.ts";
-import type { KeyShards } from "./placement.ts";
+import type { KeyShards } from "./shard-placement.ts";
 import type { ShardClaim } from "./shard-claim.ts";
 
 /** This node's claim to a key. Pass it to `put` as `fence`: see HedgerowNode. */

@@ -9,7 +9,7 @@ import { agreeOnSharding } from "./cluster-sharding.ts";
 import { type KeyHandler, KeyMessages } from "./key-messages.ts";
 import { ShardKeeper } from "./shard-keeper.ts";
 import type { Participant } from "./participants.ts";
-import { KeyShards, ShardPlacement } from "./placement.ts";
+import { KeyShards, ShardPlacement } from "./shard-placement.ts";
 import type { Sharding } from "./sharding.ts";
 import type { ShardClaim } from "./shard-claim.ts";
 

@@ -9,7 +9,7 @@ import {
   type Participant,
   Participants,
 } from "./participants.ts";
-import type { ShardPlacement } from "./placement.ts";
+import type { ShardPlacement } from "./shard-placement.ts";
 import { Reachability } from "./reachability.ts";
 import { LONGEST_WORK_MS, ShardClaim } from "./shard-claim.ts";
 

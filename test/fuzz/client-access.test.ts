@@ -3,7 +3,7 @@ import { errorFromJsonBytes, endStreamFromJson } from "@connectrpc/connect/proto
 import { Code, ConnectError } from "@connectrpc/connect";
 import { HedgerowError } from "../../src/errors.ts";
 import { accessRefusal } from "../../src/http/access/access.ts";
-import { refuse } from "../../src/http/refuse.ts";
+import { refuse } from "../../src/http/error-responses.ts";
 import { parseTokens, tokensOf } from "../../src/http/access/tokens.ts";
 import { EnvelopeReader } from "../../src/rpc/envelopes.ts";
 import type { Prng } from "../simulation/world/prng.ts";

@@ -1,7 +1,7 @@
 import type { HedgerowNode } from "../../node/api.ts";
 import { Hedgerow } from "../../hedgerow.ts";
 import type { OwnedKey } from "../../owners/key-messages.ts";
-import { KeyShards } from "../../owners/placement.ts";
+import { KeyShards } from "../../owners/shard-placement.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { HedgerowError } from "../../errors.ts";
 import { sleep } from "../../runtime/operation.ts";

@@ -1,10 +1,10 @@
 import { HedgerowError } from "../errors.ts";
 import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
+import type { HeldClaim } from "../lease/held-claim.ts";
 import { reportedLeaseMs } from "../lease/timing.ts";
 import { type Address, type PeerRoute, type Peers, serve } from "../rpc/port.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import type { HeldPermit } from "../node/api.ts";
 
 const { forwardKeepHold } = ClaimService.method;
 
@@ -20,7 +20,7 @@ const MAX_KNOWN = 10_000;
 const DRIFT = 1.05 / 0.95;
 
 /** The lock or permit that a stream holds for its client. */
-export type SessionClaim = Pick<HeldPermit, "signal" | "heldForMs" | "release">;
+export type SessionClaim = Pick<HeldClaim, "signal" | "heldForMs" | "release">;
 
 /** A client that holds a claim through a stream, or waits for one. */
 export class HoldSession implements Disposable {

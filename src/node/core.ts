@@ -10,7 +10,8 @@ import { EphemeralLock } from "../log/expiry/ephemeral-lock.ts";
 import { Log } from "../log/log.ts";
 import { Gossip } from "../members/gossip.ts";
 import { joinThroughLockRow } from "../members/join-through-lock-row.ts";
-import { Liveness, type MemberRecord, PeerState } from "../members/member.ts";
+import { MemberGroups } from "../members/member-groups.ts";
+import { PeerState } from "../members/member.ts";
 import { Observers } from "../members/observers.ts";
 import type { TableChange } from "../members/change-collector.ts";
 import { Messaging } from "../messaging/messaging.ts";
@@ -119,6 +120,7 @@ export class Core {
   readonly #parts: NodePart[] = [];
   readonly #owners: Owners | null;
   readonly #gossip: Gossip;
+  readonly #groups: MemberGroups;
   readonly #observers: Observers;
   readonly #sharder: MemberSharder;
   readonly #shutdown = new AbortController();
@@ -135,7 +137,9 @@ export class Core {
     const { logger, address, label, lockName, leaseMs, protections } = config;
     const { clock } = runtime;
     const onFatal = (error: HedgerowError) => this.#onFatal(error);
-    const members = () => gossip.members().map((member) => member.address);
+    const groups = new MemberGroups(address, () => gossip.members());
+    this.#groups = groups;
+    const members = () => groups.all();
     const isForeign = (at: string) => peers.isForeign?.(at) === true;
     const access = {
       runtime,
@@ -171,8 +175,8 @@ export class Core {
         ...access,
         store: store.lock,
         members,
-        reached: () => this.#voters().map((member) => member.address),
-        candidates: () => this.#voters().filter(({ state }) => state !== PeerState.TERMINATING),
+        reached: () => groups.voters(),
+        candidates: () => groups.candidates(),
         endLeaderWork: () => this.tasks.endTerm(),
         onOtherLeader: (leader, isCertain) => gossip.rejoin(leader, isCertain),
         onLeaderChange: (leads) => this.#onLeaderChange(leads),
@@ -198,8 +202,7 @@ export class Core {
               onFenced: (fence) => this.locks.invalidate(fence),
               putTimeoutMs: leaderTimeoutMs,
               pollMs: config.gossip.syncIntervalMs,
-              hasCutOffMember: () =>
-                election?.isAskedToYield === true || this.#reached().length < members().length,
+              hasCutOffMember: () => election?.isAskedToYield === true || groups.hasSuspect(),
               retention: config.retention,
               otherLocks: () => otherLocks(store.lock, lockName),
             }),
@@ -231,11 +234,7 @@ export class Core {
               locks: store.lock,
               cluster: lockName,
               incarnation: () => gossip.incarnation,
-              incarnationsAt: (at) =>
-                gossip
-                  .members()
-                  .filter((member) => member.address === at)
-                  .map((member) => member.incarnation),
+              incarnationsAt: (at) => groups.incarnationsAt(at),
               syncMembers: (at) => gossip.sync(at),
             }),
           );
@@ -254,12 +253,7 @@ export class Core {
           );
     this.#owners = this.#createOwners(shared);
 
-    const receivers = () =>
-      gossip
-        .members()
-        .filter(isActive)
-        .map((member) => member.address);
-    const messaging = { ...config, ...shared, members: receivers };
+    const messaging = { ...config, ...shared, members: () => groups.receivers() };
     this.messaging = this.#add(new Messaging(messaging));
     this.streams = this.#add(new Streams(messaging));
     const { locks, log } = this;
@@ -281,14 +275,13 @@ export class Core {
           peers,
           self: address,
           incarnation: BigInt(config.incarnation),
-          others: () => this.#spillNodes(),
+          others: () => groups.spillHosts(),
           notices: gossip,
         },
       }),
     );
     this.#add(this.spill.host);
-    const others = () => this.#addressesOf(gossip.members());
-    this.holds = this.#add(new HoldDirectory(clock, { peers, others }));
+    this.holds = this.#add(new HoldDirectory(clock, { peers, others: () => groups.others() }));
     this.reporter = this.#add(new ClusterReporter({ ...dependencies, config, gossip, node: this }));
     this.#sharder = new MemberSharder(config.sharder, logger, () => this.members());
 
@@ -317,9 +310,8 @@ export class Core {
         timing: config.protections ? timing : withoutDeadline(timing),
         // Only nodes with a route know whether the application accepts requests, and where.
         endpoint: config.route === undefined ? config.address : null,
-        reached: () => this.#voters().map((member) => member.address),
-        isPassive: (at) =>
-          this.#gossip.members().some((each) => each.address === at && each.passive),
+        reached: () => this.#groups.voters(),
+        isPassive: (at) => this.#groups.isPassive(at),
         maxMessageBytes: config.limits?.maxMessageBytes,
       }),
     );
@@ -534,33 +526,6 @@ export class Core {
     this.#callBack("onMembersChanged", () => this.config.onMembersChanged?.({ joined, left }));
   }
 
-  /** Addresses of the members that respond. */
-  #reached(): string[] {
-    const alive = this.#gossip.members().filter(({ liveness }) => liveness === Liveness.ALIVE);
-    return alive.map(({ address }) => address);
-  }
-
-  /** Members that respond and are not passive. Only they count for or against a leader or an owner. */
-  #voters(): MemberRecord[] {
-    const alive = this.#gossip.members().filter(({ liveness }) => liveness === Liveness.ALIVE);
-    return alive.filter(isActive);
-  }
-
-  /** Members that may store this node's segments: those that are alive and not terminating. */
-  #spillNodes(): string[] {
-    const stay = ({ liveness, state }: MemberRecord) =>
-      liveness === Liveness.ALIVE && state !== PeerState.TERMINATING;
-    return this.#addressesOf(this.#gossip.members().filter(stay));
-  }
-
-  /** Addresses of these members, except this node's own. */
-  #addressesOf(members: readonly MemberRecord[]): string[] {
-    // While a former process still counts as a member, two members have the same address.
-    const addresses = new Set(members.map(({ address }) => address));
-    addresses.delete(this.config.address);
-    return [...addresses];
-  }
-
   /**
    * Whether this node may take part. A node that has not met the others would consider itself the only owner. With a
    * store it has always joined: the lock's row names the others.
@@ -596,8 +561,4 @@ export class Core {
     if (this.#resigning !== null && HedgerowError.is(error, "stopped", "not_enough_nodes")) return;
     this.config.logger.error("callback failed", { name, error: messageOf(error) });
   }
-}
-
-function isActive({ passive }: MemberRecord): boolean {
-  return passive !== true;
 }

@@ -53,7 +53,7 @@ export function handOver(take: Take, { board, client, holdMs }: Info) {
       // Shifts the callers, so only one of them hands over at a time.
       await Bun.sleep((Number(holdMs) * index) / callers);
       while (now() < started + seconds * 1000) {
-        const giveBack = await take(`job-${index}`);
+        const release = await take(`job-${index}`);
         const [at = 0, by] = released.subarray(2 * index);
         if (at > started && by !== client) {
           latencies.record(now() - at);
@@ -61,7 +61,7 @@ export function handOver(take: Take, { board, client, holdMs }: Info) {
         }
         await Bun.sleep(Number(holdMs));
         released.set([now(), Number(client)], 2 * index);
-        await giveBack();
+        await release();
       }
     };
     await Promise.all(Array.from({ length: callers }, caller));

@@ -25,10 +25,10 @@ export function withReservation(route: PeerRoute): PeerRoute {
     return {
       ...route,
       async handle(request, call) {
-        const { signal, timeoutMs, roomWithinMs = 0.9 * timeoutMs } = call;
+        const { signal, timeoutMs, reserveWithinMs = 0.9 * timeoutMs } = call;
         const { limit, pageToken } = request as GetRequest | ListRequest;
         const bytes = pageToken === undefined ? maxReplyBytesFor(limit) : MOST_ENTRY_BYTES;
-        await call.reply?.reserve(bytes, { signal, timeoutMs: roomWithinMs });
+        await call.reply?.reserve(bytes, { signal, timeoutMs: reserveWithinMs });
         return await route.handle(request, call);
       },
     };

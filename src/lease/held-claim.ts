@@ -8,10 +8,10 @@ export abstract class HeldClaim implements AsyncDisposable {
   #controller: AbortController | null = null;
   #releasing: Promise<void> | null = null;
 
-  /** `what` names the claim in errors. `giveBack` releases it, and never rejects. */
+  /** `what` names the claim in errors. `onRelease` releases it, and never rejects. */
   constructor(
     private readonly what: string,
-    private readonly giveBack: () => Promise<void>,
+    private readonly onRelease: () => Promise<void>,
   ) {}
 
   /** Milliseconds until the deadline by this node's clock; not above 0 once it has passed. */
@@ -51,7 +51,7 @@ export abstract class HeldClaim implements AsyncDisposable {
 
   /** Releases the claim. The next waiter can get it when this resolves. Idempotent, never throws. */
   release(): Promise<void> {
-    this.#releasing ??= this.giveBack();
+    this.#releasing ??= this.onRelease();
     return this.#releasing;
   }
 

@@ -130,7 +130,7 @@ export class MemberTable {
     // Only a new node needs records of members that left before it knew them. Otherwise replayed messages could bring
     // them back.
     const matters = known !== undefined || isPresent(said) || source === "welcome";
-    if (!matters || (known === undefined && !this.#hasRoom())) return false;
+    if (!matters || (known === undefined && !this.#hasCapacity())) return false;
     const heard = this.#believed(said, now);
     const confirmed = said.liveness === Liveness.DEAD && source === "news";
     if (known !== undefined && !supersedes(heard, known)) {
@@ -353,7 +353,7 @@ export class MemberTable {
   }
 
   /** Makes room for a new member by forgetting the one that is gone the longest. */
-  #hasRoom(): boolean {
+  #hasCapacity(): boolean {
     if (this.#known.size < MAX_MEMBERS) return true;
     for (const longestGone of this.#gone) {
       this.#forget(longestGone);

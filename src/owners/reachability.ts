@@ -17,14 +17,14 @@ export class Reachability {
     private readonly self: string,
     private readonly clock: Clock,
     /** Milliseconds after which an unreachable node is reported. */
-    private readonly patienceMs: number,
+    private readonly graceMs: number,
     private readonly reached: () => Iterable<string>,
   ) {}
 
   /** Addresses of nodes that renew their sessions but do not respond to this one. */
   get missing(): string[] {
     const now = this.clock.now();
-    const missing = [...this.#missingSince].filter(([, since]) => now - since >= this.patienceMs);
+    const missing = [...this.#missingSince].filter(([, since]) => now - since >= this.graceMs);
     return missing.slice(0, MAX_TOLD).map(([address]) => address);
   }
 

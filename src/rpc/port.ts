@@ -68,7 +68,7 @@ export interface ServedCall {
   /** Reserves memory for the reply. Only for clients' calls. */
   readonly reply?: ReplyReservation | undefined;
   /** Maximum milliseconds to wait for that memory. Default: nine tenths of `timeoutMs`. */
-  readonly roomWithinMs?: number | undefined;
+  readonly reserveWithinMs?: number | undefined;
 }
 
 export type PeerHandler<I extends DescMessage, O extends DescMessage> = (

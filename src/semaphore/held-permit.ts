@@ -25,7 +25,7 @@ export interface HeldPermitOptions {
   /** Called once, when the permit is lost. */
   readonly onLost: () => void;
   /** Tells the leader that the permit is free. */
-  readonly giveBack: () => Promise<void>;
+  readonly onRelease: () => Promise<void>;
 }
 
 /** A permit that this node holds. If no leader can be reached within 10 s at its release, it expires with its lease. */
@@ -39,7 +39,7 @@ export class HeldPermit extends HeldClaim {
     deadline: number,
     private readonly options: HeldPermitOptions,
   ) {
-    super(`permit of ${claim.semaphore}`, options.giveBack);
+    super(`permit of ${claim.semaphore}`, options.onRelease);
     this.#deadline = deadline;
     this.#watch();
   }

@@ -161,7 +161,7 @@ export class Semaphores {
       const permit = new HeldPermit(wanted, deadline, {
         clock: this.#options.runtime.clock,
         onLost: () => this.#onLost(local),
-        giveBack: () => this.#giveBack(local),
+        onRelease: () => this.#releaseAtLeader(local),
       });
       local.permit = permit;
       void this.#permits.renew();
@@ -208,7 +208,7 @@ export class Semaphores {
         "claim_lost",
       );
       if (!local.asked || tookNothing) this.#permits.delete(local);
-      else void this.#giveBack(local, this.#options.self);
+      else void this.#releaseAtLeader(local, this.#options.self);
       throw error;
     }
   }
@@ -266,7 +266,7 @@ export class Semaphores {
    * Releases a permit. Resolves when the leader knows, or after a timeout, while the release continues in the
    * background. `withdrawnBy`: see ReleasePermitRequest.
    */
-  #giveBack(local: LocalPermit, withdrawnBy = ""): Promise<void> {
+  #releaseAtLeader(local: LocalPermit, withdrawnBy = ""): Promise<void> {
     local.leaving ??= this.#tellLeader(local.request, withdrawnBy).finally(() =>
       this.#permits.delete(local),
     );

@@ -20,24 +20,24 @@ function isLeftOver(before: Look, now: Look, smallestBytes: number): boolean {
 }
 
 /**
- * Frees memory after bursts of work, since the garbage collector may not run in a quiet process. `giveBack` also
- * drops compiled code, so `giveBack` must not run under load. The result's `cancel` stops the checks.
+ * Frees memory after bursts of work, since the garbage collector may not run in a quiet process. `collect` also
+ * drops compiled code, so `collect` must not run under load. The result's `cancel` stops the checks.
  */
-export function giveBackAfterBursts(
+export function collectAfterBursts(
   clock: Clock,
   burden: () => ProcessBurden,
-  giveBack: () => void,
+  collect: () => void,
 ): Timer {
   const look = (): Look => ({ ...burden(), atMs: clock.now() });
   let before = look();
   let smallestBytes = before.residentBytes;
-  let gaveBack = false;
+  let hasCollected = false;
   const next = () => {
     const now = look();
     // Memory that remains after a collection is in use.
-    smallestBytes = gaveBack ? now.residentBytes : Math.min(smallestBytes, now.residentBytes);
-    gaveBack = isLeftOver(before, now, smallestBytes);
-    if (gaveBack) giveBack();
+    smallestBytes = hasCollected ? now.residentBytes : Math.min(smallestBytes, now.residentBytes);
+    hasCollected = isLeftOver(before, now, smallestBytes);
+    if (hasCollected) collect();
     before = now;
     timer = clock.schedule(LOOK_INTERVAL_MS, next);
   };

@@ -21,7 +21,7 @@ import { CONTROL_VARIABLE, followOrders } from "../dev/orders.ts";
 import { stoppable } from "../exit.ts";
 import { flagName } from "../flag.ts";
 import { CLIENT_FLAGS, SERVE_FLAGS, type ServeConfig, typedFlags, values } from "../flags.ts";
-import { collectUnderStreams, giveBackAfterBursts } from "./garbage-collection.ts";
+import { collectUnderStreams, collectAfterBursts } from "./garbage-collection.ts";
 import { checkListeners, warnOfOpenListeners } from "./listeners.ts";
 import { openSidecar } from "./sidecar.ts";
 import { keepSpareDescriptors } from "./spare-descriptors.ts";
@@ -126,7 +126,7 @@ async function serve(
   // Frees 2 MB that only the start needed. This takes 5 ms at a time when no caller waits.
   let settled = clock.schedule(SETTLED_MS, () => {
     Bun.shrink();
-    settled = giveBackAfterBursts(clock, processBurden, () => Bun.shrink());
+    settled = collectAfterBursts(clock, processBurden, () => Bun.shrink());
   });
   closing.defer(() => settled.cancel());
   const spare = keepSpareDescriptors(clock, listeners.all, logger);

@@ -156,7 +156,7 @@ export function createClientApi(
             headers: context.requestHeader,
             remoteAddress: clientAddressOf(context),
             reply: replyReservationOf(context),
-            roomWithinMs: timeoutMs ?? Infinity, // no limit while the client reads
+            reserveWithinMs: timeoutMs ?? Infinity, // no limit while the client reads
           });
           return create(method.output, reply as MessageInitShape<typeof method.output>);
         });

@@ -73,9 +73,9 @@ export class CallRunner {
     const { budget } = this.call;
     let next = first;
     while (next.done !== true && !this.#left) {
-      const hasRoom = sink.add(next.value);
+      const hasCapacity = sink.add(next.value);
       const turn = budget.over();
-      if (hasRoom && turn === undefined) {
+      if (hasCapacity && turn === undefined) {
         const coming = answers.next();
         const ready = readyValue(coming);
         const full = ready === null ? sink.flush() : undefined;

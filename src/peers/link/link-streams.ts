@@ -206,7 +206,7 @@ export class LinkStreams implements StreamTransport {
     this.#waiting += bytes;
   }
 
-  hasRoom(bytes: number): boolean {
+  hasCapacity(bytes: number): boolean {
     return this.#waiting + bytes <= maxWaitingBytes(this.limits);
   }
 

@@ -22,7 +22,7 @@ export interface StreamTransport {
   /** Adds `bytes` to the unread bytes. May be negative. */
   keep(bytes: number): void;
   /** Whether `bytes` more unread bytes are allowed. */
-  hasRoom(bytes: number): boolean;
+  hasCapacity(bytes: number): boolean;
   /** Returns a promise that resolves when `data` may change; undefined if it may change at once. */
   sendMessage(stream: number, data: Uint8Array): Promise<void> | undefined;
   sendFrame(frame: MessageInitShape<typeof StreamFrameSchema>): void;
@@ -158,7 +158,7 @@ export class MultiplexedStream implements ServedStream {
   receivePart(data: Uint8Array): void {
     if (this.#over) return;
     const cost = costOf(data);
-    if (!this.line.hasRoom(cost)) {
+    if (!this.line.hasCapacity(cost)) {
       this.fail(
         new HedgerowError("overloaded", "the streams have too many unread bytes: read them faster"),
       );

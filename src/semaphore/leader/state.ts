@@ -156,7 +156,7 @@ export class SemaphoreState {
     const held = this.#held.get(owner);
     if (held !== undefined) {
       const superseded = !isOthers(held) && isSuperseded(held.permit, waiter.permit);
-      if (superseded) this.#giveBack(held.permit);
+      if (superseded) this.#freePermit(held.permit);
       else if (held.isRevoked) return waiter.waits ? "later" : "full";
       else if (held.permit.grant !== grant) return "held";
       else {
@@ -216,7 +216,7 @@ export class SemaphoreState {
   /** Releases a permit unless it is revoked, or removes its waiter from the queue. */
   leave(ref: PermitRef): void {
     const held = this.#heldBy(ref);
-    if (held !== null && !held.isRevoked) this.#giveBack(held.permit);
+    if (held !== null && !held.isRevoked) this.#freePermit(held.permit);
     this.#queue.leave(ref);
   }
 
@@ -234,7 +234,7 @@ export class SemaphoreState {
   revoke(isOver: (permit: Permit, expiresAt: number | null) => boolean): Permit[] {
     const over = this.#held.values().filter((held) => isOver(held.permit, held.expiresAt));
     const revoked = over.map(({ permit }) => permit).toArray();
-    for (const permit of revoked) this.#giveBack(permit);
+    for (const permit of revoked) this.#freePermit(permit);
     return revoked;
   }
 
@@ -299,7 +299,7 @@ export class SemaphoreState {
     return true;
   }
 
-  #giveBack(permit: Permit): void {
+  #freePermit(permit: Permit): void {
     const held = this.#held.get(permit.owner);
     if (held !== undefined && isOthers(held)) this.#others--;
     this.#held.delete(permit.owner);

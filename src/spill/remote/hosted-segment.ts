@@ -22,13 +22,13 @@ const CHUNK_COST_BYTES = 64;
 
 /**
  * Stores a segment in memory, in a buffer of `bufferBytes`. Throws the input's errors, and `invalid_argument` if the
- * number of bytes differs from the announced one. Calls `giveBack` once, when the segment is freed.
+ * number of bytes differs from the announced one. Calls `onFreed` once, when the segment is freed.
  */
 export async function holdInMemory(
   input: Received,
   bytes: number,
   buffers: BufferPool,
-  giveBack: () => void,
+  onFreed: () => void,
 ): Promise<HostedSegment> {
   const size = bufferBytes(bytes);
   const buffer = buffers.get(size);
@@ -45,7 +45,7 @@ export async function holdInMemory(
       return pinnedChunks(buffer.bytes.subarray(0, bytes), () => buffer.pins--);
     },
     free() {
-      giveBack();
+      onFreed();
       buffers.put(buffer);
     },
   };
@@ -70,7 +70,7 @@ export async function holdOnDisk(
   input: AsyncIterable<Uint8Array>,
   bytes: number,
   files: ScratchFiles,
-  giveBack: () => void,
+  onFreed: () => void,
 ): Promise<HostedSegment> {
   const file = files.create();
   let waiting: Uint8Array[] = [];
@@ -103,7 +103,7 @@ export async function holdOnDisk(
       return pinnedChunks(mapped, () => file.unpin());
     },
     free() {
-      giveBack();
+      onFreed();
       file.close();
     },
   };

@@ -26,7 +26,7 @@ interface Placed {
  * Maximum milliseconds that readers wait for a host. Less if its lease is shorter, since the host has then freed the
  * segments.
  */
-const PATIENCE_MS = 10_000;
+const MAX_OUTAGE_MS = 10_000;
 const RETRY_MS = 200;
 const MOST_RETRY_MS = 1_000;
 /** Milliseconds between attempts after that time. */
@@ -52,10 +52,10 @@ interface Outage {
 export class SegmentHosts {
   readonly #placed = new Map<string, Placed>();
   readonly #outages = new Map<string, Outage>();
-  readonly #patienceMs: number;
+  readonly #maxOutageMs: number;
 
   constructor(private readonly options: SegmentHostsOptions) {
-    this.#patienceMs = Math.min(PATIENCE_MS, options.limits.expiryMs);
+    this.#maxOutageMs = Math.min(MAX_OUTAGE_MS, options.limits.expiryMs);
   }
 
   addresses(): IterableIterator<string> {
@@ -131,9 +131,9 @@ export class SegmentHosts {
   checkOutage(host: string): void {
     const now = this.options.clock.now();
     const outage = this.#outageOf(host, now);
-    const everyMs = Math.min(TRY_EVERY_MS, this.#patienceMs); // shorter than the waiting time, so a single failure never blocks the next attempt
+    const everyMs = Math.min(TRY_EVERY_MS, this.#maxOutageMs); // shorter than the waiting time, so a single failure never blocks the next attempt
     if (outage === undefined || now >= outage.triedAt + everyMs) return;
-    if (now >= outage.since + this.#patienceMs) throw outOfReach(host, outage);
+    if (now >= outage.since + this.#maxOutageMs) throw outOfReach(host, outage);
   }
 
   /** Timeout of one attempt. */
@@ -141,7 +141,7 @@ export class SegmentHosts {
     const now = this.options.clock.now();
     const outage = this.#outageOf(host, now);
     if (outage === undefined) return Infinity;
-    return Math.max(outage.since + this.#patienceMs - now, TRY_FOR_MS);
+    return Math.max(outage.since + this.#maxOutageMs - now, TRY_FOR_MS);
   }
 
   /**
@@ -155,7 +155,7 @@ export class SegmentHosts {
     outage.tries++;
     outage.why = why;
     this.#outages.set(host, outage);
-    if (now >= outage.since + this.#patienceMs) throw outOfReach(host, outage);
+    if (now >= outage.since + this.#maxOutageMs) throw outOfReach(host, outage);
     return Math.min(RETRY_MS * outage.tries, MOST_RETRY_MS);
   }
 

@@ -140,7 +140,7 @@ export class SegmentServer {
   async #receive(
     opening: KeepSegment,
     bytes: number,
-    giveBack: () => void,
+    onFreed: () => void,
     input: Received,
     stream: ServedStream,
   ): Promise<void> {
@@ -154,10 +154,10 @@ export class SegmentServer {
     try {
       held =
         opening.inMemory || files === null
-          ? await holdInMemory(input, bytes, buffers, giveBack)
-          : await holdOnDisk(input, bytes, files, giveBack);
+          ? await holdInMemory(input, bytes, buffers, onFreed)
+          : await holdOnDisk(input, bytes, files, onFreed);
     } catch (error) {
-      giveBack();
+      onFreed();
       if (error instanceof HedgerowError) throw error;
       logger.warn("cannot store another node's segment", { error: messageOf(error) });
       if (!opening.inMemory) this.capacity.diskFailed();

@@ -22,8 +22,8 @@ const SLOW_CONNECT_MS = 1_000;
 const TICK_MS = 50;
 /** Maximum milliseconds between two inspections of a slow statement. */
 const MAX_INSPECTION_PAUSE_MS = 2_000;
-/** Timeout of an inspection's statements, as a multiple of its connection's patience. */
-const INSPECTION_PATIENCE = 4;
+/** Timeout of an inspection's statements, as a multiple of its connection's `inspectAfterMs`. */
+const INSPECTION_TIMEOUT_FACTOR = 4;
 /** Milliseconds for which an inspection waits for a connection. */
 const INSPECTION_WAIT_MS = 10_000;
 
@@ -197,7 +197,8 @@ export class ConnectionSet {
     return this.#uses
       .values()
       .some(
-        ({ connection, startedAt }) => connection.isOpen && now - startedAt < connection.patienceMs,
+        ({ connection, startedAt }) =>
+          connection.isOpen && now - startedAt < connection.inspectAfterMs,
       );
   }
 
@@ -234,7 +235,7 @@ export class ConnectionSet {
   #start(connection: Connection, request: ConnectionRequest | null, deadline: number): Use {
     this.#idle.splice(this.#idle.lastIndexOf(connection), 1);
     const startedAt = this.#clock.now();
-    const inspectAt = startedAt + connection.patienceMs;
+    const inspectAt = startedAt + connection.inspectAfterMs;
     const use = {
       connection,
       request,
@@ -321,14 +322,14 @@ export class ConnectionSet {
     try {
       using operation = new Operation(this.#clock, "inspect", {}, INSPECTION_WAIT_MS, this.closed);
       const use = await this.take(INSPECTION, operation);
-      use.closeAt = use.startedAt + INSPECTION_PATIENCE * use.connection.patienceMs;
+      use.closeAt = use.startedAt + INSPECTION_TIMEOUT_FACTOR * use.connection.inspectAfterMs;
       await this.run(use, (inspector) => this.#inspectWith(inspector));
     } catch (error) {
       this.connector.logger.debug("cannot inspect unanswered statements", {
         error: messageOf(error),
       });
       for (const use of this.#overdue())
-        use.inspectAt = this.#clock.now() + use.connection.patienceMs;
+        use.inspectAt = this.#clock.now() + use.connection.inspectAfterMs;
     }
     this.#isInspecting = false;
   }

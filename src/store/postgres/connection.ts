@@ -32,8 +32,8 @@ const LONG_SETTINGS: Readonly<Record<string, string>> = {
   lock_timeout: "0",
   transaction_timeout: "0",
 };
-/** Limits of a connection's patience in milliseconds, and the round trips that it lasts between them. */
-const PATIENCE = { minMs: 250, maxMs: 2_000, roundTrips: 4 };
+/** Wait for a response before a connection is inspected: so many round trips, within these limits. */
+const INSPECT_AFTER = { minMs: 250, maxMs: 2_000, roundTrips: 4 };
 /** Milliseconds after which a timeline from the lock table's rows is read again. */
 const ROWS_TIMELINE_MS = 2_000;
 
@@ -57,7 +57,7 @@ export class Connection {
   /** End of the last statement, by the node's clock. */
   usedAt = 0;
   /** Milliseconds within which a quick statement has its response. */
-  patienceMs = PATIENCE.minMs;
+  inspectAfterMs = INSPECT_AFTER.minMs;
   readonly #client: SQL;
   readonly #clock: Clock;
   readonly #reader: ServerReader;
@@ -183,8 +183,11 @@ export class Connection {
       `SELECT pg_is_in_recovery()::text AS replica, current_setting('transaction_read_only') AS read_only,
         current_setting('${MARK}', true) AS mark, ${this.#reader.columns}`,
     );
-    const patienceMs = PATIENCE.roundTrips * (this.#clock.now() - sentAt);
-    this.patienceMs = Math.min(PATIENCE.maxMs, Math.max(PATIENCE.minMs, patienceMs));
+    const inspectAfterMs = INSPECT_AFTER.roundTrips * (this.#clock.now() - sentAt);
+    this.inspectAfterMs = Math.min(
+      INSPECT_AFTER.maxMs,
+      Math.max(INSPECT_AFTER.minMs, inspectAfterMs),
+    );
     // A single host that is read-only still serves reads.
     if (replica === "true" || (read_only === "on" && address.hosts.length > 1)) {
       const name = addressName({ hosts: [host], database: address.database });

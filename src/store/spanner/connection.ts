@@ -212,6 +212,6 @@ export class Connection implements AsyncDisposable {
       (thrown: unknown) => thrown,
     );
     const state = await attempt.end(error, this.runtime, this.#closed.signal);
-    this.#sessions.giveBack(session, state);
+    this.#sessions.release(session, state);
   }
 }

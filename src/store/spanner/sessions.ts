@@ -48,7 +48,7 @@ export class Sessions {
    * Returns a session. Does not delete one that Spanner may still be using: Spanner deletes it after an hour without
    * use.
    */
-  giveBack(session: string, state: SessionState): void {
+  release(session: string, state: SessionState): void {
     if (state === "usable") this.#idle.push(session);
     if (state === "doubtful") void this.#delete(session);
     if (state === "gone") this.#idle.length = 0; // the idle ones are probably deleted too

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import {
   collectUnderStreams,
-  giveBackAfterBursts,
+  collectAfterBursts,
 } from "../../../src/cli/serve/garbage-collection.ts";
 import { EventLoopBudget } from "../../../src/flow/event-loop-budget.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
@@ -15,7 +15,7 @@ describe("memory after bursts", () => {
     let residentBytes = 60 * MB;
     let cpuMicros = 0;
     let freed = 0;
-    const looks = giveBackAfterBursts(
+    const looks = collectAfterBursts(
       clock,
       () => ({ residentBytes, cpuMicros }),
       () => freed++,

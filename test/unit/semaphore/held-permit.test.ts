@@ -14,7 +14,7 @@ function held(deadline: number) {
   const permit = new HeldPermit(CLAIM, deadline, {
     clock: machine,
     onLost: () => told.lost++,
-    giveBack: async () => void told.givenBack++,
+    onRelease: async () => void told.givenBack++,
   });
   return { permit, scheduler, machine, told };
 }

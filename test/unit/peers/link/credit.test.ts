@@ -74,7 +74,7 @@ class Sender {
   /** Whether exactly this many bytes are unread. */
   waits(bytes: number, limits = DEFAULT_STREAM_LIMITS): boolean {
     const room = maxWaitingBytes(limits) - bytes;
-    return this.#link.streams.hasRoom(room) && !this.#link.streams.hasRoom(room + 1);
+    return this.#link.streams.hasCapacity(room) && !this.#link.streams.hasCapacity(room + 1);
   }
 
   async open(name: string): Promise<number> {

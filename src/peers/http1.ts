@@ -3,6 +3,7 @@ import { BodyReader, CR, LF } from "../rpc/body-reader.ts";
 import { errorFromFetch } from "../rpc/errors.ts";
 import type { Address } from "../rpc/port.ts";
 import { freeBufferPart } from "../runtime/free-buffer.ts";
+import { parseHostPort } from "../runtime/hosts.ts";
 import { clientTls, type TlsMaterial } from "../tls/tls.ts";
 import type { Outgoing } from "./link/frames.ts";
 
@@ -201,7 +202,8 @@ export async function connect(
   signal: AbortSignal,
 ): Promise<SocketConnection> {
   signal.throwIfAborted();
-  const colon = address.lastIndexOf(":");
+  const target = parseHostPort(address);
+  if (target === null) throw new HedgerowError("unavailable", `${address} is no host:port`);
   const ready = Promise.withResolvers<SocketConnection>();
   const unreachable = (error: Error) => {
     const { message } = errorFromFetch(error, address);
@@ -228,8 +230,8 @@ export async function connect(
     });
   };
   const options: Bun.TCPSocketConnectOptions<undefined> = {
-    hostname: address.slice(0, colon).replace(/^\[(.*)\]$/, "$1"),
-    port: Number(address.slice(colon + 1)),
+    hostname: target.host,
+    port: target.port,
     ...(tls !== null && { tls: clientTls(tls) }),
     socket: {
       open(socket) {

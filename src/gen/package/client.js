@@ -721,24 +721,13 @@ function tooLate({ what, timeoutMs }) {
   return new HedgerowError("overloaded", message);
 }
 
-// src/store/ports.ts
-var NO_APPEND_ID = "-";
-
-// src/store/limits.ts
+// src/limits.ts
 var MAX_NAME_BYTES = 1024;
 var MAX_VALUE_BYTES = 2 * 1024 * 1024;
 var MAX_ID_BYTES = 128;
 var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
 function checkName(name, what = "name") {
   checkFilled(what, name, MAX_NAME_BYTES);
-}
-var OWN_ROW_PREFIX = "hedge/spindle/";
-var ESCAPED_ROW_PREFIX = "hedge/spindle/named/";
-function checkEntryId(id) {
-  checkText("id", id, MAX_ID_BYTES);
-  if (id === "" || id === NO_APPEND_ID || id.startsWith("limit=")) {
-    throw invalid(`id is not valid: give 1 to ${MAX_ID_BYTES} bytes, not - and not limit=...`);
-  }
 }
 function checkFilled(what, text, maxBytes) {
   checkText(what, text, maxBytes);
@@ -1783,7 +1772,7 @@ function expiredError(key, after) {
   const versions = `versions of ${JSON.stringify(key)} after ${JSON.stringify(after)}`;
   return new HedgerowError("expired", `watch: ${versions} may have been deleted: start a new watch`);
 }
-var NO_APPEND_ID2 = "-";
+var NO_APPEND_ID = "-";
 
 class WatchPosition {
   after;
@@ -1796,19 +1785,19 @@ class WatchPosition {
   }
   begin(newest) {
     this.#newest = newest[0] ?? null;
-    this.after = newest.find(({ id }) => id !== NO_APPEND_ID2)?.id ?? "";
+    this.after = newest.find(({ id }) => id !== NO_APPEND_ID)?.id ?? "";
   }
   pass(entry) {
     if (this.#newest !== null && !isLater(entry, this.#newest))
       return false;
     this.#newest = entry;
-    if (entry.id !== NO_APPEND_ID2)
+    if (entry.id !== NO_APPEND_ID)
       this.after = entry.id;
     return true;
   }
   skipErased(newest) {
     const hasMissedDeletion = newest.length === 0 && this.#newest?.deleted !== true;
-    if (hasMissedDeletion || newest.some(({ id }) => id !== NO_APPEND_ID2))
+    if (hasMissedDeletion || newest.some(({ id }) => id !== NO_APPEND_ID))
       return false;
     this.after = "";
     return true;
@@ -2210,6 +2199,10 @@ class CallGate {
       this.#idle?.();
   }
 }
+
+// src/store/reserved-names.ts
+var OWN_ROW_PREFIX = "hedge/spindle/";
+var ESCAPED_ROW_PREFIX = "hedge/spindle/named/";
 
 // src/lease/row-name.ts
 function namedRowName(name) {
@@ -2871,13 +2864,13 @@ class KeyedMutex {
 // src/lease/held-claim.ts
 class HeldClaim {
   what;
-  giveBack;
+  onRelease;
   #lost = null;
   #controller = null;
   #releasing = null;
-  constructor(what, giveBack) {
+  constructor(what, onRelease) {
     this.what = what;
-    this.giveBack = giveBack;
+    this.onRelease = onRelease;
   }
   get heldForMs() {
     const isOver = this.#releasing !== null || this.#lost !== null;
@@ -2904,7 +2897,7 @@ class HeldClaim {
     this.onLost();
   }
   release() {
-    this.#releasing ??= this.giveBack();
+    this.#releasing ??= this.onRelease();
     return this.#releasing;
   }
   [Symbol.asyncDispose]() {
@@ -3452,6 +3445,17 @@ function requireTtl(what, ttl) {
   const fix = 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds, minimum 1000';
   const given = typeof ttl === "string" ? JSON.stringify(ttl.slice(0, 40)) : `${ttl} ms`;
   throw usageError(`${what}: ttl ${given} is not valid: ${fix}`);
+}
+
+// src/store/ports.ts
+var NO_APPEND_ID2 = "-";
+
+// src/store/argument-checks.ts
+function checkEntryId(id) {
+  checkText("id", id, MAX_ID_BYTES);
+  if (id === "" || id === NO_APPEND_ID2 || id.startsWith("limit=")) {
+    throw invalid(`id is not valid: give 1 to ${MAX_ID_BYTES} bytes, not - and not limit=...`);
+  }
 }
 
 // src/client/from-wire.ts

@@ -519,7 +519,9 @@ export class Hedgerow implements api.HedgerowNode {
     const { address: node, name, leader, isLeader, token } = this;
     const { leaseMs } = this.core.config;
     const iterations = this.core.election?.lease.stats.iterations ?? 0;
-    return { node, name, leader, isLeader, token, members: this.members(), leaseMs, iterations };
+    const goLeader = this.core.election?.goLeader ?? null;
+    const known = { node, name, leader, isLeader, token, ...(goLeader !== null && { goLeader }) };
+    return { ...known, members: this.members(), leaseMs, iterations };
   }
 
   async metrics(options: api.MetricsOptions = {}): Promise<string> {

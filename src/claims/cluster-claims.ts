@@ -77,9 +77,11 @@ export class ClusterClaims {
    * `not_supported` for a leader of the first release.
    */
   async list(name: string, call: CallOptions): Promise<Claims> {
-    const { leader, self, runtime, shutdown } = this.options;
+    const { leader, directory, self, runtime, shutdown } = this.options;
     const address = leader();
-    if (address === null) throw new HedgerowError("no_leader", "claims: no leader is known");
+    if (address === null && directory.goLeader === null) {
+      throw new HedgerowError("no_leader", "claims: no leader is known");
+    }
     if (address === self) return this.#serveList(name, call);
     using operation = new Operation(runtime.clock, "claims", call, DEFAULT_TIMEOUT_MS, shutdown);
     const { reply } = await askLeader(this.options, operation, listClaims, () => ({ name }));

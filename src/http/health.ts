@@ -1,5 +1,6 @@
 import { Hono } from "hono";
 import { messageOf } from "../errors.ts";
+import { GO_LEADER_FIX, goLeaderProblem } from "../leader/go-leader.ts";
 import type { HedgerowNode } from "../node/api.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
@@ -27,7 +28,9 @@ export function healthRoutes(node: HedgerowNode, clock: Clock): Hono {
   app.get("/readyz", async (c) => {
     try {
       await checkReadiness(node, clock, c.req.raw.signal);
-      return line(200, "ok");
+      const { goLeader } = node.status();
+      if (goLeader === undefined) return line(200, "ok");
+      return line(200, `ok, but ${goLeaderProblem(goLeader)}: ${GO_LEADER_FIX}`);
     } catch (error) {
       return line(503, messageOf(error));
     }

@@ -11,6 +11,7 @@ import type { Address, PeerRoute, Peers, ServedCall } from "../rpc/port.ts";
 import type { Operation } from "../runtime/operation.ts";
 import { backoffMs, type Clock, type Runtime } from "../runtime/runtime.ts";
 import type { LeaderDirectory } from "./directory.ts";
+import { goLeaderError } from "./go-leader.ts";
 import type { Leadership } from "../lease/lease.ts";
 
 /** What a part of a node needs to act as the leader. */
@@ -105,7 +106,7 @@ export async function callNode<I extends DescMessage, O extends DescMessage>(
 
 /**
  * Calls the leader, and retries after a change of leader until the operation ends. Retries only if there is no leader
- * or the transport failed, never because of an error from the leader's handler.
+ * or the transport failed, never because of an error from the leader's handler. Fails at once while the Go system leads.
  */
 export async function callLeader<T>(
   operation: Operation,
@@ -124,7 +125,12 @@ export async function callLeader<T>(
       const ms = backoffMs(runtime.random, attempt - 1, FIRST_PAUSE_MS, longestPauseMs);
       if (!(await pause(operation, directory, runtime.clock, ms))) break;
     }
-    const leader = directory.leader;
+    const { leader, goLeader } = directory;
+    if (goLeader !== null) {
+      failure = goLeaderError(operation.what, goLeader);
+      access.onLeaderUnreachable();
+      break;
+    }
     if (leader === null) {
       failure = noLeader(operation.what);
       access.onLeaderUnreachable();

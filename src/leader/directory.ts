@@ -3,6 +3,13 @@ import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import { hintFromWire } from "../rpc/leader-hint.ts";
 import { type PeerRoute, serve } from "../rpc/port.ts";
 
+/** A term that no Hedgerow node has marked as its own in the store. */
+export interface GoTerm {
+  /** An address, or the id of a spindle process. */
+  readonly writer: string;
+  readonly token: number;
+}
+
 /**
  * The newest leader that this node knows: from the lock's row, gossip, other nodes' errors, or its own lease. So
  * calls to the leader need no database. The hint with the greater token is always newer.
@@ -16,10 +23,16 @@ export class LeaderDirectory {
     }),
   ];
   #known: LeaderHint | null = null;
+  #goTerm: GoTerm | null = null;
+  /** Token of the last term whose leader was certainly a Hedgerow node. */
+  #hedgerowToken: number | null = null;
   readonly #listeners = new Set<() => void>();
 
   /** `isForeign` tells whether the node at an address belongs to another cluster and so cannot lead this one. */
-  constructor(private readonly isForeign: (address: string) => boolean = () => false) {}
+  constructor(
+    private readonly isForeign: (address: string) => boolean = () => false,
+    private readonly isMember: (address: string) => boolean = () => false,
+  ) {}
 
   /** The current leader; null if none is known or the last one has released its lease. */
   get leader(): LeaderHint | null {
@@ -33,6 +46,25 @@ export class LeaderDirectory {
     return known === null || this.isForeign(known.address) ? null : known;
   }
 
+  /** Writer of the lock's row while a process of the Go system leads, else null: DESIGN.md. */
+  get goLeader(): string | null {
+    const term = this.#goTerm;
+    if (term === null || term.token === this.#hedgerowToken) return null;
+    return this.isMember(term.writer) ? null : term.writer;
+  }
+
+  /** Called after each read of the lock's row. null: the row shows no running term of the Go system. */
+  learnGoTerm(term: GoTerm | null): void {
+    const isSame = term?.token === this.#goTerm?.token;
+    this.#goTerm = term;
+    if (!isSame) this.#notify();
+  }
+
+  /** Called with proof that a Hedgerow node has this token. The term then never counts as one of the Go system. */
+  learnHedgerowTerm(token: number): void {
+    this.#hedgerowToken = token;
+  }
+
   /** Stores a hint if it has a greater token, or tells that the known leader has released its lease. */
   learn(hint: LeaderHint | null | undefined): void {
     if (hint === null || hint === undefined) return;
@@ -40,6 +72,9 @@ export class LeaderDirectory {
     const isReleasedNow = hint.token === token && hint.released && !released;
     if (hint.token <= token && !isReleasedNow) return;
     this.#known = hint;
+    // A successor that is no member may be another Go process. The next read of the row tells.
+    const goToken = this.#goTerm?.token ?? Infinity;
+    if (hint.token > goToken && this.isMember(hint.address)) this.#goTerm = null;
     this.#notify();
   }
 

@@ -10,6 +10,7 @@ import type { CallOptions } from "../runtime/runtime.ts";
 import type { LockRow, LockStore } from "../store/ports.ts";
 import { LeaderHandover, type LeaderHandoverOptions } from "./leader-handover.ts";
 import { LeaderMonitor } from "./leader-monitor.ts";
+import { StoreDiscovery } from "./store-discovery.ts";
 import { mustYield, readAskers } from "./yield-requests.ts";
 
 const ANNOUNCE_TIMEOUT_MS = 500;
@@ -31,6 +32,8 @@ export interface ElectionOptions extends Omit<LeaderHandoverOptions, "leadership
   readonly reached: () => readonly Address[];
   /** Called after each read of the row while another node leads. `isCertain`: the row itself names that node. */
   readonly onOtherLeader: (address: Address, isCertain: boolean) => void;
+  /** Called with the address of a Hedgerow node that the store names, while the Go system leads. */
+  readonly onNodeFound: (address: Address) => void;
   /** Called once when this node gains the lease, and once when it loses the lease. */
   readonly onLeaderChange: (leads: boolean) => void;
 }
@@ -41,11 +44,13 @@ export interface ElectionOptions extends Omit<LeaderHandoverOptions, "leadership
  * The `Lease` on the cluster's lock row decides whether this node leads. Each read of the row updates the
  * `LeaderDirectory`, and each change of this node's leadership is announced to the members. `LeaderMonitor` asks a
  * leader that this node cannot reach to yield. `LeaderHandover` moves the leadership at an operator's request.
+ * While the Go system leads, the nodes find each other through the `StoreDiscovery`.
  */
 export class Election {
   /** The `leadership` of the parts that do the leader's work. */
   readonly lease: Lease;
   readonly handover: LeaderHandover;
+  readonly discovery: StoreDiscovery;
   readonly #monitor: LeaderMonitor;
   #recheckedAt = Number.NEGATIVE_INFINITY;
   #isAskedToYield = false;
@@ -73,8 +78,10 @@ export class Election {
     directory.onChange(() => {
       if (directory.newest?.released === true) this.lease.checkNow();
     });
+    this.discovery = new StoreDiscovery({ ...options, timing: leaseTiming(leaseMs) });
     this.#monitor = new LeaderMonitor({
       ...options,
+      discovery: this.discovery,
       leadership: this.lease,
       timing: leaseTiming(leaseMs),
     });
@@ -95,13 +102,22 @@ export class Election {
     return leader?.address === this.options.self && !this.isLeader ? null : leader;
   }
 
+  /** Writer of the lock's row while a process of the Go system leads, else null. */
+  get goLeader(): string | null {
+    return this.options.directory.goLeader;
+  }
+
   start(): void {
     this.lease.start();
     if (this.options.passive !== true) this.#monitor.start();
   }
 
-  /** Throws `no_leader` if no leader is known, and `unavailable` if the leader is not a member yet. */
+  /**
+   * Throws `no_leader` if no leader is known, and `unavailable` if the leader is not a member yet. A leader of the Go
+   * system never becomes a member, and a rolling update replaces it only if the new nodes are ready.
+   */
   checkReady(): void {
+    if (this.goLeader !== null) return;
     const { leader } = this;
     if (leader === null) throw new HedgerowError("no_leader", "no leader is known yet");
     const { address } = leader;
@@ -118,10 +134,14 @@ export class Election {
   }
 
   /** Learns the leader from a read of the lock's row. */
-  learnRow({ writer, token, ageMs }: LockRow): void {
+  learnRow({ writer, token, ageMs, isGoTerm = false }: LockRow): void {
+    const { directory, self, leaseMs, untoldLeaseMs = leaseMs } = this.options;
+    const isRunning = (ageMs ?? 0) < leaseTiming(untoldLeaseMs).takeOverAgeMs;
+    if (!isGoTerm) directory.learnHedgerowTerm(token);
+    directory.learnGoTerm(isGoTerm && isRunning ? { writer, token } : null);
     // A row that names this node proves nothing: this node leads only if its own commit was confirmed.
-    if (writer === this.options.self || !isAddress(writer)) return;
-    this.options.directory.learn({ address: writer, token, released: ageMs === Infinity });
+    if (writer === self || !isAddress(writer)) return;
+    directory.learn({ address: writer, token, released: ageMs === Infinity });
   }
 
   /** Stops pinging the leader, and withdraws a request that the leader yields. */

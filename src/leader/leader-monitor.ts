@@ -5,6 +5,7 @@ import type { LockRow, LockStore } from "../store/ports.ts";
 import type { LeaderAccess } from "./call-leader.ts";
 import { Lease } from "../lease/lease.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
+import type { StoreDiscovery } from "./store-discovery.ts";
 import { yieldRequestRow } from "./yield-requests.ts";
 
 /** Consecutive pings that a leader must miss before it is asked to yield. There is one ping per third of a lease. */
@@ -14,6 +15,7 @@ export interface LeaderMonitorOptions extends LeaderAccess {
   readonly store: LockStore;
   readonly timing: LeaseTiming;
   readonly lockName: string;
+  readonly discovery: StoreDiscovery;
 }
 
 /** A leader that does not respond to this node. */
@@ -28,7 +30,8 @@ interface SilentLeader {
 
 /**
  * Pings the leader. If the leader does not respond but still renews its lease, it is cut off from this node. The
- * monitor then asks the leader, through the store, to yield, until this node reaches a leader.
+ * monitor then asks the leader, through the store, to yield, until this node reaches a leader. While the Go system
+ * leads, the monitor runs the `StoreDiscovery` instead.
  */
 export class LeaderMonitor {
   #silent: SilentLeader | null = null;
@@ -46,7 +49,7 @@ export class LeaderMonitor {
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#running;
-    await this.#withdraw();
+    await Promise.all([this.#withdraw(), this.options.discovery.stop()]);
   }
 
   /** Called with each row of the lock that was read. */
@@ -66,11 +69,21 @@ export class LeaderMonitor {
   }
 
   async #check(): Promise<void> {
-    const { self, directory, onLeaderUnreachable } = this.options;
-    const leader = directory.newest?.address ?? self; // whether or not it still leads
+    const { self, directory, discovery, onLeaderUnreachable } = this.options;
+    const { goLeader, newest } = directory;
+    if (goLeader !== null) {
+      await this.#withdraw();
+      return discovery.step(goLeader);
+    }
+    void discovery.stop();
+    const leader = newest?.address ?? self; // whether or not it still leads
     if (this.#silent?.address !== leader) await this.#withdraw();
     const since = this.#now();
-    if (leader === self || (await this.#reaches(leader))) return this.#withdraw();
+    if (newest === null || leader === self) return this.#withdraw();
+    if (await this.#reaches(leader)) {
+      directory.learnHedgerowTerm(newest.token);
+      return this.#withdraw();
+    }
     this.#silent ??= { address: leader, since, missed: 0, request: null };
     this.#silent.missed++;
     if (this.#isCutOff(this.#silent)) this.#silent.request ??= this.#askToYield(leader);

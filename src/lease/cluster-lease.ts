@@ -34,7 +34,7 @@ export async function readLease(options: Omit<ClusterLeaseOptions, "clock">): Pr
   const { store, lockName, givenMs } = options;
   const row = await store.lock.read(lockRowName(lockName));
   const stored = await store.settings.read(settingOf(lockName));
-  const { leaseMs } = currentLease(row, stored, givenMs ?? FIRST_RELEASE_LEASE_MS);
+  const { leaseMs } = currentLease(row, stored, givenMs);
   return leaseMs ?? givenMs ?? NEW_CLUSTER_LEASE_MS;
 }
 
@@ -52,7 +52,7 @@ export async function agreeOnLease(options: ClusterLeaseOptions): Promise<Cluste
   for (;;) {
     const row = await store.lock.read(lockRowName(lockName));
     const stored = await store.settings.read(setting);
-    const current = currentLease(row, stored, untoldMs);
+    const current = currentLease(row, stored, givenMs);
     const leaseMs = givenMs ?? current.leaseMs ?? NEW_CLUSTER_LEASE_MS;
     if (current.leaseMs !== null && current.leaseMs !== leaseMs) {
       if (current.leader !== null) throw otherLeaseError(current.leader, current.leaseMs, leaseMs);
@@ -77,13 +77,15 @@ function settingOf(lockName: string): string {
 }
 
 /** The cluster's lease, null for a new cluster; and the leader's address, if a node certainly leads. */
-function currentLease(row: LockRow | null, stored: string | null, untoldMs: number) {
+function currentLease(row: LockRow | null, stored: string | null, givenMs: number | null) {
   const settingMs = soundLease(stored === null ? null : Number(stored));
   if (row === null) return { leaseMs: settingMs, leader: null };
-  const rowMs = row.leaseMs ?? untoldMs;
+  const rowMs = row.leaseMs ?? givenMs ?? FIRST_RELEASE_LEASE_MS;
   const isExpired = row.ageMs !== null && row.ageMs >= leaseTiming(rowMs).takeOverAgeMs;
   // Nodes of the first release lead without reading the setting.
   if (isExpired) return { leaseMs: settingMs ?? rowMs, leader: null };
+  // The lease of the Go system is unknown, and must not replace that of the running nodes.
+  if (row.isGoTerm === true) return { leaseMs: givenMs ?? settingMs ?? rowMs, leader: null };
   return { leaseMs: rowMs, leader: row.ageMs === null ? null : row.writer };
 }
 

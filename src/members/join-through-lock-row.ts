@@ -15,8 +15,8 @@ export interface LockRowJoinOptions {
   readonly store: LockStore;
   readonly peers: Peers;
   readonly logger: Logger;
-  readonly election: Pick<Election, "learnRow">;
-  readonly joining: Pick<SeedJoiner, "meet">;
+  readonly election: Pick<Election, "learnRow" | "discovery">;
+  readonly joining: Pick<SeedJoiner, "meet" | "meetQuietly">;
   /** This node's address. */
   readonly address: string;
   readonly lockName: string;
@@ -24,8 +24,9 @@ export interface LockRowJoinOptions {
 }
 
 /**
- * Contacts the holder of the leader's lock, before this node contends for it. Throws `wrong_cluster` if this node's
- * settings differ from the cluster's. It is no error if no node responds.
+ * Contacts the holder of the leader's lock, before this node contends for it. While the Go system leads, contacts the
+ * other Hedgerow nodes. Throws `wrong_cluster` if this node's settings differ from the cluster's. It is no error if no
+ * node responds.
  */
 export async function joinThroughLockRow(options: LockRowJoinOptions): Promise<void> {
   const { store, peers, logger, election, joining, address, lockName, leaseMs } = options;
@@ -40,7 +41,14 @@ export async function joinThroughLockRow(options: LockRowJoinOptions): Promise<v
   election.learnRow(row);
   const { writer, ageMs } = row;
   // Any program may have written the row, so the address is checked.
-  if (ageMs === Infinity || !isAddress(writer) || writer === address) return;
+  const isReachable = ageMs !== Infinity && isAddress(writer) && writer !== address;
+  if (row.isGoTerm === true) {
+    // The holder may be a Hedgerow node of an earlier release whose marker a Go process has deleted.
+    const nodes = [...(isReachable ? [writer] : []), ...(await election.discovery.search())];
+    await Promise.all(nodes.map((node) => joining.meetQuietly(node)));
+    return;
+  }
+  if (!isReachable) return;
   const error = await joining.meet(writer);
   const holds = ageMs !== null && ageMs < leaseTiming(leaseMs).takeOverAgeMs;
   if (error?.code !== "other_cluster" || !holds) return;

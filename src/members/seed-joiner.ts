@@ -84,6 +84,12 @@ export class SeedJoiner {
     return this.#judge(address, await this.#sync(address, ROUND_TIMEOUT_MS));
   }
 
+  /** Like `meet`, for an address where any program may listen. A failure gets no warning. */
+  async meetQuietly(address: string): Promise<void> {
+    const failure = await this.#sync(address, ROUND_TIMEOUT_MS);
+    if (failure !== null && isFinal(failure)) throw failure;
+  }
+
   /** Throws errors that a retry would not fix, and logs others. */
   #judge(seed: string, failure: HedgerowError | null): HedgerowError | null {
     if (failure === null) return null;

@@ -141,12 +141,15 @@ export class Core {
     this.#groups = groups;
     const members = () => groups.all();
     const isForeign = (at: string) => peers.isForeign?.(at) === true;
+    const isMember = (at: string) => members().includes(at);
     const access = {
       runtime,
       logger,
       peers,
       self: address,
-      directory: this.#add(store === null ? new NoLeaders() : new LeaderDirectory(isForeign)),
+      directory: this.#add(
+        store === null ? new NoLeaders() : new LeaderDirectory(isForeign, isMember),
+      ),
       shutdown: this.#shutdown.signal,
       routes: () => this.routes,
       onLeaderUnreachable: () => this.election?.recheckLeader(),
@@ -179,6 +182,7 @@ export class Core {
         candidates: () => groups.candidates(),
         endLeaderWork: () => this.tasks.endTerm(),
         onOtherLeader: (leader, isCertain) => gossip.rejoin(leader, isCertain),
+        onNodeFound: (node) => gossip.rejoin(node, false),
         onLeaderChange: (leads) => this.#onLeaderChange(leads),
       });
     this.election = election;

@@ -76,6 +76,8 @@ export interface LockRow {
   readonly ageMs: number | null;
   /** Lease of the last holder in milliseconds; null if unknown. */
   readonly leaseMs: number | null;
+  /** Whether the store has no record of a Hedgerow take-over with this token. Only on tables of the Go system. */
+  readonly isGoTerm?: boolean;
 }
 
 export interface TakeOver {

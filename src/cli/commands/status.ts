@@ -1,3 +1,4 @@
+import { GO_LEADER_FIX, goLeaderProblem } from "../../leader/go-leader.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS } from "../flags.ts";
@@ -8,13 +9,14 @@ export default command({
   flags: CLIENT_FLAGS,
   async run(context, config) {
     const status = await withClient(context, config, (client) => client.status({}));
-    const { node, leader, isLeader, token, logFormat } = status;
+    const { node, leader, isLeader, token, goLeader, logFormat } = status;
     if (config.json) {
       printJson(context.stdout, {
         node,
         leader,
         isLeader,
         token,
+        ...(goLeader !== "" && { goLeader }),
         logFormat,
         members: membersJson(status),
       });
@@ -25,6 +27,7 @@ export default command({
         ["node", node],
         ["leader", leader === "" ? "none known" : isLeader ? `${leader} (this node)` : leader],
         ["token", token === "" ? "-" : token],
+        ...(goLeader === "" ? [] : [["warning", `${goLeaderProblem(goLeader)}: ${GO_LEADER_FIX}`]]),
         ...(logFormat === 0 ? [] : [["log", `format ${logFormat}`]]),
       ]),
     );

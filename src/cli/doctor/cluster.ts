@@ -15,7 +15,7 @@ interface Answer extends NodeCondition {
 
 /**
  * Compares the reports of a cluster's nodes. The first report is that of the asked node. `holder`: the leader in the
- * store; null: none; undefined: there is no store.
+ * store; null: none; undefined: there is no store, or the Go system leads.
  */
 export function checkCluster(
   nodes: readonly NodeReport[],

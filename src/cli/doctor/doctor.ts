@@ -52,6 +52,7 @@ export default command({
     const members = running?.members.map(({ address }) => address) ?? [];
     const peers = new Set([...members, ...config.join]);
     if (storage.leader !== null) peers.add(storage.leader);
+    const hasOwnLeader = question.spec !== NO_STORE && !running?.goLeader;
     const findings = [
       ...storage.findings,
       ...checkClocks(clock, storage.writtenMs),
@@ -60,10 +61,7 @@ export default command({
       await checkPeerPort(peerAddr, running, clock),
       ...(await asking.race(checkPeers(peers, clock))),
       ...(running === null ? [noNodeFinding(config.httpAddr)] : []),
-      ...checkCluster(
-        answered?.cluster?.nodes ?? [],
-        question.spec === NO_STORE ? undefined : storage.leader,
-      ),
+      ...checkCluster(answered?.cluster?.nodes ?? [], hasOwnLeader ? storage.leader : undefined),
     ];
     const rows = findings.map(({ ok, check, says }) => [ok ? "ok" : "FAIL", check, says]);
     const stdout = maskedOutput(context.stdout, context);

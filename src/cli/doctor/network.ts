@@ -103,6 +103,13 @@ export async function takesConnections(address: string, clock: Clock): Promise<b
   }
 }
 
+/** Whether a Hedgerow node listens at `address`, which may be any text. */
+export async function isNodeAt(address: string, clock: Clock): Promise<boolean> {
+  if (!isAddress(address)) return false;
+  const { host, port } = splitAddress(address);
+  return await isNode(host, port, clock);
+}
+
 /** Text in the certificates of peer listeners, and in all listeners' rejections. */
 const NAME = "hedgerow";
 

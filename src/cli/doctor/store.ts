@@ -1,6 +1,7 @@
 import { readLease } from "../../lease/cluster-lease.ts";
 import { findLockName, lockRowName } from "../../lease/row-name.ts";
 import { FIRST_RELEASE_LEASE_MS, leaseTiming, maxRoundTripMs } from "../../lease/timing.ts";
+import { GO_LEADER_FIX, goLeaderProblem } from "../../leader/go-leader.ts";
 import { readAskers } from "../../leader/yield-requests.ts";
 import { failed, fine, type Finding } from "../../observe/finding.ts";
 import { isAddress } from "../../runtime/hosts.ts";
@@ -11,7 +12,7 @@ import { adapterFor, NO_STORE, openStore } from "../../store/open.ts";
 import type { LockRow, Store } from "../../store/ports.ts";
 import { durationText } from "../values.ts";
 import { checkLogFormat } from "./log-format.ts";
-import { takesConnections } from "./network.ts";
+import { isNodeAt, takesConnections } from "./network.ts";
 
 const PING_TIMEOUT_MS = 2_000;
 
@@ -63,6 +64,10 @@ async function inspectStore(
   const leaseMs = await readLease({ store, lockName, givenMs: question.leaseMs });
   const slow = checkRoundTrip(roundTripMs, leaseMs);
   if (holder === null) return { pingMs, leader: null, lease: slow };
+  if (holder.isGoTerm === true && !(await isNodeAt(holder.writer, runtime.clock))) {
+    const goLeader = failed("leader", goLeaderProblem(holder.writer), GO_LEADER_FIX);
+    return { pingMs, leader: null, lease: [goLeader, ...slow] };
+  }
   const lease =
     isAddress(holder.writer) && !(await takesConnections(holder.writer, runtime.clock))
       ? [await checkSilentHolder(store, holder, found, runtime.clock)]

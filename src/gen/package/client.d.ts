@@ -80,6 +80,12 @@ type StatusResponse = Message<"hedgerow.v1.StatusResponse"> & {
      * @generated from field: uint32 log_format = 8;
      */
     logFormat: number;
+    /**
+     * Address or id of the leader, if it is a process of Go's hedge or spindle. Calls that need a leader then fail.
+     *
+     * @generated from field: string go_leader = 9;
+     */
+    goLeader: string;
 };
 /**
  * Describes the message hedgerow.v1.StatusResponse.

@@ -766,6 +766,8 @@ interface NodeStatus {
     readonly leader: string | null;
     readonly isLeader: boolean;
     readonly token: string | null;
+    /** Only while a process of Go's hedge or spindle leads: its address or id. Calls that need a leader then fail. */
+    readonly goLeader?: string;
     readonly members: readonly MemberInfo[];
     /** Lease of the leader lock in milliseconds; 0 without a store. */
     readonly leaseMs: number;

@@ -38,7 +38,7 @@ interface Request {
  * The writes of one turn of the event loop travel to the leader in one request. The leader only batches writes: the
  * database judges and orders each commit. So while `LeaderProbe` finds no leader that responds, this node commits its
  * writes by itself. Their ids make that safe, since the later of two copies finds the rows of the earlier. A `-` row
- * has no id, and waits for a leader.
+ * has no id, and waits for a leader. A leader of the Go system neither orders nor fences writes, so none waits for it.
  */
 export class WriteSender {
   /** Writes for the next turn, and writes that wait for the end of a pause. */
@@ -94,14 +94,15 @@ export class WriteSender {
   #dispatch(writes: readonly OpenWrite[]): void {
     const { runtime, directory, leadership, logClock, self, fenced, direct } = this.options;
     const leads = leadership.heldLease() !== null;
-    const leader = leads || directory.leader?.address === self ? null : directory.leader;
+    const isGoLed = !leads && directory.goLeader !== null;
+    const leader = leads || isGoLed || directory.leader?.address === self ? null : directory.leader;
     const validUntil = logClock.validUntil();
     const now = runtime.clock.now();
     const forLeader: OpenWrite[] = [];
     for (const open of writes) {
       if (!open.begin(validUntil, now)) continue;
       const { write } = open;
-      if (open.isDirect) this.#commitHere(direct, open);
+      if (open.isDirect || isGoLed) this.#commitHere(direct, open);
       else if (leads) this.#commitHere(fenced, open);
       else if (leader === null && !isRepeatable(write)) this.#awaitLeader(open);
       else if (leader !== null && this.#takes(leader, write)) forLeader.push(open);

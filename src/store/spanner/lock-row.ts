@@ -1,3 +1,4 @@
+import { LOCK_ROW_PREFIX, OWN_ROW_PREFIX } from "../reserved-names.ts";
 import type { ListedLock, LockRow } from "../ports.ts";
 import { soundAge, soundLease, soundToken } from "../store-rules.ts";
 import { microsOf, timestampOf } from "./values.ts";
@@ -35,6 +36,15 @@ export function markerName(row: string, tokenMicros: number | null): string {
   return `${row}_${Bun.hash.xxHash64(tokenMicros === null ? "" : goTime(tokenMicros), 0n)}`;
 }
 
+/**
+ * Name of the row with the time of Hedgerow's last take-over of a leader's lock; null for other locks. The marker has
+ * that time, too, but each heartbeat of a Go process deletes it.
+ */
+export function termRowName(row: string): string | null {
+  if (!row.startsWith(LOCK_ROW_PREFIX)) return null;
+  return `${OWN_ROW_PREFIX}term/${row.slice(LOCK_ROW_PREFIX.length)}`;
+}
+
 /** UTC time like Go's RFC3339Nano: the fraction has no trailing zeros, and is omitted if it is zero. */
 function goTime(micros: number): string {
   return micros === 0 ? "0001-01-01T00:00:00Z" : timestampOf(micros).replace(/\.?0*Z$/, "Z");
@@ -56,6 +66,10 @@ function locksAmong(
 ): ListedLock[] {
   const names = new Set(rows.map(([name]) => name));
   const leases = leasesOf(rows);
+  // Take-overs of all releases write their token as the heartbeat of a row without a token. Go's do not.
+  const ownTokens = new Set(
+    rows.map(([, token, heartbeat]) => (token === null ? heartbeat : null)),
+  );
   return rows.filter(isLock).map(([name, token, heartbeat, writer, ageMicros]) => {
     const micros = soundToken(microsOf(token));
     const marked = names.has(markerName(name, micros));
@@ -65,6 +79,7 @@ function locksAmong(
       heartbeatId: `${token} ${heartbeat}${marked ? " marked" : ""}`,
       ageMs: marked ? null : ageMs(microsOf(heartbeat), ageMicros),
       leaseMs: soundLease(leases.get(`${token} ${name}`) ?? null),
+      ...(!ownTokens.has(token) && { isGoTerm: true }),
     };
     return { name, row };
   });

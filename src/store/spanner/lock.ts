@@ -11,6 +11,7 @@ import {
   lockRow,
   markerName,
   oldMarkers,
+  termRowName,
 } from "./lock-row.ts";
 import {
   COMMIT_TIMESTAMP,
@@ -34,11 +35,12 @@ export function spannerLocks(connection: Connection, lockTable: string): LockSto
       TIMESTAMP_DIFF(CURRENT_TIMESTAMP(), heartbeat, MICROSECOND),
       TIMESTAMP_DIFF(CURRENT_TIMESTAMP(), token, MICROSECOND) FROM ${table}`;
 
-  /** Query for a lock's row, and for all its possible markers. */
+  /** Query for a lock's row, its term's row, and all its possible markers. */
   function findLock(name: string): Statement {
-    // Two seeks, so no row of another lock is read or locked.
-    const sql = `${columns} WHERE name = @name UNION ALL ${columns} WHERE name >= @first AND name <= @last`;
-    return statement(sql, { name, first: `${name}_0`, last: `${name}_9~` });
+    // Only seeks, so no row of another lock is read or locked.
+    const sql = `${columns} WHERE name IN (@name, @term) UNION ALL ${columns} WHERE name >= @first AND name <= @last`;
+    const term = termRowName(name) ?? name;
+    return statement(sql, { name, term, first: `${name}_0`, last: `${name}_9~` });
   }
 
   async function list(what: string, options: CallOptions, query: Statement) {
@@ -89,6 +91,7 @@ export function spannerLocks(connection: Connection, lockTable: string): LockSto
       checkTakeOver(takeOver);
       const { name, writer, leaseMs, expectedToken } = takeOver;
       const marker = markerName(name, expectedToken);
+      const term = termRowName(name);
       const what = "take the lock";
       return connection.readWrite<TakeOverResult>(what, options, async (transaction) => {
         const rows = await transaction.query<LockColumns>(findLock(name));
@@ -99,6 +102,7 @@ export function spannerLocks(connection: Connection, lockTable: string): LockSto
           deleteRows(lockTable, oldMarkers(name, rows, leaseMs, marker)),
           insertOrUpdate(lockTable, { name: marker, heartbeat, writer: leaseNote(leaseMs) }),
           insertOrUpdate(lockTable, { name, heartbeat, token: COMMIT_TIMESTAMP, writer }),
+          ...(term === null ? [] : [insertOrUpdate(lockTable, { name: term, heartbeat })]),
         );
         return (token) => ({ kind: "acquired", token });
       });

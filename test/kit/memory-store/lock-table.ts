@@ -25,6 +25,8 @@ export interface LockColumns {
   readonly heartbeat: number | null;
   /** Milliseconds; null if the writer does not know this column. */
   readonly leaseMs: number | null;
+  /** Whether a contender of the Go system has written the token. */
+  readonly isGoTerm?: boolean;
 }
 
 /** A row with only a name. */
@@ -60,6 +62,7 @@ export class LockTable {
       heartbeatId: `${heartbeat}/${token}${marked ? " marked" : ""}`,
       ageMs: marked ? null : soundAge(ageMs),
       leaseMs: soundLease(row.leaseMs),
+      ...(row.isGoTerm === true && { isGoTerm: true }),
     };
   }
 

@@ -8,6 +8,8 @@ import type { Sql } from "./sql.ts";
 
 /** The lock that both systems contend for. */
 export const NAME = "hedge/spindle/lockname/demo";
+/** The row with the time of Hedgerow's last take-over of that lock. */
+export const TERM = "hedge/spindle/term/demo";
 export const GO_ID = "10.0.0.8:8080";
 export const OUR_ID = WRITER;
 
@@ -66,8 +68,8 @@ export async function tryAppend(store: FullStore, fence: Fence): Promise<"writte
   return "written";
 }
 
-/** Sorted names of all rows of the lock table. */
+/** Sorted names of all rows of the lock table, except TERM. */
 export async function rowNames(sql: Sql): Promise<string[]> {
   const rows = await sql.query("select name from locktable order by name");
-  return rows.map(([name]) => name ?? "");
+  return rows.map(([name]) => name ?? "").filter((name) => name !== TERM);
 }

@@ -66,7 +66,8 @@ export class GoStatements {
   #write(token: number): void {
     const { name, writer } = this;
     const row = this.locks.rows.get(name) ?? BARE_ROW;
-    this.locks.rows.set(name, { ...row, token, writer, heartbeat: this.scheduler.now });
+    const heartbeat = this.scheduler.now;
+    this.locks.rows.set(name, { ...row, token, writer, heartbeat, isGoTerm: true });
     this.observer.overwritten(token, writer, this.scheduler.now);
   }
 }

@@ -64,6 +64,14 @@ test("a new cluster has a lease of 5 s, or the lease of its first node", async (
   expect(await leaseOf(given.start(null))).toBe(2_000);
 });
 
+test("while the Go system leads, a node without --lease takes that of the running nodes", async () => {
+  const { start, database, scheduler } = world();
+  const row = { token: 1, writer: "go:1", heartbeat: scheduler.now, leaseMs: null, isGoTerm: true };
+  database.locks.rows.set(ROW, row);
+  expect(await leaseOf(start(4_000))).toBe(4_000);
+  expect(await start(null)).toEqual({ leaseMs: 4_000, untoldLeaseMs: 30_000 });
+});
+
 test("two first nodes have different leases: one founds the cluster, and the other is rejected", async () => {
   const { run, start, lead, scheduler, store } = world();
   const both = [start(3_000), start(7_000)].map(leaseOf);

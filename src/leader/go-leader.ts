@@ -1,0 +1,16 @@
+import { HedgerowError } from "../errors.ts";
+import { oneLine } from "../observe/format.ts";
+
+// Words about a leader of the Go system, for errors, the log, `/readyz`, `status` and `doctor`.
+
+export const GO_LEADER_FIX = "replace or stop all Go nodes, as docs/MOVING.md describes";
+
+/** `writer` is from the lock's row, and may be any text. */
+export function goLeaderProblem(writer: string): string {
+  return `the leader ${oneLine(writer)} is a node of Go's hedge or spindle, so calls that need a leader fail`;
+}
+
+export function goLeaderError(what: string, writer: string): HedgerowError {
+  const message = `${what}: ${goLeaderProblem(writer)}: ${GO_LEADER_FIX}`;
+  return new HedgerowError("other_cluster", message);
+}

@@ -164,12 +164,6 @@ describe("docs/CLIENTS.md", () => {
     expect(seen).toContain("\n4\n5\nnumbers holds 5 records of 5 bytes in all");
   });
 
-  testWith("python3")("Python", async () => {
-    const seen = await output(["python3", "-c", await example("Python", "python")]);
-    expect(seen).toStartWith("hello from Python\n");
-    for (const { address } of cluster.nodes) expect(seen).toContain(`${address} node [`);
-  });
-
   test("TypeScript", async () => {
     const client = JSON.stringify(join(root, "src/client/index.ts"));
     const program = (await example("TypeScript: the calls of the schema", "ts"))

@@ -1,0 +1,63 @@
+"""Checks of the callers' arguments. They raise TypeError or ValueError before anything is sent."""
+
+import math
+from collections.abc import Iterable
+from datetime import timedelta
+
+Seconds = float | timedelta
+
+_MAX_SECONDS = 3650 * 86_400
+
+
+def check_type(kind: type, **arguments: object) -> None:
+    for name, value in arguments.items():
+        if not isinstance(value, kind) or (kind is int and isinstance(value, bool)):
+            fix = "convert it, as with json.dumps() or decode()" if name == "value" else f"pass a {kind.__name__}"
+            raise TypeError(f"{name} is {type(value).__name__}, not {kind.__name__}: {fix}")
+
+
+def check_text(**arguments: str) -> None:
+    """Refuses empty texts too."""
+    check_type(str, **arguments)
+    for name, value in arguments.items():
+        if not value:
+            raise ValueError(f"{name} is empty: pass at least one character")
+
+
+def check_count(minimum: int, **arguments: int) -> None:
+    check_type(int, **arguments)
+    for name, value in arguments.items():
+        if not minimum <= value < 2**32:
+            raise ValueError(f"{name} is {value}: pass {minimum} to {2**32 - 1}")
+
+
+def check_callable(**arguments: object) -> None:
+    for name, value in arguments.items():
+        if not callable(value):
+            raise TypeError(f"{name} is {type(value).__name__}: pass the function itself, without calling it")
+
+
+def seconds_of(name: str, value: Seconds, minimum: float = 0.001, maximum: float = _MAX_SECONDS) -> float:
+    if isinstance(value, bool) or not isinstance(value, int | float | timedelta):
+        raise TypeError(f"{name} is {type(value).__name__}: pass seconds as a number, or a timedelta")
+    seconds = value.total_seconds() if isinstance(value, timedelta) else value
+    if math.isnan(seconds) or not minimum <= seconds <= maximum:
+        raise ValueError(f"{name} is {seconds} seconds: pass {minimum} to {maximum}")
+    return seconds
+
+
+def texts_of(name: str, values: Iterable[str]) -> list[str]:
+    if isinstance(values, str | bytes) or not isinstance(values, Iterable):
+        raise TypeError(f"{name} is {type(values).__name__}: pass a list of str")
+    texts = list(values)
+    for text in texts:
+        check_type(str, **{f"an item of {name}": text})
+    return texts
+
+
+def bytes_of(data: bytes | str) -> bytes:
+    if isinstance(data, str):
+        return data.encode()
+    if not isinstance(data, bytes | bytearray | memoryview):
+        raise TypeError(f"data is {type(data).__name__}: pass bytes or str, as from json.dumps()")
+    return bytes(data)

@@ -1,0 +1,518 @@
+"""The client for asyncio. The client for threads runs it on a thread of its own."""
+
+import asyncio
+import builtins
+import os
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
+from contextlib import asynccontextmanager
+from functools import partial
+from typing import Self, TypeVar
+
+from protobuf.wkt import Duration
+
+from ._arguments import Seconds, bytes_of, check_callable, check_count, check_text, check_type, seconds_of, texts_of
+from ._calls import Calls
+from ._claim import Claim
+from ._claims import DEFAULT_LEASE, Claims, lease_ms_of, worker_name
+from ._connection import Connection, File, Method, Response, Token
+from ._ephemeral_lock import EphemeralLock
+from ._errors import HedgerowError
+from ._from_wire import entry_of, reply_of, run_of, schedule_of, written_of
+from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._gen.hedgerow.v1.hedgerow_connect import HedgerowServiceClient as Service
+from ._loop_thread import enter_loop
+from ._mirror import Mirror, open_mirror
+from ._schedule import Schedule, local_time_zone
+from ._tasks import Background, BackgroundGroup, run_while_locked
+from ._types import Batch, Entry, Fence, Held, Member, Permit, Reply, Run, RunInfo, ScheduleInfo, Value, Written
+from ._watches import AsyncWatch, KeyWatch, PrefixWatch
+
+_Write = TypeVar("_Write", pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
+
+_TASKS_STOP = 1
+"""Seconds that `close` waits for the tasks of `while_locked`."""
+
+
+def connect_async(
+    addresses: str | Iterable[str],
+    *,
+    token: Token = None,
+    timeout: Seconds = 10,
+    ca_file: File | None = None,
+    cert_file: File | None = None,
+    key_file: File | None = None,
+    on_ephemeral_lost: Callable[[], object] | None = None,
+) -> "AsyncCluster":
+    """Returns a client for one event loop. The options are those of `connect`.
+
+    Example:
+        async with hedgerow.connect_async("http://127.0.0.1:9090") as cluster:
+            await cluster.put("greeting", "hello")
+    """
+    urls = [addresses] if isinstance(addresses, str) else texts_of("addresses", addresses)
+    if not urls:
+        raise ValueError('addresses is empty: pass a URL such as "http://127.0.0.1:9090"')
+    if on_ephemeral_lost is not None:
+        check_callable(on_ephemeral_lost=on_ephemeral_lost)
+    connections = [Connection(url, token, ca_file, cert_file, key_file) for url in urls]
+    return AsyncCluster(Calls(connections, timeout), on_ephemeral_lost)
+
+
+class AsyncCluster:
+    """A client of a cluster. Its locks, permits and ephemeral keys last until it closes, whichever nodes stop.
+
+    It checks the arguments, and passes each call to its part: `Calls` repeats requests, `Claims` acquires locks and
+    permits, and the groups run tasks, schedules and mirrors. Times are seconds or a timedelta. The examples of calls
+    that `Cluster` shares omit `await`.
+    """
+
+    def __init__(self, calls: Calls, on_ephemeral_lost: Callable[[], object] | None) -> None:
+        self._calls = calls
+        self._claims = Claims(calls)
+        self._tasks = BackgroundGroup()
+        self._schedules = BackgroundGroup()
+        self._followers = BackgroundGroup()
+        """Work that tasks and jobs may need until they have ended."""
+        self._ephemeral_lock = EphemeralLock(self._claims, self._followers, on_ephemeral_lost)
+        self._closing: asyncio.Task[None] | None = None
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def put(
+        self,
+        key: str,
+        value: str,
+        *,
+        if_version: str | None = None,
+        ttl: Seconds | None = None,
+        ephemeral: bool = False,
+        fence: Fence | None = None,
+        id: str | None = None,
+        timeout: Seconds | None = None,
+    ) -> Written:
+        """Appends a version to a key. Raises `conflict` unless the key has `if_version`, where "" means absent.
+
+        The key is purged after `ttl`. An `ephemeral` key is purged with the lock in `fence`, or else with this client.
+        A write with the `id` of an earlier one is not written again.
+
+        Example:
+            cluster.put("sessions/7", "open", ttl=1800, if_version="")
+        """
+        check_type(str, key=key, value=value, if_version="" if if_version is None else if_version)
+        if ttl is not None or ephemeral is not False:  # an older node would ignore them in a Put
+            conditions = None if if_version is None else {key: if_version}
+            put = {key: Value(value, ttl=ttl, ephemeral=ephemeral)}
+            return await self.transaction(if_versions=conditions, put=put, fence=fence, id=id, timeout=timeout)
+        request = pb.PutRequest(key=key, value=value, if_version=if_version, id=_id_of(id))
+        return written_of(await self._write(Service.put, request, fence, timeout))
+
+    async def transaction(
+        self,
+        *,
+        if_versions: Mapping[str, str] | None = None,
+        put: Mapping[str, str | Value] | None = None,
+        delete: Iterable[str] = (),
+        fence: Fence | None = None,
+        id: str | None = None,
+        timeout: Seconds | None = None,
+    ) -> Written:
+        """Checks versions, puts keys and deletes keys, all or nothing.
+
+        Example:
+            cluster.transaction(if_versions={"todo/7": entry.version}, put={"done/7": entry.value}, delete=["todo/7"])
+        """
+        if_versions, put = ({} if if_versions is None else if_versions), ({} if put is None else put)
+        check_type(Mapping, if_versions=if_versions, put=put)
+        request = pb.TransactRequest(
+            conditions=[_condition_of(key, version) for key, version in if_versions.items()],
+            puts=[_key_put_of(key, value) for key, value in put.items()],
+            deletes=texts_of("delete", delete),
+            id=_id_of(id),
+        )
+        if fence is None and any(each.ephemeral for each in request.puts):
+            await enter_loop()
+            fence = await self._ephemeral_lock.fence(None if timeout is None else seconds_of("timeout", timeout))
+        return written_of(await self._write(Service.transact, request, fence, timeout))
+
+    async def delete(
+        self,
+        key: str,
+        *,
+        if_version: str | None = None,
+        purge: bool = False,
+        fence: Fence | None = None,
+        id: str | None = None,
+        timeout: Seconds | None = None,
+    ) -> Written:
+        """Deletes a key, also an absent one. `purge` removes its history too.
+
+        Example:
+            cluster.delete("sessions/7")
+        """
+        check_type(str, key=key, if_version="" if if_version is None else if_version)
+        check_type(bool, purge=purge)
+        if purge:
+            purging = pb.PurgeRequest(key=key, if_version=if_version, id=_id_of(id))
+            return written_of(await self._write(Service.purge, purging, fence, timeout))
+        request = pb.DeleteRequest(key=key, if_version=if_version, id=_id_of(id))
+        return written_of(await self._write(Service.delete, request, fence, timeout))
+
+    async def delete_prefix(
+        self, prefix: str, *, purge: bool = False, fence: Fence | None = None, timeout: Seconds | None = None
+    ) -> int:
+        """Deletes the keys with a prefix, in steps, and returns their number. After an error, call it again.
+
+        Example:
+            cluster.delete_prefix("customers/7/", purge=True)
+        """
+        check_text(prefix=prefix)
+        check_type(bool, purge=purge)
+        if purge:
+            return (await self._write(Service.purge, pb.PurgeRequest(prefix=prefix), fence, timeout)).count
+        return (await self._write(Service.delete, pb.DeleteRequest(prefix=prefix), fence, timeout)).count
+
+    async def get(self, key: str, *, timeout: Seconds | None = None) -> Entry | None:
+        """Returns the newest version, or None if the key is absent or deleted.
+
+        Example:
+            entry = cluster.get("greeting")
+        """
+        check_type(str, key=key)
+        response = await self._calls.call(Service.get, pb.GetRequest(key=key), "read", timeout)
+        return entry_of(response.entries[0]) if response.entries else None
+
+    async def history(
+        self, key: str, *, limit: int | None = None, timeout: Seconds | None = None
+    ) -> builtins.list[Entry]:
+        """Returns the versions of a key with its deletions, newest first. `timeout` counts for each page.
+
+        Example:
+            last_ten = cluster.history("greeting", limit=10)
+        """
+        check_type(str, key=key)
+        check_count(1, limit=1 if limit is None else limit)
+        request = pb.GetRequest(key=key, limit=limit or -1, page_token="")
+        entries: builtins.list[Entry] = []
+        while True:
+            page = await self._calls.call(Service.get, request, "read", timeout)
+            if not page.has_field("next_page_token"):
+                entries.clear()  # an older node sends all versions at once
+            entries.extend(map(entry_of, page.entries))
+            if not page.next_page_token:
+                return entries
+            request.page_token = page.next_page_token
+
+    async def list(self, prefix: str = "", *, timeout: Seconds | None = None) -> builtins.list[Entry]:
+        """Returns the keys with a prefix and their values, as of one moment. `timeout` counts for each page.
+
+        Example:
+            flags = {entry.key: entry.value for entry in cluster.list("flags/")}
+        """
+        check_type(str, prefix=prefix)
+        request = pb.ListRequest(prefix=prefix)
+        entries: builtins.list[Entry] = []
+        while True:
+            page = await self._calls.call(Service.list, request, "read", timeout)
+            entries.extend(map(entry_of, page.entries))
+            if not page.next_page_token:
+                return entries
+            request.page_token = page.next_page_token
+
+    async def keys(self, prefix: str = "", *, timeout: Seconds | None = None) -> builtins.list[str]:
+        """Returns the keys with a prefix. `timeout` counts for each page.
+
+        Example:
+            sessions = cluster.keys("sessions/")
+        """
+        check_type(str, prefix=prefix)
+        request = pb.KeysRequest(prefix=prefix)
+        keys: builtins.list[str] = []
+        while True:
+            page = await self._calls.call(Service.keys, request, "read", timeout)
+            keys.extend(each.key for each in page.keys)
+            if not page.next_page_token:
+                return keys
+            request.page_token = page.next_page_token
+
+    def watch(self, key: str, *, from_id: str | None = None, until: asyncio.Event | None = None) -> AsyncWatch[Entry]:
+        """Yields each new version of a key once. With `from_id` it begins after that version, with "" at the oldest.
+
+        Example:
+            async with cluster.watch("mail", until=held.lost) as versions:
+                async for entry in versions:
+                    print(entry.value)
+        """
+        check_type(str, key=key, from_id="" if from_id is None else from_id)
+        return AsyncWatch(KeyWatch(self._calls, key, from_id).versions, self._calls, until)
+
+    def watch_prefix(self, prefix: str, *, cursor: str = "", until: asyncio.Event | None = None) -> AsyncWatch[Batch]:
+        """Yields the keys with a prefix, then each change. With a batch's `cursor` it continues after that batch.
+
+        Example:
+            async for batch in cluster.watch_prefix("flags/"):
+                print(batch.entries)
+        """
+        check_type(str, prefix=prefix, cursor=cursor)
+        return AsyncWatch(PrefixWatch(self._calls, prefix, cursor).batches, self._calls, until)
+
+    async def mirror(self, prefix: str, *, timeout: Seconds | None = None) -> Mirror:
+        """Returns a live copy of the keys with a prefix, when it has all of them.
+
+        Example:
+            flags = cluster.mirror("flags/")
+        """
+        check_type(str, prefix=prefix)
+        # The additional second lets the watch's own error come first.
+        seconds = self._calls.timeout + 1 if timeout is None else seconds_of("timeout", timeout)
+        await enter_loop()
+        return await open_mirror(self._calls, prefix, self._followers, seconds)
+
+    @asynccontextmanager
+    async def lock(
+        self, name: str, *, timeout: Seconds | None = None, lease: Seconds = DEFAULT_LEASE, label: str | None = None
+    ) -> AsyncIterator[Held[asyncio.Event]]:
+        """Holds a lock during the block. The block's end raises `claim_lost` if the lock was lost before.
+
+        The wait raises `timeout` after `timeout`, and `taken` at once if that is 0. `lease` is the time for which the
+        lock stays locked after a crash. `label` names the holder for operators, by default as HOST/PID.
+
+        Example:
+            async with cluster.lock("orders") as held:
+                await cluster.put("orders", "42", fence=held)
+        """
+        async with self._holding(await self._claims.lock(name, lease, label, timeout)) as claim:
+            yield Held[asyncio.Event](name, claim.id, claim.lost)
+
+    @asynccontextmanager
+    async def semaphore(
+        self, name: str, limit: int, *, timeout: Seconds | None = None
+    ) -> AsyncIterator[Permit[asyncio.Event]]:
+        """Holds one of `limit` permits during the block. The errors are those of `lock`.
+
+        Example:
+            async with cluster.semaphore("exports", 3) as permit:
+                await export(stop=permit.lost)
+        """
+        async with self._holding(await self._claims.permit(name, limit, timeout)) as claim:
+            yield Permit[asyncio.Event](name, claim.id, claim.lost)
+
+    async def while_locked(
+        self,
+        name: str,
+        task: Callable[[Held[asyncio.Event]], object],
+        *,
+        lease: Seconds = DEFAULT_LEASE,
+        label: str | None = None,
+    ) -> Background:
+        """Runs `task` in the background, on one process at a time. A loss of the lock cancels it.
+
+        The client keeps the lock when the task returns. It calls the task again after an error, and after a loss when
+        it has the lock again.
+
+        Example:
+            await cluster.while_locked("mailer", send_mail)
+        """
+        check_text(name=name, label="-" if label is None else label)
+        check_callable(task=task)
+        lease_ms_of(lease)
+        return self._tasks.start(partial(run_while_locked, self._claims, name, lease, label, task))
+
+    async def schedule(
+        self,
+        name: str,
+        cron: str,
+        job: Callable[[Run[asyncio.Event]], object],
+        *,
+        time_zone: str | None = None,
+        timeout: Seconds | None = None,
+        retries: int = 0,
+        attempts: int = 3,
+        catch_up: bool = True,
+        grace: Seconds = 0,
+    ) -> Background:
+        """Declares a schedule, and runs `job` in the background. One process runs each time. `run.lost` cancels it.
+
+        The options are those of `Cluster.schedule`.
+
+        Example:
+            await cluster.schedule("report", "30 2 * * *", write_report, time_zone="Europe/Berlin")
+        """
+        time_zone = local_time_zone() if time_zone is None else time_zone
+        check_text(name=name, cron=cron, time_zone=time_zone)
+        check_callable(job=job)
+        check_count(0, retries=retries)
+        check_count(1, attempts=attempts)
+        check_type(bool, catch_up=catch_up)
+        request = pb.AcquireRunRequest(
+            name=name,
+            cron=cron,
+            time_zone=time_zone,
+            attempts=attempts,
+            retries=retries,
+            timeout=None if timeout is None else Duration.from_seconds(seconds_of("timeout", timeout)),
+            catch_up=catch_up,
+            worker=worker_name(),
+        )
+        schedule = Schedule(self._calls, request, job, seconds_of("grace", grace, 0))
+        await schedule.declare()
+        return self._schedules.start(schedule.run)
+
+    async def schedules(self, *, timeout: Seconds | None = None) -> builtins.list[ScheduleInfo]:
+        """Returns the schedules of the cluster, sorted by name.
+
+        Example:
+            due = {schedule.name: schedule.next for schedule in cluster.schedules()}
+        """
+        response = await self._calls.call(Service.schedules, pb.SchedulesRequest(), "read", timeout)
+        return [schedule_of(each) for each in response.schedules]
+
+    async def runs(self, name: str, *, timeout: Seconds | None = None) -> builtins.list[RunInfo]:
+        """Returns the last 100 runs of a schedule, newest first.
+
+        Example:
+            outcome = cluster.runs("report")[0].outcome
+        """
+        check_type(str, name=name)
+        response = await self._calls.call(Service.schedule_runs, pb.ScheduleRunsRequest(name=name), "read", timeout)
+        return [run_of(each) for each in response.runs]
+
+    async def run_schedule(self, name: str, *, timeout: Seconds | None = None) -> RunInfo:
+        """Runs a schedule's job now, in one process that declares it. Returns when the run has begun.
+
+        Example:
+            cluster.run_schedule("report")
+        """
+        check_type(str, name=name)
+        response = await self._calls.call(Service.run_schedule, pb.RunScheduleRequest(name=name), "twice", timeout)
+        if response.run is None:
+            raise HedgerowError("outcome_unknown", "the response has no run: check the address")
+        return run_of(response.run)
+
+    async def delete_schedule(self, name: str, *, timeout: Seconds | None = None) -> None:
+        """Deletes a schedule that no process declares any more, with its history.
+
+        Example:
+            cluster.delete_schedule("old-report")
+        """
+        check_type(str, name=name)
+        await self._calls.call(Service.delete_schedule, pb.DeleteScheduleRequest(name=name), "twice", timeout)
+
+    async def send(self, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
+        """Sends a message to the leader's handler, at most once, and returns the reply.
+
+        Example:
+            reply = cluster.send("hello")
+        """
+        return (await self._calls.call(Service.send, pb.SendRequest(data=bytes_of(data)), "twice", timeout)).data
+
+    async def send_to_owner(self, key: str, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
+        """Sends a message to the handler of the key's owner, at most once. The nodes need `--shards`.
+
+        Example:
+            reply = cluster.send_to_owner("customers/7", "hello")
+        """
+        check_type(str, key=key)
+        request = pb.SendToOwnerRequest(key=key, data=bytes_of(data))
+        return (await self._calls.call(Service.send_to_owner, request, "twice", timeout)).data
+
+    async def broadcast(
+        self, data: bytes | str, *, only_send_to: Iterable[str] | None = None, timeout: Seconds | None = None
+    ) -> builtins.list[Reply]:
+        """Sends a message to all members, or to those with the given addresses. Returns each one's reply or error.
+
+        Example:
+            failed = [reply.node for reply in cluster.broadcast("reload") if reply.error]
+        """
+        request = pb.BroadcastRequest(data=bytes_of(data))
+        if only_send_to is not None:
+            request.only_send_to = texts_of("only_send_to", only_send_to)
+            if not request.only_send_to:
+                return []  # in a request it would mean all members
+        return await self._calls.call(_collect_replies, request, "twice", timeout)
+
+    async def list_members(self, *, timeout: Seconds | None = None) -> builtins.list[Member]:
+        """Returns the members that the called node knows, sorted by address.
+
+        Example:
+            addresses = [member.address for member in cluster.list_members()]
+        """
+        response = await self._calls.call(Service.status, pb.StatusRequest(), "read", timeout)
+        return [Member(each.name, each.address, each.state) for each in response.members]
+
+    async def wait_closed(self) -> None:
+        """Waits until the client is closed, while its tasks and schedules run.
+
+        Example:
+            cluster.wait_closed()
+        """
+        await self._calls.closed.wait()
+
+    async def close(self) -> None:
+        """Ends tasks, schedules and watches, and releases locks, permits and ephemeral keys. Idempotent.
+
+        Example:
+            await cluster.close()
+        """
+        if self._closing is None:
+            self._closing = asyncio.create_task(self._close())
+        await asyncio.shield(self._closing)
+
+    async def _close(self) -> None:
+        await asyncio.gather(self._tasks.close(_TASKS_STOP), self._schedules.close(None))
+        await self._followers.close(_TASKS_STOP)
+        await self._claims.close()
+        await self._calls.close()
+
+    @asynccontextmanager
+    async def _holding(self, claim: Claim) -> AsyncIterator[Claim]:
+        try:
+            yield claim
+            claim.lost.raise_if_set()
+        finally:
+            await self._claims.release(claim)
+
+    async def _write(
+        self, method: Method[_Write, Awaitable[Response]], request: _Write, fence: Fence | None, timeout: Seconds | None
+    ) -> Response:
+        if fence is not None:
+            if not all(isinstance(getattr(fence, field, None), str) for field in ("name", "token")):
+                raise TypeError(f"fence is {type(fence).__name__}: pass the value of `with cluster.lock(...) as held`")
+            request.fence = pb.Fence(name=fence.name, token=fence.token)
+        try:
+            return await self._calls.call(method, request, "same" if request.id else "twice", timeout)
+        except HedgerowError as error:
+            if fence is not None and error.code == "fenced":
+                await enter_loop()
+                self._claims.invalidate(fence)
+            raise
+
+
+def _id_of(id: str | None) -> str:
+    """All attempts of a write share its id, so the database inserts it once."""
+    if id is None:
+        return os.urandom(16).hex()
+    check_text(id=id)
+    return id
+
+
+def _condition_of(key: str, version: str) -> pb.KeyCondition:
+    check_type(str, key=key, version=version)
+    return pb.KeyCondition(key=key, version=version)
+
+
+def _key_put_of(key: str, given: str | Value) -> pb.KeyPut:
+    value = given if isinstance(given, Value) else Value(given)
+    check_type(str, key=key, value=value.value)
+    check_type(bool, ephemeral=value.ephemeral)
+    ttl = None if value.ttl is None else Duration.from_nanos(round(seconds_of("ttl", value.ttl, 1) * 1000) * 1_000_000)
+    return pb.KeyPut(key=key, value=value.value, ttl=ttl, ephemeral=value.ephemeral)
+
+
+async def _collect_replies(
+    service: Service, request: pb.BroadcastRequest, /, *, headers: Mapping[str, str]
+) -> list[Reply]:
+    return [reply_of(response) async for response in service.broadcast(request, headers=headers)]

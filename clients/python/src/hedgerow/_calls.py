@@ -1,0 +1,147 @@
+"""Repeats calls and streams, at the next address."""
+
+import asyncio
+import math
+import weakref
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import aclosing
+from typing import Protocol
+
+from ._arguments import Seconds, seconds_of
+from ._clock import backoff, now
+from ._connection import Connection, Method, Request, Response
+from ._errors import HedgerowError, Idempotency, closed_error, may_have_taken_effect, may_repeat
+from ._loop_thread import enter_loop, is_eager
+from ._signal import Signal, interrupted_by
+
+_DRAIN = 2
+"""Seconds that `close` waits for calls in progress."""
+_LONGEST_EAGER = _DRAIN
+"""Maximum seconds of an attempt on the caller's thread, which neither Ctrl-C nor `close` can interrupt."""
+_REOPEN_PAUSE = 0.05
+_MAX_TIMEOUT = 24 * 86_400
+
+
+class StreamReader(Protocol):
+    async def _close_stream(self) -> None: ...
+
+
+class Calls:
+    """All calls of a client. They share one current address."""
+
+    def __init__(self, connections: Sequence[Connection], timeout: Seconds) -> None:
+        self.timeout = seconds_of("timeout", timeout, maximum=_MAX_TIMEOUT)
+        self.closed = Signal()
+        self.watches = weakref.WeakSet[StreamReader]()
+        """A watch that nobody reads does not notice `closed`."""
+        self._connections = connections
+        self._current = 0
+        self._in_progress: set[object] = set()
+
+    async def call(
+        self,
+        method: Method[Request, Awaitable[Response]],
+        request: Request,
+        idempotency: Idempotency,
+        timeout: Seconds | None = None,
+    ) -> Response:
+        """Repeats the call until its timeout, where that is safe."""
+        seconds = self.timeout if timeout is None else seconds_of("timeout", timeout, maximum=_MAX_TIMEOUT)
+        if idempotency == "twice":
+            await enter_loop()  # its only attempt may be long
+        self._in_progress.add(call := object())
+        try:
+            self.closed.raise_if_set()
+            return await self._repeat(method, request, idempotency, now() + seconds)
+        finally:
+            self._in_progress.discard(call)
+
+    async def attempt(self, method: Method[Request, Awaitable[Response]], request: Request, timeout: float) -> Response:
+        """Calls the current address once. Moves on to the next address if that may do better."""
+        index = self._current
+        try:
+            if is_eager():
+                return self._connections[index].call_blocking(method, request, min(timeout, _LONGEST_EAGER))
+            async with interrupted_by(self.closed):
+                return await self._connections[index].call(method, request, timeout)
+        except HedgerowError as error:
+            if may_repeat(error, "read"):
+                self._leave(index)
+            raise
+
+    async def resume(
+        self,
+        method: Method[Request, AsyncIterator[Response]],
+        request: Callable[[], Request],
+        *,
+        is_established: bool,
+        responds_at_once: bool = False,
+        failure_in: Callable[[Response], HedgerowError | None] = lambda _: None,
+    ) -> AsyncGenerator[Response | HedgerowError, None]:
+        """Yields a stream's responses, and its error when it breaks. The next stream then opens with a new request."""
+        give_up_at = math.inf if is_established else now() + self.timeout
+        failures = 0
+        while True:
+            index = self._current
+            first_within = self.attempt_timeout(self.timeout) if responds_at_once and give_up_at < math.inf else None
+            try:
+                async with aclosing(self._connections[index].stream(method, request(), first_within)) as responses:
+                    async for response in responses:
+                        give_up_at, failures = math.inf, 0
+                        yield response
+                        if failure := failure_in(response):
+                            raise failure
+            except HedgerowError as error:
+                pause = self.pause_after(error, failures)
+                if not may_repeat(error, "read") or (pause > 0 and now() + pause >= give_up_at):
+                    raise
+                self._leave(index)
+                failures += 1
+                yield error
+                await asyncio.sleep(max(_REOPEN_PAUSE, pause))
+
+    def attempt_timeout(self, remaining: float, wait: float = 0) -> float:
+        """Seconds for an attempt that may be repeated. A paused node must not use up the remaining time."""
+        return remaining if len(self._connections) == 1 else min(remaining, max(remaining / 2, wait + 1))
+
+    def pause_after(self, error: HedgerowError, earlier_failures: int) -> float:
+        """The first round over the addresses has no pauses."""
+        beyond = earlier_failures + 1 - len(self._connections)
+        return max(error.retry_delay, 0 if beyond < 0 else backoff(beyond, 0.05, 1))
+
+    async def close(self) -> None:
+        deadline = now() + _DRAIN
+        while self._in_progress and now() < deadline:  # noqa: ASYNC110
+            await asyncio.sleep(0.01)
+        self.closed.abort(closed_error())
+        await asyncio.gather(*(watch._close_stream() for watch in self.watches))
+        for connection in self._connections:
+            await connection.close()
+
+    async def _repeat(
+        self, method: Method[Request, Awaitable[Response]], request: Request, idempotency: Idempotency, deadline: float
+    ) -> Response:
+        is_in_doubt, failures = False, 0
+        while True:
+            timeout = max(0.001, deadline - now())
+            if idempotency != "twice":
+                timeout = self.attempt_timeout(timeout)
+            try:
+                return await self.attempt(method, request, timeout)
+            except HedgerowError as error:
+                pause = self.pause_after(error, failures)
+                # An attempt with almost no time would only replace this error by a timeout.
+                if not may_repeat(error, idempotency) or now() + pause + max(0.05, min(pause, 0.25)) >= deadline:
+                    if is_in_doubt and not may_have_taken_effect(error) and error.code != "conflict":
+                        message = f"an earlier attempt may have succeeded; {error.message}"
+                        raise HedgerowError("outcome_unknown", message) from error
+                    raise
+                is_in_doubt |= idempotency == "same" and may_have_taken_effect(error)
+            failures += 1
+            await enter_loop()
+            async with interrupted_by(self.closed):
+                await asyncio.sleep(pause)
+
+    def _leave(self, index: int) -> None:
+        if self._current == index:
+            self._current = (index + 1) % len(self._connections)

@@ -1,0 +1,124 @@
+"""Counts and renews the lease of one lock, permit or attempt."""
+
+import asyncio
+import logging
+import threading
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+
+from protobuf.wkt import Duration
+
+from ._clock import now
+from ._errors import HedgerowError
+from ._signal import Signal, interrupted_by
+
+logger = logging.getLogger("hedgerow")
+
+_NOT_RENEWED = "not renewed in time"
+_RELEASE_TIMEOUT = 5
+_LOST_RELEASE_TIMEOUT = 0.5
+_SHORTEST = 0.01
+"""Minimum seconds between two renewals, and minimum timeout of one."""
+
+
+@dataclass(frozen=True)
+class Grant:
+    """A node's grant, with the calls that renew and release it. Both calls take a timeout."""
+
+    id: str
+    """Fencing token of a lock, or owner of a permit."""
+    lease: Duration | None
+    renew: Callable[[float], Awaitable[Duration | None]]
+    release: Callable[[float], Awaitable[object]]
+
+
+class Claim:
+    """A grant that is renewed until it is released or lost. Each lease counts from when its request was sent."""
+
+    def __init__(self, what: str, grant: Grant, sent_at: float) -> None:
+        self.id = grant.id
+        self.lost = Signal(self._expiry)
+        self._what = what
+        self._grant = grant
+        self._lease = grant.lease.to_seconds() if grant.lease else 0.0
+        self._why_expired = _NOT_RENEWED
+        self._confirmed = asyncio.Event()
+        self._deadline_lock = threading.Lock()  # an expiry that a thread has seen must not be revived
+        self._renewals: set[asyncio.Task[None]] = set()
+        self._releasing: asyncio.Task[None] | None = None
+        if now() < sent_at + self._lease / 8:
+            self._confirmed.set()
+            self._deadline, self._renew_at = sent_at + self._lease, sent_at + self._lease / 8
+        else:  # until a renewal succeeds, the deadline only limits the wait for it
+            self._deadline, self._renew_at = now() + self._lease, now()
+        self._timer: asyncio.Handle = asyncio.get_running_loop().call_soon(self._tick)
+
+    async def confirm(self) -> None:
+        """Returns when the work may begin. Else releases the claim, and raises `claim_lost`."""
+        try:
+            async with interrupted_by(self.lost):
+                await self._confirmed.wait()
+            self.lost.raise_if_set()
+        except BaseException:
+            await self.release()
+            raise
+
+    def lose(self, why: str) -> None:
+        self._timer.cancel()
+        self.lost.abort(self._lost_error(why))
+
+    async def release(self) -> None:
+        """Idempotent. The release continues if its caller is canceled."""
+        if self._releasing is None:
+            was_held = not self.lost.is_set()
+            self.lose("it was released")
+            self._releasing = asyncio.create_task(self._release(was_held))
+        await asyncio.shield(self._releasing)
+
+    async def _release(self, was_held: bool) -> None:
+        if self._renewals:
+            await asyncio.wait(self._renewals)  # a later renewal would acquire a permit again
+        try:
+            await self._grant.release(_RELEASE_TIMEOUT if was_held else _LOST_RELEASE_TIMEOUT)
+        except HedgerowError as error:
+            if was_held:
+                logger.warning("%s is not released, and is free when its lease is over: %s", self._what, error)
+
+    def _tick(self) -> None:
+        """Sends a renewal if one is due, beside the slow ones."""
+        time = now()
+        if time >= self._deadline:
+            self.lose(self._why_expired)
+            return
+        if time >= self._renew_at:
+            renewal = asyncio.create_task(self._renew())
+            self._renewals.add(renewal)
+            renewal.add_done_callback(self._renewals.discard)
+        delay = min(max(self._renew_at - time, self._lease / 32, _SHORTEST), self._deadline - time)
+        self._timer = asyncio.get_running_loop().call_later(delay, self._tick)
+
+    async def _renew(self) -> None:
+        sent_at = now()
+        try:
+            lease = await self._grant.renew(max(self._lease / 4, _SHORTEST))
+        except HedgerowError as error:
+            if error.code == "claim_lost":
+                self.lose(error.message.rpartition(" is lost: ")[2])
+            self._why_expired = f"{_NOT_RENEWED}: {error.message}"
+            return  # the next tick sends another renewal
+        self._why_expired = _NOT_RENEWED
+        with self._deadline_lock:
+            if lease is None or now() >= self._deadline:
+                return
+            self._lease = lease.to_seconds()
+            deadline = sent_at + self._lease
+            self._deadline = max(self._deadline, deadline) if self._confirmed.is_set() else deadline
+        self._renew_at = now() + self._lease / 8
+        self._confirmed.set()
+
+    def _expiry(self) -> HedgerowError | None:
+        with self._deadline_lock:
+            return self._lost_error(self._why_expired) if now() >= self._deadline else None
+
+    def _lost_error(self, why: str) -> HedgerowError:
+        return HedgerowError("claim_lost", f"{self._what} is lost: {why}")

@@ -1,0 +1,189 @@
+"""Acquires locks and permits."""
+
+import asyncio
+import math
+import os
+import socket
+import uuid
+import weakref
+from collections.abc import Awaitable, Callable
+
+from protobuf.wkt import Duration
+
+from ._arguments import Seconds, check_count, check_text, seconds_of
+from ._calls import Calls
+from ._claim import Claim, Grant, logger
+from ._clock import now
+from ._errors import HedgerowError, closed_error, may_repeat
+from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._gen.hedgerow.v1.hedgerow_connect import HedgerowServiceClient as Service
+from ._signal import Signal, interrupted_by
+from ._types import Fence
+
+DEFAULT_LEASE = 10
+
+_LONGEST_WAIT = 8
+"""Maximum seconds that one call waits. Proxies end requests that are quiet for longer."""
+_RESPONSE_TIME = 5
+"""Seconds after the end of the wait within which a node must respond."""
+_MAX_DURATION = 24 * 86_400
+_WARNING_INTERVAL = 30
+
+_Ask = Callable[[float, float], Awaitable[Grant]]
+"""One call for a grant. It takes the seconds to wait, and the seconds that the caller has already waited."""
+
+
+def worker_name() -> str:
+    return f"{''.join(socket.gethostname().split())}/{os.getpid()}"
+
+
+def lease_ms_of(lease: Seconds) -> int:
+    return round(seconds_of("lease", lease, 1, _MAX_DURATION) * 1000)
+
+
+class Claims:
+    """The locks and permits of one client: those that it holds, and those that it waits for."""
+
+    def __init__(self, calls: Calls) -> None:
+        self._calls = calls
+        self._stopped = Signal()
+        self._held: dict[Claim, str | None] = {}
+        """Each claim with the name of its lock, or None for a permit."""
+        self._queues = weakref.WeakValueDictionary[str, asyncio.Lock]()
+        self._warned_at = -math.inf
+
+    async def lock(self, name: str, lease: Seconds, label: str | None, timeout: Seconds | None) -> Claim:
+        label = worker_name() if label is None else label
+        check_text(name=name, label=label)
+        calls, lease_ms = self._calls, lease_ms_of(lease)
+
+        async def ask(wait: float, waited: float) -> Grant:
+            request = pb.AcquireLockRequest(
+                name=name, lease_ms=lease_ms, label=label, wait=_duration_of(wait), waited=_duration_of(waited)
+            )
+            granted = await calls.attempt(
+                Service.acquire_lock, request, calls.attempt_timeout(wait + _RESPONSE_TIME, wait)
+            )
+            renewal = pb.AcquireLockRequest(name=name, lease_ms=lease_ms, token=granted.token)
+            release = pb.ReleaseLockRequest(name=name, token=granted.token)
+
+            async def renew(timeout: float) -> Duration | None:
+                return (await calls.call(Service.acquire_lock, renewal, "read", timeout)).lease
+
+            return Grant(
+                granted.token,
+                granted.lease,
+                renew,
+                lambda limit: calls.call(Service.release_lock, release, "same", limit),
+            )
+
+        return await self._acquire(f"lock {name!r}", name, ask, timeout)
+
+    async def permit(self, name: str, limit: int, timeout: Seconds | None) -> Claim:
+        check_text(name=name)
+        check_count(1, limit=limit)
+        calls = self._calls
+
+        async def ask(wait: float, waited: float) -> Grant:
+            hold = str(uuid.uuid4())
+            owner = f"{worker_name()}/{hold}"  # an owner has one permit, and each thread or task needs its own
+            request = pb.AcquireSemaphoreRequest(
+                name=name, limit=limit, owner=owner, hold=hold, wait=_duration_of(wait), waited=_duration_of(waited)
+            )
+            granted = await calls.attempt(
+                Service.acquire_semaphore, request, calls.attempt_timeout(wait + _RESPONSE_TIME, wait)
+            )
+            renewal = pb.AcquireSemaphoreRequest(name=name, limit=limit, owner=owner, hold=hold, wait=Duration())
+            release = pb.ReleaseSemaphoreRequest(name=name, owner=owner, hold=hold)
+
+            async def renew(timeout: float) -> Duration | None:
+                return (await calls.call(Service.acquire_semaphore, renewal, "read", timeout)).lease
+
+            return Grant(
+                owner, granted.lease, renew, lambda limit: calls.call(Service.release_semaphore, release, "same", limit)
+            )
+
+        return await self._acquire(f"semaphore {name!r} of {limit}", None, ask, timeout)
+
+    async def release(self, claim: Claim) -> None:
+        await claim.release()
+        self._held.pop(claim, None)
+
+    def invalidate(self, fence: Fence) -> None:
+        """Called when the database rejected a write with this fence."""
+        for claim, name in self._held.items():
+            if name == fence.name and claim.id == fence.token:
+                claim.lose("another caller has taken it")
+
+    async def close(self) -> None:
+        """Ends the waits, and releases all claims."""
+        self._stopped.abort(closed_error())
+        await asyncio.gather(*(self.release(claim) for claim in list(self._held)))
+
+    async def _acquire(self, what: str, lock: str | None, ask: _Ask, timeout: Seconds | None) -> Claim:
+        since = now()
+        seconds = math.inf if timeout is None else seconds_of("timeout", timeout, 0, math.inf)
+        async with interrupted_by(self._stopped):
+            if seconds == 0:
+                return await self._await_claim(what, lock, ask, since, since)
+            queue = self._queues.setdefault(what, asyncio.Lock())  # one caller of a name waits at a node
+            try:
+                async with asyncio.timeout(None if math.isinf(seconds) else seconds):
+                    await queue.acquire()
+            except TimeoutError:
+                raise _late_error(what, seconds) from None
+            try:
+                return await self._await_claim(what, lock, ask, since, since + seconds)
+            except HedgerowError as error:
+                if error.code in ("not_acquired", "taken", "claim_lost"):
+                    raise _late_error(what, seconds) from error
+                raise
+            finally:
+                queue.release()
+
+    async def _await_claim(self, what: str, lock: str | None, ask: _Ask, since: float, deadline: float) -> Claim:
+        """Repeats the call until `deadline`. Once a node has responded, the wait outlasts any outage."""
+        reach_by = now() + self._calls.timeout
+        has_responded, failures = False, 0
+        while True:
+            sent_at = now()
+            wait = min(_LONGEST_WAIT, max(0, deadline - sent_at))
+            try:
+                return await self._confirm(Claim(what, await ask(wait, sent_at - since), sent_at), lock)
+            except HedgerowError as error:
+                is_refusal = error.code in ("not_acquired", "claim_lost")
+                if not is_refusal and not may_repeat(error, "read"):
+                    raise
+                has_responded |= error.code not in ("unavailable", "timeout", "outcome_unknown")
+                has_responded |= error.code == "outcome_unknown" and now() > sent_at + 1  # a node died during the wait
+                pause = 0 if is_refusal else self._calls.pause_after(error, failures)
+                # A caller that does not wait gets the time of a usual call.
+                end = reach_by if deadline == since and not is_refusal else deadline
+                if pause > 0 and not has_responded:  # each address has failed
+                    end = min(end, reach_by)
+                if now() + pause + 0.001 >= end:
+                    raise
+                failures = 0 if is_refusal else failures + 1
+                if pause > 0.5 and now() > self._warned_at + _WARNING_INTERVAL:
+                    self._warned_at = now()
+                    logger.warning("the wait for %s failed, and continues: %s", what, error)
+            await asyncio.sleep(pause)
+
+    async def _confirm(self, claim: Claim, lock: str | None) -> Claim:
+        self._held[claim] = lock
+        if self._stopped.is_set():  # `close` has missed this claim
+            claim.lose("the client is closed")
+        try:
+            await claim.confirm()
+        except BaseException:
+            self._held.pop(claim, None)
+            raise
+        return claim
+
+
+def _duration_of(seconds: float) -> Duration:
+    return Duration.from_nanos(math.ceil(min(seconds, _MAX_DURATION) * 1000) * 1_000_000)
+
+
+def _late_error(what: str, seconds: float) -> HedgerowError:
+    return HedgerowError("timeout", f"{what} was not free within {seconds} s: try again, or raise the timeout")

@@ -1,0 +1,283 @@
+"""The client for threads."""
+
+import asyncio
+import atexit
+import threading
+from collections.abc import Callable, Coroutine, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from functools import partial, wraps
+from typing import Any, Concatenate, Generic, ParamSpec, Self, cast
+
+from ._arguments import Seconds
+from ._async_cluster import AsyncCluster, connect_async
+from ._claims import DEFAULT_LEASE
+from ._connection import File, Token
+from ._errors import HedgerowError
+from ._fork import is_forked
+from ._loop_thread import LoopThread, Result, call_in_thread, check_blocking
+from ._signal import Signal
+from ._tasks import Background
+from ._types import Batch, Entry, Held, Permit, Run
+from ._watches import AsyncWatch, Item
+
+_Arguments = ParamSpec("_Arguments")
+
+
+def connect(
+    addresses: str | Iterable[str],
+    *,
+    token: Token = None,
+    timeout: Seconds = 10,
+    ca_file: File | None = None,
+    cert_file: File | None = None,
+    key_file: File | None = None,
+    on_ephemeral_lost: Callable[[], object] | None = None,
+) -> "Cluster":
+    """Returns a client that all threads of the process can share. The first call makes the connection.
+
+    Example:
+        with hedgerow.connect("http://127.0.0.1:9090") as cluster:
+            cluster.put("greeting", "hello")
+
+    Args:
+        addresses: URLs of the nodes' HTTP listeners. When one fails, the client uses the next.
+        token: A token of the nodes' `--client-token-file`, or a quick function that returns it for each request.
+        timeout: Default timeout of a call with all its attempts.
+        ca_file: PEM file of the authority of the nodes' certificates. Default: the system's authorities.
+        cert_file: PEM certificate for a proxy that asks for one, with its `key_file`.
+        on_ephemeral_lost: Called when the client's ephemeral keys are lost: put them again.
+    """
+    if on_ephemeral_lost is not None:
+        check_blocking(on_ephemeral_lost=on_ephemeral_lost)
+        on_ephemeral_lost = partial(call_in_thread, on_ephemeral_lost)
+    return Cluster(
+        connect_async(
+            addresses,
+            token=token,
+            timeout=timeout,
+            ca_file=ca_file,
+            cert_file=cert_file,
+            key_file=key_file,
+            on_ephemeral_lost=on_ephemeral_lost,
+        )
+    )
+
+
+def _blocking(
+    method: Callable[Concatenate[AsyncCluster, _Arguments], Coroutine[Any, Any, Result]],
+) -> Callable[Concatenate["Cluster", _Arguments], Result]:
+    def call(self: "Cluster", /, *args: _Arguments.args, **kwargs: _Arguments.kwargs) -> Result:
+        return self._loop.run_eagerly(method(self._async, *args, **kwargs))
+
+    wraps(method)(call)
+    return call
+
+
+def _for_threads(lost: asyncio.Event) -> threading.Event:
+    return cast(Signal, lost).for_threads
+
+
+class Watch(Generic[Item]):
+    """An iterator that ends with `close`, its `with` block, or its `until`."""
+
+    def __init__(self, loop: LoopThread, watch: AsyncWatch[Item]) -> None:
+        self._loop = loop
+        self._watch = loop.run(watch.__aenter__())
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> Item:
+        try:
+            return self._loop.run(self._watch.__anext__())
+        except StopAsyncIteration:
+            raise StopIteration from None
+
+    def close(self) -> None:
+        """Ends the iteration, also in another thread."""
+        if not is_forked():
+            with suppress(HedgerowError):  # a closed client has ended its watches
+                self._loop.run(self._watch.close())
+
+
+class Cluster:
+    """A client of a cluster. Its locks, permits and ephemeral keys last until it closes, whichever nodes stop.
+
+    An `AsyncCluster` on a `LoopThread` does the work, except for the first attempt of a read or write: the caller's
+    thread makes that. Each task and job gets a thread. Times are seconds or a timedelta.
+    """
+
+    def __init__(self, cluster: AsyncCluster) -> None:
+        self._async = cluster
+        self._loop = LoopThread()
+        self._closed = threading.Event()
+        atexit.register(self.close)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    put = _blocking(AsyncCluster.put)
+    transaction = _blocking(AsyncCluster.transaction)
+    delete = _blocking(AsyncCluster.delete)
+    delete_prefix = _blocking(AsyncCluster.delete_prefix)
+    get = _blocking(AsyncCluster.get)
+    history = _blocking(AsyncCluster.history)
+    list = _blocking(AsyncCluster.list)
+    keys = _blocking(AsyncCluster.keys)
+    mirror = _blocking(AsyncCluster.mirror)
+    schedules = _blocking(AsyncCluster.schedules)
+    runs = _blocking(AsyncCluster.runs)
+    run_schedule = _blocking(AsyncCluster.run_schedule)
+    delete_schedule = _blocking(AsyncCluster.delete_schedule)
+    send = _blocking(AsyncCluster.send)
+    send_to_owner = _blocking(AsyncCluster.send_to_owner)
+    broadcast = _blocking(AsyncCluster.broadcast)
+    list_members = _blocking(AsyncCluster.list_members)
+
+    def watch(self, key: str, *, from_id: str | None = None, until: threading.Event | None = None) -> Watch[Entry]:
+        """Yields each new version of a key once. With `from_id` it begins after that version, with "" at the oldest.
+
+        Example:
+            for entry in cluster.watch("mail", until=held.lost):
+                print(entry.value)
+        """
+        return Watch(self._loop, self._async.watch(key, from_id=from_id, until=cast(Any, until)))
+
+    def watch_prefix(self, prefix: str, *, cursor: str = "", until: threading.Event | None = None) -> Watch[Batch]:
+        """Yields the keys with a prefix, then each change. With a batch's `cursor` it continues after that batch.
+
+        Example:
+            for batch in cluster.watch_prefix("flags/"):
+                print(batch.entries)
+        """
+        return Watch(self._loop, self._async.watch_prefix(prefix, cursor=cursor, until=cast(Any, until)))
+
+    @contextmanager
+    def lock(
+        self, name: str, *, timeout: Seconds | None = None, lease: Seconds = DEFAULT_LEASE, label: str | None = None
+    ) -> Iterator[Held[threading.Event]]:
+        """Holds a lock during the block. The block's end raises `claim_lost` if the lock was lost before.
+
+        The wait raises `timeout` after `timeout`, and `taken` at once if that is 0. `lease` is the time for which the
+        lock stays locked after a crash. `label` names the holder for operators, by default as HOST/PID.
+
+        Example:
+            with cluster.lock("orders") as held:
+                cluster.put("orders", "42", fence=held)
+        """
+        with self._loop.enter(self._async.lock(name, timeout=timeout, lease=lease, label=label)) as held:
+            yield Held(name, held.token, _for_threads(held.lost))
+
+    @contextmanager
+    def semaphore(self, name: str, limit: int, *, timeout: Seconds | None = None) -> Iterator[Permit[threading.Event]]:
+        """Holds one of `limit` permits during the block. The errors are those of `lock`.
+
+        Example:
+            with cluster.semaphore("exports", 3) as permit:
+                export(stop=permit.lost)
+        """
+        with self._loop.enter(self._async.semaphore(name, limit, timeout=timeout)) as permit:
+            yield Permit(name, permit.owner, _for_threads(permit.lost))
+
+    def while_locked(
+        self,
+        name: str,
+        task: Callable[[Held[threading.Event]], object],
+        *,
+        lease: Seconds = DEFAULT_LEASE,
+        label: str | None = None,
+    ) -> Background:
+        """Runs `task` on a thread, on one process at a time. The task must return when `held.lost` is set.
+
+        The client keeps the lock when the task returns. It calls the task again after an error, and after a loss when
+        it has the lock again.
+
+        Example:
+            cluster.while_locked("mailer", send_mail)
+        """
+        check_blocking(task=task)
+
+        async def call(held: Held[asyncio.Event]) -> None:
+            await call_in_thread(partial(task, Held(name, held.token, _for_threads(held.lost))))
+
+        return self._loop.run(self._async.while_locked(name, call, lease=lease, label=label))
+
+    def schedule(
+        self,
+        name: str,
+        cron: str,
+        job: Callable[[Run[threading.Event]], object],
+        *,
+        time_zone: str | None = None,
+        timeout: Seconds | None = None,
+        retries: int = 0,
+        attempts: int = 3,
+        catch_up: bool = True,
+        grace: Seconds = 0,
+    ) -> Background:
+        """Declares a schedule. One process runs each time, on a thread. The job must return when `run.lost` is set.
+
+        Example:
+            cluster.schedule("report", "30 2 * * *", write_report, time_zone="Europe/Berlin")
+
+        Args:
+            time_zone: IANA name of the expression's zone. Default: the zone of the process.
+            timeout: Maximum time of an attempt.
+            retries: How often a job that raises or times out is repeated, after 1 s, 2 s, 4 s, up to a minute.
+            attempts: Number of crashed attempts after which a run is given up.
+            catch_up: Whether the last missed time is made up for.
+            grace: Time for which a job may continue after the client begins to close.
+        """
+        check_blocking(job=job)
+
+        async def call(run: Run[asyncio.Event]) -> None:
+            await call_in_thread(partial(job, Run(run.name, run.token, _for_threads(run.lost), run.time, run.attempt)))
+
+        return self._loop.run(
+            self._async.schedule(
+                name,
+                cron,
+                call,
+                time_zone=time_zone,
+                timeout=timeout,
+                retries=retries,
+                attempts=attempts,
+                catch_up=catch_up,
+                grace=grace,
+            )
+        )
+
+    def wait_closed(self) -> None:
+        """Waits until the client is closed, or for Ctrl-C. Tasks and schedules alone keep no process alive.
+
+        Example:
+            signal.signal(signal.SIGTERM, lambda *_: cluster.close())
+            cluster.wait_closed()
+        """
+        self._closed.wait()
+
+    def close(self) -> None:
+        """Ends tasks, schedules and watches, and releases locks, permits and ephemeral keys. Idempotent.
+
+        The end of the `with` block, or of the program, does the same.
+
+        Example:
+            cluster.close()
+        """
+        if is_forked():
+            return  # a child must not release its parent's locks
+        if self._loop.has_started:
+            with suppress(HedgerowError):  # it is closed already
+                self._loop.run(self._async.close())
+        self._loop.stop()
+        self._closed.set()
+        atexit.unregister(self.close)

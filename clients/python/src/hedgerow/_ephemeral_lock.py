@@ -1,0 +1,54 @@
+"""The lock that owns a client's ephemeral keys."""
+
+import asyncio
+import uuid
+from collections.abc import Callable
+from functools import partial
+
+from ._claim import Claim, logger
+from ._claims import DEFAULT_LEASE, Claims
+from ._errors import HedgerowError
+from ._signal import Signal, any_signal
+from ._tasks import BackgroundGroup, run_until_success
+from ._types import Held
+
+
+class EphemeralLock:
+    """The first ephemeral key without a fence acquires the lock, also after a loss."""
+
+    def __init__(self, claims: Claims, tasks: BackgroundGroup, on_lost: Callable[[], object] | None) -> None:
+        self._claims = claims
+        self._tasks = tasks
+        self._on_lost = on_lost
+        self._acquiring = asyncio.Lock()
+        self._held: Held[asyncio.Event] | None = None
+
+    async def fence(self, timeout: float | None) -> Held[asyncio.Event]:
+        try:
+            async with asyncio.timeout(timeout), self._acquiring:
+                return await self._acquire()
+        except TimeoutError:
+            raise HedgerowError("timeout", "no lock for ephemeral keys in time: raise the timeout") from None
+
+    async def _acquire(self) -> Held[asyncio.Event]:
+        while self._held is None or self._held.lost.is_set():
+            name = f"hedgerow/ephemeral/client/{uuid.uuid4()}"  # a new name waits for no former lease
+            try:
+                claim = await self._claims.lock(name, DEFAULT_LEASE, None, 0)
+            except HedgerowError as error:
+                if error.code == "taken":  # by an attempt whose response was lost
+                    continue
+                raise
+            self._tasks.start(partial(self._report_loss, claim))
+            self._held = Held[asyncio.Event](name, claim.id, claim.lost)
+        return self._held
+
+    async def _report_loss(self, claim: Claim, stopping: Signal) -> None:
+        with any_signal(claim.lost, stopping) as ended:
+            await ended.wait()
+        if stopping.is_set():
+            return
+        logger.warning("the leader deletes the ephemeral keys: put them again in on_ephemeral_lost: %s", ended.reason)
+        await self._claims.release(claim)
+        if self._on_lost is not None:
+            await run_until_success("on_ephemeral_lost", self._on_lost, stopping)

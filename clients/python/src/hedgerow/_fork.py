@@ -1,0 +1,19 @@
+"""The transport's threads start at a process's first call, and do not survive a fork."""
+
+import os
+
+_first_caller: int | None = None
+
+
+def is_forked() -> bool:
+    """Whether a parent of this process had called a cluster before the fork."""
+    return _first_caller is not None and _first_caller != os.getpid()
+
+
+def check_process() -> None:
+    """Call it before each use of a client. Without it a forked child would hang, or read an outdated mirror."""
+    global _first_caller
+    if is_forked():
+        fix = 'make the first call after the fork, or use the start method "spawn" of multiprocessing'
+        raise RuntimeError(f"this process was forked after its parent had called a cluster: {fix}")
+    _first_caller = _first_caller or os.getpid()

@@ -1,0 +1,45 @@
+"""Converts the messages of the client API into results."""
+
+from datetime import UTC, datetime, timedelta
+
+from protobuf.wkt import Timestamp
+
+from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._types import Entry, Reply, RunInfo, ScheduleInfo, Written
+
+_EPOCH = datetime.fromtimestamp(0, UTC)
+
+
+def time_of(timestamp: Timestamp | None) -> datetime:
+    return _EPOCH + timedelta(0, timestamp.seconds, timestamp.nanos // 1000) if timestamp else _EPOCH
+
+
+def _optional_time_of(timestamp: Timestamp | None) -> datetime | None:
+    return None if timestamp is None else time_of(timestamp)
+
+
+def written_of(response: pb.PutResponse | pb.TransactResponse | pb.DeleteResponse | pb.PurgeResponse) -> Written:
+    return Written(response.id, response.version or response.id, time_of(response.timestamp))
+
+
+def entry_of(entry: pb.Entry) -> Entry:
+    version = entry.version or entry.id  # older nodes leave it empty
+    ttl = None if entry.ttl is None else entry.ttl.to_timedelta()
+    time = time_of(entry.timestamp)
+    return Entry(entry.key, entry.value, entry.id, version, time, entry.deleted, ttl, entry.ephemeral)
+
+
+def reply_of(response: pb.BroadcastResponse) -> Reply:
+    outcome = b"" if response.outcome is None else response.outcome.value
+    return Reply(response.node, b"", outcome) if isinstance(outcome, str) else Reply(response.node, outcome, None)
+
+
+def run_of(run: pb.RunStatus) -> RunInfo:
+    began, ended = _optional_time_of(run.began), _optional_time_of(run.ended)
+    outcome, error = run.outcome or None, run.error or None
+    return RunInfo(time_of(run.time), run.attempt, run.node, began, ended, outcome, error, run.manual)
+
+
+def schedule_of(status: pb.ScheduleStatus) -> ScheduleInfo:
+    due, success = _optional_time_of(status.next), _optional_time_of(status.last_success)
+    return ScheduleInfo(status.name, status.cron, status.time_zone, due, success, [run_of(run) for run in status.runs])

@@ -1,0 +1,156 @@
+"""The bridge between a program's threads and the client's event loop."""
+
+import asyncio
+import concurrent.futures
+import inspect
+import threading
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import AbstractAsyncContextManager, ExitStack, contextmanager, suppress
+from typing import Any, TypeVar, cast
+
+from ._arguments import check_callable
+from ._errors import HedgerowError, closed_error
+from ._fork import check_process, is_forked
+
+Result = TypeVar("Result")
+
+
+class _ThreadState(threading.local):
+    is_eager = False
+
+
+_thread = _ThreadState()
+
+
+def is_eager() -> bool:
+    """Whether the current coroutine runs in `LoopThread.run_eagerly`. It may then block, and must not use asyncio."""
+    return _thread.is_eager
+
+
+async def enter_loop() -> None:
+    """Moves an eager coroutine to the event loop."""
+    if _thread.is_eager:
+        await asyncio.sleep(0)
+
+
+class LoopThread:
+    """An event loop on a thread of its own. So leases are renewed while the program's threads work.
+
+    It starts with the first call, so a program can create its client before it forks.
+    """
+
+    def __init__(self) -> None:
+        self._lock = threading.RLock()  # a signal handler may close the client
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._thread: threading.Thread | None = None
+        self._takes_calls = True
+        self._stopped = asyncio.Event()
+
+    @property
+    def has_started(self) -> bool:
+        return self._loop is not None
+
+    def run(self, call: Coroutine[Any, Any, Result]) -> Result:
+        """Waits for the result. A KeyboardInterrupt cancels the call."""
+        with self._admitting(call) as loop:
+            future = asyncio.run_coroutine_threadsafe(call, loop)
+        try:
+            return future.result()
+        except concurrent.futures.CancelledError:
+            raise closed_error() from None
+        except BaseException:
+            with self._lock:
+                if self._takes_calls:
+                    future.cancel()
+            raise
+
+    def run_eagerly(self, call: Coroutine[Any, Any, Result]) -> Result:
+        """Runs the call on this thread until it awaits `enter_loop`. A change of thread is costly."""
+        if not self.has_started or is_forked() or threading.current_thread() is self._thread:
+            return self.run(call)
+        was_eager, _thread.is_eager = _thread.is_eager, True
+        try:
+            call.send(None)
+        except StopIteration as ended:
+            return cast(Result, ended.value)
+        finally:
+            _thread.is_eager = was_eager
+        return self.run(call)
+
+    @contextmanager
+    def enter(self, manager: AbstractAsyncContextManager[Result]) -> Iterator[Result]:
+        value = self.run(manager.__aenter__())
+        try:
+            yield value
+        except BaseException:
+            # A substitute, since the block's own SystemExit or KeyboardInterrupt would end the loop.
+            failure = RuntimeError("the block failed")
+            with suppress(HedgerowError):
+                if not is_forked():
+                    self.run(manager.__aexit__(RuntimeError, failure, None))
+            raise
+        self.run(manager.__aexit__(None, None, None))
+
+    def stop(self) -> None:
+        with self._lock:
+            if self._takes_calls and self._loop is not None:
+                self._loop.call_soon_threadsafe(self._stopped.set)
+            self._takes_calls = False
+        if self._thread is not None:
+            self._thread.join()
+
+    @contextmanager
+    def _admitting(self, call: Coroutine[Any, Any, object]) -> Iterator[asyncio.AbstractEventLoop]:
+        """Yields the loop, which does not stop during the block."""
+        with ExitStack() as refusal:
+            refusal.callback(call.close)
+            check_process()
+            if threading.current_thread() is self._thread:
+                raise RuntimeError("a token function or log handler has called the client: call it on another thread")
+            with self._lock:
+                if not self._takes_calls:
+                    raise closed_error()
+                refusal.pop_all()
+                yield self._loop or self._start()
+
+    def _start(self) -> asyncio.AbstractEventLoop:
+        def serve() -> None:
+            with asyncio.Runner(loop_factory=lambda: loop) as runner:
+                runner.run(self._stopped.wait())
+
+        loop = asyncio.new_event_loop()
+        thread = threading.Thread(target=serve, name="hedgerow", daemon=True)
+        thread.start()
+        self._loop, self._thread = loop, thread
+        return loop
+
+
+def check_blocking(**arguments: object) -> None:
+    check_callable(**arguments)
+    for name, function in arguments.items():
+        if inspect.iscoroutinefunction(function):
+            raise TypeError(f"{name} is an async function: pass a plain one, or use hedgerow.connect_async()")
+
+
+async def call_in_thread(function: Callable[[], object]) -> None:
+    """Runs a function on a new thread. Threads cannot be canceled, so the first cancellation waits for it."""
+    result = concurrent.futures.Future[None]()
+
+    def call() -> None:
+        try:
+            if inspect.iscoroutine(returned := function()):
+                returned.close()
+                raise TypeError("the function returned a coroutine: use hedgerow.connect_async()")
+        except BaseException as error:
+            # A future cannot carry StopIteration, and SystemExit would end the loop.
+            is_usual = isinstance(error, Exception) and not isinstance(error, StopIteration)
+            result.set_exception(error if is_usual else RuntimeError(f"the function raised {error!r}"))
+        else:
+            result.set_result(None)
+
+    result.set_running_or_notify_cancel()
+    threading.Thread(target=call, name="hedgerow-work", daemon=True).start()
+    ended = asyncio.wrap_future(result)
+    with suppress(asyncio.CancelledError):
+        await asyncio.wait([ended])
+    await ended

@@ -1,0 +1,127 @@
+"""Asks for the attempts of a schedule, renews each while its job runs, and reports its outcome."""
+
+import asyncio
+import os
+from collections.abc import Callable
+from contextlib import ExitStack
+
+from protobuf.wkt import Duration
+
+from ._calls import Calls
+from ._claim import Claim, Grant, logger
+from ._clock import backoff, now
+from ._errors import HedgerowError
+from ._from_wire import time_of
+from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._gen.hedgerow.v1.hedgerow_connect import HedgerowServiceClient as Service
+from ._signal import Signal, any_signal, interrupted_by
+from ._tasks import pause, run_callback
+from ._types import Run
+
+_ASK_TIMEOUT = 25
+"""Proxies end quiet requests after 30 seconds or more."""
+_LINGER = 5
+"""Seconds after which an attempt is reported although its job ignores the signal."""
+_WARNING_INTERVAL = 30
+
+
+def local_time_zone() -> str:
+    """The IANA name of the process's zone. A process whose zone has no name counts in UTC."""
+    zone = os.environ.get("TZ", "").lstrip(":") or "/etc/localtime"
+    return (os.path.realpath(zone).partition("/zoneinfo/")[2] or "UTC") if zone.startswith("/") else zone
+
+
+class Schedule:
+    """One declared schedule. Call `declare`, then `run`."""
+
+    def __init__(
+        self, calls: Calls, request: pb.AcquireRunRequest, job: Callable[[Run[asyncio.Event]], object], grace: float
+    ) -> None:
+        self._calls = calls
+        self._request = request
+        self._job = job
+        self._grace = grace
+        self._what = f"schedule {request.name!r}"
+        self._overruled_by = ""
+        self._begun: tuple[pb.AcquireRunResponse, pb.RunStatus, float] | None = None
+
+    async def declare(self) -> None:
+        self._request.wait = Duration()
+        await self._ask(None)
+        self._request.wait = None
+
+    async def run(self, stopping: Signal) -> None:
+        """Outlasts all failures."""
+        failures, warn_at = 0, 0.0
+        while True:
+            if begun := self._begun:
+                self._begun = None
+                await self._attempt(*begun, stopping)
+            try:
+                async with interrupted_by(stopping):
+                    await self._ask(_ASK_TIMEOUT)
+                failures = 0
+            except HedgerowError as error:
+                if stopping.is_set():
+                    return
+                if now() >= warn_at:
+                    warn_at = now() + _WARNING_INTERVAL
+                    logger.warning("%s cannot run, and tries again: %s", self._what, error)
+                await pause(backoff(failures, 1, 2), stopping)
+                failures += 1
+
+    async def _ask(self, timeout: float | None) -> None:
+        sent_at = now()
+        response = await self._calls.call(Service.acquire_run, self._request, "read", timeout)
+        if response.overruled_by not in ("", self._overruled_by):
+            logger.warning("%s follows a process that started later: %s", self._what, response.overruled_by)
+        self._overruled_by = response.overruled_by
+        self._request.declared = response.declared
+        if response.run is not None:
+            self._begun = (response, response.run, sent_at)
+
+    async def _attempt(
+        self, granted: pb.AcquireRunResponse, status: pb.RunStatus, sent_at: float, stopping: Signal
+    ) -> None:
+        name, token = self._request.name, granted.token
+
+        async def renew(timeout: float) -> Duration | None:
+            request = pb.RenewRunRequest(name=name, token=token)
+            return (await self._calls.call(Service.renew_run, request, "read", timeout)).lease
+
+        what = f"attempt {status.attempt} of {self._what}"
+        claim = Claim(what, Grant(token, granted.lease, renew, lambda _: asyncio.sleep(0)), sent_at)
+        try:
+            await claim.confirm()
+            with any_signal(claim.lost) as stop:
+                run = Run[asyncio.Event](granted.lock, token, stop, time_of(status.time), status.attempt)
+                outcome, problem = await self._run_job(run, stop, stopping)
+            error = problem[:1000].encode(errors="replace").decode()
+            request = pb.FinishRunRequest(name=name, token=token, outcome=outcome, error=error)
+            await self._calls.call(Service.finish_run, request, "same")  # releases the lock
+        except HedgerowError as error:
+            logger.error("the outcome of %s is not recorded: %s", what, error)
+        finally:
+            await claim.release()
+
+    async def _run_job(self, run: Run[asyncio.Event], stop: Signal, stopping: Signal) -> tuple[str, str]:
+        """Returns the outcome and its reason. Raises `claim_lost`."""
+        with ExitStack() as timers:
+
+            def stop_after(seconds: float, reason: HedgerowError) -> None:
+                timers.callback(asyncio.get_running_loop().call_later(seconds, stop.abort, reason).cancel)
+
+            if self._request.timeout is not None:
+                seconds = self._request.timeout.to_seconds()
+                stop_after(seconds, HedgerowError("timeout", f"not done within {seconds} s"))
+            with stopping.listening(lambda: stop_after(self._grace, HedgerowError("stopped", "its process stopped"))):
+                error = await run_callback(lambda: self._job(run), stop, _LINGER)
+        if reason := stop.reason:
+            if reason.code == "claim_lost":
+                raise reason
+            logger.warning("the job of %s was stopped: %s", self._what, reason)
+            return "timed_out" if reason.code == "timeout" else "interrupted", reason.message
+        if error is None:
+            return "ok", ""
+        logger.error("the job of %s failed", self._what, exc_info=error)
+        return "failed", f"{type(error).__name__}: {error}"

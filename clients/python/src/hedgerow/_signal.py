@@ -1,0 +1,103 @@
+"""The event that tells work to stop, for asyncio and for threads."""
+
+import asyncio
+import math
+import threading
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import ExitStack, asynccontextmanager, contextmanager
+
+from ._clock import now
+from ._errors import HedgerowError
+
+_POLL = 0.1
+
+
+class Signal(asyncio.Event):
+    """An event with a reason. Reading it calls `poll`, so it is correct after a pause, before any timer has run."""
+
+    def __init__(self, poll: Callable[[], HedgerowError | None] = lambda: None) -> None:
+        super().__init__()
+        self._poll = poll
+        self._reason: HedgerowError | None = None
+        self._listeners: set[Callable[[], object]] = set()
+        self.for_threads = ThreadSignal(self)
+
+    @property
+    def reason(self) -> HedgerowError | None:
+        """Any thread may read it."""
+        return self._reason or self._poll()
+
+    def is_set(self) -> bool:
+        return self.reason is not None
+
+    def raise_if_set(self) -> None:
+        if reason := self.reason:
+            raise reason.copy()
+
+    def abort(self, reason: HedgerowError) -> None:
+        if self._reason is not None:
+            return
+        self._reason = self._poll() or reason
+        self.set()
+        self.for_threads.set()
+        for listener in list(self._listeners):
+            listener()
+
+    @contextmanager
+    def listening(self, listener: Callable[[], object]) -> Iterator[None]:
+        """Calls `listener` when the signal is set within the block, or was set before."""
+        if self.is_set():
+            listener()
+        else:
+            self._listeners.add(listener)
+        try:
+            yield
+        finally:
+            self._listeners.discard(listener)
+
+
+class ThreadSignal(threading.Event):
+    """A thread's view of a `Signal`."""
+
+    def __init__(self, source: Signal) -> None:
+        super().__init__()
+        self.source = source
+
+    def is_set(self) -> bool:
+        return super().is_set() or self.source.is_set()
+
+    def wait(self, timeout: float | None = None) -> bool:
+        """Reads the source at intervals, so a loss is noticed also while the client's loop is blocked."""
+        deadline = math.inf if timeout is None else now() + timeout
+        while not self.is_set() and (remaining := deadline - now()) > 0:
+            super().wait(min(remaining, _POLL))
+        return self.is_set()
+
+
+@contextmanager
+def any_signal(*sources: Signal) -> Iterator[Signal]:
+    """Yields a signal that is set with the first of `sources`."""
+    signal = Signal(lambda: next((reason for source in sources if (reason := source.reason)), None))
+
+    def follow() -> None:
+        if reason := signal.reason:
+            signal.abort(reason)
+
+    with ExitStack() as stack:
+        for source in sources:
+            stack.enter_context(source.listening(follow))
+        yield signal
+
+
+@asynccontextmanager
+async def interrupted_by(signal: Signal) -> AsyncIterator[None]:
+    """Cancels the block when the signal is set, and raises its reason."""
+    signal.raise_if_set()
+    try:
+        async with asyncio.timeout(None) as scope:
+            with signal.listening(lambda: scope.reschedule(0)):
+                yield
+    except TimeoutError:
+        if scope.expired() and (reason := signal.reason):
+            raise reason.copy() from None
+        raise

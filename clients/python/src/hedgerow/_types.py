@@ -1,0 +1,153 @@
+"""The values that callers pass and get."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from dataclasses import KW_ONLY, dataclass
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
+
+from ._arguments import Seconds
+from ._errors import HedgerowError
+
+if TYPE_CHECKING:
+    import typing_extensions
+
+    Event = typing_extensions.TypeVar("Event", threading.Event, asyncio.Event, default=threading.Event)
+else:
+    Event = TypeVar("Event")
+
+
+class Fence(Protocol):
+    """A lock with its holder's token, such as `Held` or `Run`. A write with a fence fails unless the lock is held."""
+
+    @property
+    def name(self) -> str: ...
+    @property
+    def token(self) -> str: ...
+
+
+@dataclass(frozen=True)
+class Held(Generic[Event]):
+    """A held lock. In asyncio its type is `Held[asyncio.Event]`."""
+
+    name: str
+    token: str
+    """Fencing token: a decimal number that grows with each holder."""
+    lost: Event
+    """Set when the work must stop, before another process can have the lock."""
+
+
+@dataclass(frozen=True)
+class Run(Held[Event]):
+    """An attempt of a scheduled job. `lost` is also set after the job's timeout, and when the client closes."""
+
+    time: datetime
+    """The scheduled time."""
+    attempt: int
+    """From 1."""
+
+
+@dataclass(frozen=True)
+class Permit(Generic[Event]):
+    """A held permit of a semaphore."""
+
+    semaphore: str
+    owner: str
+    """The permit's name in `hedgerow locks`."""
+    lost: Event
+    """Set when the work must stop, before another process can have the permit."""
+
+
+@dataclass(frozen=True)
+class Value:
+    """A transaction's value with a lifetime, as in `put`."""
+
+    value: str
+    _: KW_ONLY
+    ttl: Seconds | None = None
+    ephemeral: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Written:
+    """A committed write."""
+
+    id: str
+    version: str
+    """For `if_version` and a transaction's conditions."""
+    timestamp: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """One version of a key."""
+
+    key: str
+    value: str
+    id: str
+    version: str
+    """For `if_version` and a transaction's conditions."""
+    timestamp: datetime
+    deleted: bool
+    """Whether the version says that the key was deleted, or has expired."""
+    ttl: timedelta | None
+    ephemeral: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Batch:
+    """Versions under a prefix. A batch has all versions of a transaction, or none."""
+
+    entries: list[Entry]
+    cursor: str
+    """Position after the batch, for another `watch_prefix`."""
+    synced: bool
+    """Whether the entries so far add up to the state of one moment."""
+    error: HedgerowError | None
+    """Present while the watch has no node, or its node has no database. The watch continues by itself."""
+
+
+@dataclass(frozen=True, slots=True)
+class Reply:
+    """One member's response to a broadcast."""
+
+    node: str
+    data: bytes
+    """Empty with an `error`."""
+    error: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class Member:
+    name: str
+    address: str
+    state: str
+    """`viewer`, `participant`, `terminating` or `suspect`."""
+
+
+@dataclass(frozen=True, slots=True)
+class RunInfo:
+    """An entry of a schedule's history."""
+
+    time: datetime
+    attempt: int
+    node: str
+    began: datetime | None
+    ended: datetime | None
+    outcome: str | None
+    """`ok`, `failed`, `timed_out`, `interrupted`, `given_up` or `skipped`. None while the attempt runs."""
+    error: str | None
+    manual: bool
+
+
+@dataclass(frozen=True, slots=True)
+class ScheduleInfo:
+    name: str
+    cron: str
+    time_zone: str
+    next: datetime | None
+    last_success: datetime | None
+    runs: list[RunInfo]
+    """The last 10, newest first."""

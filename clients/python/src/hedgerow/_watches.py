@@ -1,0 +1,196 @@
+"""Watches of a key or a prefix. They continue at the next node without a gap or a repetition."""
+
+import asyncio
+from collections.abc import AsyncGenerator, Awaitable, Callable
+from contextlib import aclosing
+from typing import Generic, Self, TypeVar
+
+from ._calls import Calls
+from ._errors import HedgerowError
+from ._from_wire import entry_of
+from ._gen.hedgerow.v1 import hedgerow_pb as pb
+from ._gen.hedgerow.v1.hedgerow_connect import HedgerowServiceClient as Service
+from ._signal import Signal, ThreadSignal, any_signal, interrupted_by
+from ._types import Batch, Entry
+
+Item = TypeVar("Item")
+
+_NO_APPEND_ID = "-"
+"""Id of the version that `no_append` overwrites. No stream can start after it."""
+
+
+class AsyncWatch(Generic[Item]):
+    """An iterator that begins at `async with`, or else at its first item. It ends with `close` or its `until`."""
+
+    def __init__(self, begin: Callable[[], Awaitable[AsyncGenerator[Item, None]]], calls: Calls, until: object) -> None:
+        until = until.source if isinstance(until, ThreadSignal) else until
+        if until is not None and not isinstance(until, Signal):
+            raise TypeError(f"until is {type(until).__name__}: pass the `lost` of a lock, permit or run")
+        self._begin = begin
+        self._calls = calls
+        self._closed = Signal()
+        self._ends = [self._closed] if until is None else [self._closed, until]
+        self._reading = asyncio.Lock()
+        self._items: AsyncGenerator[Item, None] | None = None
+
+    async def __aenter__(self) -> Self:
+        await self._open()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> Item:
+        try:
+            with any_signal(*self._ends, self._calls.closed) as stop:
+                async with self._reading, interrupted_by(stop):
+                    return await self._read()
+        except HedgerowError:
+            has_ended = any(end.is_set() for end in self._ends)
+            await self.close()
+            if has_ended:
+                raise StopAsyncIteration from None
+            raise
+
+    async def close(self) -> None:
+        """Ends the iteration, also in another task."""
+        self._closed.abort(HedgerowError("canceled", "the watch is closed"))
+        await self._close_stream()
+
+    async def _close_stream(self) -> None:
+        async with self._reading:
+            if self._items is not None:
+                await self._items.aclose()
+
+    async def _read(self) -> Item:
+        try:
+            return await anext(await self._open())
+        except asyncio.CancelledError:
+            self._items = None  # it has ended the generator; the next read continues at the position
+            raise
+
+    async def _open(self) -> AsyncGenerator[Item, None]:
+        if self._items is None:
+            self._items = await self._begin()
+            self._calls.watches.add(self)
+        return self._items
+
+
+class KeyWatch:
+    """The position in a key's versions."""
+
+    def __init__(self, calls: Calls, key: str, from_id: str | None) -> None:
+        self._calls = calls
+        self._key = key
+        self._after = from_id
+        self._newest: Entry | None = None
+        self._is_established = False
+
+    async def versions(self) -> AsyncGenerator[Entry, None]:
+        """Fixes the position, and returns the versions after it. Another call continues where the last one ended."""
+        if self._after is None:
+            newest = await self._read_newest()
+            self._newest = newest[0] if newest else None
+            self._after = next((entry.id for entry in newest if entry.id != _NO_APPEND_ID), "")
+        return self._follow()
+
+    async def _follow(self) -> AsyncGenerator[Entry, None]:
+        def request() -> pb.WatchLogRequest:
+            return pb.WatchLogRequest(key=self._key, from_id=self._after, heartbeats=True)
+
+        while True:
+            stream = self._calls.resume(Service.watch_log, request, is_established=self._is_established)
+            try:
+                async with aclosing(stream):
+                    async for response in stream:
+                        if isinstance(response, HedgerowError):
+                            continue
+                        self._is_established = True
+                        if response.entry is not None and self._advance(entry := entry_of(response.entry)):
+                            yield entry
+            except HedgerowError as error:
+                # A node refuses a version that no longer exists.
+                if error.code != "invalid_argument" or self._newest is None or not self._after:
+                    raise
+                await self._skip_erased(self._newest)
+
+    def _advance(self, entry: Entry) -> bool:
+        """Returns whether the version is new."""
+        if self._newest and (entry.timestamp, entry.id) <= (self._newest.timestamp, self._newest.id):
+            return False
+        self._newest = entry
+        if entry.id != _NO_APPEND_ID:
+            self._after = entry.id
+        return True
+
+    async def _skip_erased(self, last: Entry) -> None:
+        """Continues after an erased version, as each purge's is in the end, unless a later one may be missing."""
+        newest = await self._read_newest()
+        if any(entry.id != _NO_APPEND_ID for entry in newest) or not (newest or last.deleted):
+            problem = f"versions of {self._key!r} after {self._after!r} may have been deleted"
+            raise HedgerowError("expired", f"{problem}: start a new watch")
+        self._after = ""
+
+    async def _read_newest(self) -> list[Entry]:
+        """Two versions include an appended one, if the key has any."""
+        response = await self._calls.call(Service.get, pb.GetRequest(key=self._key, limit=2), "read")
+        self._is_established = True
+        return [entry_of(entry) for entry in response.entries]
+
+
+class PrefixWatch:
+    """The position in the changes under a prefix."""
+
+    def __init__(self, calls: Calls, prefix: str, cursor: str) -> None:
+        self._calls = calls
+        self._prefix = prefix
+        self._cursor = cursor
+        self._state: tuple[str, bool, bool] | None = None
+        """The part of the last batch that a heartbeat repeats."""
+        self._outages = 0
+
+    async def batches(self) -> AsyncGenerator[Batch, None]:
+        """Returns whole batches. Another call continues where the last one ended."""
+        return self._follow()
+
+    async def _follow(self) -> AsyncGenerator[Batch, None]:
+        entries: list[Entry] = []
+        breaks = 0
+        stream = self._calls.resume(
+            Service.watch_prefix,
+            self._request,
+            is_established=self._state is not None,
+            responds_at_once=not self._cursor,
+            failure_in=self._failure_in,
+        )
+        async with aclosing(stream):
+            async for response in stream:
+                if isinstance(response, HedgerowError):
+                    entries, breaks = [], breaks + 1
+                    if breaks == 1 or self._state is None:
+                        continue
+                    batch = Batch([], self._cursor, False, HedgerowError("unavailable", response.message))
+                else:
+                    breaks = 0
+                    entries.extend(map(entry_of, response.entries))
+                    if response.partial:
+                        continue
+                    outage = response.outage
+                    error = None if outage is None else HedgerowError(outage.code, outage.message)
+                    batch, entries = Batch(entries, response.cursor, response.synced, error), []
+                state = (batch.cursor, batch.synced, batch.error is None)
+                if batch.entries or state != self._state:
+                    self._cursor, self._state = batch.cursor, state
+                    yield batch
+
+    def _request(self) -> pb.WatchPrefixRequest:
+        self._outages = 0
+        return pb.WatchPrefixRequest(prefix=self._prefix, cursor=self._cursor, heartbeats=True)
+
+    def _failure_in(self, response: pb.WatchPrefixResponse) -> HedgerowError | None:
+        """The second outage in a row is a heartbeat: another node may have the database."""
+        self._outages = 0 if response.outage is None else self._outages + 1
+        return HedgerowError("unavailable", response.outage.message) if response.outage and self._outages > 1 else None

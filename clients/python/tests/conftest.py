@@ -1,0 +1,32 @@
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from nodes import Node
+
+import hedgerow
+
+
+@pytest.fixture(scope="session")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
+    with Node(tmp_path_factory.mktemp("node"), "--shards", "7") as node:
+        yield node
+
+
+@pytest.fixture
+def own_node(tmp_path: Path) -> Iterator[Node]:
+    """A node that the test may stop."""
+    with Node(tmp_path, "--lease", "6s") as node:
+        yield node
+
+
+@pytest.fixture
+def cluster(node: Node) -> Iterator[hedgerow.Cluster]:
+    with hedgerow.connect(node.url) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def other(node: Node) -> Iterator[hedgerow.Cluster]:
+    with hedgerow.connect(node.url) as cluster:
+        yield cluster

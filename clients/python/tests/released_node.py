@@ -1,0 +1,42 @@
+"""The client against a node of 104a0bd9. test/process/releases/python.test.ts builds that node, and runs this file."""
+
+import os
+from pathlib import Path
+
+from nodes import Node, raises
+
+import hedgerow
+
+
+def test_what_the_node_has_works_and_the_rest_is_not_supported(tmp_path: Path) -> None:
+    binary = Path(os.environ["TEST_RELEASED_BINARY"])
+    with Node(tmp_path, "--shards", "7", binary=binary) as node, hedgerow.connect(node.url) as cluster:
+        versions = cluster.watch("k")
+        first = cluster.put("k", "1", if_version="")
+        with cluster.lock("l", lease=5) as held, cluster.semaphore("s", 1) as permit:
+            assert not held.lost.wait(6)
+            assert not permit.lost.is_set()
+            cluster.put("k", "2", if_version=first.version, fence=held)
+            with raises("taken"), cluster.semaphore("s", 1, timeout=0):
+                pass
+        with cluster.lock("l", lease=5, timeout=0), cluster.semaphore("s", 1, timeout=0):
+            pass
+        with raises("conflict"):
+            cluster.put("k", "3", if_version=first.version)
+        assert [next(versions), next(versions)] == cluster.history("k")[::-1]
+        assert cluster.keys() == ["k"]
+        assert b"ping" in cluster.send("ping")
+        assert b"ping" in cluster.send_to_owner("k", "ping")
+        assert len(cluster.broadcast("ping")) == len(cluster.list_members()) == 1
+        for call in (
+            lambda: cluster.put("k", "4", ttl=60),
+            lambda: cluster.put("k", "4", ephemeral=True),
+            lambda: cluster.delete("k"),
+            lambda: cluster.list(),
+            lambda: cluster.mirror("k"),
+            lambda: next(cluster.watch_prefix("k")),
+            lambda: cluster.schedule("s", "@daily", print),
+        ):
+            with raises("not_supported", "update"):
+                call()
+        assert len(cluster.history("k")) == 2

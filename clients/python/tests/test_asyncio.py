@@ -1,0 +1,68 @@
+"""What differs in the client for asyncio: cancellation, and a blocked loop."""
+
+import asyncio
+import time
+
+import pytest
+from nodes import Node, raises
+
+import hedgerow
+
+
+def test_a_blocked_loop_sees_the_loss_before_any_timer_runs(node: Node) -> None:
+    async def main() -> None:
+        async with hedgerow.connect_async(node.url) as cluster, cluster.lock("blocked", lease=1) as held:
+            time.sleep(1.1)  # noqa: ASYNC251
+            seen.append(held.lost.is_set())
+
+    seen: list[bool] = []
+    with raises("claim_lost", "not renewed in time"):
+        asyncio.run(main())
+    assert seen == [True]
+
+
+def test_a_canceled_wait_raises_the_cancellation_and_leaves_the_queue(node: Node) -> None:
+    async def main() -> None:
+        async with hedgerow.connect_async(node.url) as cluster:
+            async with cluster.lock("canceled"):
+                with pytest.raises(TimeoutError):
+                    async with asyncio.timeout(0.3), cluster.lock("canceled"):
+                        pass
+                await asyncio.sleep(0.3)
+            async with cluster.lock("canceled", timeout=5):
+                pass
+
+    asyncio.run(main())
+
+
+def test_a_watch_continues_after_a_canceled_read(node: Node) -> None:
+    async def main() -> None:
+        async with hedgerow.connect_async(node.url) as cluster, cluster.watch("async") as versions:
+            with pytest.raises(TimeoutError):
+                await asyncio.wait_for(anext(versions), 0.2)
+            await cluster.put("async", "1")
+            assert (await anext(versions)).value == "1"
+            assert (await anext(cluster.watch_prefix("async"))).entries[0].value == "1"
+
+    asyncio.run(main())
+
+
+def test_a_loss_cancels_the_task_and_runs_it_again(node: Node) -> None:
+    async def main() -> None:
+        events = asyncio.Queue[str]()
+
+        async def task(held: hedgerow.Held[asyncio.Event]) -> None:
+            events.put_nowait("began")
+            try:
+                await asyncio.Future()
+            finally:
+                events.put_nowait(f"lost {held.lost.is_set()}")
+
+        async with hedgerow.connect_async(node.url) as cluster:
+            await cluster.while_locked("async-task", task, lease=2)
+            assert await events.get() == "began"
+            await asyncio.to_thread(node.run, "locks", "revoke", "async-task")
+            assert [await events.get(), await events.get()] == ["lost True", "began"]
+        assert asyncio.all_tasks() == {asyncio.current_task()}
+
+    asyncio.run(main())

@@ -1,0 +1,116 @@
+"""Nodes that die or hang, and proxies that lose responses."""
+
+import contextlib
+import socket
+import socketserver
+import threading
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from nodes import Node, raises, until
+
+import hedgerow
+
+
+@contextlib.contextmanager
+def proxy(node: Node, passes: Callable[[], bool]) -> Iterator[str]:
+    """Forwards each request. Breaks the connection at a response for which `passes` returns false."""
+
+    def copy(source: socket.socket, target: socket.socket, passes: Callable[[], bool]) -> None:
+        with contextlib.suppress(OSError):
+            while (data := source.recv(65536)) and passes():
+                target.sendall(data)
+        with contextlib.suppress(OSError):
+            target.shutdown(socket.SHUT_RDWR)
+
+    class Handler(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            with socket.create_connection(("127.0.0.1", node.port)) as upstream:
+                threading.Thread(target=copy, args=(self.request, upstream, lambda: True), daemon=True).start()
+                copy(upstream, self.request, passes)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_address[1]}"
+        finally:
+            server.shutdown()
+
+
+def test_after_a_lost_response_a_put_is_written_once_and_a_message_is_not_repeated(node: Node) -> None:
+    losses: list[bool] = []
+    with proxy(node, lambda: losses.pop() if losses else True) as url, hedgerow.connect(url) as cluster:
+        assert cluster.get("once") is None
+        losses += [False, False]  # on the caller's thread, then on the client's
+        cluster.put("once", "1", if_version="")
+        assert (losses, len(cluster.history("once"))) == ([], 1)
+        losses.append(False)
+        with raises("outcome_unknown"):
+            cluster.send("once")
+
+
+@pytest.mark.parametrize("fault", [Node.kill, Node.pause])
+def test_claims_and_watches_outlast_the_called_node(tmp_path: Path, fault: Callable[[Node], None]) -> None:
+    with Node(tmp_path) as leader, Node(tmp_path) as called, hedgerow.connect([called.url, leader.url]) as cluster:
+        mirror, versions = cluster.mirror("k"), cluster.watch("k")
+        cluster.put("ephemeral", "x", ephemeral=True)
+        with cluster.lock("l") as held, cluster.semaphore("s", 1) as permit:
+            cluster.put("k", "1")
+            assert next(versions).value == "1"
+            fault(called)
+            cluster.put("k", "2")
+            assert not held.lost.wait(10)
+            assert not permit.lost.is_set()
+            cluster.put("k", "3", fence=held)
+        assert [next(versions).value, next(versions).value] == ["2", "3"]
+        until(lambda: mirror["k"].value == "3")
+        assert cluster.get("ephemeral") is not None
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda cluster: cluster.put("hanging", "1"),
+        lambda cluster: cluster.mirror("hanging"),
+        lambda cluster: cluster.put("hanging", "2", ephemeral=True),
+    ],
+)
+def test_a_hanging_first_address_is_left_within_the_deadline(
+    node: Node, call: Callable[[hedgerow.Cluster], object]
+) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as hanging:
+        addresses = [f"http://127.0.0.1:{hanging.getsockname()[1]}", node.url]
+        with hedgerow.connect(addresses, timeout=8) as cluster:
+            call(cluster)
+
+
+def test_at_a_paused_node_a_put_times_out_a_lock_is_lost_and_close_ends_the_calls(own_node: Node) -> None:
+    with hedgerow.connect(own_node.url) as cluster, ThreadPoolExecutor() as pool:
+        with raises("claim_lost", "did not respond"), cluster.lock("l", lease=4) as held:
+            own_node.pause()
+            put = pool.submit(cluster.put, "k", "v", timeout=600)
+            with raises("timeout", "see that its node runs"):
+                cluster.put("k", "v", timeout=0.5)
+            assert held.lost.wait(30)
+        cluster.close()
+        with raises("stopped"):
+            put.result(30)
+
+
+def test_an_outage_is_reported_and_outlasted(own_node: Node) -> None:
+    node, tokens = own_node, list[str]()
+    with hedgerow.connect(node.url, timeout=2) as cluster:
+        cluster.put("k", "1", timeout=20)
+        mirror = cluster.mirror("k", timeout=20)
+        cluster.while_locked("task", lambda held: tokens.append(held.token), lease=2)
+        until(lambda: tokens)
+        node.kill()
+        until(lambda: mirror.error is not None)
+        assert (mirror.synced, mirror["k"].value) == (False, "1")
+        time.sleep(3)  # longer than the lease and the timeout
+        node.start()
+        cluster.put("k", "2", timeout=20)
+        until(lambda: mirror.synced and mirror["k"].value == "2" and len(set(tokens)) > 1)

@@ -1,0 +1,63 @@
+"""The counting of a lease, with a clock that the test moves."""
+
+import asyncio
+
+import pytest
+from protobuf.wkt import Duration
+
+from hedgerow import _claim
+from hedgerow._claim import Claim, Grant
+
+LEASE = Duration(seconds=8)
+
+
+@pytest.mark.parametrize(
+    ("granted_at", "renewed_at", "lost_at"),
+    [
+        pytest.param(0.5, None, 8, id="a quick grant counts from its request"),
+        pytest.param(3, 5, 11, id="after a wait only a renewal counts, from its request"),
+    ],
+)
+def test_a_late_response_does_not_extend_the_lease(
+    monkeypatch: pytest.MonkeyPatch, granted_at: float, renewed_at: float | None, lost_at: float
+) -> None:
+    times = [granted_at]
+    monkeypatch.setattr(_claim, "now", lambda: times[-1])
+
+    async def renew(_: float) -> Duration:
+        assert renewed_at is not None
+        times.append(renewed_at)
+        return LEASE
+
+    async def main() -> None:
+        claim = Claim("lock", Grant("1", LEASE, renew, lambda _: asyncio.sleep(0)), sent_at=0)
+        await claim.confirm()
+        times.append(lost_at - 0.001)
+        assert not claim.lost.for_threads.is_set()
+        times.append(lost_at)
+        assert claim.lost.for_threads.is_set()
+        await claim.release()
+
+    asyncio.run(main())
+
+
+def test_a_renewal_that_returns_after_the_deadline_does_not_revive_the_claim(monkeypatch: pytest.MonkeyPatch) -> None:
+    times = [0.0]
+    monkeypatch.setattr(_claim, "now", lambda: times[-1])
+
+    async def main() -> None:
+        renewed = asyncio.Event()
+
+        async def renew(_: float) -> Duration:
+            times.append(8)
+            renewed.set()
+            return LEASE
+
+        claim = Claim("lock", Grant("1", LEASE, renew, lambda _: asyncio.sleep(0)), sent_at=0)
+        await claim.confirm()
+        times.append(7)
+        await renewed.wait()
+        assert claim.lost.is_set()
+        await claim.release()
+
+    asyncio.run(main())

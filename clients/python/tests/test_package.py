@@ -1,0 +1,71 @@
+"""The package as a user installs it, with the program of the README."""
+
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import sysconfig
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from nodes import BINARY, ROOT, free_port, program
+
+import hedgerow
+
+PROGRAM = (ROOT / "clients/python/README.md").read_text().split("```python\n")[1].split("```")[0]
+
+
+def run(*command: str | Path) -> None:
+    subprocess.run(command, check=True)
+
+
+def test_the_program_has_at_most_20_lines_and_is_that_of_the_manual() -> None:
+    assert len(PROGRAM.splitlines()) <= 20
+    assert PROGRAM in (ROOT / "docs/CLIENTS.md").read_text()
+
+
+@pytest.fixture
+def dev(tmp_path: Path) -> Iterator[str]:
+    """The URL of a node of `hedgerow dev`."""
+    http_port, peer_port = free_port(), free_port()
+    flags = ["--nodes", "1", "--http-port", str(http_port), "--peer-port", str(peer_port)]
+    url, env = f"http://127.0.0.1:{http_port}", {"TMPDIR": str(tmp_path)}
+    with subprocess.Popen([BINARY, "dev", *flags], stdin=subprocess.DEVNULL, cwd=tmp_path, env=env) as process:
+        try:
+            with hedgerow.connect(url) as cluster:
+                cluster.put("ready", "yes", timeout=60)
+            yield url
+        finally:
+            process.terminate()
+
+
+@pytest.mark.parametrize("source", ["wheel", "git"])
+def test_installed_outside_the_checkout_the_program_runs_against_dev(source: str, tmp_path: Path, dev: str) -> None:
+    repository, python = tmp_path / "repository", tmp_path / "venv/bin/python"
+    pip = (sys.executable, "-m", "pip", "-q", "--disable-pip-version-check")
+    shutil.copytree(ROOT / "clients/python", repository / "clients/python", ignore=shutil.ignore_patterns(".*"))
+    if source == "wheel":
+        run(*pip, "wheel", "--no-deps", "-w", tmp_path, repository / "clients/python")
+        package = str(next(tmp_path.glob("*.whl")))
+    else:
+        for command in ("init -q", "add .", "-c user.name=test -c user.email=test@example.com commit -qm test"):
+            run("git", "-C", repository, *command.split())
+        package = f"git+file://{repository}#subdirectory=clients/python"
+    run(sys.executable, "-m", "venv", "--without-pip", tmp_path / "venv")
+    installed = next(tmp_path.glob("venv/lib/*/site-packages"))
+    run(*pip, "--python", python, "install", "--no-compile", *(["--no-deps"] if source == "git" else []), package)
+    assert (installed / "hedgerow/py.typed").exists()
+    if source == "git":  # the wheel has the same dependencies, and a second download takes long
+        (installed / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
+
+    with program(python, re.sub(r"http://127.0.0.1:\d+", dev, PROGRAM)) as child, hedgerow.connect(dev) as cluster:
+        assert child.readline() == "orders are open\n"
+        assert child.readline() == "this process sends the mail\n"
+        cluster.run_schedule("report")
+        assert child.readline().startswith("report of ")
+        child.signal(signal.SIGINT)
+        assert child.end()[0] == -signal.SIGINT
+        with cluster.lock("mailer", timeout=0):
+            pass

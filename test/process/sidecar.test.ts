@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { PYTHON } from "../kit/python.ts";
 import { describeUnless, missingPrograms } from "../kit/root.ts";
 import { Cluster, freePlaces, type Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
@@ -16,7 +17,7 @@ const LANGUAGES = [
     language: "python",
     needs: ["python3"],
     command: (port: string, keys: string) => [
-      ...["python3", join(examples, "service.py"), "--port", port, "--key-file", keys],
+      ...[...PYTHON, join(examples, "service.py"), "--port", port, "--key-file", keys],
     ],
   },
   {

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { sign } from "../../../src/sidecar/signature.ts";
 import { until } from "../../kit/wait.ts";
 import { freePort } from "../../kit/ports.ts";
+import { PYTHON } from "../../kit/python.ts";
 import { callback, context } from "./kit.ts";
 
 // Tests the replies and refusals of the examples. test/process runs the examples behind real nodes.
@@ -18,7 +19,7 @@ const EXAMPLES = [
     language: "python",
     needs: ["python3"],
     command: (port: number, keys: string) => [
-      ...["python3", join(folder, "service.py"), "--port", String(port), "--key-file", keys],
+      ...[...PYTHON, join(folder, "service.py"), "--port", String(port), "--key-file", keys],
     ],
   },
   {

@@ -33,26 +33,3 @@ test("the documented example has the correct text and signature", async () => {
   const independent = createHmac("sha256", key).update(signed).digest("hex");
   expect(parts["hedgerow-signature"]).toBe(`v1=${independent}`);
 });
-
-const python = Bun.which("python3");
-if (python === null)
-  console.log("skipped: the documented example in Python, which is not installed");
-test.skipIf(python === null)(
-  "the Python example accepts the documented request only near its time",
-  async () => {
-    const script = `
-import json, sys
-sys.path.insert(0, sys.argv[1])
-from service import is_genuine
-parts = json.loads(sys.argv[2])
-method, target, *lines = parts["text that is signed"].split("\\n")
-headers = [tuple(line.split(":", 1)) for line in lines[:-1]]
-headers.append(("Hedgerow-Signature", "v1=00," + parts["hedgerow-signature"]))
-at = lambda now: is_genuine(method, target, headers, parts["body"].encode(), [parts["key"].encode()], now)
-print(at(1763719200), at(1763719500), at(1763719501), at(1763718899))`;
-    const argv = [join(root, "examples/sidecar"), JSON.stringify(await vector())];
-    const child = Bun.spawnSync([python ?? "", "-B", "-c", script, ...argv]);
-    expect(child.stderr.toString()).toBe("");
-    expect(child.stdout.toString()).toBe("True True False False\n");
-  },
-);

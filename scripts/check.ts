@@ -5,6 +5,7 @@ import { join } from "node:path";
 
 const root = join(import.meta.dir, "..");
 const bin = (name: string) => join(root, "node_modules/.bin", name);
+const PYTHON_TOOL = [process.execPath, "scripts/python.ts"];
 
 interface Outcome {
   readonly ok: boolean;
@@ -26,20 +27,50 @@ async function run(command: readonly string[]): Promise<Outcome> {
   return { ok: exitCode === 0, output: stdout + stderr };
 }
 
-/** Compares the committed code in src/gen with new output of the generators. */
+const GENERATED_FOLDERS = ["src/gen", "clients/python/src/hedgerow/_gen"];
+
+/** Compares the committed generated code with new output of the generators. */
 async function checkGenerated(): Promise<Outcome> {
   const fresh = await mkdtemp(join(tmpdir(), "hedgerow-generated-"));
   try {
-    const generated = await run([bin("buf"), "generate", "--output", fresh]);
-    if (!generated.ok) return generated;
-    const packaged = await run([process.execPath, "scripts/generate-package.ts", fresh]);
-    if (!packaged.ok) return packaged;
-    const compared = await run(["diff", "-ru", join(fresh, "src/gen"), join(root, "src/gen")]);
-    if (compared.ok) return compared;
-    return { ok: false, output: `${compared.output}fix: bun run generate\n` };
+    const generators = [
+      [bin("buf"), "generate", "--output", fresh],
+      PYTHON_TOOL,
+      [bin("buf"), "generate", "--output", fresh, "--template", "clients/python/buf.gen.yaml"],
+      [process.execPath, "scripts/generate-package.ts", fresh],
+    ];
+    for (const generator of generators) {
+      const generated = await run(generator);
+      if (!generated.ok) return generated;
+    }
+    for (const folder of GENERATED_FOLDERS) {
+      const folders = [join(fresh, folder), join(root, folder)];
+      const compared = await run(["diff", "-ru", "--exclude", "__pycache__", ...folders]);
+      if (!compared.ok) return { ok: false, output: `${compared.output}fix: bun run generate\n` };
+    }
+    return { ok: true, output: "" };
   } finally {
     await rm(fresh, { recursive: true, force: true });
   }
+}
+
+/** Checks format, lint and types of the Python client, and of the programs that use it. */
+async function checkPython(): Promise<Outcome> {
+  const programs = [
+    ...new Bun.Glob("{bench/contenders,examples/sidecar,test/interop/client-trial}/*.py").scanSync(
+      root,
+    ),
+  ];
+  const paths = ["src", "tests", ...programs.map((path) => join(root, path))];
+  const outcomes = [
+    await run([...PYTHON_TOOL, "ruff", "format", "--diff", ...paths]),
+    await run([...PYTHON_TOOL, "ruff", "check", ...paths]),
+    await run([...PYTHON_TOOL, "mypy", ...paths]),
+  ];
+  return {
+    ok: outcomes.every(({ ok }) => ok),
+    output: outcomes.map(({ output }) => output).join(""),
+  };
 }
 
 const STEPS: Readonly<Record<string, () => Promise<Outcome>>> = {
@@ -49,6 +80,7 @@ const STEPS: Readonly<Record<string, () => Promise<Outcome>>> = {
   lint: () => run([bin("biome"), "lint", "--error-on-warnings"]),
   proto: () => run([bin("buf"), "lint"]),
   generated: checkGenerated,
+  python: checkPython,
   // Import directions, banned globals, exact dependency versions.
   house: () => run([process.execPath, "test", "--timeout", "30000", "test/repo/house"]),
   tests: () => run([process.execPath, "run", "test"]),

@@ -48,6 +48,7 @@ test.skipIf(canMount === null)(
 
 /** Mounts an empty disk of 4 MB. Returns null if this user may not. */
 function mountSmallDisk(): ({ readonly folder: string } & Disposable) | null {
+  if (Bun.which("mount") === null) return null;
   const folder = mkdtempSync(join(tmpdir(), "hedgerow-disk-"));
   const mount = ["mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", folder];
   if (!Bun.spawnSync(mount).success) {

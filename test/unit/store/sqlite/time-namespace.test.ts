@@ -7,7 +7,7 @@ import { newPath, openFile } from "./kit.ts";
 /** Runs a command in a time namespace, like some containers: its CLOCK_BOOTTIME is 1,000 s ahead. */
 const SHIFTED = ["unshare", "--time", "--boottime", "1000", "--fork"];
 const isPossible =
-  process.platform === "linux" && Bun.spawnSync([...SHIFTED, "true"]).exitCode === 0;
+  Bun.which("unshare") !== null && Bun.spawnSync([...SHIFTED, "true"]).exitCode === 0;
 if (!isPossible) process.stderr.write("SKIPPED: time namespaces: need root on Linux\n");
 
 describe.skipIf(!isPossible)("a SQLite file shared by processes of two time namespaces", () => {

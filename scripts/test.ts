@@ -15,10 +15,11 @@ const SLOW = [
   "test/{fuzz,process/releases,repo/docs,repo/package}/**",
   "test/**/{postgres,emulator}/**",
   "test/**/*postgres*",
+  "test/repo/house/examples.test.ts",
   "test/contract/{erasure,spanner}.test.ts",
   "test/unit/node/{database-outage,released}.test.ts",
   "test/unit/{cli/doctor-cluster,client/cluster,lease/row-name,members/swarm,router/processes}.test.ts",
-  "test/simulation/{controls,key-controls,even-seeds,odd-seeds,owners,schedules/schedules}.test.ts",
+  "test/simulation/{controls,go-contenders,key-controls,even-seeds,odd-seeds,owners,schedules/schedules}.test.ts",
   "test/simulation/scenarios/{cleaning,copies-of-writes,released-locks,rolling-restart,schedules,spill-random,ttl}.test.ts",
 ];
 const LEFT_OUT = `Left out: PostgreSQL and Spanner, former releases, the package, the manual's programs, fuzzing, long simulations,

@@ -1,5 +1,4 @@
 import { expect, test } from "bun:test";
-import { join } from "node:path";
 import { HedgerowError } from "../../../../src/errors.ts";
 import { serveStream, type PeerStreamInput, type StreamRoute } from "../../../../src/rpc/port.ts";
 import { DEFAULT_STREAM_LIMITS, type StreamLimits } from "../../../../src/peers/link/limits.ts";
@@ -59,25 +58,6 @@ test.each(SECURE)("messages come back in order (TLS %p)", async (secure) => {
   const many = Array.from({ length: 5_000 }, (_, i) => `${i}`);
   expect(await textsOf(await open(many))).toEqual(many);
 });
-
-test("C8: 1,000 streams, each with 1,000 messages both ways: none mixed, memory grows little and falls back", async () => {
-  // The time of a garbage collection varies on a busy machine, so two of up to five runs must pass.
-  const grown: number[] = [];
-  const little = () => grown.filter((mb) => mb < 200).length;
-  while (little() < 2 && grown.length < 5) grown.push(await manyStreamsMb());
-  expect(little(), grown.join(" ")).toBe(2);
-}, 300_000);
-
-/** Runs in its own process, since other tests' garbage would affect the result. */
-async function manyStreamsMb(): Promise<number> {
-  const { exited, stdout, stderr } = Bun.spawn(
-    [process.execPath, "test", join(import.meta.dir, "alone/many-streams.ts")],
-    { stdout: "pipe", stderr: "pipe" },
-  );
-  const said = await Promise.all([new Response(stdout).text(), new Response(stderr).text()]);
-  expect(await exited, said.join("\n")).toBe(0);
-  return Number(/memory grew by ([\d.]+)/.exec(said[0])?.[1]);
-}
 
 test.each(SECURE)("C8: a stalled reader pauses the handler (TLS %p)", async (secure) => {
   let produced = 0;

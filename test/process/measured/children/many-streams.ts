@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import type { PeerStreamInput } from "../../../../../src/rpc/port.ts";
-import { pair } from "../../../../kit/rpc/nodes.ts";
-import { echoStream, KIND } from "../../../../kit/rpc/streams.ts";
-import { until } from "../../../../kit/wait.ts";
+import type { PeerStreamInput } from "../../../../src/rpc/port.ts";
+import { pair } from "../../../kit/rpc/nodes.ts";
+import { echoStream, KIND } from "../../../kit/rpc/streams.ts";
+import { until } from "../../../kit/wait.ts";
 
 test("1,000 streams, each with 1,000 messages both ways", async () => {
   const { clients, address } = pair({ secure: true, streamRoutes: [echoStream] });

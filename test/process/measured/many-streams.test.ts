@@ -1,0 +1,21 @@
+import { expect, test } from "bun:test";
+import { join } from "node:path";
+
+test("C8: 1,000 streams, each with 1,000 messages both ways: none mixed, memory grows little and falls back", async () => {
+  // The time of a garbage collection varies on a busy machine, so two of up to five runs must pass.
+  const grown: number[] = [];
+  const little = () => grown.filter((mb) => mb < 200).length;
+  while (little() < 2 && grown.length < 5) grown.push(await manyStreamsMb());
+  expect(little(), grown.join(" ")).toBe(2);
+}, 300_000);
+
+/** Runs in its own process, since other tests' garbage would affect the result. */
+async function manyStreamsMb(): Promise<number> {
+  const { exited, stdout, stderr } = Bun.spawn(
+    [process.execPath, "test", join(import.meta.dir, "children/many-streams.ts")],
+    { stdout: "pipe", stderr: "pipe" },
+  );
+  const said = await Promise.all([new Response(stdout).text(), new Response(stderr).text()]);
+  expect(await exited, said.join("\n")).toBe(0);
+  return Number(/memory grew by ([\d.]+)/.exec(said[0])?.[1]);
+}

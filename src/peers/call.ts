@@ -1,4 +1,10 @@
-import type { DescMessage, DescMethodUnary, Message } from "@bufbuild/protobuf";
+import type {
+  DescMessage,
+  DescMethodUnary,
+  Message,
+  MessageInitShape,
+  MessageShape,
+} from "@bufbuild/protobuf";
 import { HedgerowError } from "../errors.ts";
 import type { Expiring } from "../flow/deadlines.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
@@ -6,8 +12,10 @@ import type { Address } from "../rpc/port.ts";
 import type { MethodTraffic } from "../rpc/traffic.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import { decodeCallMessage } from "./call-codec.ts";
-import type { CallMessage } from "./link/frames.ts";
+import { type CallMessage, LENT_BYTES, NO_BYTES } from "./link/frames.ts";
+import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+import { decode, encode } from "../rpc/codec.ts";
+import { type MessageFields, PlainCodec } from "./plain-codec.ts";
 
 /** A method, with data that all its calls share. */
 export interface CallTarget {
@@ -126,4 +134,51 @@ export function canceledError(what: string, signal: AbortSignal): HedgerowError 
   const reason: unknown = signal.reason;
   if (reason instanceof HedgerowError) return reason;
   return new HedgerowError("canceled", `${what}: cancelled by the caller`);
+}
+
+// Encodes and decodes the requests and replies of calls, and avoids copies of large ones.
+
+/** Maximum bytes beside a large `data` in its buffer, for the other fields of its message. */
+const OTHER_FIELDS_BYTES = 1024;
+
+/** Encodes a request or reply. A large field `data` is not copied, and must not change until the call has ended. */
+export function encodeCallMessage<T extends DescMessage>(
+  schema: T,
+  given: MessageInitShape<T>,
+): CallMessage {
+  const { data } = given as MessageFields;
+  const isLarge = data instanceof Uint8Array && data.length >= LENT_BYTES;
+  const field = isLarge ? schema.field.data : undefined;
+  if (!isLarge || field === undefined) {
+    const body = PlainCodec.of(schema).encode(given as MessageFields) ?? encode(schema, given);
+    return { prefix: NO_BYTES, body, length: body.length };
+  }
+  const prefix = new BinaryWriter()
+    .raw(encode(schema, { ...given, data: NO_BYTES }))
+    .tag(field.number, WireType.LengthDelimited)
+    .uint32(data.length)
+    .finish();
+  return { prefix, body: data, length: prefix.length + data.length };
+}
+
+/**
+ * Throws like `decode`. The field `data` reaches users, who may keep or transfer its buffer. So it is a copy, unless it
+ * has its memory almost alone.
+ */
+export function decodeCallMessage<T extends DescMessage>(
+  schema: T,
+  bytes: Uint8Array,
+): MessageShape<T> {
+  const plain = PlainCodec.of(schema).decode(bytes);
+  if (plain !== null) return plain as MessageShape<T>;
+  const message = decode(schema, bytes);
+  const { data } = message as MessageFields;
+  if (data instanceof Uint8Array) (message as MessageFields).data = ownBytes(data);
+  return message;
+}
+
+function ownBytes(view: Uint8Array): Uint8Array {
+  const { buffer, byteOffset, length } = view;
+  const isAlone = length >= LENT_BYTES && buffer.byteLength - length < OTHER_FIELDS_BYTES;
+  return isAlone ? new Uint8Array(buffer, byteOffset, length) : new Uint8Array(view);
 }

@@ -1,7 +1,7 @@
 import { expect } from "bun:test";
 import { type DescMessage, toBinary } from "@bufbuild/protobuf";
 import { CommitRequestSchema, CommitResponseSchema } from "../../src/gen/hedgerow/v1/log_pb.ts";
-import { decodeCallMessage } from "../../src/peers/call-codec.ts";
+import { decodeCallMessage } from "../../src/peers/call.ts";
 import { PlainCodec } from "../../src/peers/plain-codec.ts";
 import { decode, encode } from "../../src/rpc/codec.ts";
 import type { Prng } from "../simulation/world/prng.ts";

@@ -9,8 +9,13 @@ import type { PeerRoute, ServedCall } from "../../rpc/port.ts";
 import { pathOf, replyTooLarge } from "../../rpc/server.ts";
 import type { MethodTraffic } from "../../rpc/traffic.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
-import type { Call, CallTarget, CallTracker } from "../call.ts";
-import { decodeCallMessage, encodeCallMessage } from "../call-codec.ts";
+import {
+  type Call,
+  type CallTarget,
+  type CallTracker,
+  decodeCallMessage,
+  encodeCallMessage,
+} from "../call.ts";
 import { CallParts } from "./call-parts.ts";
 import type { CallFrameFields, CallMessage, ReceivedCallFrame } from "./frames.ts";
 import {

@@ -10,8 +10,7 @@ import { handlerError, toBatchError } from "../../rpc/errors.ts";
 import { MAX_CALL_BYTES } from "../../rpc/limits.ts";
 import type { PeerRoute } from "../../rpc/port.ts";
 import { type MethodTraffic, Traffic } from "../../rpc/traffic.ts";
-import type { CallInProgress } from "../../rpc/call-in-progress.ts";
-import { type ByteRoute, pathOf, replyTooLarge } from "../../rpc/server.ts";
+import { type ByteRoute, type CallInProgress, pathOf, replyTooLarge } from "../../rpc/server.ts";
 
 const MAX_BATCH_CALLS = 512;
 

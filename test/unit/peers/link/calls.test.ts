@@ -7,7 +7,7 @@ import {
   LinkRequestSchema,
 } from "../../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
-import { encodeCallMessage } from "../../../../src/peers/call-codec.ts";
+import { encodeCallMessage } from "../../../../src/peers/call.ts";
 import { PeerEndpoint } from "../../../../src/peers/endpoint.ts";
 import { IncomingCalls } from "../../../../src/peers/link/calls.ts";
 import { copyOf, type ReceivedCallFrame, readFrames } from "../../../../src/peers/link/frames.ts";

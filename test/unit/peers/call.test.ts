@@ -8,7 +8,7 @@ import {
   BatchReplySchema,
   DeliverRequestSchema,
 } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
-import { decodeCallMessage, encodeCallMessage } from "../../../src/peers/call-codec.ts";
+import { decodeCallMessage, encodeCallMessage } from "../../../src/peers/call.ts";
 import { PlainCodec } from "../../../src/peers/plain-codec.ts";
 import { decode, encode } from "../../../src/rpc/codec.ts";
 

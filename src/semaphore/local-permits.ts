@@ -3,7 +3,7 @@ import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import { askLeader } from "../leader/call-leader.ts";
 import type { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
-import type { SemaphoreContext } from "./context.ts";
+import { isGoLeaderError, type SemaphoreContext } from "./context.ts";
 import type { HeldPermit, PermitClaim, PermitRequest } from "./held-permit.ts";
 import { MAX_CLAIMS } from "./leader/semaphore-server.ts";
 
@@ -102,6 +102,9 @@ export class LocalPermits {
       }
       return true;
     } catch (error) {
+      // A leader of the Go system deletes the permits of nodes that do not speak its protocol.
+      if (isGoLeaderError(error, this.options))
+        for (const held of this.held) held.lose(error.message);
       const fields = errorFields(error);
       if (!shutdown.aborted) this.warner.warn(fields.code, "cannot renew permits", fields);
       return false;

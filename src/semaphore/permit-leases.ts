@@ -11,7 +11,7 @@ import { checkSemaphore, checkSemaphoreName } from "./check.ts";
 import type { PermitClaim, PermitRequest } from "./held-permit.ts";
 import { isOfHold, LEASE_PREFIX, SUFFIX_LENGTH } from "./lease-grants.ts";
 import { keyOf } from "./local-permits.ts";
-import type { SemaphoreContext } from "./context.ts";
+import { isGoLeaderError, type SemaphoreContext } from "./context.ts";
 import type { FoundGrant } from "./leader/state.ts";
 
 const { findPermit, releasePermit, renewPermits } = ClaimService.method;
@@ -81,6 +81,10 @@ export class PermitLeases {
           (await this.#take(request, claim, operation));
         if (leaseMs !== null) return leaseMs;
       } catch (error) {
+        if (isKnown && isGoLeaderError(error, this.options)) {
+          this.#known.delete(keyOf(claim));
+          throw new HedgerowError("claim_lost", `permit of ${semaphore} is lost: ${error.message}`);
+        }
         // The client repeated a broken call, and the node of that call has withdrawn the grant of both.
         const isWithdrawn = HedgerowError.is(error, "canceled") && operation.ended === null;
         if (!isWithdrawn || hold === "" || hold.length > MAX_SUFFIXED_LENGTH) throw error;

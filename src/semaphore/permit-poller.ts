@@ -3,7 +3,7 @@ import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import { askLeader } from "../leader/call-leader.ts";
 import type { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
-import type { SemaphoreContext } from "./context.ts";
+import { isGoLeaderError, type SemaphoreContext } from "./context.ts";
 import { MAX_CLAIMS } from "./leader/semaphore-server.ts";
 
 const { awaitPermits } = ClaimService.method;
@@ -55,6 +55,11 @@ export class PermitPoller {
         await this.#ask(poll.signal);
       } catch (thrown) {
         if (poll.signal.aborted || shutdown.aborted) return;
+        if (isGoLeaderError(thrown, this.options)) {
+          // The callers request their permits again, and get the same error.
+          for (const grant of this.#waiting.keys()) this.#tell(grant, null);
+          return;
+        }
         const fields = errorFields(thrown);
         this.warner.warn(fields.code, "cannot poll the leader for permits", fields);
         this.#doubtAll();

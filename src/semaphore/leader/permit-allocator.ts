@@ -39,7 +39,7 @@ export interface AllocatorTerm {
   claim(): HeldLease | null;
   /** Whether the grant was released. A request for it is then outdated. */
   isReleased(grant: string): boolean;
-  /** Throws `claim_lost` if an operator has revoked a permit of the same hold. */
+  /** Throws `claim_lost` if a permit of the same hold was revoked by an operator, or deleted. */
   checkNotRevoked(semaphore: string, permit: PermitRef): void;
   /** Called with the permits in the table before `expiryOf` is called for them. */
   onRead(semaphore: string, permits: readonly Permit[]): Promise<void>;
@@ -48,6 +48,8 @@ export interface AllocatorTerm {
    * revokes the permit. Before that time a running holder renews the permit, which opens the semaphore's allocator.
    */
   expiryOf(semaphore: string, permit: Permit, readBefore: boolean): number | null;
+  /** Called with a permit whose row another program has deleted. */
+  onDeleted(semaphore: string, permit: Permit): void;
   /** Called when the allocator has no state left. */
   onIdle(name: string, allocator: PermitAllocator): void;
 }
@@ -63,7 +65,8 @@ export class PermitAllocator {
   #fresh = false;
   #readBefore = false;
   #readAt = 0;
-  #mustReread = false;
+  /** Resolved after the next repeated read; null if none is due. */
+  #reread: PromiseWithResolvers<void> | null = null;
   #running = false;
   /** Whether new work arrived during the loop. */
   #again = false;
@@ -148,10 +151,20 @@ export class PermitAllocator {
   }
 
   /** Like `confirm`, but reads the table if memory does not know the permit. */
-  async renew(permit: PermitRef): Promise<boolean> {
-    if (this.confirm(permit)) return true;
+  async renew(permit: PermitRef): Promise<void> {
+    if (this.confirm(permit)) return;
     await this.open();
-    return this.confirm(permit);
+    this.confirm(permit);
+  }
+
+  /** Reads the table again, unless the last read is too recent. Resolves also if the read fails. */
+  async reread(): Promise<void> {
+    const isRecent = this.#now() - this.#readAt < this.#minRereadMs;
+    if (isRecent || this.state.taken === 0 || this.#ended !== null) return;
+    this.#reread ??= Promise.withResolvers();
+    const { promise } = this.#reread;
+    this.#wake();
+    await promise;
   }
 
   /** Reads the table unless the state matches it. Permits in the table can then expire. */
@@ -175,21 +188,21 @@ export class PermitAllocator {
   end(error: HedgerowError): void {
     this.#ended = error;
     this.#timer?.cancel();
+    this.#reread?.resolve();
     this.#nextCall?.reject(error);
     this.#nextCall = null;
   }
 
-  /**
-   * Milliseconds between reads of a table that others may change: leaders of other clusters, or programs of other
-   * systems, which may delete rows. So a holder learns of a deleted row within a permit's lease. No caller waits for
-   * these reads, so permits survive an outage of the store.
-   */
+  /** Minimum milliseconds between repeated reads. It limits their cost for all semaphores together. */
+  get #minRereadMs(): number {
+    return this.term.size * (REREAD_COST_MS.allocator + REREAD_COST_MS.permit * this.state.taken);
+  }
+
+  /** Milliseconds between reads of a semaphore whose permits other leaders may release. */
   get #rereadMs(): number {
-    const { shared, waiting, taken } = this.state;
-    if (shared && waiting > 0) return REREAD_MS;
-    if (!this.term.store.hasOtherWriters) return Infinity;
-    const { allocator, permit } = REREAD_COST_MS;
-    return Math.max(this.options.timing.leaseMs, this.term.size * (allocator + permit * taken));
+    const { shared, waiting } = this.state;
+    if (!shared) return Infinity;
+    return waiting > 0 ? REREAD_MS : Math.max(this.options.timing.leaseMs, this.#minRereadMs);
   }
 
   /** Reads the table unless the state matches it. Throws the reason for a failure. */
@@ -250,9 +263,11 @@ export class PermitAllocator {
       this.#fresh = true;
       return true;
     }
-    if (this.#mustReread) {
-      this.#mustReread = false;
+    if (this.#reread !== null) {
+      const { resolve } = this.#reread;
+      this.#reread = null;
       await this.#read().catch((error: unknown) => this.#warnUnreached(error));
+      resolve();
       return true;
     }
     this.#warn("its holder did not renew it", this.state.expire(this.#now()));
@@ -276,7 +291,9 @@ export class PermitAllocator {
     const rows = await this.term.store.read(this.name, { timeoutMs: READ_TIMEOUT_MS });
     await this.term.onRead(this.name, rows.permits);
     const expiryOf = (permit: Permit) => this.term.expiryOf(this.name, permit, this.#readBefore);
-    this.state.learn(rows, expiryOf, this.#now());
+    const deleted = this.state.learn(rows, expiryOf, this.#now());
+    for (const permit of deleted) this.term.onDeleted(this.name, permit);
+    this.#warn("another program has deleted its row", deleted);
     this.#readBefore = true;
   }
 
@@ -326,7 +343,7 @@ export class PermitAllocator {
     this.#timer?.cancel();
     const timer = this.options.runtime.clock.schedule(at - this.#now(), () => {
       this.#timer = null;
-      this.#mustReread = this.state.shared || this.#now() >= this.#readAt + this.#rereadMs;
+      if (this.state.shared) this.#reread ??= Promise.withResolvers();
       this.#wake();
     });
     this.#timer = { at, cancel: () => timer.cancel() };

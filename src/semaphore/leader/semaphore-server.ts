@@ -88,10 +88,7 @@ export class SemaphoreServer {
   async serveRenew(request: RenewPermitsRequest) {
     if (request.claims.length > MAX_CLAIMS) throw malformed();
     const claims = request.claims.map(checkClaim);
-    const held = await this.#inTerm((term) =>
-      Promise.all(claims.map((claim) => term.allocator(claim.semaphore).renew(claim))),
-    );
-    const lost = claims.filter((_, i) => held[i] === false);
+    const lost = await this.#inTerm((term) => term.renew(claims));
     return { lost, leaseMs: this.options.timing.leaseMs };
   }
 

@@ -4,10 +4,11 @@ import type { HeldLease } from "../../lease/lease.ts";
 import { lockRowName } from "../../lease/row-name.ts";
 import { FIRST_RELEASE_LEASE_MS, leaseTiming } from "../../lease/timing.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
-import { sleep } from "../../runtime/operation.ts";
+import { Operation, sleep } from "../../runtime/operation.ts";
 import { RecentMap } from "../../runtime/recent-map.ts";
 import type { Permit, SemaphoreStore } from "../../store/ports.ts";
 import type { SemaphoreContext } from "../context.ts";
+import type { PermitClaim } from "../held-permit.ts";
 import { LEASE_PREFIX, withoutSuffix } from "../lease-grants.ts";
 import { type AllocatorTerm, PermitAllocator, PermitCommitter } from "./permit-allocator.ts";
 import type { PermitRef } from "./permit-queue.ts";
@@ -22,6 +23,8 @@ const MAX_REVOKED = 10_000;
 
 /** Timeout of a read, in milliseconds. */
 const READ_TIMEOUT_MS = 2_000;
+/** Maximum semaphores that one renewal reads at the same time. */
+const CONCURRENT_REREADS = 4;
 
 interface ClusterState {
   /** The lock's heartbeat, null without a row, and the time since which this node has seen it unchanged. */
@@ -86,7 +89,7 @@ export class SemaphoreTerm implements AllocatorTerm {
   readonly #allocators = new Map<string, PermitAllocator>();
   /** Time of each release. A request for one of these grants arrived late, and must not take a permit. */
   readonly #released = new RecentMap<string, number>(MAX_RELEASED);
-  /** Holds whose permits an operator has revoked. */
+  /** Holds whose permits an operator has revoked, or another program has deleted. */
   readonly #revoked = new RecentMap<string, true>(MAX_REVOKED);
   readonly #others: OtherClusters;
   readonly #since: number;
@@ -119,6 +122,23 @@ export class SemaphoreTerm implements AllocatorTerm {
 
   get size(): number {
     return this.#allocators.size;
+  }
+
+  /**
+   * Renews permits, and returns the lost ones. Reads their rows first, since another program may have deleted one. It
+   * waits only briefly for these reads, so a slow store costs no permit.
+   */
+  async renew(claims: readonly PermitClaim[]): Promise<PermitClaim[]> {
+    const { runtime, timing } = this.options;
+    const permits = claims.map((claim) => ({ claim, allocator: this.allocator(claim.semaphore) }));
+    await Promise.all(permits.map(({ claim, allocator }) => allocator.renew(claim)));
+    const unread = new Set(permits.map(({ allocator }) => allocator)).values();
+    const readers = Array.from({ length: CONCURRENT_REREADS }, async () => {
+      for (const allocator of unread) await allocator.reread();
+    });
+    using wait = new Operation(runtime.clock, "renew", {}, timing.renewEveryMs / 4);
+    await wait.race(Promise.all(readers)).catch(() => {}); // the next renewal gets the results
+    return permits.flatMap(({ claim, allocator }) => (allocator.confirm(claim) ? [] : [claim]));
   }
 
   /** `withdrawnBy`: node that withdraws its own request; empty if the holder releases the permit. */
@@ -247,6 +267,10 @@ export class SemaphoreTerm implements AllocatorTerm {
     return this.#others.observe(permits);
   }
 
+  onDeleted(semaphore: string, permit: Permit): void {
+    this.#revoked.set(holdKey(semaphore, permit), true);
+  }
+
   onIdle(name: string, allocator: PermitAllocator): void {
     if (this.#allocators.get(name) !== allocator) return;
     this.#allocators.delete(name);
@@ -263,7 +287,7 @@ export class SemaphoreTerm implements AllocatorTerm {
     if (this.isReleased(permit.grant) && permit.revoked !== true) return -Infinity;
     if (this.#others.hold(permit)) return this.#others.hasEnded(permit) ? -Infinity : null;
     if (this.#seemsGone(permit)) void this.#revokeAt(permit.holder);
-    if (permit.incarnation === 0) return this.#since + GO_PATIENCE_MS;
+    if (permit.incarnation === 0) return this.options.runtime.clock.now() + GO_PATIENCE_MS;
     const confirmedAt = readBefore
       ? this.options.runtime.clock.now()
       : (this.#closedAt.get(semaphore) ?? this.#since);

@@ -59,6 +59,8 @@ export class SemaphoreState {
   #nextExpiry = Number.POSITIVE_INFINITY;
   /** Number of permits that other clusters hold. */
   #others = 0;
+  /** Whether the last read found a permit of the Go system. */
+  #hasGoPermit = false;
 
   constructor(private readonly revokeAfterMs: number) {}
 
@@ -113,9 +115,9 @@ export class SemaphoreState {
     return this.#held.size + this.#leaving.size + this.#queue.length === this.#others;
   }
 
-  /** Whether other clusters hold permits. Their leaders then also change the table. */
+  /** Whether other clusters or the Go system hold permits. Their leaders then also change the table. */
   get shared(): boolean {
-    return this.#others > 0;
+    return this.#others > 0 || this.#hasGoPermit;
   }
 
   /** Earliest expiry of a permit; Infinity without permits. */
@@ -128,8 +130,11 @@ export class SemaphoreState {
     return this.#news.splice(0);
   }
 
-  /** Takes over the rows of the table. `expiryOf` tells when unknown permits expire. */
-  learn(rows: SemaphoreRows, expiryOf: (permit: Permit) => number | null, now: number): void {
+  /**
+   * Takes over the rows of the table. `expiryOf` tells when unknown permits expire. Returns the permits of this cluster
+   * whose rows another program has deleted.
+   */
+  learn(rows: SemaphoreRows, expiryOf: (permit: Permit) => number | null, now: number): Permit[] {
     const [held, leaving] = [this.#held, this.#leaving];
     this.#held = new Map();
     this.#leaving = new Map();
@@ -146,8 +151,12 @@ export class SemaphoreState {
       }
     }
     this.#others = this.#held.values().filter(isOthers).toArray().length;
+    this.#hasGoPermit = rows.permits.some(isGoPermit);
     this.#findNextExpiry();
     this.#dismiss(({ permit }) => this.#held.has(permit.owner));
+    const own = held.values().filter((each) => !isOthers(each) && !isGoPermit(each.permit));
+    const deleted = own.filter(({ permit }) => this.#heldBy(permit) === null);
+    return deleted.map(({ permit }) => permit).toArray();
   }
 
   /** Handles a request for a permit, or a repeated one. */
@@ -327,6 +336,10 @@ export class SemaphoreState {
     const held = this.#held.get(owner);
     return held?.permit.grant === grant ? held : null;
   }
+}
+
+function isGoPermit({ incarnation }: Permit): boolean {
+  return incarnation === 0;
 }
 
 function isOthers({ expiresAt }: Held): boolean {

@@ -1,28 +1,12 @@
 // Permits after lost messages, crashes, restarts and pauses.
 import { afterEach, describe, expect, test } from "bun:test";
 import { GossipService, Liveness, PeerState } from "../../../src/gen/hedgerow/v1/gossip_pb.ts";
-import { changedStore } from "../world/changed-store.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Machine } from "../world/machine.ts";
 import { EXPIRY_MS, FAIL_OVER_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
 
 let story: SemaphoreStory;
 afterEach(() => expect(story.wrong).toEqual([]));
-
-test("a permit whose row was deleted is lost within its lease", () => {
-  const store = changedStore({ semaphores: () => ({ hasOtherWriters: true }) });
-  story = new SemaphoreStory({ store });
-  const [, holder, other] = story.leaderFirst();
-  const permit = story.taken(holder);
-  story.pass(5 * timing.renewEveryMs);
-  const { semaphores } = story.cluster.database.connect();
-  const change = { semaphore: "jobs", limit: 1, release: story.rows().permits, acquire: [] };
-  story.value(semaphores?.change([change], null) as Promise<unknown>);
-  expect(story.rows().permits).toEqual([]);
-  story.pass(timing.leaseMs + 2 * timing.renewEveryMs);
-  expect(permit.held).toBe(false);
-  story.taken(other);
-});
 
 describe("S2: the response to a granted request is lost", () => {
   test.each(["the same leader", "the next leader"])(

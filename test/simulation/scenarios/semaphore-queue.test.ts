@@ -29,7 +29,8 @@ test("waiting costs no store call, and one request per node for all its waiters"
   story.pass(100);
   story.recordTrace();
   story.pass(20 * timing.pollMs);
-  expect(story.count(/store .*permits/)).toBe(0);
+  // The only calls are the reads for the holder's renewals.
+  expect(story.count(/store .*permits$/)).toBe(story.count(/RenewPermits reply$/));
   expect(story.count(/AwaitPermits reply$/)).toBeWithin(18, 21);
   expect(story.count(/AcquirePermit/)).toBe(0);
 });

@@ -29,7 +29,7 @@ test("callers on any node acquire permits up to the limit, and release them", ()
   expect(story.rows()).toEqual({ limit: null, permits: [] });
 });
 
-test("one call renews all permits of a node, until their release", () => {
+test("one call and one read renew all permits of a node, until their release", () => {
   story = new SemaphoreStory();
   const [, holder] = story.leaderFirst();
   const held = ["a", "b", "c"].map((owner) => story.taken(holder, { owner, limit: 3 }));
@@ -41,7 +41,8 @@ test("one call renews all permits of a node, until their release", () => {
   }
   const calls = Math.floor((10 * timing.leaseMs) / timing.renewEveryMs);
   expect(story.count(/RenewPermits reply$/)).toBeWithin(calls - 2, calls + 1);
-  expect(story.count(/store .*permits/)).toBe(0);
+  expect(story.count(/store .*read permits$/)).toBeWithin(calls - 2, calls + 1);
+  expect(story.count(/store .*change permits/)).toBe(0);
 });
 
 test("an owner has one permit per semaphore, or waits once; the default owner is the node", () => {

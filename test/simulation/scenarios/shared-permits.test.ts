@@ -1,0 +1,128 @@
+// Permits whose rows other programs write and delete.
+import { afterEach, expect, test } from "bun:test";
+import { sleep } from "../../../src/runtime/operation.ts";
+import { GO_PATIENCE_MS } from "../../../src/semaphore/timing.ts";
+import type { SemaphoreStore } from "../../../src/store/ports.ts";
+import { changedStore } from "../world/changed-store.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { goStatements } from "../world/go-contender.ts";
+import { SemaphoreStory, timing } from "./semaphore-kit.ts";
+
+const GO = "10.0.1.1:8080";
+/** Time for a few calls to the leader and the database. */
+const CALLS_MS = 50;
+
+let story: SemaphoreStory;
+afterEach(() => expect(story.wrong).toEqual([]));
+
+/** Deletes the permits' rows without a leader. */
+function deleteRows(semaphore = "jobs"): void {
+  const store = story.cluster.database.connect().semaphores as SemaphoreStore;
+  const change = { semaphore, limit: 1, release: story.rows(semaphore).permits, acquire: [] };
+  story.value(store.change([change], null));
+}
+
+function insertGoPermit(): void {
+  story.cluster.database.insertLogRow(`__caller=${GO}`, "__hedge/semaphore/jobs", GO, GO);
+  story.pass(1);
+}
+
+/** A client's call that acquires or renews its permit. */
+function renewLease({ core }: SimulatedNode, hold = "first") {
+  const request = { semaphore: "leased", limit: 1, owner: "client", hold, waitMs: 0 };
+  return story.outcome(core.semaphores.leases.acquire(request, {}));
+}
+
+test.each([0.1, 0.5, 0.9])(
+  "if a permit's row is deleted %p of the way between two renewals, the next renewal tells the holder",
+  (share) => {
+    story = new SemaphoreStory();
+    const [, holder, other] = story.leaderFirst();
+    const permit = story.taken(holder);
+    story.pass((5 + share) * timing.renewEveryMs);
+    deleteRows();
+    story.pass((1 - share) * timing.renewEveryMs + CALLS_MS);
+    expect(permit.signal.reason?.code).toBe("claim_lost");
+    story.taken(other);
+  },
+);
+
+test("if a client's row is deleted, its renewal through any node fails with claim_lost, and a new hold gets a permit", () => {
+  story = new SemaphoreStory();
+  const [, first, second] = story.leaderFirst();
+  expect(renewLease(first).error).toBeNull();
+  story.pass(timing.renewEveryMs);
+  deleteRows("leased");
+  expect(renewLease(second).error?.code).toBe("claim_lost");
+  expect(renewLease(first).error?.code).toBe("claim_lost");
+  expect(renewLease(first, "next").error).toBeNull();
+});
+
+test("if the reads of the rows are slower than the renewals, the holder keeps its permit", () => {
+  let delayMs = 0;
+  const store = changedStore({
+    semaphores: (real) => ({
+      read: (name) => sleep(story.follower().machine, delayMs).then(() => real.read(name)),
+    }),
+  });
+  story = new SemaphoreStory({ store });
+  const permit = story.taken(story.leaderFirst()[1]);
+  delayMs = 2 * timing.renewEveryMs;
+  story.pass(5 * timing.leaseMs);
+  expect(permit.held).toBe(true);
+});
+
+test("the renewals of 200 semaphores read at most 100 of them per second", () => {
+  story = new SemaphoreStory();
+  const [, holder] = story.leaderFirst();
+  const acquire = (_: unknown, i: number) =>
+    holder.core.semaphores.semaphore(`pool-${i}`, 1).acquire();
+  story.value(Promise.all(Array.from({ length: 200 }, acquire)));
+  story.recordTrace();
+  story.pass(10_000);
+  expect(story.count(/store .*read permits$/)).toBeWithin(500, 1_001);
+});
+
+test("when Go takes the leader's lock, holders lose their permits at the next renewal, and waiters fail", () => {
+  story = new SemaphoreStory();
+  const [, holder, other] = story.leaderFirst();
+  const permit = story.taken(holder);
+  const waiter = story.waiting(other);
+  expect(renewLease(holder).error).toBeNull();
+  const go = goStatements(story.cluster, GO);
+  go.update(go.insertMarker(go.readToken()) as number);
+  story.until("the holder's node knows", 2 * timing.renewEveryMs, () => holder.core.leader === GO);
+  go.heartbeat(true);
+  story.pass(timing.renewEveryMs + CALLS_MS);
+  expect(permit.signal.reason?.message).toContain(`the leader ${GO} is a node of Go's`);
+  expect(renewLease(holder).error?.code).toBe("claim_lost");
+  expect(waiter.error?.code).toBe("other_cluster");
+});
+
+test("when Go releases its permit, tryAcquire gets it at once", () => {
+  story = new SemaphoreStory();
+  const [, node] = story.leaderFirst();
+  insertGoPermit();
+  expect(story.try(node).error?.code).toBe("taken");
+  deleteRows();
+  expect(story.try(node).error).toBeNull();
+});
+
+test("when Go releases its permit, a waiter gets it within a second", () => {
+  story = new SemaphoreStory();
+  const [, node] = story.leaderFirst();
+  insertGoPermit();
+  const waiter = story.waiting(node);
+  story.pass(timing.leaseMs);
+  deleteRows();
+  story.untilHeld(waiter, 1_000 + CALLS_MS);
+});
+
+test("a permit that Go acquires late in a term counts", () => {
+  story = new SemaphoreStory({ nodes: 1 });
+  const [node] = story.leaderFirst();
+  story.pass(GO_PATIENCE_MS);
+  insertGoPermit();
+  expect(story.try(node).error?.code).toBe("taken");
+  expect(story.owners()).toEqual([GO]);
+});

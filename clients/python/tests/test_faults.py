@@ -1,6 +1,7 @@
 """Nodes that die or hang, and proxies that lose responses."""
 
 import contextlib
+import itertools
 import socket
 import socketserver
 import threading
@@ -54,19 +55,24 @@ def test_after_a_lost_response_a_put_is_written_once_and_a_message_is_not_repeat
 
 @pytest.mark.parametrize("fault", [Node.kill, Node.pause])
 def test_claims_and_watches_outlast_the_called_node(tmp_path: Path, fault: Callable[[Node], None]) -> None:
+    def read(versions: Iterator[hedgerow.Entry], values: list[str]) -> None:
+        for entry in itertools.islice(versions, 3):
+            values.append(entry.value)
+
     with Node(tmp_path) as leader, Node(tmp_path) as called, hedgerow.connect([called.url, leader.url]) as cluster:
-        mirror, versions = cluster.mirror("k"), cluster.watch("k")
+        mirror, values = cluster.mirror("k"), list[str]()
+        threading.Thread(target=read, args=(cluster.watch("k"), values)).start()
         cluster.put("ephemeral", "x", ephemeral=True)
         with cluster.lock("l") as held, cluster.semaphore("s", 1) as permit:
             cluster.put("k", "1")
-            assert next(versions).value == "1"
+            until(lambda: values)
             fault(called)
             cluster.put("k", "2")
             assert not held.lost.wait(10)
             assert not permit.lost.is_set()
             cluster.put("k", "3", fence=held)
-        assert [next(versions).value, next(versions).value] == ["2", "3"]
-        until(lambda: mirror["k"].value == "3")
+        until(lambda: mirror["k"].value == values[-1] == "3")
+        assert values == ["1", "2", "3"]
         assert cluster.get("ephemeral") is not None
 
 

@@ -90,18 +90,29 @@ def test_an_address_without_a_node_is_unavailable() -> None:
                 call.result()
 
 
-def test_another_server_is_named_as_no_node() -> None:
+@pytest.mark.parametrize(
+    ("status", "body", "code", "fix"),
+    [
+        (404, b"<html>", "not_found", "not from a node: correct the address"),
+        (401, b'{"message": "who?", "details": [7]}', "unauthenticated", "not from a node: give the credentials"),
+        (403, b"[]", "forbidden", "not from a node: have it admit"),
+    ],
+)
+def test_another_server_is_named_as_no_node(status: int, body: bytes, code: str, fix: str) -> None:
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_POST(self) -> None:
             self.rfile.read(int(self.headers["content-length"]))
-            self.send_error(404)
+            self.send_response(status)
+            self.send_header("content-type", "application/json")
+            self.end_headers()
+            self.wfile.write(body)
 
     with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever).start()
         try:
             with hedgerow.connect(f"http://127.0.0.1:{server.server_port}") as cluster:
                 for call in FIRST_CALLS:
-                    with raises("not_found", "not from a node: correct the address"):
+                    with raises(code, fix):
                         call(cluster)
         finally:
             server.shutdown()

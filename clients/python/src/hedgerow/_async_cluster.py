@@ -2,10 +2,11 @@
 
 import asyncio
 import builtins
+import itertools
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager
-from functools import partial
+from functools import cache, partial
 from typing import Self, TypeVar
 
 from protobuf.wkt import Duration
@@ -14,20 +15,24 @@ from ._arguments import Seconds, bytes_of, check_callable, check_count, check_te
 from ._calls import Calls
 from ._claim import Claim
 from ._claims import DEFAULT_LEASE, Claims, lease_ms_of, worker_name
-from ._connection import Connection, File, Method, Response, Token
+from ._connection import Connection, File, Method, Token
 from ._ephemeral_lock import EphemeralLock
 from ._errors import HedgerowError
+from ._fork import check_process
 from ._from_wire import entry_of, reply_of, run_of, schedule_of, written_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._gen.hedgerow.v1.hedgerow_connect import HedgerowServiceClient as Service
 from ._loop_thread import enter_loop
 from ._mirror import Mirror, open_mirror
 from ._schedule import Schedule, local_time_zone
+from ._service import Response, Service
 from ._tasks import Background, BackgroundGroup, run_while_locked
 from ._types import Batch, Entry, Fence, Held, Member, Permit, Reply, Run, RunInfo, ScheduleInfo, Value, Written
 from ._watches import AsyncWatch, KeyWatch, PrefixWatch
+from ._wire_errors import stream_errors
 
 _Write = TypeVar("_Write", pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
+
+_write_numbers = itertools.count()
 
 _TASKS_STOP = 1
 """Seconds that `close` waits for the tasks of `while_locked`."""
@@ -491,10 +496,17 @@ class AsyncCluster:
             raise
 
 
+@cache
+def _id_prefix() -> str:
+    """Random bytes for each write would release the GIL, which is slow with many threads."""
+    return os.urandom(12).hex()
+
+
 def _id_of(id: str | None) -> str:
     """All attempts of a write share its id, so the database inserts it once."""
     if id is None:
-        return os.urandom(16).hex()
+        check_process()  # a forked child would repeat its parent's ids
+        return f"{_id_prefix()}-{next(_write_numbers)}"
     check_text(id=id)
     return id
 
@@ -513,6 +525,7 @@ def _key_put_of(key: str, given: str | Value) -> pb.KeyPut:
 
 
 async def _collect_replies(
-    service: Service, request: pb.BroadcastRequest, /, *, headers: Mapping[str, str]
+    service: Service, request: pb.BroadcastRequest, /, *, headers: Mapping[str, str], timeout_ms: int | None
 ) -> list[Reply]:
-    return [reply_of(response) async for response in service.broadcast(request, headers=headers)]
+    with stream_errors(service.address):
+        return [reply_of(each) async for each in service.broadcast(request, headers=headers, timeout_ms=timeout_ms)]

@@ -9,15 +9,16 @@ from typing import Protocol
 
 from ._arguments import Seconds, seconds_of
 from ._clock import backoff, now
-from ._connection import Connection, Method, Request, Response
+from ._connection import Connection, Method
 from ._errors import HedgerowError, Idempotency, closed_error, may_have_taken_effect, may_repeat
 from ._loop_thread import enter_loop, is_eager
+from ._service import Request, Response
 from ._signal import Signal, interrupted_by
 
 _DRAIN = 2
 """Seconds that `close` waits for calls in progress."""
-_LONGEST_EAGER = _DRAIN
-"""Maximum seconds of an attempt on the caller's thread, which neither Ctrl-C nor `close` can interrupt."""
+_LONGEST_EAGER = 1.75
+"""Maximum timeout of an attempt on the caller's thread. Ctrl-C and `close` cannot interrupt it, and wait up to 2 s."""
 _REOPEN_PAUSE = 0.05
 _MAX_TIMEOUT = 24 * 86_400
 
@@ -60,10 +61,8 @@ class Calls:
         """Calls the current address once. Moves on to the next address if that may do better."""
         index = self._current
         try:
-            if is_eager():
-                return self._connections[index].call_blocking(method, request, min(timeout, _LONGEST_EAGER))
-            async with interrupted_by(self.closed):
-                return await self._connections[index].call(method, request, timeout)
+            limit = min(timeout, _LONGEST_EAGER) if is_eager() else timeout
+            return await self._connections[index].call(method, request, limit, self.closed)
         except HedgerowError as error:
             if may_repeat(error, "read"):
                 self._leave(index)

@@ -16,7 +16,7 @@ from ._claim import Claim, Grant, logger
 from ._clock import now
 from ._errors import HedgerowError, closed_error, may_repeat
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._gen.hedgerow.v1.hedgerow_connect import HedgerowServiceClient as Service
+from ._service import Service
 from ._signal import Signal, interrupted_by
 from ._types import Fence
 

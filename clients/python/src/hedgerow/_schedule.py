@@ -13,7 +13,7 @@ from ._clock import backoff, now
 from ._errors import HedgerowError
 from ._from_wire import time_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._gen.hedgerow.v1.hedgerow_connect import HedgerowServiceClient as Service
+from ._service import Service
 from ._signal import Signal, any_signal, interrupted_by
 from ._tasks import pause, run_callback
 from ._types import Run

@@ -3,8 +3,9 @@
 import asyncio
 import math
 import threading
-from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import ExitStack, asynccontextmanager, contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from typing import Any
 
 from ._clock import now
 from ._errors import HedgerowError
@@ -89,15 +90,30 @@ def any_signal(*sources: Signal) -> Iterator[Signal]:
         yield signal
 
 
-@asynccontextmanager
-async def interrupted_by(signal: Signal) -> AsyncIterator[None]:
-    """Cancels the block when the signal is set, and raises its reason."""
-    signal.raise_if_set()
-    try:
-        async with asyncio.timeout(None) as scope:
-            with signal.listening(lambda: scope.reschedule(0)):
-                yield
-    except TimeoutError:
-        if scope.expired() and (reason := signal.reason):
-            raise reason.copy() from None
-        raise
+class interrupted_by:  # noqa: N801
+    """Cancels the block when the signal is set, and raises its reason. Raises TimeoutError after `timeout`.
+
+    It is a class, since each call uses it, and generators cost several times as much.
+    """
+
+    def __init__(self, signal: Signal, timeout: float | None = None) -> None:
+        self._signal = signal
+        self._scope = asyncio.timeout(timeout)
+
+    async def __aenter__(self) -> None:
+        self._signal.raise_if_set()
+        await self._scope.__aenter__()
+        self._signal._listeners.add(self._interrupt)
+
+    async def __aexit__(self, *failure: Any) -> None:
+        self._signal._listeners.discard(self._interrupt)
+        try:
+            await self._scope.__aexit__(*failure)
+        except TimeoutError:
+            if reason := self._signal.reason:
+                raise reason.copy() from None
+            raise
+
+    def _interrupt(self) -> None:
+        if not self._scope.expired():
+            self._scope.reschedule(0)

@@ -9,7 +9,7 @@ from ._calls import Calls
 from ._errors import HedgerowError
 from ._from_wire import entry_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._gen.hedgerow.v1.hedgerow_connect import HedgerowServiceClient as Service
+from ._service import Service
 from ._signal import Signal, ThreadSignal, any_signal, interrupted_by
 from ._types import Batch, Entry
 

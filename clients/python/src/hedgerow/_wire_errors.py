@@ -1,0 +1,100 @@
+"""Translates the errors of nodes, proxies and connections."""
+
+import asyncio
+import base64
+import json
+import math
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+
+import pyqwest
+from connectrpc.client import ResponseMetadata
+from connectrpc.errors import ConnectError
+
+from ._errors import HedgerowError
+from ._gen.hedgerow.v1 import hedgerow_pb as pb
+
+ENCODING_ERRORS = (TypeError, ValueError, OverflowError)
+
+_NODES_RUN = "see that the nodes behind it run"
+_NODE_ADDRESS = "see that the address is a node's HTTP listener, with https if that has TLS"
+_PROXY_ERRORS = {
+    400: ("invalid_argument", "see its log"),
+    401: ("unauthenticated", "give the credentials that it asks for"),
+    403: ("forbidden", "have it admit this client"),
+    404: ("not_found", "correct the address, or have it pass /hedgerow.v1.HedgerowService/ on to a node"),
+    413: ("too_large", "raise its limit for request bodies"),
+    429: ("overloaded", "raise its rate limit, or try again later"),
+    502: ("outcome_unknown", _NODES_RUN),
+    503: ("unavailable", _NODES_RUN),
+    504: ("outcome_unknown", f"raise its timeout, and {_NODES_RUN}"),
+}
+
+
+def response_error(address: str, response: pyqwest.FullResponse) -> HedgerowError:
+    """The error of a unary call whose response has no result."""
+    message, detail = "", None
+    with suppress(ValueError, TypeError, KeyError, AttributeError):  # a proxy's body has another form
+        body = json.loads(response.content)
+        message = str(body["message"])
+        for each in body.get("details", ()):
+            if each["type"] == "hedgerow.v1.ErrorDetail":
+                detail = pb.ErrorDetail.from_binary(base64.b64decode(each["value"] + "=="))
+    return _node_error(address, message, detail) or _proxy_error(address, response.status, response.headers)
+
+
+@contextmanager
+def stream_errors(address: str) -> Iterator[None]:
+    """Translates the errors of a stream that is read in the block."""
+    with ResponseMetadata() as metadata:
+        try:
+            yield
+        except ConnectError as error:
+            if isinstance(error.__cause__, asyncio.CancelledError):
+                raise error.__cause__ from None  # Connect wraps it, which would keep the task alive
+            detail = next((value for each in error.details if (value := each.value(pb.ErrorDetail))), None)
+            if node_error := _node_error(address, error.message, detail):
+                raise node_error from None
+            status, cause = metadata.http_status, error.__cause__ or error
+            if status is None and isinstance(cause, ENCODING_ERRORS):
+                raise encoding_error(cause) from None
+            if status is not None and status != 200:
+                raise _proxy_error(address, status, metadata.headers) from None
+            raise connection_error(address, cause if status is None else error) from None
+
+
+def encoding_error(cause: BaseException) -> HedgerowError:
+    return HedgerowError("invalid_argument", f"the request cannot be encoded: {cause}")
+
+
+def connection_error(address: str, cause: BaseException) -> HedgerowError:
+    """Only a connection that was never made proves that nothing was done."""
+    if isinstance(cause, TimeoutError):
+        fix = "see that its node runs, or raise the timeout"
+        return HedgerowError("timeout", f"{address} did not respond in time: {fix}")
+    if isinstance(cause, ConnectionError):
+        fix = 'start a node there, as with "hedgerow dev", or correct the address'
+        if "certificate" in str(cause):
+            fix = "pass its authority as ca_file, and use a host name of its certificate"
+        return HedgerowError("unavailable", f"cannot connect to {address} ({cause}): {fix}")
+    message = f"the call to {address} broke off ({cause}): if it happens again, {_NODE_ADDRESS}"
+    return HedgerowError("outcome_unknown", message)
+
+
+def _node_error(address: str, message: str, detail: pb.ErrorDetail | None) -> HedgerowError | None:
+    if message.startswith("nothing is served at"):
+        fix = "update the node, or correct the address"
+        return HedgerowError("not_supported", f"{address} lacks this call ({message}): {fix}")
+    if detail is None:
+        return None
+    current = detail.current if detail.has_field("current") else None
+    return HedgerowError(detail.code, message, current, detail.key or None, detail.retry_delay_ms / 1000)
+
+
+def _proxy_error(address: str, status: int, headers: Mapping[str, str] | pyqwest.Headers) -> HedgerowError:
+    code, fix = _PROXY_ERRORS.get(status, ("outcome_unknown", _NODE_ADDRESS))
+    if status == 503 and "envoy" in headers.get("server", ""):
+        code = "outcome_unknown"  # Envoy also sends 503 after a node has got the request
+    retry_after = headers.get("retry-after", "")
+    delay = int(retry_after) if retry_after.isdecimal() else math.inf if status == 429 else 0
+    return HedgerowError(code, f"HTTP status {status} from {address}, not from a node: {fix}", retry_delay=delay)

@@ -1,5 +1,6 @@
 import { atEnd } from "../at-end.ts";
 import { Process } from "./process-kit.ts";
+import { freePortRange } from "../ports.ts";
 import { until } from "../wait.ts";
 
 /** Listeners at free ports. */
@@ -40,4 +41,26 @@ export async function serve(
   const tls = { rejectUnauthorized: false };
   await until("the node is ready", async () => (await fetch(`${url}/readyz`, { tls })).ok);
   return { process, url, peer };
+}
+
+/** Starts `hedgerow dev` at free ports, and waits until the first node is ready. Returns the URLs of its three nodes. */
+export async function startDev(
+  folder: string,
+  program: readonly string[],
+): Promise<[string, string, string]> {
+  const port = freePortRange(6);
+  const url = (node: number) => `http://127.0.0.1:${port + node}`;
+  startProcess(
+    ["dev", "--http-port", `${port}`, "--peer-port", `${port + 3}`],
+    folder,
+    {},
+    program,
+  );
+  const isReady = () =>
+    fetch(`${url(0)}/readyz`).then(
+      ({ ok }) => ok,
+      () => false,
+    );
+  await until("dev is ready", isReady);
+  return [url(0), url(1), url(2)];
 }

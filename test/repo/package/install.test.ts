@@ -2,8 +2,7 @@ import { expect, test } from "bun:test";
 import { readdir, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { scripts, version } from "../../../package.json";
-import { startProcess } from "../../kit/cli/serve-kit.ts";
-import { freePortRange } from "../../kit/ports.ts";
+import { startDev, startProcess } from "../../kit/cli/serve-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { serving } from "../../unit/client/client-kit.ts";
 import { commit, pack, Project } from "./package-kit.ts";
@@ -71,26 +70,14 @@ const INSTALLS = [
 /** Runs the first program of docs/CLIENTS.md on Node, against the installed package's `hedgerow dev`. */
 async function runExample(project: Project): Promise<void> {
   const { folder } = project;
-  const port = freePortRange(6);
   const command = [process.execPath, join(folder, "node_modules/.bin/hedgerow")];
-  startProcess(
-    ["dev", "--http-port", `${port}`, "--peer-port", `${port + 3}`],
-    folder,
-    {},
-    command,
-  );
-  const isReady = () =>
-    fetch(`http://127.0.0.1:${port}/readyz`).then(
-      ({ ok }) => ok,
-      () => false,
-    );
-  await until("dev is ready", isReady);
+  const [first, second] = await startDev(folder, command);
   const page = await Bun.file(join(import.meta.dir, "../../../docs/CLIENTS.md")).text();
   const [, source = ""] = /```js\n(.*?)```/s.exec(page) ?? [];
   expect(source.trimEnd().split("\n").length).toBeLessThanOrEqual(20);
   await project.write(
     "example.mjs",
-    source.replace("9090", `${port}`).replace("9091", `${port + 1}`),
+    source.replace("http://127.0.0.1:9090", first).replace("http://127.0.0.1:9091", second),
   );
   const example = startProcess(["example.mjs"], folder, {}, ["node"]);
   await until("the task", () => example.stdout.includes("mail") || example.stderr !== "");

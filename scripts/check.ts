@@ -27,7 +27,7 @@ async function run(command: readonly string[]): Promise<Outcome> {
   return { ok: exitCode === 0, output: stdout + stderr };
 }
 
-const GENERATED_FOLDERS = ["src/gen", "clients/python/src/hedgerow/_gen"];
+const GENERATED_FOLDERS = ["src/gen", "clients/go/hedgerowv1", "clients/python/src/hedgerow/_gen"];
 
 /** Compares the committed generated code with new output of the generators. */
 async function checkGenerated(): Promise<Outcome> {
@@ -35,6 +35,7 @@ async function checkGenerated(): Promise<Outcome> {
   try {
     const generators = [
       [bin("buf"), "generate", "--output", fresh],
+      [bin("buf"), "generate", "--output", fresh, "--template", "clients/go/buf.gen.yaml"],
       PYTHON_TOOL,
       [bin("buf"), "generate", "--output", fresh, "--template", "clients/python/buf.gen.yaml"],
       [process.execPath, "scripts/generate-package.ts", fresh],

@@ -1,0 +1,96 @@
+package hedgerow
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+const (
+	// Maximum wait of one call. Proxies end requests that are quiet for longer.
+	longestWait = 8 * time.Second
+	// Time after the end of a wait within which a node must respond.
+	responseTime = 5 * time.Second
+	// Time after the caller's deadline within which the node ends the wait itself, so that no grant is lost on its way.
+	deadlineGrace = 250 * time.Millisecond
+	// Pause after a failed request for a claim.
+	acquirePause = 500 * time.Millisecond
+)
+
+// requestGrant asks a node for a lock or permit once. The node may wait for p.wait. waited keeps the caller's position
+// in the queue.
+type requestGrant func(ctx context.Context, p policy, waited time.Duration) (grant, error)
+
+// acquire returns a certain claim. If waits is false, it asks once.
+func (c *Client) acquire(ctx context.Context, what string, waits bool, request requestGrant) (*claim, error) {
+	if c.closing.Err() != nil || !c.waits.enter() {
+		return nil, closedError()
+	}
+	defer c.waits.leave()
+	ctx, stop := untilStopped(ctx, c.closing)
+	defer stop()
+	if !waits {
+		granted, err := request(ctx, policy{what: what, writes: true}, 0)
+		if err != nil {
+			return nil, err
+		}
+		return c.confirm(ctx, what, granted)
+	}
+
+	since := time.Now()
+	// Only one caller of a client waits at a node for each name.
+	unlock, ok := c.waiters.lock(ctx, what)
+	if !ok {
+		return nil, contextError(ctx, what, nil)
+	}
+	defer unlock()
+	var (
+		last           *Error
+		giveUpAt       = time.Now().Add(c.timeout)
+		hasResponded   bool
+		mayBeOwnPermit bool
+	)
+	for !hasEnded(ctx) {
+		granted, err := waitForGrant(ctx, what, since, request)
+		if err == nil {
+			var held *claim
+			if held, err = c.confirm(ctx, what, granted); err == nil {
+				return held, nil
+			}
+		}
+		failure := asError(err)
+		if ctx.Err() != nil && (failure.Code == ErrCanceled || failure.Code == ErrStopped) {
+			break
+		}
+		last = failure
+		mayBeOwnPermit = mayBeOwnPermit || last.isVague() || last.Code == ErrClaimLost
+		hasResponded = hasResponded || !(last.isVague() || last.Code == ErrUnavailable)
+		switch {
+		case last.Code == errNotAcquired:
+			continue
+		case last.Code == ErrClaimLost, last.Code == ErrCanceled, last.Code == ErrAlreadyHeld && mayBeOwnPermit:
+		case !last.isTransient(), !hasResponded && time.Now().After(giveUpAt):
+			return nil, last
+		}
+		sleep(ctx, min(max(acquirePause, last.RetryDelay), longestWait))
+	}
+	return nil, contextError(ctx, what, last)
+}
+
+// waitForGrant makes one request that waits at the node.
+func waitForGrant(ctx context.Context, what string, since time.Time, request requestGrant) (grant, error) {
+	wait := longestWait
+	if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
+		wait = min(wait, max(time.Until(deadline), 0)+time.Millisecond)
+	}
+	requestCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait+responseTime)
+	defer cancel()
+	unfollow := context.AfterFunc(ctx, func() {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			sleep(requestCtx, deadlineGrace)
+		}
+		cancel()
+	})
+	defer unfollow()
+	return request(requestCtx, policy{what: what, writes: true, wait: wait}, time.Since(since))
+}

@@ -1,0 +1,227 @@
+package hedgerow
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+const (
+	// Minimum time between two renewals, and minimum timeout of one.
+	shortestRenewal = 10 * time.Millisecond
+	// Timeouts of a release. The second is for a claim that was lost or never certain.
+	releaseTimeout     = 5 * time.Second
+	lostReleaseTimeout = 500 * time.Millisecond
+)
+
+// grant is a node's response to an acquisition, with the calls that renew and release it.
+type grant struct {
+	// Fencing token of a lock, or owner of a permit.
+	id string
+	// The grant lasts for lease from sentAt, the time at which its request was sent.
+	lease  time.Duration
+	sentAt time.Time
+
+	renew   func(context.Context) (lease time.Duration, err error)
+	release func(context.Context) error
+}
+
+// claim is a lock, permit or attempt of a schedule that this client renews until it is released or lost. Each lease
+// counts from when its request was sent, so a delayed response cannot make the claim seem too long.
+type claim struct {
+	client *Client
+	what   string
+	grant  grant
+	// Ends with the claim. Its cause is the reason.
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	// Closes when the claim is certain.
+	confirmed chan struct{}
+	renewals  sync.WaitGroup
+	endOnce   sync.Once
+
+	mu          sync.Mutex
+	isConfirmed bool
+	lease       time.Duration
+	// End of the claim. Before the confirmation: the end of the wait for it.
+	deadline time.Time
+	// Time of the next renewal. It stays in the past until one succeeds.
+	renewAt time.Time
+}
+
+// confirm returns when a grant is certain. If the grant is lost or ctx ends before that, it releases the grant.
+func (c *Client) confirm(ctx context.Context, what string, g grant) (*claim, error) {
+	cl := &claim{client: c, what: what, grant: g, confirmed: make(chan struct{}), lease: g.lease}
+	cl.ctx, cl.cancel = context.WithCancelCause(context.Background())
+	cl.deadline = time.Now().Add(g.lease)
+	// After a longer wait the lease is uncertain, and a renewal must confirm it.
+	if !hasPassed(g.sentAt.Add(g.lease / 8)) {
+		cl.extend(g.sentAt, g.lease)
+	}
+	cl.renewals.Add(1)
+	go cl.keep()
+	select {
+	case <-cl.confirmed:
+	case <-cl.ctx.Done():
+	case <-ctx.Done():
+	}
+	err := cl.err()
+	if ctx.Err() != nil {
+		err = contextError(ctx, what, nil)
+	}
+	if err != nil {
+		cl.release()
+		return nil, err
+	}
+	c.claims.Store(cl, nil)
+	context.AfterFunc(cl.ctx, func() {
+		if errors.Is(context.Cause(cl.ctx), ErrClaimLost) {
+			c.claims.Delete(cl)
+		}
+	})
+	return cl, nil
+}
+
+// keep sends a renewal when one is due, and more until one succeeds. None waits for the one before, which a proxy may
+// hold for a node that is gone.
+func (cl *claim) keep() {
+	defer cl.renewals.Done()
+	for cl.err() == nil {
+		cl.mu.Lock()
+		lease, untilRenewal, remaining := cl.lease, time.Until(cl.renewAt), time.Until(cl.deadline)
+		cl.mu.Unlock()
+		if untilRenewal <= 0 {
+			cl.renewals.Add(1)
+			go cl.renew(max(shortestRenewal, lease/4))
+		}
+		sleep(cl.ctx, min(remaining, max(untilRenewal, lease/32, shortestRenewal)))
+	}
+}
+
+func (cl *claim) renew(timeout time.Duration) {
+	defer cl.renewals.Done()
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	sentAt := time.Now()
+	lease, err := cl.grant.renew(ctx)
+	if err == nil {
+		cl.extend(sentAt, lease)
+	} else if errors.Is(err, ErrClaimLost) {
+		cl.cancel(err)
+	}
+}
+
+func (cl *claim) extend(sentAt time.Time, lease time.Duration) {
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	// An expired claim stays expired, even if no timer has run yet.
+	if hasPassed(cl.deadline) {
+		return
+	}
+	if deadline := sentAt.Add(lease); !cl.isConfirmed || deadline.After(cl.deadline) {
+		cl.deadline = deadline
+	}
+	cl.lease, cl.renewAt = lease, time.Now().Add(lease/8)
+	if !cl.isConfirmed {
+		cl.isConfirmed = true
+		close(cl.confirmed)
+	}
+}
+
+// err returns nil while the claim is held. It compares the clock, so it is correct after a pause.
+func (cl *claim) err() error {
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	if cl.ctx.Err() == nil && hasPassed(cl.deadline) {
+		cl.lose("not renewed in time")
+	}
+	return context.Cause(cl.ctx)
+}
+
+func (cl *claim) lose(reason string) {
+	cl.cancel(newError(ErrClaimLost, nil, "%s is lost: %s", cl.what, reason))
+}
+
+func (cl *claim) release() { cl.end(newError(ErrCanceled, nil, "%s is released", cl.what)) }
+
+// end ends the claim's contexts with this reason, then releases it at a node.
+func (cl *claim) end(reason error) {
+	cl.endOnce.Do(func() {
+		defer cl.client.claims.Delete(cl)
+		wasHeld := cl.err() == nil
+		cl.cancel(reason)
+		cl.renewals.Wait() // a later renewal would acquire a permit again
+		timeout := lostReleaseTimeout
+		if wasHeld {
+			timeout = releaseTimeout
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		defer cancel()
+		if err := cl.grant.release(ctx); err != nil && wasHeld {
+			cl.client.logger.Warn(cl.what+" is not released: it is free when its lease is over", "error", err)
+		}
+	})
+}
+
+// bind returns a child of ctx that also ends with the claim.
+func (cl *claim) bind(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	unfollow := context.AfterFunc(cl.ctx, func() { cancel(context.Cause(cl.ctx)) })
+	return claimContext{ctx, cancel, cl}, func(cause error) { unfollow(); cancel(cause) }
+}
+
+func (cl *claim) context() context.Context { return claimContext{cl.ctx, cl.cancel, cl} }
+
+// run calls work, then releases the claim. A loss before work has returned is an error.
+func (cl *claim) run(ctx context.Context, work func(context.Context) error) error {
+	if !cl.client.work.enter() {
+		cl.release()
+		return closedError()
+	}
+	defer cl.client.work.leave()
+	defer cl.release()
+	ctx, stop := untilStopped(ctx, cl.client.closing)
+	defer stop()
+	ctx, cancel := cl.bind(ctx)
+	defer cancel(nil)
+	err := work(ctx)
+	ended := cl.err()
+	switch {
+	case ended == nil || errors.Is(ended, ErrCanceled): // work itself may release the claim
+		return err
+	case err == nil || err == context.Canceled || errors.Is(ended, err):
+		return ended
+	}
+	return errors.Join(ended, err)
+}
+
+// claimContext compares the clock whenever it is asked, since timers run late after a pause.
+type claimContext struct {
+	context.Context
+	cancel context.CancelCauseFunc
+	claim  *claim
+}
+
+func (c claimContext) Done() <-chan struct{} {
+	c.check()
+	return c.Context.Done()
+}
+
+func (c claimContext) Err() error {
+	c.check()
+	return c.Context.Err()
+}
+
+func (c claimContext) check() {
+	if err := c.claim.err(); err != nil {
+		c.cancel(err)
+	}
+}
+
+// hasPassed asks both clocks: the monotonic one stands still while the machine is suspended, and the wall clock can be
+// set back.
+func hasPassed(deadline time.Time) bool {
+	now := time.Now()
+	return !now.Before(deadline) || !now.Round(0).Before(deadline)
+}

@@ -1,0 +1,143 @@
+package hedgerow_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"hedgerow"
+	pb "hedgerow/hedgerowv1"
+)
+
+func TestHeldLockIsTakenUntilReleased(t *testing.T) {
+	ctx, client := begin(t)
+	held := must(client.Lock(ctx, "taken"))
+	expectError(t, errOf(client.TryLock(ctx, "taken")), hedgerow.ErrTaken, "")
+	brief, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
+	defer cancel()
+	expectError(t, errOf(client.Lock(brief, "taken")), context.DeadlineExceeded, `lock "taken"`)
+
+	time.AfterFunc(1500*time.Millisecond, held.Release) // after this wait a renewal must confirm the grant
+	next := must(client.Lock(ctx, "taken"))
+	expect(t, held.Context().Err(), context.Canceled)
+	must(client.Put(ctx, "fenced", "v", hedgerow.Fence(next)))
+	expectError(t, errOf(client.Put(ctx, "fenced", "v", hedgerow.Fence(held))), hedgerow.ErrFenced, "")
+}
+
+func TestCutOffHolderLosesLockBeforeNextBegins(t *testing.T) {
+	ctx, other := begin(t)
+	flaky := &network{}
+	client, lease := connect(t, hedgerow.Config{Transport: flaky}), hedgerow.Lease(4*time.Second)
+	err := client.WithLock(ctx, "cut", func(work context.Context, _ hedgerow.Held) error {
+		time.Sleep(5 * time.Second)
+		expect(t, work.Err(), nil) // renewed beyond its lease
+		done := work.Done()
+		flaky.cut(true)
+		must(other.Lock(ctx, "cut", lease))
+		select {
+		case <-done:
+		default:
+			t.Error("two holders")
+		}
+		return work.Err()
+	}, lease)
+	expectError(t, err, hedgerow.ErrClaimLost, "not renewed in time")
+}
+
+func TestWhileLockedRepeatsFailedTaskAndReturnsAfterLoss(t *testing.T) {
+	ctx, client := begin(t)
+	tokens, ended := make(chan string, 10), make(chan error)
+	var calls atomic.Int32
+	go func() {
+		ended <- client.WhileLocked(ctx, "task", func(_ context.Context, held hedgerow.Held) error {
+			if tokens <- held.Token; calls.Add(1) == 1 {
+				return errors.New("the first call fails")
+			}
+			return nil
+		}, hedgerow.Lease(4*time.Second))
+	}()
+	first := receive(t, tokens)
+	expect(t, receive(t, tokens), first)
+	must(bare().RevokeLock(ctx, &pb.RevokeLockRequest{Name: "task"}))
+	expect(t, receive(t, tokens) > first, true)
+	client.Close()
+	expect(t, receive(t, ended), nil)
+}
+
+func TestSemaphoreAdmitsOnlyItsLimit(t *testing.T) {
+	ctx, client := begin(t)
+	semaphore := client.Semaphore("exports", 2)
+	first := must(semaphore.Acquire(ctx, hedgerow.Owner("first")))
+	expectError(t, errOf(semaphore.Acquire(ctx, hedgerow.Owner("first"))), hedgerow.ErrAlreadyHeld, "")
+	second := must(semaphore.Acquire(ctx))
+	expectError(t, errOf(semaphore.TryAcquire(ctx)), hedgerow.ErrTaken, "")
+	second.Release()
+	failure := errors.New("the work's own error")
+	expect(t, semaphore.WithPermit(ctx, func(context.Context) error { return failure }), failure)
+	must(semaphore.TryAcquire(ctx))
+
+	must(bare().RevokePermit(ctx, &pb.RevokePermitRequest{Name: "exports", Owner: "first"}))
+	receive(t, first.Context().Done())
+	expectError(t, first.Err(), hedgerow.ErrClaimLost, "revoked")
+}
+
+func TestWaiterWhoseGrantIsLostWaitsForItsOwnPermitToExpire(t *testing.T) {
+	ctx, _ := begin(t)
+	lossy := &network{}
+	client := connect(t, hedgerow.Config{Addresses: []string{addresses[0], "http://" + freeAddress()}, Transport: lossy})
+	lossy.losses.Store(1)
+	must(client.Semaphore("lost-grant", 1).Acquire(ctx))
+}
+
+func TestCloseReleasesClaimsAndEndsWaits(t *testing.T) {
+	ctx, other := begin(t)
+	client := connect(t, hedgerow.Config{})
+	held := must(client.Lock(ctx, "closed"))
+	must(client.Semaphore("closed", 1).Acquire(ctx))
+	must(other.Lock(ctx, "awaited"))
+	waited := make(chan error)
+	go func() { waited <- errOf(client.Lock(ctx, "awaited")) }()
+	until(t, "the client waits", func() bool {
+		name := "awaited"
+		return must(bare().Claims(ctx, &pb.ClaimsRequest{Name: &name})).Locks[0].Waiting == 1
+	})
+	client.Close()
+	expectError(t, receive(t, waited), hedgerow.ErrStopped, "closed")
+	expectError(t, held.Err(), hedgerow.ErrStopped, "closed")
+	expectError(t, errOf(client.Put(ctx, "closed", "v")), hedgerow.ErrStopped, "closed")
+	must(other.TryLock(ctx, "closed"))
+	must(other.Semaphore("closed", 1).TryAcquire(ctx))
+}
+
+func TestScheduleRecordsEachOutcome(t *testing.T) {
+	ctx, other := begin(t)
+	client := connect(t, hedgerow.Config{})
+	jobs, ended := make(chan func(context.Context, hedgerow.Run) error, 1), make(chan error, 1)
+	go func() {
+		job := func(ctx context.Context, run hedgerow.Run) error { return (<-jobs)(ctx, run) }
+		ended <- client.Schedule(ctx, "report", "30 2 29 2 *", job, hedgerow.TimeZone("Europe/Berlin"), hedgerow.JobTimeout(3*time.Second))
+	}()
+	until(t, "the schedule is declared", func() bool { return len(must(other.Schedules(ctx))) == 1 })
+	expect(t, must(other.Schedules(ctx))[0].TimeZone, "Europe/Berlin")
+	run := func(job func(context.Context, hedgerow.Run) error) (last *pb.RunStatus) {
+		jobs <- job
+		until(t, "the run begins", func() bool { return errOf(other.RunSchedule(ctx, "report")) == nil })
+		until(t, "the run ends", func() bool { last = must(other.Runs(ctx, "report"))[0]; return last.Outcome != "" })
+		return last
+	}
+	expect(t, run(func(ctx context.Context, run hedgerow.Run) error {
+		return errOf(client.Put(ctx, "report", "done", hedgerow.Fence(run.Held)))
+	}).Outcome, "ok")
+	failed := run(func(context.Context, hedgerow.Run) error { return errors.New("no paper") })
+	expect(t, failed.Outcome+": "+failed.Error, "failed: no paper")
+	expect(t, run(func(ctx context.Context, _ hedgerow.Run) error { <-ctx.Done(); return nil }).Outcome, "timed_out")
+	expect(t, run(func(ctx context.Context, _ hedgerow.Run) error {
+		go client.Close()
+		<-ctx.Done()
+		return nil
+	}).Outcome, "interrupted")
+	expect(t, receive(t, ended), nil)
+	until(t, "the schedule can be deleted", func() bool { return other.DeleteSchedule(ctx, "report") == nil })
+}

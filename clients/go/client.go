@@ -1,0 +1,145 @@
+// Package hedgerow is the client of a Hedgerow cluster: values, watches, fenced locks, semaphores, schedules and
+// messages. It repeats failed calls where that is safe, and moves to the next node when one fails.
+package hedgerow
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	defaultTimeout = 10 * time.Second
+	// Maximum concurrent calls for keys. Each takes a connection, and further calls queue.
+	maxKeyCalls = 256
+	// Times for which Close waits for work under a lock or permit, and for calls in progress.
+	closeWorkTime = time.Second
+	closeCallTime = 2 * time.Second
+)
+
+// Config has the settings of a [Client]. Only Addresses is required.
+type Config struct {
+	// URLs of the nodes' HTTP listeners, such as "http://127.0.0.1:9090".
+	Addresses []string
+	// A token that the nodes' --client-token-file lists.
+	Token string
+	// Returns the token for each request. Excludes Token.
+	TokenFunc func(context.Context) (string, error)
+	// Authorities and certificates for https addresses. Excludes Transport.
+	TLS *tls.Config
+	// Sends all requests, for example with traces.
+	Transport http.RoundTripper
+	// Timeout of a call with all its attempts, if its context has no deadline. Default: 10 seconds.
+	Timeout time.Duration
+	// Gets the failures of tasks, jobs, mirrors and releases. Default: slog.Default().
+	Logger *slog.Logger
+	// Called when the client's ephemeral keys are lost: put them again. Called again until it returns nil.
+	OnEphemeralLost func(context.Context) error
+}
+
+// Client calls the nodes of one cluster. It is safe for concurrent use. Its locks, permits and ephemeral keys last until
+// [Client.Close], whichever nodes stop meanwhile.
+//
+// Every method reaches a node through call or follow, which share the current node. A claim renews each lock, permit
+// and attempt of a schedule.
+type Client struct {
+	nodes     []*node
+	current   atomic.Pointer[node]
+	transport *http.Transport // nil if the user gave one
+	timeout   time.Duration
+	logger    *slog.Logger
+	worker    string // HOST/PID
+	keyCalls  chan struct{}
+	waiters   keyedMutex
+	ephemeral ephemeralLock
+	claims    sync.Map // the set of each *claim that is neither lost nor released
+
+	// closing ends when Close begins, and ends waits and work. closed ends last, and ends all requests.
+	closing, closed          context.Context
+	beginClose, finishClose  context.CancelFunc
+	jobs, work, waits, calls gate
+	closeOnce                sync.Once
+}
+
+// Connect checks the configuration, and returns a client. The first call opens the first connection.
+func Connect(config Config) (*Client, error) {
+	if err := config.check(); err != nil {
+		return nil, err
+	}
+	host, _ := os.Hostname() // the name is only a label
+	c := &Client{
+		timeout:   cmp.Or(config.Timeout, defaultTimeout),
+		logger:    cmp.Or(config.Logger, slog.Default()),
+		worker:    fmt.Sprintf("%s/%d", cmp.Or(strings.Join(strings.Fields(host), ""), "client"), os.Getpid()),
+		keyCalls:  make(chan struct{}, maxKeyCalls),
+		ephemeral: ephemeralLock{turn: make(chan struct{}, 1), onLost: config.OnEphemeralLost},
+	}
+	if config.Transport == nil {
+		c.transport = newTransport(config.TLS)
+		config.Transport = c.transport
+	}
+	for _, address := range config.Addresses {
+		node, err := newNode(address, config)
+		if err != nil {
+			return nil, err
+		}
+		c.nodes = append(c.nodes, node)
+	}
+	c.current.Store(c.nodes[0])
+	c.closing, c.beginClose = context.WithCancel(context.Background())
+	c.closed, c.finishClose = context.WithCancel(context.Background())
+	return c, nil
+}
+
+func (config Config) check() error {
+	switch {
+	case len(config.Addresses) == 0:
+		return usageError(`Config.Addresses is empty: give the URL of a node's HTTP listener, such as "http://127.0.0.1:9090"`)
+	case config.Token != "" && config.TokenFunc != nil:
+		return usageError("Config has both Token and TokenFunc: give one")
+	case config.TLS != nil && config.Transport != nil:
+		return usageError("Config has both TLS and Transport: set TLS in your Transport")
+	case config.Timeout != 0 && config.Timeout < time.Millisecond:
+		return usageError("Config.Timeout is %v: give a duration such as 10*time.Second", config.Timeout)
+	}
+	return checkToken(config.Token)
+}
+
+// Close ends the client's waits, tasks, schedules and watches, and releases its locks, permits and ephemeral keys. Work
+// under a lock or permit has 1 second to return, and a job its [Grace] and 5 seconds. Later calls fail with
+// [ErrStopped]. Close is idempotent, and always returns nil: a claim that it cannot release ends with its lease.
+func (c *Client) Close() error {
+	c.closeOnce.Do(func() {
+		c.beginClose()
+		c.work.closeWithin(closeWorkTime)
+		<-c.jobs.close()
+		<-c.waits.close()
+		var releases sync.WaitGroup
+		for held := range c.claims.Range {
+			releases.Add(1)
+			go func() {
+				defer releases.Done()
+				held.(*claim).end(closedError())
+			}()
+		}
+		releases.Wait()
+		c.calls.closeWithin(closeCallTime)
+		c.finishClose()
+		c.closeIdleConnections()
+	})
+	return nil
+}
+
+func (c *Client) closeIdleConnections() {
+	if c.transport != nil {
+		c.transport.CloseIdleConnections()
+	}
+}

@@ -1,0 +1,141 @@
+package hedgerow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// Code is the kind of an [Error]. Test for one with errors.Is(err, hedgerow.ErrConflict).
+type Code string
+
+// The codes that this client's calls can have. docs/ERRORS.md gives the cause and the fix of each.
+const (
+	ErrInvalidArgument Code = "invalid_argument"
+	ErrTooLarge        Code = "too_large"
+	ErrNotFound        Code = "not_found"
+	ErrConflict        Code = "conflict"
+	ErrNoLeader        Code = "no_leader"
+	ErrNotLeader       Code = "not_leader"
+	ErrMoved           Code = "moved"
+	ErrFenced          Code = "fenced"
+	ErrUnavailable     Code = "unavailable"
+	ErrTimeout         Code = "timeout"
+	ErrCanceled        Code = "canceled"
+	ErrOutcomeUnknown  Code = "outcome_unknown"
+	ErrClaimLost       Code = "claim_lost"
+	ErrAlreadyHeld     Code = "already_held"
+	ErrTaken           Code = "taken"
+	ErrExpired         Code = "expired"
+	ErrNotSupported    Code = "not_supported"
+	ErrNoHandler       Code = "no_handler"
+	ErrHandlerFailed   Code = "handler_failed"
+	ErrOverloaded      Code = "overloaded"
+	ErrStopped         Code = "stopped"
+	ErrOtherCluster    Code = "other_cluster"
+	ErrStoreFailed     Code = "store_failed"
+	ErrUnauthenticated Code = "unauthenticated"
+	ErrForbidden       Code = "forbidden"
+	ErrInternal        Code = "internal"
+
+	// The node's part of a wait is over. Callers see ErrTimeout instead.
+	errNotAcquired Code = "not_acquired"
+)
+
+func (c Code) Error() string { return string(c) }
+
+// Error is the type of all errors of this package. After the end of a call's context, it also matches that context's
+// error.
+type Error struct {
+	Code Code
+	// The problem and its fix.
+	Message string
+	// For ErrConflict: the key, and its newest version. The version is empty if the key is absent.
+	Key, Current string
+	// Minimum time before a repeated call can succeed, if known.
+	RetryDelay time.Duration
+
+	cause error
+}
+
+func (e *Error) Error() string { return fmt.Sprintf("hedgerow: %s (%s)", e.Message, e.Code) }
+
+func (e *Error) Is(target error) bool { return target == e.Code }
+
+func (e *Error) Unwrap() error { return e.cause }
+
+// isVague reports whether the failed call may have taken effect.
+func (e *Error) isVague() bool {
+	return e.Code == ErrTimeout || e.Code == ErrOutcomeUnknown || e.Code == ErrStopped
+}
+
+// didNothing reports whether the call had no effect, and may succeed later or at another node.
+func (e *Error) didNothing() bool {
+	switch e.Code {
+	case ErrNoLeader, ErrNotLeader, ErrMoved, ErrUnavailable, ErrOverloaded:
+		return true
+	}
+	return false
+}
+
+func (e *Error) isTransient() bool { return e.didNothing() || e.isVague() }
+
+// needsCorrection reports whether the call fails until somebody changes the program or the nodes.
+func (e *Error) needsCorrection() bool {
+	switch e.Code {
+	case ErrInvalidArgument, ErrTooLarge, ErrConflict, ErrUnauthenticated, ErrForbidden, ErrNotSupported, ErrNotFound:
+		return true
+	}
+	return false
+}
+
+func newError(code Code, cause error, format string, args ...any) *Error {
+	return &Error{Code: code, Message: fmt.Sprintf(format, args...), cause: cause}
+}
+
+func usageError(format string, args ...any) *Error {
+	return newError(ErrInvalidArgument, nil, format, args...)
+}
+
+func closedError() *Error { return newError(ErrStopped, nil, "the client is closed") }
+
+func nodeError(message string, detail *pb.ErrorDetail) *Error {
+	if strings.HasPrefix(message, "nothing is served at /hedgerow.v1.") {
+		message += ": update the node, which is of an earlier release"
+	}
+	return &Error{
+		Code:       Code(detail.Code),
+		Message:    message,
+		Key:        detail.Key,
+		Current:    detail.GetCurrent(),
+		RetryDelay: time.Duration(detail.RetryDelayMs) * time.Millisecond,
+	}
+}
+
+// contextError is the error of a call whose context has ended. last is its latest failure, or nil.
+func contextError(ctx context.Context, what string, last *Error) *Error {
+	cause := context.Cause(ctx)
+	if errors.Is(cause, ErrStopped) {
+		return closedError()
+	}
+	if ctx.Err() == context.Canceled {
+		return newError(ErrCanceled, errors.Join(ctx.Err(), cause), "%s: %v", what, cause)
+	}
+	if last == nil {
+		return newError(ErrTimeout, context.DeadlineExceeded, "%s: not done before the deadline", what)
+	}
+	return newError(ErrTimeout, context.DeadlineExceeded, "%s: not done before the deadline; %s", what, last.Message)
+}
+
+// asError returns the *Error of a failure of this package.
+func asError(err error) *Error {
+	var own *Error
+	if errors.As(err, &own) {
+		return own
+	}
+	return newError(ErrInternal, err, "%v", err)
+}

@@ -1,0 +1,155 @@
+package hedgerow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// Held is a lock that this client has acquired, and renews until it is released or lost.
+type Held struct {
+	Name string
+	// Fencing token: a decimal number that grows with each holder. [Fence] sends it with a write.
+	Token string
+
+	claim *claim
+}
+
+// Context ends when the lock is released, and when it is lost, before another process can have it. Its cause is the
+// error of [Held.Err].
+func (h Held) Context() context.Context { return h.claim.context() }
+
+// Err returns nil while the lock is held, and [ErrClaimLost] after a loss. It is correct right after a pause of the
+// process.
+func (h Held) Err() error { return h.claim.err() }
+
+// Release releases the lock. It is idempotent. A failure is only logged, since the lease ends by itself.
+func (h Held) Release() { h.claim.release() }
+
+// LockOption changes the terms of a lock.
+type LockOption func(*lockTerms)
+
+type lockTerms struct {
+	lease time.Duration
+	label string
+}
+
+// Lease sets the time for which a lock stays locked after its holder has crashed: minimum 1 second, default 10 seconds.
+// All users of a lock must give the same lease.
+func Lease(lease time.Duration) LockOption { return func(t *lockTerms) { t.lease = lease } }
+
+// Label sets the holder's name that operators see. Default: HOST/PID.
+func Label(label string) LockOption { return func(t *lockTerms) { t.label = label } }
+
+// Lock waits for a lock. ctx limits only the wait. The wait fails if no node responds within the client's timeout; once
+// one has, it outlasts any outage.
+func (c *Client) Lock(ctx context.Context, name string, options ...LockOption) (Held, error) {
+	return c.lock(ctx, name, true, options)
+}
+
+// TryLock acquires a lock without waiting. It fails with [ErrTaken] if another caller holds the lock.
+func (c *Client) TryLock(ctx context.Context, name string, options ...LockOption) (Held, error) {
+	return c.lock(ctx, name, false, options)
+}
+
+// WithLock waits for a lock, calls work, and releases the lock when work has returned. The context of work ends with
+// ctx, and when the lock is lost or the client closes. WithLock returns the error of work, and [ErrClaimLost] if the
+// lock was lost before work returned.
+func (c *Client) WithLock(ctx context.Context, name string, work func(context.Context, Held) error, options ...LockOption) error {
+	if work == nil {
+		return usageError("WithLock: work is nil: give a function")
+	}
+	held, err := c.Lock(ctx, name, options...)
+	if err != nil {
+		return err
+	}
+	return held.claim.run(ctx, func(ctx context.Context) error { return work(ctx, held) })
+}
+
+// WhileLocked runs task in one process at a time: the one that holds the lock. It keeps the lock when task returns nil,
+// and calls a failed task again after a pause. After a loss it waits for task to return, then for the lock.
+//
+// WhileLocked blocks, and outlasts outages. It returns nil after ctx has ended or the client has closed. It returns and
+// logs an error if its arguments or token are refused before it has held the lock.
+func (c *Client) WhileLocked(ctx context.Context, name string, task func(context.Context, Held) error, options ...LockOption) error {
+	logger := c.logger.With("lock", name)
+	if task == nil {
+		return usageError("WhileLocked: task is nil: give a function")
+	}
+	ctx, stop := untilStopped(ctx, c.closing)
+	defer stop()
+	hasHeld := false
+	runWhileHeld := func(ctx context.Context, held Held) error {
+		hasHeld = true
+		for failures := 0; ctx.Err() == nil; failures++ {
+			err := task(ctx, held)
+			if err == nil || ctx.Err() != nil {
+				break
+			}
+			logger.Error("a task has failed: calling it again", "error", err)
+			sleep(ctx, backoff(failures, 200*time.Millisecond, 10*time.Second))
+		}
+		<-ctx.Done()
+		return nil
+	}
+	for failures := 0; ; {
+		err := c.WithLock(ctx, name, runWhileHeld, options...)
+		switch {
+		case hasEnded(ctx) || c.closing.Err() != nil:
+			return nil
+		case err == nil: // the task has released the lock
+		case errors.Is(err, ErrClaimLost):
+			logger.Warn("a task has lost its lock: waiting for it again", "error", err)
+			failures = 0
+		case !hasHeld && asError(err).needsCorrection():
+			logger.Error("a task's lock was refused, and the task does not run", "error", err)
+			return err
+		default:
+			logger.Warn("a task cannot acquire its lock: trying again", "error", err)
+			sleep(ctx, backoff(failures, time.Second, 10*time.Second))
+			failures++
+		}
+	}
+}
+
+func (c *Client) lock(ctx context.Context, name string, waits bool, options []LockOption) (Held, error) {
+	what := fmt.Sprintf("lock %q", name)
+	terms := lockTerms{lease: 10 * time.Second, label: c.worker}
+	for _, option := range options {
+		option(&terms)
+	}
+	if terms.lease < time.Second || terms.lease.Milliseconds() > math.MaxInt32 {
+		return Held{}, usageError("%s: the Lease is %v: give 1 second to 24 days, such as 10*time.Second", what, terms.lease)
+	}
+	leaseMs := uint32(terms.lease.Milliseconds())
+	holding := policy{what: what, holds: true}
+
+	claim, err := c.acquire(ctx, what, waits, func(ctx context.Context, p policy, waited time.Duration) (grant, error) {
+		sentAt := time.Now()
+		response, err := call(ctx, c, p, api.AcquireLock, &pb.AcquireLockRequest{
+			Name: name, LeaseMs: leaseMs, Label: &terms.label, Wait: durationpb.New(p.wait), Waited: durationpb.New(waited),
+		})
+		token := response.GetToken()
+		return grant{
+			id: token, lease: response.GetLease().AsDuration(), sentAt: sentAt,
+			renew: func(ctx context.Context) (time.Duration, error) {
+				response, err := call(ctx, c, holding, api.AcquireLock, &pb.AcquireLockRequest{Name: name, LeaseMs: leaseMs, Token: token})
+				return response.GetLease().AsDuration(), err
+			},
+			release: func(ctx context.Context) error {
+				_, err := call(ctx, c, holding, api.ReleaseLock, &pb.ReleaseLockRequest{Name: name, Token: token})
+				return err
+			},
+		}, err
+	})
+	if err != nil {
+		return Held{}, err
+	}
+	return Held{Name: name, Token: claim.grant.id, claim: claim}, nil
+}

@@ -1,0 +1,184 @@
+package hedgerow
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Timeout of a mirror's first copy, if the context has no deadline.
+const firstCopyTimeout = 30 * time.Second
+
+// Mirror is a live copy of the keys with a prefix. Its entries are always those of one moment. It is safe for concurrent
+// use.
+type Mirror struct {
+	onChange func([]Change)
+	stop     context.CancelFunc
+	ctx      context.Context
+
+	mu      sync.RWMutex
+	entries map[string]Entry // nil before the first copy
+	err     error
+}
+
+// Change is the update of one key of a [Mirror]. Entry is nil if the key was deleted, and Previous if it is new.
+type Change struct {
+	Key             string
+	Entry, Previous *Entry
+}
+
+// MirrorOption changes a mirror.
+type MirrorOption func(*Mirror)
+
+// OnChange calls f after each update of the mirror, except for the first copy. The next update waits until f returns.
+func OnChange(f func([]Change)) MirrorOption { return func(m *Mirror) { m.onChange = f } }
+
+// Mirror returns a live copy of the keys with a prefix, once the first copy is complete. ctx limits only that wait. The
+// mirror follows the keys until it or the client is closed.
+func (c *Client) Mirror(ctx context.Context, prefix string, options ...MirrorOption) (*Mirror, error) {
+	ctx, cancel := withDefaultTimeout(ctx, firstCopyTimeout)
+	defer cancel()
+	m := &Mirror{}
+	for _, option := range options {
+		option(m)
+	}
+	m.ctx, m.stop = untilStopped(context.WithoutCancel(ctx), c.closed)
+	opened := make(chan error, 1)
+	go m.follow(c, prefix, opened)
+	var err error
+	select {
+	case err = <-opened:
+	case <-ctx.Done():
+		var last *Error
+		errors.As(m.Err(), &last)
+		err = contextError(ctx, "Mirror", last)
+	}
+	if err != nil {
+		m.Close()
+		return nil, err
+	}
+	return m, nil
+}
+
+// Get returns the entry of a key. The key includes the prefix.
+func (m *Mirror) Get(key string) (entry Entry, found bool) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	entry, found = m.entries[key]
+	return entry, found
+}
+
+// Entries returns a copy of all entries, by key.
+func (m *Mirror) Entries() map[string]Entry {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return maps.Clone(m.entries)
+}
+
+// Err returns nil while the mirror follows the keys, and else the reason. The mirror then keeps its last entries.
+func (m *Mirror) Err() error {
+	if m.ctx.Err() != nil {
+		return newError(ErrStopped, nil, "the mirror is closed")
+	}
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.err
+}
+
+// Close stops following the keys. The entries stay. It always returns nil.
+func (m *Mirror) Close() error {
+	m.stop()
+	return nil
+}
+
+// follow collects batches, and applies them whenever the watch is synced. opened gets the outcome of the first copy.
+func (m *Mirror) follow(c *Client, prefix string, opened chan<- error) {
+	var (
+		cursor     string
+		pending    = map[string]Entry{}
+		isSnapshot = true
+		isOpen     bool
+		failures   int
+	)
+	fail := func(failure *Error) {
+		m.mu.Lock()
+		isNews := m.err == nil
+		m.err = failure
+		m.mu.Unlock()
+		if isNews && isOpen {
+			c.logger.Warn("a mirror does not follow its keys: trying again", "prefix", prefix, "error", failure)
+		}
+	}
+	receive := func(batch Batch) error {
+		cursor = batch.Cursor
+		for _, entry := range batch.Entries {
+			pending[entry.Key] = entry
+		}
+		if batch.Outage != nil {
+			fail(asError(batch.Outage))
+		} else if batch.Synced {
+			changes := m.apply(pending, isSnapshot)
+			pending, isSnapshot, failures = map[string]Entry{}, false, 0
+			if !isOpen {
+				isOpen = true
+				opened <- nil
+			} else if len(changes) > 0 && m.onChange != nil && m.ctx.Err() == nil {
+				m.onChange(changes)
+			}
+		}
+		return nil
+	}
+	for ; ; failures++ {
+		failure := asError(c.followPrefix(m.ctx, prefix, cursor, fail, receive))
+		if failure.Code == ErrExpired {
+			cursor, pending, isSnapshot = "", map[string]Entry{}, true
+		} else if !isOpen {
+			opened <- failure
+			return
+		}
+		if m.ctx.Err() != nil {
+			return
+		}
+		fail(failure)
+		sleep(m.ctx, backoff(failures, 100*time.Millisecond, 5*time.Second))
+	}
+}
+
+// apply updates the entries in one step. A snapshot replaces all entries.
+func (m *Mirror) apply(pending map[string]Entry, isSnapshot bool) (changes []Change) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.entries == nil {
+		m.entries = map[string]Entry{}
+	}
+	if isSnapshot {
+		for key := range m.entries {
+			if _, stays := pending[key]; !stays {
+				pending[key] = Entry{Deleted: true}
+			}
+		}
+	}
+	for key, entry := range pending {
+		change := Change{Key: key}
+		previous, existed := m.entries[key]
+		if existed {
+			change.Previous = &previous
+		}
+		switch {
+		case entry.Deleted && existed:
+			delete(m.entries, key)
+		case !entry.Deleted && entry != previous:
+			m.entries[key], change.Entry = entry, &entry
+		default:
+			continue
+		}
+		changes = append(changes, change)
+	}
+	m.err = nil
+	slices.SortFunc(changes, func(a, b Change) int { return strings.Compare(a.Key, b.Key) })
+	return changes
+}

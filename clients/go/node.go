@@ -1,0 +1,251 @@
+package hedgerow
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"io"
+	"math"
+	"net"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"connectrpc.com/connect"
+	"google.golang.org/protobuf/proto"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+const (
+	dialTimeout = 3 * time.Second
+	// Shorter than the time after which a node closes an idle connection.
+	idleConnectionTime = 5 * time.Second
+	// A watch is broken after this time without a byte. Heartbeats come every 8 seconds.
+	watchSilence = 12 * time.Second
+	maxResponse  = 64 << 20
+	maxErrorBody = 1 << 20
+
+	addressFix = "see that the address is a node's HTTP listener, with https if that has TLS"
+)
+
+// node is one address. It is also the HTTP client of its generated client: it adds the token, and finds out what a
+// failed request means.
+type node struct {
+	url       string
+	api       pb.HedgerowServiceClient
+	transport http.RoundTripper
+	token     func(context.Context) (string, error)
+}
+
+// newTransport speaks HTTP/1.1 with http addresses, which every proxy understands. No call queues behind another.
+func newTransport(config *tls.Config) *http.Transport {
+	return &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
+		TLSClientConfig:     config.Clone(),
+		TLSHandshakeTimeout: dialTimeout,
+		ForceAttemptHTTP2:   true,
+		HTTP2:               &http.HTTP2Config{SendPingTimeout: 5 * time.Second, PingTimeout: 5 * time.Second},
+		MaxIdleConnsPerHost: maxKeyCalls,
+		IdleConnTimeout:     idleConnectionTime,
+		DisableCompression:  true,
+	}
+}
+
+func newNode(address string, config Config) (*node, error) {
+	if strings.Contains(address, "@") {
+		return nil, usageError("an address has a user or password: give the token as Config.Token")
+	}
+	parsed, err := url.Parse(address)
+	isHTTP := err == nil && (parsed.Scheme == "http" || parsed.Scheme == "https")
+	if !isHTTP || parsed.Host == "" || strings.ContainsAny(address, "?#,") {
+		return nil, usageError(`address %q is not the URL of one node: give one such as "http://127.0.0.1:9090"`, address)
+	}
+	if config.TLS != nil && parsed.Scheme != "https" {
+		return nil, usageError("Config.TLS has no effect on %s: use https", address)
+	}
+	n := &node{url: strings.TrimRight(address, "/"), transport: config.Transport, token: config.TokenFunc}
+	if n.token == nil {
+		n.token = func(context.Context) (string, error) { return config.Token, nil }
+	}
+	n.api = pb.NewHedgerowServiceClient(n, n.url,
+		connect.WithAcceptCompression("gzip", nil, nil), connect.WithReadMaxBytes(maxResponse))
+	return n, nil
+}
+
+func checkToken(token string) error {
+	if strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return usageError(`the token has a space, line break or other invalid character: give only the word after "rw" or "ro"`)
+	}
+	return nil
+}
+
+// Do sends a request of the generated client. It returns only a node's successful responses.
+func (n *node) Do(request *http.Request) (*http.Response, error) {
+	token, err := n.token(request.Context())
+	if err != nil {
+		return nil, newError(ErrUnauthenticated, err, "Config.TokenFunc failed: %v", err)
+	}
+	if err := checkToken(token); err != nil {
+		return nil, err
+	}
+	if token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	}
+	send := n.transport.RoundTrip
+	if strings.HasPrefix(request.URL.Path[strings.LastIndexByte(request.URL.Path, '/'):], "/Watch") {
+		send = n.openWatch
+	}
+	response, err := send(request)
+	if err != nil {
+		return nil, n.connectionError(err)
+	}
+	if response.StatusCode == http.StatusOK && strings.HasSuffix(response.Header.Get("Content-Type"), "proto") {
+		return response, nil
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBody)) // without a body the status decides
+	if refusal := decodeRefusal(body); refusal != nil {
+		return nil, refusal
+	}
+	return nil, n.statusError(response, body)
+}
+
+// openWatch sends a request that ends when the node is silent for watchSilence.
+func (n *node) openWatch(request *http.Request) (*http.Response, error) {
+	ctx, cancel := context.WithCancelCause(request.Context())
+	silence := time.AfterFunc(watchSilence, func() {
+		cancel(newError(ErrUnavailable, nil, "%s has been silent for %v: see that the node runs", n.url, watchSilence))
+	})
+	defer silence.Stop()
+	response, err := n.transport.RoundTrip(request.WithContext(ctx))
+	if err != nil {
+		return nil, err
+	}
+	response.Body = watchBody{response.Body, silence}
+	return response, nil
+}
+
+// watchBody runs its timer only during a read, so a slow consumer does not break the watch.
+type watchBody struct {
+	io.ReadCloser
+	silence *time.Timer
+}
+
+func (b watchBody) Read(p []byte) (int, error) {
+	b.silence.Reset(watchSilence)
+	defer b.silence.Stop()
+	return b.ReadCloser.Read(p)
+}
+
+// failure converts an error of the generated client. ctx is that of the request.
+func (n *node) failure(ctx context.Context, err error) *Error {
+	var wire *connect.Error
+	if errors.As(err, &wire) {
+		for _, each := range wire.Details() {
+			value, _ := each.Value() // details of other types are skipped
+			if detail, ok := value.(*pb.ErrorDetail); ok {
+				return nodeError(wire.Message(), detail)
+			}
+		}
+		if strings.HasPrefix(wire.Message(), "marshal message") {
+			return usageError("a key, value or name is not UTF-8: encode binary data, for example as base64")
+		}
+		if wire.Code() == connect.CodeUnimplemented {
+			return newError(ErrNotSupported, nil, "%s does not know this call: update the node", n.url)
+		}
+	}
+	var own *Error
+	isOwn := errors.As(err, &own)
+	if hasEnded(ctx) && (!isOwn || own.Code == ErrOutcomeUnknown) {
+		return newError(ErrTimeout, context.DeadlineExceeded, "%s did not respond in time: see that the node runs", n.url)
+	}
+	if isOwn {
+		return own
+	}
+	return n.connectionError(err)
+}
+
+func (n *node) connectionError(err error) *Error {
+	var (
+		network     *net.OpError
+		certificate *tls.CertificateVerificationError
+		record      tls.RecordHeaderError
+	)
+	switch {
+	case errors.As(err, &network) && (network.Op == "dial" || network.Op == "proxyconnect"):
+		return newError(ErrUnavailable, err,
+			`cannot connect to %s (%v): start a node there, as with "hedgerow dev", or correct the address`, n.url, network.Err)
+	case errors.As(err, &certificate):
+		return newError(ErrUnavailable, err,
+			"%s is not trusted (%v): give its authority in Config.TLS, and use a host name of its certificate", n.url, certificate.Err)
+	case errors.As(err, &record) && record.Conn != nil:
+		return newError(ErrUnavailable, err, "%s does not speak TLS: use http, or start the node with --client-tls-cert", n.url)
+	}
+	return newError(ErrOutcomeUnknown, nil, "the connection to %s broke (%v): if it happens again, %s", n.url, err, addressFix)
+}
+
+// decodeRefusal returns the error in the body of a node's response, or nil. Connect reads it only for unary calls.
+func decodeRefusal(body []byte) *Error {
+	var refusal struct {
+		Message string
+		Details []struct{ Type, Value string }
+	}
+	if json.Unmarshal(body, &refusal) != nil {
+		return nil
+	}
+	for _, each := range refusal.Details {
+		var detail pb.ErrorDetail
+		encoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(each.Value, "="))
+		if err == nil && each.Type == "hedgerow.v1.ErrorDetail" && proto.Unmarshal(encoded, &detail) == nil {
+			return nodeError(refusal.Message, &detail)
+		}
+	}
+	return nil
+}
+
+// proxyStatuses has the meaning of a response that no node sent.
+var proxyStatuses = map[int]struct {
+	code Code
+	fix  string
+}{
+	400: {ErrInvalidArgument, addressFix},
+	401: {ErrUnauthenticated, "give the credentials that it asks for"},
+	403: {ErrForbidden, "have it admit this client"},
+	404: {ErrNotFound, "correct the address, or have the proxy pass /hedgerow.v1.HedgerowService/ on to a node"},
+	413: {ErrTooLarge, "raise its limit for request bodies"},
+	429: {ErrOverloaded, "raise its rate limit, or try again later"},
+	502: {ErrOutcomeUnknown, "see that the nodes behind it run"},
+	503: {ErrUnavailable, "see that the nodes behind it run"},
+	504: {ErrOutcomeUnknown, "raise its timeout, and see that the nodes behind it run"},
+}
+
+// Reasons in Envoy's 503. After the first a node may have got the request, unless the second is given too.
+var (
+	maybeSent = regexp.MustCompile(`disconnect/reset before headers`)
+	notSent   = regexp.MustCompile(`connection (failure|timeout)|overflow|refused`)
+)
+
+func (n *node) statusError(response *http.Response, body []byte) *Error {
+	status := response.StatusCode
+	meaning, isKnown := proxyStatuses[status]
+	if !isKnown {
+		meaning.code, meaning.fix = ErrOutcomeUnknown, addressFix
+	}
+	if status == http.StatusServiceUnavailable && maybeSent.Match(body) && !notSent.Match(body) {
+		meaning.code = ErrOutcomeUnknown
+	}
+	failure := newError(meaning.code, nil, "HTTP status %d from %s, not from a node: %s", status, n.url, meaning.fix)
+	if seconds, err := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 20); err == nil {
+		failure.RetryDelay = time.Duration(seconds) * time.Second
+	} else if status == http.StatusTooManyRequests {
+		failure.RetryDelay = math.MaxInt64 // a rate limit without an end is not retried
+	}
+	return failure
+}

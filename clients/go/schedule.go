@@ -1,0 +1,265 @@
+package hedgerow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"os"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+const (
+	// Time for a job to return after its context has ended. Its outcome is then reported without it.
+	jobLinger = 5 * time.Second
+	// Pause after a failed request for an attempt.
+	schedulePause = time.Second
+	// Maximum bytes of a job's error in FinishRun.
+	maxJobError = 1000
+)
+
+// Run is one attempt of a scheduled job.
+type Run struct {
+	// Scheduled time. For a run by hand: the time of the request.
+	Time time.Time
+	// Number of the attempt, from 1.
+	Attempt int
+	// The schedule's lock, for [Fence].
+	Held Held
+}
+
+// ScheduleOption changes the rules of a schedule.
+type ScheduleOption func(*schedule)
+
+// TimeZone sets the IANA name of the expression's zone, such as "Europe/Berlin". Default: the zone that TZ or
+// /etc/localtime names, else UTC.
+func TimeZone(name string) ScheduleOption { return func(s *schedule) { s.timeZone = name } }
+
+// Attempts sets the number of crashed attempts after which a run is given up. Default: 3.
+func Attempts(n int) ScheduleOption { return func(s *schedule) { s.attempts = n } }
+
+// Retries sets how often a job that fails or times out is repeated. Default: 0.
+func Retries(n int) ScheduleOption { return func(s *schedule) { s.retries = n } }
+
+// JobTimeout ends the context of each attempt after this time. Default: no limit.
+func JobTimeout(limit time.Duration) ScheduleOption { return func(s *schedule) { s.timeout = limit } }
+
+// Grace gives a running job this time before its context ends, when the schedule ends or the client closes. Default: 0.
+func Grace(grace time.Duration) ScheduleOption { return func(s *schedule) { s.grace = grace } }
+
+// NoCatchUp skips a time that no process was there for. By default the last missed time is made up for.
+func NoCatchUp() ScheduleOption { return func(s *schedule) { s.catchUp = false } }
+
+type schedule struct {
+	client               *Client
+	logger               *slog.Logger
+	what                 string
+	name, cron, timeZone string
+	job                  func(context.Context, Run) error
+	attempts, retries    int
+	timeout, grace       time.Duration
+	catchUp              bool
+}
+
+// Schedule runs job at each time of a cron expression, such as "30 2 * * *", in one of the processes that declare the
+// schedule. The job's context ends when its lock is lost, after [JobTimeout], and [Grace] after the schedule ends.
+//
+// Schedule blocks, and outlasts outages. It returns nil after ctx has ended or the client has closed. It returns and
+// logs an error if its first request is refused, for example for a wrong expression.
+func (c *Client) Schedule(ctx context.Context, name, cron string, job func(context.Context, Run) error, options ...ScheduleOption) error {
+	s := &schedule{
+		client: c, logger: c.logger.With("schedule", name), what: fmt.Sprintf("schedule %q", name),
+		name: name, cron: cron, job: job, timeZone: localZone(), attempts: 3, catchUp: true,
+	}
+	for _, option := range options {
+		option(s)
+	}
+	if !c.jobs.enter() {
+		return nil
+	}
+	defer c.jobs.leave()
+	ctx, stop := untilStopped(ctx, c.closing)
+	defer stop()
+	err := s.check()
+	if err == nil {
+		err = s.run(ctx)
+	}
+	if err != nil {
+		s.logger.Error("the schedule was refused, and does not run", "error", err)
+	}
+	return err
+}
+
+func (s *schedule) check() error {
+	switch {
+	case s.job == nil:
+		return usageError("%s: job is nil: give a function", s.what)
+	case s.attempts < 1 || s.attempts > math.MaxInt32:
+		return usageError("%s: Attempts is %d: give 1 to %d", s.what, s.attempts, math.MaxInt32)
+	case s.retries < 0 || s.retries > math.MaxInt32:
+		return usageError("%s: Retries is %d: give 0 to %d", s.what, s.retries, math.MaxInt32)
+	case s.timeout != 0 && s.timeout < time.Millisecond:
+		return usageError("%s: JobTimeout is %v: give a duration such as 10*time.Minute", s.what, s.timeout)
+	case s.grace != 0 && s.grace < time.Millisecond:
+		return usageError("%s: Grace is %v: give a duration such as 20*time.Second", s.what, s.grace)
+	}
+	return nil
+}
+
+// run asks for one attempt after another.
+func (s *schedule) run(ctx context.Context) error {
+	var previous *pb.AcquireRunResponse
+	isFailing := false
+	for !hasEnded(ctx) {
+		sentAt := time.Now()
+		response, err := s.ask(ctx, previous)
+		switch {
+		case err == nil:
+			if overruled := response.OverruledBy; overruled != "" && overruled != previous.GetOverruledBy() {
+				s.logger.Warn("a process that started later has declared other times: following it", "declared", overruled)
+			}
+			previous, isFailing = response, false
+			if response.Run != nil {
+				s.attempt(ctx, response, sentAt)
+			}
+		case hasEnded(ctx):
+		case previous == nil && asError(err).needsCorrection():
+			return err
+		default:
+			if !isFailing {
+				s.logger.Warn("a schedule cannot run: trying again", "error", err)
+			}
+			isFailing = true
+			sleep(ctx, schedulePause)
+		}
+	}
+	return nil
+}
+
+// ask waits for an attempt. The first request only declares the schedule, so a refusal comes at once.
+func (s *schedule) ask(ctx context.Context, previous *pb.AcquireRunResponse) (*pb.AcquireRunResponse, error) {
+	p := policy{what: s.what}
+	if previous != nil {
+		p.wait = longestWait
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.wait+responseTime)
+	defer cancel()
+	return call(ctx, s.client, p, api.AcquireRun, &pb.AcquireRunRequest{
+		Name: s.name, Cron: s.cron, TimeZone: s.timeZone, Attempts: uint32(s.attempts), Retries: uint32(s.retries),
+		Timeout: optionalDuration(s.timeout), CatchUp: &s.catchUp, Worker: s.client.worker,
+		Wait: durationpb.New(p.wait), Declared: previous.GetDeclared(),
+	})
+}
+
+// attempt holds a granted attempt while its job runs, and reports the outcome. A lost attempt reports nothing.
+func (s *schedule) attempt(ctx context.Context, granted *pb.AcquireRunResponse, sentAt time.Time) {
+	c, token, holding := s.client, granted.Token, policy{what: s.what, holds: true}
+	run := Run{Time: granted.Run.Time.AsTime(), Attempt: int(granted.Run.Attempt)}
+	logger := s.logger.With("due", run.Time, "attempt", run.Attempt)
+	claim, err := c.confirm(ctx, "the attempt of "+s.what, grant{
+		id: token, lease: granted.Lease.AsDuration(), sentAt: sentAt,
+		renew: func(ctx context.Context) (time.Duration, error) {
+			response, err := call(ctx, c, holding, api.RenewRun, &pb.RenewRunRequest{Name: s.name, Token: token})
+			return response.GetLease().AsDuration(), err
+		},
+		release: func(context.Context) error { return nil }, // FinishRun releases the lock
+	})
+	outcome := "interrupted"
+	if err == nil {
+		defer claim.release()
+		run.Held = Held{Name: granted.Lock, Token: token, claim: claim}
+		outcome, err = s.callJob(ctx, run)
+	}
+	request := &pb.FinishRunRequest{Name: s.name, Token: token, Outcome: outcome}
+	if err != nil {
+		logger.Error("a scheduled job did not end well", "outcome", outcome, "error", err)
+		if outcome == "interrupted" && errors.Is(err, ErrClaimLost) {
+			return
+		}
+		text := err.Error()
+		request.Error = strings.ToValidUTF8(text[:min(len(text), maxJobError)], "")
+	}
+	if _, err := call(context.WithoutCancel(ctx), c, holding, api.FinishRun, request); err != nil {
+		logger.Error("the outcome of a scheduled job is not recorded", "error", err)
+	}
+}
+
+// callJob returns when the job has, or jobLinger after the job's context has ended.
+func (s *schedule) callJob(ctx context.Context, run Run) (outcome string, err error) {
+	jobCtx, cancel := run.Held.claim.bind(context.WithoutCancel(ctx))
+	defer cancel(nil)
+	unfollow := context.AfterFunc(ctx, func() {
+		sleep(jobCtx, s.grace)
+		cancel(context.Cause(ctx))
+	})
+	defer unfollow()
+	timedOut := newError(ErrTimeout, context.DeadlineExceeded, "the job has not ended within %v", s.timeout)
+	if s.timeout > 0 {
+		defer time.AfterFunc(s.timeout, func() { cancel(timedOut) }).Stop()
+	}
+
+	returned := make(chan error, 1)
+	go func() { returned <- s.job(jobCtx, run) }()
+	select {
+	case err = <-returned:
+	case <-jobCtx.Done():
+		select {
+		case <-returned:
+		case <-time.After(jobLinger):
+		}
+	}
+	switch {
+	case jobCtx.Err() == nil && err == nil:
+		return "ok", nil
+	case jobCtx.Err() == nil:
+		return "failed", err
+	case context.Cause(jobCtx) == error(timedOut):
+		return "timed_out", timedOut
+	}
+	return "interrupted", context.Cause(jobCtx)
+}
+
+// localZone is the IANA name of this process's time zone, which package time does not reveal.
+func localZone() string {
+	name, isSet := os.LookupEnv("TZ")
+	if name = strings.TrimPrefix(name, ":"); !isSet || name == "/etc/localtime" {
+		name, _ = os.Readlink("/etc/localtime") // without the link the zone has no name
+	}
+	if _, inDatabase, found := strings.Cut(name, "zoneinfo/"); found {
+		name = inDatabase
+	}
+	if _, err := time.LoadLocation(name); err != nil || name == "" {
+		return "UTC"
+	}
+	return name
+}
+
+// Schedules lists the cluster's schedules, each with its next time and its last 10 runs.
+func (c *Client) Schedules(ctx context.Context) ([]*pb.ScheduleStatus, error) {
+	response, err := call(ctx, c, policy{what: "Schedules"}, api.Schedules, &pb.SchedulesRequest{})
+	return response.GetSchedules(), err
+}
+
+// Runs returns the last 100 runs of a schedule, newest first.
+func (c *Client) Runs(ctx context.Context, name string) ([]*pb.RunStatus, error) {
+	response, err := call(ctx, c, policy{what: "Runs"}, api.ScheduleRuns, &pb.ScheduleRunsRequest{Name: name})
+	return response.GetRuns(), err
+}
+
+// RunSchedule runs a schedule's job once, now, in a process that declares it. It returns when the run has begun.
+func (c *Client) RunSchedule(ctx context.Context, name string) (*pb.RunStatus, error) {
+	response, err := call(ctx, c, policy{what: "RunSchedule", once: true}, api.RunSchedule, &pb.RunScheduleRequest{Name: name})
+	return response.GetRun(), err
+}
+
+// DeleteSchedule deletes a schedule that no process declares any more, with its history.
+func (c *Client) DeleteSchedule(ctx context.Context, name string) error {
+	_, err := call(ctx, c, policy{what: "DeleteSchedule", once: true}, api.DeleteSchedule, &pb.DeleteScheduleRequest{Name: name})
+	return err
+}

@@ -1,0 +1,107 @@
+package hedgerow
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"math"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// Semaphore limits the number of holders in the whole cluster.
+type Semaphore struct {
+	client *Client
+	name   string
+	limit  int
+}
+
+// Permit is one unit of a [Semaphore], which this client renews until it is released or lost.
+type Permit struct {
+	Semaphore, Owner string
+
+	claim *claim
+}
+
+// Context ends when the permit is released, and when it is lost, before another process can have it.
+func (p Permit) Context() context.Context { return p.claim.context() }
+
+// Err returns nil while the permit is held, and [ErrClaimLost] after a loss.
+func (p Permit) Err() error { return p.claim.err() }
+
+// Release releases the permit. It is idempotent. A failure is only logged, since the lease ends by itself.
+func (p Permit) Release() { p.claim.release() }
+
+// PermitOption changes the terms of a permit.
+type PermitOption func(*permitTerms)
+
+type permitTerms struct{ owner string }
+
+// Owner names the permit's owner, who can have one permit of a semaphore: a second fails with [ErrAlreadyHeld]. Default:
+// a new name for each permit, so each goroutine can have one.
+func Owner(owner string) PermitOption { return func(t *permitTerms) { t.owner = owner } }
+
+// Semaphore returns the semaphore with this name and number of permits. It makes no call.
+func (c *Client) Semaphore(name string, limit int) Semaphore { return Semaphore{c, name, limit} }
+
+// Acquire waits for a permit, as [Client.Lock] does for a lock.
+func (s Semaphore) Acquire(ctx context.Context, options ...PermitOption) (Permit, error) {
+	return s.acquire(ctx, true, options)
+}
+
+// TryAcquire acquires a permit without waiting. It fails with [ErrTaken] if none is free.
+func (s Semaphore) TryAcquire(ctx context.Context, options ...PermitOption) (Permit, error) {
+	return s.acquire(ctx, false, options)
+}
+
+// WithPermit holds a permit while work runs, as [Client.WithLock] does with a lock.
+func (s Semaphore) WithPermit(ctx context.Context, work func(context.Context) error, options ...PermitOption) error {
+	if work == nil {
+		return usageError("WithPermit: work is nil: give a function")
+	}
+	permit, err := s.Acquire(ctx, options...)
+	if err != nil {
+		return err
+	}
+	return permit.claim.run(ctx, work)
+}
+
+func (s Semaphore) acquire(ctx context.Context, waits bool, options []PermitOption) (Permit, error) {
+	c, what := s.client, fmt.Sprintf("semaphore %q with limit %d", s.name, s.limit)
+	if s.limit < 1 || s.limit > math.MaxInt32 {
+		return Permit{}, usageError("%s: give a limit from 1 to %d", what, math.MaxInt32)
+	}
+	limit := uint32(s.limit)
+	terms := permitTerms{owner: c.worker + "/" + rand.Text()}
+	for _, option := range options {
+		option(&terms)
+	}
+	holding := policy{what: what, holds: true}
+
+	claim, err := c.acquire(ctx, what, waits, func(ctx context.Context, p policy, waited time.Duration) (grant, error) {
+		hold, sentAt := rand.Text(), time.Now()
+		response, err := call(ctx, c, p, api.AcquireSemaphore, &pb.AcquireSemaphoreRequest{
+			Name: s.name, Limit: limit, Owner: terms.owner, Hold: hold, Wait: durationpb.New(p.wait), Waited: durationpb.New(waited),
+		})
+		owner := response.GetOwner()
+		return grant{
+			id: owner, lease: response.GetLease().AsDuration(), sentAt: sentAt,
+			renew: func(ctx context.Context) (time.Duration, error) {
+				response, err := call(ctx, c, holding, api.AcquireSemaphore,
+					&pb.AcquireSemaphoreRequest{Name: s.name, Limit: limit, Owner: owner, Hold: hold, Wait: durationpb.New(0)})
+				return response.GetLease().AsDuration(), err
+			},
+			release: func(ctx context.Context) error {
+				_, err := call(ctx, c, holding, api.ReleaseSemaphore, &pb.ReleaseSemaphoreRequest{Name: s.name, Owner: owner, Hold: &hold})
+				return err
+			},
+		}, err
+	})
+	if err != nil {
+		return Permit{}, err
+	}
+	return Permit{Semaphore: s.name, Owner: claim.grant.id, claim: claim}, nil
+}

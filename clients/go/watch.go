@@ -1,0 +1,233 @@
+package hedgerow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+	"slices"
+	"time"
+
+	"connectrpc.com/connect"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// ID of the version that NoAppend replaces. No stream can start after it.
+const noAppendID = "-"
+
+// errLoopLeft ends a stream whose consumer has left its loop.
+var errLoopLeft = errors.New("the consumer has left its loop")
+
+// Batch has versions of keys with a prefix: all of a transaction's, or none.
+type Batch struct {
+	Entries []Entry
+	// Position after this batch, for [Client.WatchPrefix].
+	Cursor string
+	// Whether the watch has reached the end of the log. The entries so far then add up to the state of one moment.
+	Synced bool
+	// Not nil while the node cannot read its database. The watch continues by itself.
+	Outage error
+}
+
+// Watch yields each version of a key that is written after the loop has begun, once and in order. It continues at
+// another node when one fails, and outlasts any outage. An error is the last item, also after the end of ctx.
+func (c *Client) Watch(ctx context.Context, key string) iter.Seq2[Entry, error] {
+	return c.watchKey(ctx, key, nil)
+}
+
+// WatchFrom works like [Client.Watch], and starts after the version with this id. With an empty id it starts with the
+// oldest version.
+func (c *Client) WatchFrom(ctx context.Context, key, id string) iter.Seq2[Entry, error] {
+	return c.watchKey(ctx, key, &id)
+}
+
+// WatchPrefix yields the keys with a prefix, then each change in the order of the commits. With the cursor of a batch it
+// yields only later changes. It outlasts outages like [Client.Watch]. After [ErrExpired], start again without a cursor.
+func (c *Client) WatchPrefix(ctx context.Context, prefix, cursor string) iter.Seq2[Batch, error] {
+	return func(yield func(Batch, error) bool) {
+		var last *Batch
+		err := c.followPrefix(ctx, prefix, cursor, nil, func(batch Batch) error {
+			isHeartbeat := last != nil && len(batch.Entries) == 0 && batch.Cursor == last.Cursor &&
+				batch.Synced == last.Synced && (batch.Outage == nil) == (last.Outage == nil)
+			last = &batch
+			if !isHeartbeat && !yield(batch, nil) {
+				return errLoopLeft
+			}
+			return nil
+		})
+		if err != errLoopLeft {
+			yield(Batch{}, err)
+		}
+	}
+}
+
+// followPrefix passes whole batches to receive, including heartbeats.
+func (c *Client) followPrefix(ctx context.Context, prefix, cursor string, onOutage func(*Error), receive func(Batch) error) error {
+	var collected []Entry
+	outages := 0
+	return follow(ctx, c, watch[pb.WatchPrefixResponse]{
+		onOutage: onOutage,
+		open: func(ctx context.Context, node api) (*connect.ServerStreamForClient[pb.WatchPrefixResponse], error) {
+			collected, outages = nil, 0
+			return node.WatchPrefix(ctx, &pb.WatchPrefixRequest{Prefix: prefix, Cursor: cursor, Heartbeats: true})
+		},
+		receive: func(response *pb.WatchPrefixResponse) error {
+			collected = append(collected, entriesOf(response.Entries)...)
+			if response.Partial {
+				return nil
+			}
+			batch := Batch{Entries: collected, Cursor: response.Cursor, Synced: response.Synced}
+			collected, cursor = nil, response.Cursor
+			if outage := response.Outage; outage == nil {
+				outages = 0
+			} else {
+				outages++
+				batch.Outage = newError(Code(outage.Code), nil, "%s", outage.Message)
+			}
+			if err := receive(batch); err != nil || outages < 2 {
+				return err
+			}
+			return newError(ErrUnavailable, nil, "%s", response.Outage.Message) // another node may reach the database
+		},
+	})
+}
+
+func (c *Client) watchKey(ctx context.Context, key string, fromID *string) iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) {
+		err := c.followKey(ctx, key, fromID, func(entry Entry) bool { return yield(entry, nil) })
+		if err != errLoopLeft {
+			yield(Entry{}, err)
+		}
+	}
+}
+
+func (c *Client) followKey(ctx context.Context, key string, fromID *string, yield func(Entry) bool) error {
+	// Two versions include an appended one, if the key has any.
+	readNewest := func() ([]Entry, error) {
+		response, err := call(ctx, c, policy{what: "Watch"}, api.Get, &pb.GetRequest{Key: key, Limit: 2})
+		return entriesOf(response.GetEntries()), err
+	}
+	isAppended := func(entry Entry) bool { return entry.ID != noAppendID }
+
+	newest, err := readNewest()
+	if err != nil {
+		return err
+	}
+	var after string // the id after which the next stream starts
+	var last *Entry
+	if fromID != nil {
+		after = *fromID
+	} else if len(newest) > 0 {
+		last = &newest[0]
+		if i := slices.IndexFunc(newest, isAppended); i >= 0 {
+			after = newest[i].ID
+		}
+	}
+	versions := watch[pb.WatchLogResponse]{
+		isEstablished: true,
+		open: func(ctx context.Context, node api) (*connect.ServerStreamForClient[pb.WatchLogResponse], error) {
+			return node.WatchLog(ctx, &pb.WatchLogRequest{Key: key, FromId: &after, Heartbeats: true})
+		},
+		receive: func(response *pb.WatchLogResponse) error {
+			if response.Entry == nil {
+				return nil
+			}
+			entry := entryOf(response.Entry)
+			if last != nil && cmp.Or(entry.Time.Compare(last.Time), cmp.Compare(entry.ID, last.ID)) <= 0 {
+				return nil
+			}
+			if last = &entry; isAppended(entry) {
+				after = entry.ID
+			}
+			if !yield(entry) {
+				return errLoopLeft
+			}
+			return nil
+		},
+	}
+	for {
+		err := follow(ctx, c, versions)
+		if !errors.Is(err, ErrInvalidArgument) || last == nil || after == "" {
+			return err
+		}
+		// The last version has been erased, as each purge's is in the end. The watch continues if it has missed nothing.
+		now, err := readNewest()
+		if err != nil {
+			return err
+		}
+		if (len(now) == 0 && !last.Deleted) || slices.ContainsFunc(now, isAppended) {
+			return newError(ErrExpired, nil, "Watch: versions of %q after %q may have been deleted: start a new watch", key, after)
+		}
+		after = ""
+	}
+}
+
+// watch is a stream that another stream can continue.
+type watch[Response any] struct {
+	// Opens a stream at the present position.
+	open func(context.Context, api) (*connect.ServerStreamForClient[Response], error)
+	// Takes each response. A transient *Error moves the watch to the next node, and any other error ends it.
+	receive func(*Response) error
+	// Called if a stream fails before its first response. May be nil.
+	onOutage func(*Error)
+	// Whether a node has responded. Until then the address may be wrong, and the client's timeout applies.
+	isEstablished bool
+}
+
+// follow reads a watch from one node after another. It always returns an error.
+func follow[Response any](ctx context.Context, c *Client, w watch[Response]) error {
+	ctx, stop := untilStopped(ctx, c.closed)
+	defer stop()
+	giveUpAt := time.Now().Add(c.timeout)
+	for failures := 0; ; failures++ {
+		node := c.current.Load()
+		hasResponded, err := w.read(ctx, node)
+		if err == errLoopLeft {
+			return err
+		}
+		if hasEnded(ctx) {
+			return contextError(ctx, "Watch", nil)
+		}
+		failure := asError(err)
+		if hasResponded {
+			w.isEstablished, failures = true, 0
+		}
+		hasTriedAll := failures >= len(c.nodes)-1
+		if !failure.isTransient() || (!w.isEstablished && hasTriedAll && time.Now().After(giveUpAt)) {
+			return failure
+		}
+		if !hasResponded && w.onOutage != nil {
+			w.onOutage(failure)
+		}
+		c.leave(node, failure)
+		// A stream may respond at once and break right after, so there is always a pause.
+		if !sleep(ctx, min(max(firstPause, c.pause(failures, failure)), c.timeout)) {
+			return contextError(ctx, "Watch", failure)
+		}
+	}
+}
+
+// read reads one stream to its end, which is always an error.
+func (w watch[Response]) read(ctx context.Context, node *node) (hasResponded bool, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := w.open(ctx, node.api)
+	if err != nil {
+		return false, node.failure(ctx, err)
+	}
+	defer func() {
+		cancel() // Close would read the rest of the stream
+		stream.Close()
+	}()
+	for stream.Receive() {
+		hasResponded = true
+		if err := w.receive(stream.Msg()); err != nil {
+			return true, err
+		}
+	}
+	if err := stream.Err(); err != nil {
+		return hasResponded, node.failure(ctx, err)
+	}
+	return hasResponded, newError(ErrUnavailable, nil, "%s has ended the watch: see that the node runs", node.url)
+}

@@ -1,0 +1,247 @@
+package hedgerow
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// Result describes a committed write.
+type Result struct {
+	// ID of the new version, for [Client.WatchFrom].
+	ID string
+	// The new version, for [IfVersion].
+	Version string
+	// Time of the commit.
+	Time time.Time
+}
+
+// Txn is a transaction: if all conditions hold, all puts and deletes happen, else none.
+type Txn struct {
+	// The version that each key must have. Empty: the key must be absent.
+	If     map[string]string
+	Put    []KeyValue
+	Delete []string
+}
+
+// KeyValue is a put of a transaction. TTL and Ephemeral are optional, and mean the same as [TTL] and [Ephemeral].
+type KeyValue struct {
+	Key, Value string
+	TTL        time.Duration
+	Ephemeral  bool
+}
+
+// WriteOption changes a write. A write refuses an option that would have no effect on it.
+type WriteOption struct {
+	name  string
+	apply func(*write)
+}
+
+// IfVersion writes only if the key has this version, or is absent if version is empty. Else the write fails with
+// [ErrConflict].
+func IfVersion(version string) WriteOption {
+	return WriteOption{"IfVersion", func(w *write) { w.ifVersion = &version }}
+}
+
+// ID gives the write your own id, with which you can repeat it after [ErrOutcomeUnknown] or [ErrTimeout]. It is written
+// once. Default: a new id, which the client's own attempts share.
+func ID(id string) WriteOption {
+	return WriteOption{"ID", func(w *write) { w.id, w.hasID = id, true }}
+}
+
+// Fence writes only while the lock has its token. Else the write fails with [ErrFenced], and the lock is lost.
+func Fence(held Held) WriteOption {
+	return WriteOption{"Fence", func(w *write) { w.held = &held }}
+}
+
+// TTL purges the key after this time, minimum 1 second.
+func TTL(ttl time.Duration) WriteOption {
+	return WriteOption{"TTL", func(w *write) { w.ttl = durationpb.New(ttl) }}
+}
+
+// Ephemeral purges the key when the lock of [Fence] ends. Without a fence the key ends with this client.
+func Ephemeral() WriteOption {
+	return WriteOption{"Ephemeral", func(w *write) { w.ephemeral = true }}
+}
+
+// NoAppend replaces the key's version with the id "-" instead of adding to its history. Such a put is not repeated if
+// its outcome is unknown.
+func NoAppend() WriteOption {
+	return WriteOption{"NoAppend", func(w *write) { w.noAppend = true }}
+}
+
+// DirectWrite writes from the called node instead of through the leader. Watchers may get the version 30 seconds later.
+func DirectWrite() WriteOption {
+	return WriteOption{"DirectWrite", func(w *write) { w.direct = true }}
+}
+
+// write has the options of one write.
+type write struct {
+	what                               string
+	id                                 string
+	ifVersion                          *string
+	held                               *Held
+	ttl                                *durationpb.Duration
+	hasID, ephemeral, noAppend, direct bool
+}
+
+func newWrite(what string, options []WriteOption, refused ...string) (*write, error) {
+	w := &write{what: what}
+	for _, option := range options {
+		if slices.Contains(refused, option.name) {
+			fix := "remove it"
+			if what == "Transact" && option.name != "NoAppend" {
+				fix = "use Txn.If, or the fields of KeyValue"
+			}
+			return nil, usageError("%s has no option %s: %s", what, option.name, fix)
+		}
+		if option.apply != nil {
+			option.apply(w)
+		}
+	}
+	switch {
+	case w.hasID && w.id == "":
+		return nil, usageError("%s: the ID is empty: give 1 to 128 bytes, or remove the option", what)
+	case w.ttl != nil && w.ttl.AsDuration() < time.Second:
+		return nil, usageError("%s: the TTL is %v: give a duration such as 30*time.Second, minimum 1s", what, w.ttl.AsDuration())
+	case !w.hasID && !w.noAppend && !slices.Contains(refused, "ID"):
+		w.id = rand.Text()
+	}
+	return w, nil
+}
+
+func (w *write) fence() *pb.Fence {
+	if w.held == nil {
+		return nil
+	}
+	return &pb.Fence{Name: w.held.Name, Token: w.held.Token}
+}
+
+type writeResponse interface {
+	GetId() string
+	GetVersion() string
+	GetTimestamp() *timestamppb.Timestamp
+}
+
+func sendWrite[Request, Response any](
+	ctx context.Context, c *Client, w *write, method func(api, context.Context, Request) (Response, error), request Request,
+) (Response, error) {
+	response, err := call(ctx, c, policy{what: w.what, once: w.id == "", writes: true, limited: true}, method, request)
+	if errors.Is(err, ErrFenced) && w.held != nil && w.held.claim != nil {
+		w.held.claim.lose("another caller has taken it")
+	}
+	return response, err
+}
+
+func resultOf[Response writeResponse](response Response, err error) (Result, error) {
+	if err != nil {
+		return Result{}, err
+	}
+	// Older nodes leave the version empty.
+	version := cmp.Or(response.GetVersion(), response.GetId())
+	return Result{ID: response.GetId(), Version: version, Time: response.GetTimestamp().AsTime()}, nil
+}
+
+// Put adds a version to a key. The database has committed it when Put returns.
+func (c *Client) Put(ctx context.Context, key, value string, options ...WriteOption) (Result, error) {
+	w, err := newWrite("Put", options)
+	if err != nil {
+		return Result{}, err
+	}
+	if w.ttl == nil && !w.ephemeral {
+		return resultOf(sendWrite(ctx, c, w, api.Put, &pb.PutRequest{
+			Key: key, Value: value, Id: w.id, IfVersion: w.ifVersion, Fence: w.fence(), NoAppend: w.noAppend, DirectWrite: w.direct,
+		}))
+	}
+	request := &pb.TransactRequest{Puts: []*pb.KeyPut{{Key: key, Value: value, Ttl: w.ttl, Ephemeral: w.ephemeral}}}
+	if w.ifVersion != nil {
+		request.Conditions = []*pb.KeyCondition{{Key: key, Version: *w.ifVersion}}
+	}
+	return c.transact(ctx, w, request)
+}
+
+// Transact commits a transaction of at most 100 keys. It takes the options [ID], [Fence] and [DirectWrite].
+func (c *Client) Transact(ctx context.Context, txn Txn, options ...WriteOption) (Result, error) {
+	w, err := newWrite("Transact", options, "IfVersion", "TTL", "Ephemeral", "NoAppend")
+	if err != nil {
+		return Result{}, err
+	}
+	request := &pb.TransactRequest{Deletes: txn.Delete}
+	for key, version := range txn.If {
+		request.Conditions = append(request.Conditions, &pb.KeyCondition{Key: key, Version: version})
+	}
+	for _, put := range txn.Put {
+		request.Puts = append(request.Puts,
+			&pb.KeyPut{Key: put.Key, Value: put.Value, Ttl: optionalDuration(put.TTL), Ephemeral: put.Ephemeral})
+	}
+	return c.transact(ctx, w, request)
+}
+
+func (c *Client) transact(ctx context.Context, w *write, request *pb.TransactRequest) (Result, error) {
+	if w.held == nil && slices.ContainsFunc(request.Puts, (*pb.KeyPut).GetEphemeral) {
+		held, err := c.ephemeralFence(ctx)
+		if err != nil {
+			return Result{}, err
+		}
+		w.held = &held
+	}
+	request.Id, request.Fence, request.NoAppend, request.DirectWrite = w.id, w.fence(), w.noAppend, w.direct
+	return resultOf(sendWrite(ctx, c, w, api.Transact, request))
+}
+
+// Delete deletes a key, and keeps its history. Deleting an absent key succeeds.
+func (c *Client) Delete(ctx context.Context, key string, options ...WriteOption) (Result, error) {
+	w, err := newWrite("Delete", options, "TTL", "Ephemeral", "NoAppend")
+	if err != nil {
+		return Result{}, err
+	}
+	return resultOf(sendWrite(ctx, c, w, api.Delete,
+		&pb.DeleteRequest{Key: key, Id: w.id, IfVersion: w.ifVersion, Fence: w.fence(), DirectWrite: w.direct}))
+}
+
+// Purge deletes a key with its history.
+func (c *Client) Purge(ctx context.Context, key string, options ...WriteOption) (Result, error) {
+	w, err := newWrite("Purge", options, "TTL", "Ephemeral", "NoAppend")
+	if err != nil {
+		return Result{}, err
+	}
+	return resultOf(sendWrite(ctx, c, w, api.Purge,
+		&pb.PurgeRequest{Key: key, Id: w.id, IfVersion: w.ifVersion, Fence: w.fence(), DirectWrite: w.direct}))
+}
+
+// DeletePrefix deletes all keys with a prefix, and returns their number. After an error some may be deleted: call it
+// again. It takes the options [Fence] and [DirectWrite].
+func (c *Client) DeletePrefix(ctx context.Context, prefix string, options ...WriteOption) (int, error) {
+	w, err := newWrite("DeletePrefix", options, "ID", "IfVersion", "TTL", "Ephemeral", "NoAppend")
+	if err != nil {
+		return 0, err
+	}
+	response, err := sendWrite(ctx, c, w, api.Delete, &pb.DeleteRequest{Prefix: prefix, Fence: w.fence(), DirectWrite: w.direct})
+	return int(response.GetCount()), err
+}
+
+// PurgePrefix works like [Client.DeletePrefix], and also removes the histories.
+func (c *Client) PurgePrefix(ctx context.Context, prefix string, options ...WriteOption) (int, error) {
+	w, err := newWrite("PurgePrefix", options, "ID", "IfVersion", "TTL", "Ephemeral", "NoAppend")
+	if err != nil {
+		return 0, err
+	}
+	response, err := sendWrite(ctx, c, w, api.Purge, &pb.PurgeRequest{Prefix: prefix, Fence: w.fence(), DirectWrite: w.direct})
+	return int(response.GetCount()), err
+}
+
+// optionalDuration is nil for 0.
+func optionalDuration(duration time.Duration) *durationpb.Duration {
+	if duration == 0 {
+		return nil
+	}
+	return durationpb.New(duration)
+}

@@ -38,6 +38,8 @@ export class TcpProxy implements AsyncDisposable {
   quality = PERFECT;
   /** Delay of each response in milliseconds. */
   responseDelayMs = 0;
+  /** Whether requests are lost, while responses still pass. */
+  dropsRequests = false;
   /** Bandwidth of each connection and direction. The buffers are large: the sender is done long before. */
   bytesPerMs = Infinity;
   /** Counts since the start: connections, bytes of the target, lost chunks, and connections that `quality` broke. */
@@ -129,6 +131,11 @@ export class TcpProxy implements AsyncDisposable {
     return [...this.#links].reduce((sum, { held }) => sum + (held?.length ?? 0), 0);
   }
 
+  /** Resolves when the next request with this text passes. */
+  async nextRequest(text: string): Promise<void> {
+    await this.#atRequest(text, () => {});
+  }
+
   /** Passes the next request with this text, and holds all later responses on its connection. */
   loseReplyTo(text: string): LostReply {
     const held = this.#atRequest(text, (link) => link.hold());
@@ -167,7 +174,7 @@ export class TcpProxy implements AsyncDisposable {
     const requests = new DelayLine();
     const responses = new DelayLine();
     client.on("data", (chunk: Buffer) => {
-      if (link.isSilent) return;
+      if (link.isSilent || this.dropsRequests) return;
       const has = link.search(chunk);
       for (const trigger of this.#triggers) {
         if (has(trigger.text) && this.#triggers.delete(trigger)) trigger.fire(link);

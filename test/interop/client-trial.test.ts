@@ -1,0 +1,125 @@
+// One trial of faults for the clients of all languages: client-trial/DRIVER.md.
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { allConclusive, conclusively, Stopwatch, unlessStalled } from "../kit/real-time.ts";
+import { LONG } from "../process/processes.ts";
+import {
+  lateSignals,
+  lateWork,
+  putErrors,
+  scheduleErrors,
+  successions,
+  watchErrors,
+} from "./client-trial/checks.ts";
+import { ClientTrial } from "./client-trial/client-trial.ts";
+import { CONTROL, DRIVERS } from "./client-trial/drivers.ts";
+import { FAULTS, lateGrant, lateRenewal } from "./client-trial/faults.ts";
+
+/** Rounds for each language, and how many of them run at the same time. A round mostly waits, for about 80 s. */
+const [ROUNDS, LANES] = LONG ? [20, 2] : [1, 1];
+const TIMEOUT_MS = 300_000 * (1 + ROUNDS / LANES);
+/** Time between the end of a holder's lease and the next holder's begin. A longer stall delays the lost signal. */
+const MARGIN_MS = 1_500;
+/** A slow machine can make a fault miss its moment. */
+const CONTROL_ATTEMPTS = 10;
+
+const commands = new Map<string, readonly string[]>();
+let folder = "";
+
+// All builds come first, since they would take the processors from the nodes.
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), "hedgerow-drivers-"));
+  for (const [name, prepare] of Object.entries({ ...DRIVERS, control: CONTROL }))
+    commands.set(name, await prepare(await mkdtemp(join(folder, name))));
+}, TIMEOUT_MS);
+afterAll(() => rm(folder, { recursive: true, force: true }));
+
+/** Runs each fault once on new nodes, beginning with fault number `round`. Returns the counts of the events. */
+async function runRound(language: string, round: number): Promise<Record<string, number>> {
+  await using trial = await ClientTrial.start(commands.get(language) ?? []);
+  const step = async (name: string, act: () => Promise<void>) => {
+    const stopwatch = new Stopwatch();
+    await act();
+    await trial.recovered();
+    expect(await trial.violations(), name).toEqual([]);
+    unlessStalled(stopwatch.read(), MARGIN_MS, () => expect(trial.lateSignals(), name).toEqual([]));
+  };
+  const faults = Object.entries(FAULTS);
+  faults.push(...faults.splice(0, round % faults.length));
+  await trial.recovered();
+  for (const [name, fault] of faults) {
+    await trial.requestRun();
+    await step(name, async () => fault(trial, await trial.holder()));
+  }
+  await step("a scheduled time", () => trial.scheduledRun());
+  return { faults: faults.length, ...trial.counts() };
+}
+
+for (const language of Object.keys(DRIVERS)) {
+  test.concurrent(
+    `${language}: under each fault, a lock has one holder, watches are whole, and puts and jobs happen once`,
+    async () => {
+      const totals: Record<string, number> = {};
+      const runLane = async (lane: number) => {
+        for (let round = lane; round < ROUNDS; round += LANES) {
+          await conclusively(async () => {
+            for (const [name, count] of Object.entries(await runRound(language, round)))
+              totals[name] = (totals[name] ?? 0) + count;
+          });
+        }
+      };
+      await allConclusive(Array.from({ length: LANES }, (_, lane) => runLane(lane)));
+      console.log(language, JSON.stringify(totals));
+    },
+    TIMEOUT_MS,
+  );
+}
+
+test.concurrent(
+  "control: a client that counts its lease from the reply works beyond it, and beside the next holder",
+  async () => {
+    await using trial = await ClientTrial.start(commands.get("control") ?? []);
+    for (const [fault, violation] of [
+      [lateRenewal, "ms after the lease of its last request"],
+      [lateGrant, "ms after the next holder began"],
+    ] as const) {
+      let found = "";
+      await trial.recovered();
+      for (let i = 0; i < CONTROL_ATTEMPTS && !found.includes(violation); i++) {
+        await fault(trial, await trial.holder());
+        await trial.recovered();
+        found = (await trial.violations()).join();
+      }
+      expect(found).toContain(violation);
+    }
+  },
+  TIMEOUT_MS,
+);
+
+test("control: each check finds its violation", () => {
+  const event = (event: "held" | "working" | "lost", token: string, at: number) => ({
+    event,
+    token,
+    at,
+  });
+  const lateLoss = [event("held", "1", 0), event("held", "2", 10), event("lost", "1", 11)];
+  expect(lateSignals(lateLoss, new Set())).toHaveLength(1);
+  expect(lateSignals(lateLoss, new Set(["1"]))).toEqual([]);
+  expect(lateWork([event("working", "1", 10)], successions(lateLoss), "")).toEqual([]);
+  expect(lateWork([event("working", "1", 11)], successions(lateLoss), "")).toHaveLength(1);
+
+  expect(watchErrors(["1", "3"], ["1", "2", "3"])).toHaveLength(1);
+  expect(watchErrors(["1", "1"], ["1", "2"])).toHaveLength(1);
+  expect(putErrors([{ event: "put", value: "1" }], ["1", "1"])).toHaveLength(1);
+  expect(putErrors([{ event: "put", value: "1" }], [])).toHaveLength(1);
+
+  const first = { event: "ran", time: 60_000, attempt: 1 } as const;
+  const second = { ...first, attempt: 2 };
+  const ok = { time: 60_000, attempt: 1, outcome: "ok", manual: false };
+  expect(scheduleErrors([first, first], [])).not.toEqual([]);
+  expect(scheduleErrors([first, second], [ok])).toHaveLength(1);
+  expect(scheduleErrors([first, second], [{ ...ok, attempt: 2 }])).toEqual([]);
+  expect(scheduleErrors([], [ok])).toHaveLength(1);
+});

@@ -1,0 +1,85 @@
+// What every client promises, checked on the events of DRIVER.md. Each check returns its violations.
+
+export type DriverEvent =
+  | { readonly event: "held" | "working" | "lost"; readonly token: string; readonly at: number }
+  | { readonly event: "put"; readonly value: string; readonly error?: string }
+  | { readonly event: "version"; readonly value: string }
+  | { readonly event: "change"; readonly key: string; readonly value: string }
+  | { readonly event: "ran"; readonly time: number; readonly attempt: number };
+
+/** An entry of the schedule's history. `time`: milliseconds since the epoch. */
+export interface RecordedRun {
+  readonly time: number;
+  readonly attempt: number;
+  readonly outcome: string | undefined;
+  readonly manual: boolean;
+}
+
+export function eventsOf<Kind extends DriverEvent["event"]>(
+  events: readonly DriverEvent[],
+  kind: Kind,
+) {
+  return events.filter((each): each is DriverEvent & { event: Kind } => each.event === kind);
+}
+
+/** Pairs each holder's token with the time at which the next holder began. */
+export function successions(events: readonly DriverEvent[]): Map<string, number> {
+  const holders = eventsOf(events, "held").sort((a, b) => Number(a.token) - Number(b.token));
+  return new Map(holders.map(({ token }, i) => [token, holders[i + 1]?.at ?? Infinity]));
+}
+
+/** No holder works after the time that `ends` has for its token. `end` names that time. */
+export function lateWork(
+  events: readonly DriverEvent[],
+  ends: ReadonlyMap<string, number>,
+  end: string,
+): string[] {
+  const lastWork = new Map(eventsOf(events, "working").map(({ token, at }) => [token, at]));
+  return [...ends].flatMap(([token, endAt]) => {
+    const lateMs = (lastWork.get(token) ?? 0) - endAt;
+    return lateMs > 0 ? [`${token} worked ${lateMs} ms after ${end}`] : [];
+  });
+}
+
+/** Each holder has reported its loss when the next begins. The holders in `paused` could only report it later. */
+export function lateSignals(events: readonly DriverEvent[], paused: ReadonlySet<string>): string[] {
+  const losses = new Map(eventsOf(events, "lost").map(({ token, at }) => [token, at]));
+  return [...successions(events)]
+    .filter(([token, nextAt]) => !paused.has(token) && (losses.get(token) ?? Infinity) > nextAt)
+    .map(([token]) => `${token} had no lost signal when the next holder began`);
+}
+
+/** `seen` is the beginning of `history`, without a gap or repetition. Both are oldest first. */
+export function watchErrors(seen: readonly string[], history: readonly string[]): string[] {
+  const i = seen.findIndex((value, at) => value !== history[at]);
+  return i === -1 ? [] : [`a watch gave ${seen[i]} instead of ${history[i]}`];
+}
+
+/** Each put is in `history` at most once, and each acknowledged put exactly once. */
+export function putErrors(events: readonly DriverEvent[], history: readonly string[]): string[] {
+  const written = Map.groupBy(history, (value) => value);
+  return eventsOf(events, "put").flatMap(({ value, error }) => {
+    const times = written.get(value)?.length ?? 0;
+    const isRight = times === 1 || (times === 0 && error !== undefined);
+    return isRight ? [] : [`put ${value} is written ${times} times`];
+  });
+}
+
+/** No attempt runs twice. An attempt that is recorded as `ok` has run, and is the last of its time. */
+export function scheduleErrors(
+  events: readonly DriverEvent[],
+  history: readonly RecordedRun[],
+): string[] {
+  const ran = eventsOf(events, "ran");
+  const attemptsAt = (time: number) =>
+    ran.filter((each) => Math.abs(each.time - time) <= 1).map(({ attempt }) => attempt); // languages round differently
+  const repeated = ran.filter(
+    ({ time }) => new Set(attemptsAt(time)).size < attemptsAt(time).length,
+  );
+  const notLast = history.filter(
+    ({ time, attempt, outcome }) => outcome === "ok" && Math.max(...attemptsAt(time)) !== attempt,
+  );
+  return [...repeated, ...notLast].map(
+    ({ time }) => `time ${time} ran as attempts [${attemptsAt(time)}]`,
+  );
+}

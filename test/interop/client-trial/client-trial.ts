@@ -1,0 +1,205 @@
+import { TcpProxy } from "../../kit/tcp-proxy.ts";
+import { until } from "../../kit/wait.ts";
+import { Cluster, type Entry, type Node } from "../../process/processes.ts";
+import {
+  eventsOf,
+  lateSignals,
+  lateWork,
+  putErrors,
+  type RecordedRun,
+  scheduleErrors,
+  successions,
+  watchErrors,
+} from "./checks.ts";
+import { DriverProcess, type Route } from "./driver-process.ts";
+
+/** Maximum milliseconds for each step of a recovery. A watch needs 12 s to notice a silent connection. */
+const PATIENCE_MS = 60_000;
+const POLL_MS = 50;
+/** The `lease` in a node's response, for the drivers' lock of 4 s. */
+const GRANTED_MS = 3_500;
+
+/** Three nodes and two drivers. Faults act on them, `recovered` waits for all to work, and `violations` checks the events. */
+export class ClientTrial implements AsyncDisposable {
+  /** Tokens whose holder was paused. */
+  readonly paused = new Set<string>();
+  /** The latest end of each lease whose holder was cut off, by token. */
+  readonly #leaseEnds = new Map<string, number>();
+  /** The schedule's history by time and attempt. A node keeps only its end. */
+  readonly #runs = new Map<string, RecordedRun>();
+
+  private constructor(
+    private readonly cluster: Cluster,
+    private readonly drivers: readonly DriverProcess[],
+    private readonly resources: AsyncDisposableStack,
+  ) {}
+
+  static async start(command: readonly string[]): Promise<ClientTrial> {
+    await using resources = new AsyncDisposableStack();
+    const cluster = resources.use(await Cluster.start({ flags: ["--lease", "5s"] }));
+    await cluster.settled(PATIENCE_MS);
+    const drivers: DriverProcess[] = [];
+    for (const name of ["a", "b"]) {
+      const routes: Route[] = [];
+      for (const node of cluster.nodes)
+        routes.push({ node, proxy: resources.use(await TcpProxy.before(node.place.http)) });
+      drivers.push(resources.use(new DriverProcess(command, name, routes)));
+    }
+    return new ClientTrial(cluster, drivers, resources.move());
+  }
+
+  until<T>(what: string, condition: () => T | Promise<T>): Promise<NonNullable<T>> {
+    const check = async () => {
+      await Bun.sleep(POLL_MS);
+      for (const driver of this.drivers) await driver.requireRunning();
+      return condition();
+    };
+    return until<T>(what, check, PATIENCE_MS);
+  }
+
+  /** Waits until a driver other than `former` holds the lock. */
+  holder(former?: DriverProcess): Promise<DriverProcess> {
+    return this.until("a driver holds the lock", () =>
+      this.drivers.find((driver) => driver !== former && driver.token !== null),
+    );
+  }
+
+  /** Waits until the nodes list the lock with a token other than `former`. */
+  tokenAfter(former: string | null): Promise<string> {
+    return this.until("the lock is granted again", async () => {
+      const { locks } = await this.#read<{ locks?: { name: string; token: string }[] }>("Claims", {
+        name: "trial",
+      });
+      return locks?.find(({ name, token }) => name === "trial" && token !== former)?.token;
+    });
+  }
+
+  rivalOf(driver: DriverProcess): DriverProcess {
+    return this.drivers.find((other) => other !== driver) as DriverProcess;
+  }
+
+  /** Drops a driver's requests until it reconnects, and waits until it has lost the lock. Responses still pass. */
+  async cutOff(driver: DriverProcess): Promise<void> {
+    for (const proxy of driver.proxies) proxy.dropsRequests = true;
+    if (driver.token !== null) this.#leaseEnds.set(driver.token, Date.now() + GRANTED_MS);
+    await this.until("the holder notices its loss", () => driver.token === null);
+  }
+
+  /** Waits until a put of this driver succeeds that began after this call. */
+  async written(driver: DriverProcess): Promise<void> {
+    const from = eventsOf(driver.events, "put").length + 1;
+    await this.until(`a put of ${driver.key} succeeds`, () =>
+      eventsOf(driver.events, "put")
+        .slice(from)
+        .some(({ error }) => error === undefined),
+    );
+  }
+
+  /** Asks for a run, which the next fault then meets. A refusal does no harm: the last run may not have ended. */
+  async requestRun(): Promise<void> {
+    await (await this.#leader()).call("RunSchedule", { name: "trial" }, 1_000);
+  }
+
+  /** Waits until both drivers write, all their watches have caught up, and one holds the lock. */
+  async recovered(): Promise<void> {
+    await this.#leader();
+    await Promise.all(this.drivers.map((driver) => this.written(driver)));
+    const [newest] = await this.#versions("trial/a", 1);
+    const isCurrent = (last?: { value: string }) => Number(last?.value) >= Number(newest?.value);
+    await this.until("the watches catch up", () =>
+      this.drivers.every(
+        ({ events }) =>
+          isCurrent(eventsOf(events, "version").at(-1)) &&
+          isCurrent(eventsOf(events, "change").findLast(({ key }) => key === "trial/a")),
+      ),
+    );
+    await this.holder();
+    await this.#readRuns();
+  }
+
+  /** Waits until a time of the schedule's own expression has run. That takes up to a minute after the start. */
+  async scheduledRun(): Promise<void> {
+    const hasRun = async () => {
+      await Bun.sleep(250);
+      return (await this.#readRuns()).some(({ manual, outcome }) => !manual && outcome === "ok");
+    };
+    await until("a scheduled time runs", hasRun, 60_000 + PATIENCE_MS);
+  }
+
+  /** Returns the broken promises that no stall of the machine can excuse. */
+  async violations(): Promise<string[]> {
+    const reports = this.drivers.map(({ key, events }) => ({ key, events: [...events] }));
+    const runs = await this.#readRuns();
+    await Promise.all(this.drivers.map((driver) => this.written(driver))); // their earlier events have arrived
+    const all = this.#events;
+    const errors = [
+      ...lateWork(all, successions(all), "the next holder began"),
+      ...lateWork(all, this.#leaseEnds, "the lease of its last request"),
+      ...scheduleErrors(all, runs),
+    ];
+    for (const writer of reports) {
+      const history = (await this.#versions(writer.key, -1))
+        .map(({ value = "" }) => value)
+        .reverse();
+      errors.push(...putErrors(writer.events, history));
+      for (const { events } of reports) {
+        const changes = eventsOf(events, "change").flatMap(({ key, value }) =>
+          key === writer.key ? [value] : [],
+        );
+        errors.push(...watchErrors(changes, history.slice(history.indexOf(changes[0] ?? ""))));
+        const versions = eventsOf(events, "version").map(({ value }) => value);
+        if (writer.key === "trial/a") errors.push(...watchErrors(versions, history));
+      }
+    }
+    return errors;
+  }
+
+  lateSignals(): string[] {
+    return lateSignals(this.#events, this.paused);
+  }
+
+  /** Numbers of the events that the checks have seen. */
+  counts(): Record<string, number> {
+    const events = this.#events;
+    const puts = eventsOf(events, "put");
+    return {
+      holders: eventsOf(events, "held").length,
+      puts: puts.length,
+      "failed puts": puts.filter(({ error }) => error !== undefined).length,
+      "watched versions": eventsOf(events, "version").length + eventsOf(events, "change").length,
+      jobs: eventsOf(events, "ran").length,
+    };
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.resources.disposeAsync();
+  }
+
+  get #events() {
+    return this.drivers.flatMap(({ events }) => events);
+  }
+
+  #read<Response>(method: string, request: object): Promise<NonNullable<Response>> {
+    return this.until(`a node responds to ${method}`, async () => {
+      const answer = await (await this.#leader()).call<Response>(method, request);
+      return answer.ok ? answer.value : null;
+    });
+  }
+
+  /** Returns the newest versions of a key, newest first. */
+  async #versions(key: string, limit: number): Promise<Entry[]> {
+    return (await this.#read<{ entries?: Entry[] }>("Get", { key, limit })).entries ?? [];
+  }
+
+  #leader(): Promise<Node> {
+    return this.cluster.settled(PATIENCE_MS);
+  }
+
+  async #readRuns(): Promise<RecordedRun[]> {
+    type Runs = { runs?: { time: string; attempt?: number; outcome?: string; manual?: boolean }[] };
+    const { runs = [] } = await this.#read<Runs>("ScheduleRuns", { name: "trial" });
+    for (const { time, attempt = 0, outcome, manual = false } of runs)
+      this.#runs.set(`${time} ${attempt}`, { time: Date.parse(time), attempt, outcome, manual });
+    return [...this.#runs.values()];
+  }
+}

@@ -1,0 +1,96 @@
+import { conclusively, Inconclusive } from "../../kit/real-time.ts";
+import { eventsOf } from "./checks.ts";
+import type { ClientTrial } from "./client-trial.ts";
+import type { DriverProcess } from "./driver-process.ts";
+
+/** Acts on the driver that holds the lock, or on the node that it calls, and ends its own effect. */
+export type Fault = (trial: ClientTrial, holder: DriverProcess) => Promise<void>;
+
+/** Longer than the lock's lease of 4 s. */
+const OUTAGE_MS = 5_000;
+/** Half of a renewal's timeout. */
+const REPLY_DELAY_MS = 400;
+/** Longer than the pause after which a client repeats a failed request for a lock. */
+const ASKS_AGAIN_MS = 600;
+
+const restart =
+  (signal: NodeJS.Signals): Fault =>
+  async (trial, holder) => {
+    const { node } = await holder.calledRoute();
+    node.signal(signal);
+    await node.exited();
+    await trial.written(holder);
+    node.start();
+  };
+
+/** A client that counts from the reply to its last renewal works beyond its lease. */
+export const lateRenewal: Fault = async (trial, holder) => {
+  for (const proxy of holder.proxies) proxy.responseDelayMs = REPLY_DELAY_MS;
+  await Promise.race([
+    Bun.sleep(OUTAGE_MS),
+    ...holder.proxies.map((proxy) => proxy.nextRequest(holder.token ?? "")),
+  ]);
+  await trial.cutOff(holder);
+  await trial.holder(holder);
+  holder.reconnect();
+};
+
+/** A client that counts from the reply that grants it the lock works beside the next holder. */
+export const lateGrant: Fault = async (trial) => {
+  await conclusively(async () => {
+    const holder = await trial.holder();
+    const [waiter, formerToken] = [trial.rivalOf(holder), holder.token];
+    await trial.cutOff(holder);
+    waiter.reconnect(); // the timeout of its next request outlasts the grant's lease
+    await Bun.sleep(ASKS_AGAIN_MS);
+    const releases = waiter.proxies.map((proxy) => proxy.holdBack());
+    const granted = await trial.tokenAfter(formerToken);
+    holder.reconnect();
+    await trial.holder(waiter);
+    const hasArrived = eventsOf(waiter.events, "held").some(({ token }) => token === granted);
+    for (const release of releases) release();
+    if (hasArrived)
+      throw new Inconclusive("the grant has arrived before the replies were held back");
+  });
+};
+
+export const FAULTS: Readonly<Record<string, Fault>> = {
+  "the called node is killed": restart("SIGKILL"),
+  "the called node is restarted": restart("SIGTERM"),
+
+  async "the called node is paused"(_, holder) {
+    const { node } = await holder.calledRoute();
+    node.signal("SIGSTOP");
+    await Bun.sleep(OUTAGE_MS);
+    node.signal("SIGCONT");
+  },
+
+  async "the called node is cut off from the client"(trial, holder) {
+    const { proxy } = await holder.calledRoute();
+    proxy.blackHole();
+    await trial.written(holder);
+    proxy.heal(); // its connections stay silent
+  },
+
+  async "the client is paused for longer than its lease"(trial, holder) {
+    trial.paused.add(holder.token ?? "");
+    holder.signal("SIGSTOP");
+    await trial.holder(holder);
+    holder.signal("SIGCONT");
+    await trial.until("the former holder notices", () => holder.token === null);
+  },
+
+  async "a proxy loses a put's reply, and breaks connections"(trial, holder) {
+    const reply = (await holder.calledRoute()).proxy.loseReplyTo(holder.key);
+    await Promise.race([reply.passed, Bun.sleep(OUTAGE_MS)]);
+    await Bun.sleep(200); // the node commits
+    reply.cut();
+    for (let i = 0; i < 5; i++) {
+      await trial.written(holder);
+      holder.reconnect();
+    }
+  },
+
+  "a renewal's reply comes late, then the client is cut off": lateRenewal,
+  "a grant's reply comes after its lease": lateGrant,
+};

@@ -1,9 +1,9 @@
 import { join } from "node:path";
+import { $ } from "bun";
 import { newFile } from "./contenders/node.ts";
-import type { ClientKind } from "./contenders/on-node.ts";
 import type { Member } from "./failover/cluster.ts";
 import { etcdMembers, hedgerowMembers } from "./failover/members.ts";
-import type { Benchmark, Case, Contender } from "./harness.ts";
+import type { Benchmark, Case, Contender, Running } from "./harness.ts";
 import { THROUGHPUT } from "./pair.ts";
 import {
   endProcess,
@@ -17,14 +17,55 @@ import {
 } from "./processes.ts";
 import { atMostTimes } from "./targets.ts";
 
+type ClientKind = "generated" | "connect" | "etcd";
+
+/** Has a program that takes a ClientKind and a URL, and prints a sample for each line of LoadOptions on stdin. */
+interface Language {
+  readonly name: string;
+  /** Name of etcd's usual client, if the program has it. */
+  readonly etcdClient?: string;
+  readonly warmUpSeconds: number;
+  /** Builds the program, and returns its command. */
+  build(): Promise<readonly string[]>;
+}
+
 const LIMIT = "generated client";
-const OURS = "connect()";
+const OURS = "Hedgerow's client";
+const OUTPUT = join(repository, "dist/bench");
+
+const NODE: Language = {
+  name: "Node",
+  etcdClient: "etcd3",
+  warmUpSeconds: 4, // Node compiles for that long
+  async build() {
+    requireProgram("node", "nodejs");
+    const { outputs } = await Bun.build({
+      entrypoints: [join(import.meta.dir, "contenders/on-node.ts")],
+      outdir: OUTPUT,
+      target: "node",
+      packages: "external",
+    });
+    return ["node", outputs[0]?.path ?? ""];
+  },
+};
+
+const GO: Language = {
+  name: "Go",
+  etcdClient: "client/v3",
+  warmUpSeconds: 1,
+  async build() {
+    requireProgram("go", "golang-go");
+    const program = join(OUTPUT, "on-go");
+    await $`go build -buildvcs=false -o ${program}`.cwd(join(import.meta.dir, "contenders/on-go"));
+    return [program];
+  },
+};
 
 /** Starts three members. Returns the URL of one that does not lead. */
 async function startFollower(kind: ClientKind, stack: AsyncDisposableStack): Promise<string> {
   const folder = await scratchFolder();
   stack.defer(() => removeFolder(folder));
-  const members = await (kind === "etcd3"
+  const members = await (kind === "etcd"
     ? etcdMembers(folder)
     : hedgerowMembers(await newFile(stack)));
   const start = async (member: Member) =>
@@ -35,61 +76,51 @@ async function startFollower(kind: ClientKind, stack: AsyncDisposableStack): Pro
   return (members[(await leader()) === 0 ? 1 : 0] as Member).url;
 }
 
-function onNode(
-  name: string,
-  role: Contender["role"],
+async function startClient(
+  language: Language,
   kind: ClientKind,
   callers: number,
-): Contender {
+): Promise<Running> {
+  const command = await language.build();
+  await using stack = new AsyncDisposableStack();
+  const url = await startFollower(kind, stack);
+  const child = Bun.spawn([...command, kind, url], { stdin: "pipe", stderr: "inherit" });
+  track(child);
+  stack.adopt(child, endProcess);
+  const samples = child.stdout.getReader();
+  const running = stack.move();
   return {
-    name,
-    role,
-    async start() {
-      requireProgram("node", "nodejs");
-      await using stack = new AsyncDisposableStack();
-      const url = await startFollower(kind, stack);
-      const { outputs } = await Bun.build({
-        entrypoints: [join(import.meta.dir, "contenders/on-node.ts")],
-        outdir: join(repository, "dist/bench"),
-        target: "node",
-        packages: "external",
-      });
-      const child = Bun.spawn(["node", outputs[0]?.path ?? "", kind, url], {
-        stdin: "pipe",
-        stderr: "inherit",
-      });
-      track(child);
-      stack.adopt(child, endProcess);
-      const samples = child.stdout.getReader();
-      const running = stack.move();
-      return {
-        async measure(seconds) {
-          await child.stdin.write(`${JSON.stringify({ callers, seconds })}\n`);
-          const { value } = await samples.read();
-          if (value === undefined) throw new Error(`the client ${kind} has ended`);
-          return JSON.parse(new TextDecoder().decode(value));
-        },
-        [Symbol.asyncDispose]: () => running.disposeAsync(),
-      };
+    async measure(seconds) {
+      await child.stdin.write(`${JSON.stringify({ callers, seconds })}\n`);
+      const { value } = await samples.read();
+      if (value === undefined) throw new Error(`the client ${kind} of ${language.name} has ended`);
+      return JSON.parse(new TextDecoder().decode(value));
     },
+    [Symbol.asyncDispose]: () => running.disposeAsync(),
   };
 }
 
-function caseOf(title: string, callers: number): Case {
+function caseOf(language: Language, callers: number): Case {
+  const { etcdClient, warmUpSeconds } = language;
+  const contender = (name: string, role: Contender["role"], kind: ClientKind): Contender => ({
+    name,
+    role,
+    start: () => startClient(language, kind, callers),
+  });
   return {
-    title,
+    title: `${language.name}, ${callers} ${callers === 1 ? "caller" : "callers"}`,
     metrics: [...THROUGHPUT, { key: "cpuUs", title: "client CPU µs", digits: 0 }],
-    warmUpSeconds: 4, // Node compiles for that long
+    warmUpSeconds,
     contenders: [
-      onNode(LIMIT, "limit", "generated", callers),
-      onNode(OURS, "ours", "connect", callers),
-      onNode("etcd3 with etcd", "peer", "etcd3", callers),
+      contender(LIMIT, "limit", "generated"),
+      contender(OURS, "ours", "connect"),
+      ...(etcdClient === undefined ? [] : [contender(`${etcdClient} with etcd`, "peer", "etcd")]),
     ],
     targets: [atMostTimes(OURS, 1.2, LIMIT, "p50Ms"), atMostTimes(OURS, 1.2, LIMIT, "cpuUs")],
   };
 }
 
 export const benchmark: Benchmark = {
-  summary: "put of 64 B from Node to a follower of three members",
-  cases: [caseOf("1 caller", 1), caseOf("64 callers", 64)],
+  summary: "put of 64 B by each language's client, to a follower of three members",
+  cases: [NODE, GO].flatMap((language) => [caseOf(language, 1), caseOf(language, 64)]),
 };

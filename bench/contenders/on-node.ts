@@ -16,16 +16,14 @@ const CLIENTS = {
     const client = createClient(HedgerowService, transport);
     return (key, value) => client.put({ key, value });
   },
-  etcd3(hosts: string): Put {
+  etcd(hosts: string): Put {
     const client = new (createRequire(import.meta.url)("etcd3").Etcd3)({ hosts });
     return (key, value) => client.put(key).value(value).exec();
   },
 };
 
-export type ClientKind = keyof typeof CLIENTS;
-
 const [kind, url = ""] = process.argv.slice(2);
-const put = CLIENTS[kind as ClientKind](url);
+const put = CLIENTS[kind as keyof typeof CLIENTS](url);
 const value = "v".repeat(64);
 for await (const line of createInterface({ input: process.stdin })) {
   const before = process.cpuUsage();

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { installPythonClient } from "../../kit/python.ts";
 import { buildWithGoClient } from "../go-kit.ts";
 
 /** Returns the command of a driver, after it has built what that needs in an empty folder. */
@@ -8,6 +9,8 @@ const here = (file: string) => join(import.meta.dir, file);
 
 export const DRIVERS: Readonly<Record<string, PrepareDriver>> = {
   Node: async () => ["node", here("driver.mjs")],
+  "Python with threads": async () => [await installPythonClient(), here("driver_threads.py")],
+  "Python with asyncio": async () => [await installPythonClient(), here("driver_asyncio.py")],
   Go: async (folder) => [await buildWithGoClient(await Bun.file(here("driver.go")).text(), folder)],
 };
 

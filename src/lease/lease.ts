@@ -6,7 +6,7 @@ import { backoffMs, type CallOptions, type Runtime } from "../runtime/runtime.ts
 import { isUnanswered } from "../store/outage-logger.ts";
 import type { Fence, LockRow, LockStore } from "../store/ports.ts";
 import * as leaseState from "./lease-state.ts";
-import type { LeaseTiming } from "./timing.ts";
+import { besideGo, type LeaseTiming } from "./timing.ts";
 
 /** The proof of a held lease, for writes. */
 export interface HeldLease {
@@ -59,6 +59,8 @@ const STOP_CALL_MS = 2_000;
 /** Contends for a lease, renews it, and steps down by its own clock. */
 export class Lease implements Leadership {
   #state: leaseState.LockState;
+  /** The given timing, with more frequent renewals once the Go system has held this lock. */
+  #timing: LeaseTiming;
   /** Token that was announced as gained, and not yet as lost. */
   #announcedToken: number | null = null;
   #wake: (() => void) | null = null;
@@ -83,6 +85,7 @@ export class Lease implements Leadership {
 
   constructor(private readonly options: LeaseOptions) {
     this.#state = leaseState.contendFrom(this.#now());
+    this.#timing = options.timing;
     this.#warner = options.warner ?? new RateLimitedWarner(options.runtime.clock, options.logger);
   }
 
@@ -220,9 +223,9 @@ export class Lease implements Leadership {
 
   /** Reads the row. Returns how to take it over now, or null if this node must wait. */
   async #read(): Promise<leaseState.TakeOverAttempt | null> {
-    const { store, rowName, timing, onRow } = this.options;
+    const { store, rowName, timing } = this.options;
     const row = await this.#call("read", (call) => store.read(rowName, call));
-    if (row !== null) onRow?.(row);
+    if (row !== null) this.#onRow(row);
     this.#failures = 0;
     if (this.#state.kind !== "contending") return null;
     const judged = leaseState.decideTakeOver(this.#state, row, this.#now(), timing);
@@ -231,23 +234,28 @@ export class Lease implements Leadership {
   }
 
   async #takeOver(attempt: leaseState.TakeOverAttempt): Promise<boolean> {
-    const { store, rowName, writer, timing, onRow } = this.options;
+    const { store, rowName, writer, timing } = this.options;
     const takeOver = { name: rowName, writer, leaseMs: timing.leaseMs, ...attempt };
     const sentAt = this.#now();
     const result = await this.#call("acquire", (call) => store.acquire(takeOver, call));
     if (result.kind === "acquired") {
-      this.#gain(leaseState.acquired(result.token, sentAt, timing));
+      this.#gain(leaseState.acquired(result.token, sentAt, this.#timing));
       return true;
     }
-    if (result.row !== null) onRow?.(result.row);
+    if (result.row !== null) this.#onRow(result.row);
     this.#postpone();
     return false;
+  }
+
+  #onRow(row: LockRow): void {
+    if (row.isGoTerm === true) this.#timing = besideGo(this.options.timing);
+    this.options.onRow?.(row);
   }
 
   /** Sends a renewal. The next renewal does not wait for this one's response, which may be lost. */
   #startRenewal(state: leaseState.Leading): void {
     const sentAt = this.#now();
-    this.#state = leaseState.renewalSent(state, sentAt, this.options.timing);
+    this.#state = leaseState.renewalSent(state, sentAt, this.#timing);
     const calls = [this.#renew(state.token, sentAt), this.#askWhetherToYield(state.token)];
     const renewal = Promise.all(calls).then(() => {
       this.#renewals.delete(renewal);
@@ -296,7 +304,7 @@ export class Lease implements Leadership {
       }
       this.#failures = 0;
       this.stats.renewals++;
-      this.#state = leaseState.renewed(state, sentAt, this.#now(), timing);
+      this.#state = leaseState.renewed(state, sentAt, this.#now(), this.#timing);
     } catch (error) {
       this.#report("renew", error);
       const state = this.#leading(token);

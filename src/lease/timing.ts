@@ -21,6 +21,8 @@ const MIN_LOCK_LEASE_MS = 1_000;
 export const MAX_LEASE_MS = 86_400_000;
 /** Default lease of the first release. Its nodes do not store the lease in the row on Spanner. */
 export const FIRST_RELEASE_LEASE_MS = 30_000;
+/** Longest time between renewals beside the Go system: that of a new cluster. */
+const BESIDE_GO_RENEW_MS = 5_000 / 3;
 
 /** Default timeout of calls to the leader: long enough for a fail-over after a crash. */
 export function leaderCallTimeoutMs(leaseMs: number): number {
@@ -36,6 +38,14 @@ export function leaseTiming(leaseMs: number, untoldLeaseMs = leaseMs): LeaseTimi
     retryMs: Math.min(1_000, leaseMs / 20),
     untoldLeaseMs,
   };
+}
+
+/**
+ * The timing of a holder beside the Go system. A Go process judges a heartbeat by its own lease, which no row tells, and
+ * takes over after 2 s at the earliest.
+ */
+export function besideGo(timing: LeaseTiming): LeaseTiming {
+  return { ...timing, renewEveryMs: Math.min(timing.renewEveryMs, BESIDE_GO_RENEW_MS) };
 }
 
 /** Whole milliseconds of a claim's lease, as clients get them. Claims of the control binary never expire. */

@@ -174,3 +174,27 @@ describe("a Hedgerow leader never counts as one of the Go system", () => {
     passWithoutGoLeader(3 * LEASE_MS);
   });
 });
+
+describe("beside Go processes with their shortest lease, a lease of 30 s", () => {
+  /** Whether Go finds the lock expired at some moment of two minutes. */
+  function expiresForGo(): boolean {
+    const go = goStatements(story.cluster, GO);
+    const isExpired = () => go.check().diffMs > 2_000;
+    return story.cluster.scheduler.runUntilDone(story.now + 120_000, isExpired);
+  }
+
+  test("is renewed before Go takes it, by each node that has seen a Go leader", () => {
+    startBesideGo(GO, { leaseMs: 30_000 })();
+    const first = story.settledLeader(40_000);
+    expect(expiresForGo()).toBe(false);
+    story.cluster.stop(first);
+    story.untilAnotherLeads(first, 1_000);
+    expect(expiresForGo()).toBe(false);
+  });
+
+  test("control: without such a leader it is renewed every 10 s", () => {
+    story = new Story({ leaseMs: 30_000 });
+    story.settledLeader();
+    expect(expiresForGo()).toBe(true);
+  });
+});

@@ -7,6 +7,7 @@ import { COMMANDS, commandWords, type Group, type Listed, listedAt } from "./com
 import type { CliContext, Output } from "./context.ts";
 import { errorLine, exitCodeOf } from "./exit.ts";
 import { namedAsSet, resolveFlags } from "./flag.ts";
+import { goFlagsProblem } from "./go-flags.ts";
 import { maskedOutput } from "./masked-output.ts";
 
 /** Runs the typed command and returns its exit code. Never throws. */
@@ -116,6 +117,12 @@ function commanderEnd(context: CliContext, called: string, error: CommanderError
   if (error.exitCode === 0) return 0;
   if (error.code === "commander.help") {
     context.stderr.write(errorLine(called, noCommand(called)));
+    return 2;
+  }
+  const goFlags =
+    error.code === "commander.unknownOption" ? goFlagsProblem(called, context.argv) : null;
+  if (goFlags !== null) {
+    context.stderr.write(errorLine(called, goFlags));
     return 2;
   }
   const [problem, ...suggestion] = withoutValues(error, context.argv)

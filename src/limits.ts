@@ -2,7 +2,7 @@ import { HedgerowError } from "./errors.ts";
 
 // Limits of the sizes of keys, values, names and messages. The checks throw `invalid_argument` or `too_large`.
 
-/** Limits in bytes of UTF-8, the same for every store. */
+/** Limits in bytes of UTF-8, which every store accepts. */
 export const MAX_NAME_BYTES = 1024;
 export const MAX_KEY_BYTES = 4096;
 export const MAX_VALUE_BYTES = 2 * 1024 * 1024;
@@ -11,6 +11,16 @@ export const MAX_ID_BYTES = 128;
 export const MAX_BATCH_ENTRIES = 1000;
 /** Maximum bytes of a message or a broadcast, and of its reply. */
 export const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+
+/** Maximum bytes of a log's keys and values. */
+export interface EntryLimits {
+  readonly keyBytes: number;
+  readonly valueBytes: number;
+}
+
+export const COMMON_LIMITS: EntryLimits = { keyBytes: MAX_KEY_BYTES, valueBytes: MAX_VALUE_BYTES };
+/** Spanner's limits of a row's key and of a cell. Programs of the Go system write up to them. */
+export const SPANNER_LIMITS: EntryLimits = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
 
 /** Checks the name of a lock or semaphore. Throws `invalid_argument` or `too_large`. */
 export function checkName(name: string, what = "name"): void {
@@ -23,12 +33,12 @@ export function isName(name: string): boolean {
 }
 
 /** Checks any key, including Hedgerow's own. */
-export function checkKey(key: string): void {
-  checkFilled("key", key, MAX_KEY_BYTES);
+export function checkKey(key: string, limits: EntryLimits = COMMON_LIMITS): void {
+  checkFilled("key", key, limits.keyBytes);
 }
 
-export function checkValue(value: string): void {
-  checkText("value", value, MAX_VALUE_BYTES);
+export function checkValue(value: string, limits: EntryLimits = COMMON_LIMITS): void {
+  checkText("value", value, limits.valueBytes);
 }
 
 /** Checks the size. `what` names the bytes in the error, as in "message". */
@@ -42,14 +52,16 @@ export function checkFilled(what: string, text: string, maxBytes: number): void 
   if (text === "") throw invalid(`${what} is empty: give one`);
 }
 
-export function checkText(what: string, text: string, maxBytes: number): void {
+/** Whether the text has more than `maxBytes` bytes of UTF-8. */
+export function exceeds(text: string, maxBytes: number): boolean {
   // A UTF-16 unit takes one to three bytes of UTF-8, so most texts need no exact count.
-  if (
-    text.length > maxBytes ||
-    (text.length * 3 > maxBytes && Buffer.byteLength(text) > maxBytes)
-  ) {
-    throw tooLarge(what, Buffer.byteLength(text), maxBytes);
-  }
+  return (
+    text.length > maxBytes || (text.length * 3 > maxBytes && Buffer.byteLength(text) > maxBytes)
+  );
+}
+
+export function checkText(what: string, text: string, maxBytes: number): void {
+  if (exceeds(text, maxBytes)) throw tooLarge(what, Buffer.byteLength(text), maxBytes);
   if (!text.isWellFormed()) {
     throw invalid(`${what} is not well-formed Unicode: encode it as UTF-8`);
   }

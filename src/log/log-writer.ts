@@ -18,13 +18,14 @@ import type {
 import type { WriteSender } from "./commit/write-sender.ts";
 import type { LogFormat } from "./log-format.ts";
 import { type Mark, markOf, versionOf } from "./marks.ts";
-import type { StoredLogOptions } from "./options.ts";
+import { entryLimitsOf, type StoredLogOptions } from "./options.ts";
 import { isHiddenFrom } from "./read/prefix-rules.ts";
 import { requireTtl } from "./ttl.ts";
 import {
   type Change,
   type Condition,
   checkWrite,
+  isOversized,
   isPlainPut,
   lacksFence,
   MAX_WRITE_KEYS,
@@ -119,7 +120,7 @@ export class LogWriter {
   ): Promise<PutResult> {
     const { runtime, shutdown, putTimeoutMs, sender, format, onFenced } = this.options;
     let write: Write = { id: this.#idFor(options), changes, conditions, fence: fenceOf(options) };
-    checkWrite(write);
+    checkWrite(write, entryLimitsOf(this.options));
     if (conditions.some(({ version }) => version === NO_APPEND_ID)) this.#warnOfAnyVersion();
     const operation = new Operation(runtime.clock, what, options, putTimeoutMs, shutdown);
     if (!isPlainPut(write)) {
@@ -129,7 +130,7 @@ export class LogWriter {
         write = { ...write, fence: await this.options.ephemeralFence(what, limits()) };
       }
     }
-    const isDirect = options.directWrite === true;
+    const isDirect = options.directWrite === true || isOversized(write);
     const bytes = writeBytes(write);
     const send = () => sender.send(write, bytes, operation, isDirect);
     const limiter = isDirect ? this.#directLimiter : this.#limiter;

@@ -1,4 +1,5 @@
 import type { LeaderAccess } from "../leader/call-leader.ts";
+import { COMMON_LIMITS, type EntryLimits, SPANNER_LIMITS } from "../limits.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { Fence, LockStore, LogStore, SettingStore } from "../store/ports.ts";
 
@@ -39,3 +40,10 @@ export interface LogOptions extends LeaderAccess {
 
 /** Options of the parts of a log that has a table. */
 export type StoredLogOptions = LogOptions & { readonly store: LogStore };
+
+/** Limits of users' keys and values. They include all that a program of the Go system can have written. */
+export function entryLimitsOf({
+  mayHaveGoReaders,
+}: Pick<LogOptions, "mayHaveGoReaders">): EntryLimits {
+  return mayHaveGoReaders ? SPANNER_LIMITS : COMMON_LIMITS;
+}

@@ -1,7 +1,14 @@
 import { HedgerowError, usageError } from "../errors.ts";
 import { checkFence, checkVersionId } from "../store/argument-checks.ts";
 import { checkUserKey } from "../store/reserved-names.ts";
-import { checkValue, MAX_MESSAGE_BYTES } from "../limits.ts";
+import {
+  checkValue,
+  type EntryLimits,
+  exceeds,
+  MAX_KEY_BYTES,
+  MAX_MESSAGE_BYTES,
+  MAX_VALUE_BYTES,
+} from "../limits.ts";
 import { type Fence, NO_APPEND_ID } from "../store/ports.ts";
 import { isTombstone, type Mark } from "./marks.ts";
 
@@ -63,18 +70,27 @@ export function writeBytes({ changes, conditions }: Write): number {
   return bytes;
 }
 
+/** Whether a key or value exceeds the limits of all stores. No leader takes such a write from another node. */
+export function isOversized({ changes, conditions }: Write): boolean {
+  return (
+    changes.some(
+      ({ key, value }) => exceeds(key, MAX_KEY_BYTES) || exceeds(value, MAX_VALUE_BYTES),
+    ) || conditions.some(({ key }) => exceeds(key, MAX_KEY_BYTES))
+  );
+}
+
 /** Checks a user's write. Throws `invalid_argument` or `too_large`. */
-export function checkWrite(write: Write): void {
+export function checkWrite(write: Write, limits?: EntryLimits): void {
   const { id, changes, conditions, fence } = write;
   checkVersionId(id);
   if (fence !== null) checkFence(fence);
   for (const { key, value, mark } of changes) {
-    checkUserKey(key);
-    checkValue(value);
+    checkUserKey(key, limits);
+    checkValue(value, limits);
     if (isTombstone(mark) && value !== "") throw usageError("a deleted key has no value");
   }
   for (const { key, version } of conditions) {
-    checkUserKey(key);
+    checkUserKey(key, limits);
     if (version !== "") checkVersionId(version);
   }
   if (changes.length !== 1 || conditions.length > 1) checkTransaction(write);

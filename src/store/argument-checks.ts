@@ -4,6 +4,7 @@ import {
   checkName,
   checkText,
   checkValue,
+  type EntryLimits,
   invalid,
   MAX_BATCH_ENTRIES,
   MAX_ID_BYTES,
@@ -92,16 +93,21 @@ export function checkFence(fence: Fence): void {
 }
 
 /** Checks a commit for a store with these abilities. */
-export function checkCommit(commit: Commit, fence: Fence | null, abilities: LogAbilities): void {
+export function checkCommit(
+  commit: Commit,
+  fence: Fence | null,
+  abilities: LogAbilities,
+  limits?: EntryLimits,
+): void {
   const { rows, expected, fences, validUntil } = commit;
   if (fence !== null) checkFence(fence);
   checkBatchSize(rows.length, expected.length, fences.length);
   if (validUntil !== Infinity) checkWhole("validUntil", validUntil, 0);
   const lastIds = new Map<string, string>();
   for (const { key, id, value, leader } of rows) {
-    checkKey(key);
+    checkKey(key, limits);
     checkVersionId(id);
-    checkValue(value);
+    checkValue(value, limits);
     checkName(leader, "leader");
     if (!mayFollow(lastIds.get(key), id, abilities.versionsPerKey)) {
       throw invalid("this store cannot commit these versions of a key together: split the commit");
@@ -109,7 +115,7 @@ export function checkCommit(commit: Commit, fence: Fence | null, abilities: LogA
     lastIds.set(key, id);
   }
   for (const { key, id } of expected) {
-    checkKey(key);
+    checkKey(key, limits);
     checkText("id", id, MAX_ID_BYTES);
     if (!abilities.hasTableOrder && !lastIds.has(key)) {
       throw invalid("this store checks only keys that the commit writes: drop the condition");
@@ -131,11 +137,11 @@ export function mayFollow(
   );
 }
 
-export function checkLookup({ keys, ids, locks }: Lookup): void {
+export function checkLookup({ keys, ids, locks }: Lookup, limits?: EntryLimits): void {
   checkBatchSize(keys.length, ids.length, locks.length);
-  keys.forEach(checkKey);
+  for (const key of keys) checkKey(key, limits);
   for (const { key, id } of ids) {
-    checkKey(key);
+    checkKey(key, limits);
     checkVersionId(id);
   }
   locks.forEach(checkLockRow);
@@ -155,11 +161,17 @@ function checkBatchSize(...sizes: number[]): void {
   throw new HedgerowError("too_large", message);
 }
 
-export function checkTrim(keys: readonly Trim[], keep: number, limit: number, fence: Fence | null) {
+export function checkTrim(
+  keys: readonly Trim[],
+  keep: number,
+  limit: number,
+  fence: Fence | null,
+  limits?: EntryLimits,
+) {
   if (fence !== null) checkFence(fence);
   for (const { key, before } of keys) {
-    if (key.startsWith(DUE_PREFIX)) checkKey(key);
-    else checkUserKey(key);
+    if (key.startsWith(DUE_PREFIX)) checkKey(key, limits);
+    else checkUserKey(key, limits);
     checkWhole("a time", before, 0);
   }
   checkWhole("keep", keep, 0);
@@ -172,10 +184,10 @@ export function checkCount(count: number): void {
 }
 
 /** The first possible key of a listing, for stores that compare whole keys. */
-export function firstKeyFrom(start: KeyStart): string {
+export function firstKeyFrom(start: KeyStart, limits?: EntryLimits): string {
   if (start === null) return "";
   if (typeof start !== "string") return start.from;
-  checkKey(start);
+  checkKey(start, limits);
   return `${start}\0`; // the smallest key after this one
 }
 

@@ -1,4 +1,12 @@
-import { checkFilled, checkKey, checkName, checkText, invalid, MAX_NAME_BYTES } from "../limits.ts";
+import {
+  checkFilled,
+  checkKey,
+  checkName,
+  checkText,
+  type EntryLimits,
+  invalid,
+  MAX_NAME_BYTES,
+} from "../limits.ts";
 
 // The keys of the log table and the rows of the lock table that Hedgerow keeps for itself.
 
@@ -46,8 +54,8 @@ export function checkLockRow(row: string): void {
 }
 
 /** Checks a user's key. Rejects the prefixes of Hedgerow's own rows. */
-export function checkUserKey(key: string): void {
-  checkKey(key);
+export function checkUserKey(key: string, limits?: EntryLimits): void {
+  checkKey(key, limits);
   const prefix = reservedPrefix(key);
   if (prefix !== undefined) {
     throw invalid(`keys that begin with ${prefix} are Hedgerow's own: choose another key`);

@@ -10,7 +10,7 @@ import {
 } from "../../src/store/ports.ts";
 import { append } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";
-import { entry, LATER, type MakeWorld, readWhile, useWorld } from "./world.ts";
+import { entry, LATER, limitsOf, type MakeWorld, readWhile, useWorld } from "./world.ts";
 
 /** Reads from a position in a key's history, lists of keys, and deletions of old versions. */
 export function historyContract(makeWorld: MakeWorld): void {
@@ -284,7 +284,7 @@ export function historyContract(makeWorld: MakeWorld): void {
         await expectCode(log.trim([{ key: "k", before: 1 }], 1, wrong, null), "invalid_argument");
       }
       await expectCode(log.readAfter("", null, 1), "invalid_argument");
-      await expectCode(log.keys("k".repeat(MAX_KEY_BYTES + 1), 1), "too_large");
+      await expectCode(log.keys("k".repeat(limitsOf(store()).keyBytes + 1), 1), "too_large");
       await expectCode(log.trim([{ key: "k", before: -1 }], 1, 1, null), "invalid_argument");
       await expectCode(log.trim([{ key: "k", before: 1 }], -1, 1, null), "invalid_argument");
     });

@@ -4,7 +4,7 @@ import { MAX_ID_BYTES, MAX_KEY_BYTES, MAX_NAME_BYTES, MAX_VALUE_BYTES } from "..
 import type { Permit } from "../../src/store/ports.ts";
 import { append, commitOf } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";
-import { entry, type MakeWorld, takeFence, useWorld } from "./world.ts";
+import { entry, limitsOf, type MakeWorld, takeFence, useWorld } from "./world.ts";
 import { lookedAtLater } from "../kit/wait.ts";
 
 /** Texts that wrong quoting, binding or decoding would change. */
@@ -147,17 +147,18 @@ export function inputContract(makeWorld: MakeWorld): void {
 
     test("invalid entries are rejected, and nothing of their batch is written", async () => {
       const { log } = store();
+      const { keyBytes, valueBytes } = limitsOf(store());
       const bad: readonly (readonly [Partial<ReturnType<typeof entry>>, ErrorCode])[] = [
         [{ key: "" }, "invalid_argument"],
         [{ key: "\uD800" }, "invalid_argument"],
-        [{ key: "k".repeat(MAX_KEY_BYTES + 1) }, "too_large"],
-        [{ key: "é".repeat(MAX_KEY_BYTES / 2 + 1) }, "too_large"],
+        [{ key: "k".repeat(keyBytes + 1) }, "too_large"],
+        [{ key: "é".repeat(keyBytes / 2 + 1) }, "too_large"],
         [{ id: "" }, "invalid_argument"],
         [{ id: "limit=3" }, "invalid_argument"],
         [{ id: "\uDFFF" }, "invalid_argument"],
         [{ id: "i".repeat(MAX_ID_BYTES + 1) }, "too_large"],
         [{ value: "\uD800" }, "invalid_argument"],
-        [{ value: "v".repeat(MAX_VALUE_BYTES + 1) }, "too_large"],
+        [{ value: "v".repeat(valueBytes + 1) }, "too_large"],
       ];
       for (const [change, code] of bad) {
         const batch = [entry("fine", "1", "v"), { ...entry("bad", "1", "v"), ...change }];
@@ -166,7 +167,7 @@ export function inputContract(makeWorld: MakeWorld): void {
       }
       await expectCode(log.read("", 0), "invalid_argument");
       await expectCode(log.read("\uD800", 0), "invalid_argument");
-      await expectCode(log.read("k".repeat(MAX_KEY_BYTES + 1), 0), "too_large");
+      await expectCode(log.read("k".repeat(keyBytes + 1), 0), "too_large");
     });
 
     test("invalid numbers are rejected", async () => {

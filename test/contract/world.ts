@@ -1,4 +1,7 @@
 import { afterEach, beforeEach } from "bun:test";
+import type { EntryLimits } from "../../src/limits.ts";
+import { entryLimitsOf } from "../../src/log/options.ts";
+import { mayHaveGoReaders } from "../../src/store/format-setting.ts";
 import type {
   Entry,
   Fence,
@@ -112,4 +115,9 @@ export async function readWhile(
     }),
     reading(),
   ]);
+}
+
+/** The limits that nodes on this store apply to keys and values. */
+export function limitsOf(store: Store): EntryLimits {
+  return entryLimitsOf({ mayHaveGoReaders: mayHaveGoReaders(store) });
 }

@@ -1,5 +1,5 @@
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from "../../limits.ts";
+import { MAX_KEY_BYTES, MAX_VALUE_BYTES, SPANNER_LIMITS } from "../../limits.ts";
 import { parseTtl } from "../../log/ttl.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
@@ -34,7 +34,7 @@ export default command({
     ...CLIENT_FLAGS,
   },
   async run(context, config, [key = "", given = ""]) {
-    const value = await operandText(context, given, MAX_VALUE_BYTES);
+    const value = await operandText(context, given, SPANNER_LIMITS.valueBytes);
     const { ttl, noAppend, directWrite, id, fence } = config;
     const ifVersion = ifVersionOf(config.ifVersion);
     const options = { noAppend, directWrite, id, fence: fence ?? undefined };

@@ -1097,6 +1097,7 @@ var MAX_NAME_BYTES = 1024;
 var MAX_VALUE_BYTES = 2 * 1024 * 1024;
 var MAX_ID_BYTES = 128;
 var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
 function checkName(name, what = "name") {
   checkFilled(what, name, MAX_NAME_BYTES);
 }
@@ -1105,10 +1106,12 @@ function checkFilled(what, text, maxBytes) {
   if (text === "")
     throw invalid(`${what} is empty: give one`);
 }
+function exceeds(text, maxBytes) {
+  return text.length > maxBytes || text.length * 3 > maxBytes && utf8Length(text) > maxBytes;
+}
 function checkText(what, text, maxBytes) {
-  if (text.length > maxBytes || text.length * 3 > maxBytes && utf8Length(text) > maxBytes) {
+  if (exceeds(text, maxBytes))
     throw tooLarge(what, utf8Length(text), maxBytes);
-  }
   if (!text.isWellFormed()) {
     throw invalid(`${what} is not well-formed Unicode: encode it as UTF-8`);
   }
@@ -2871,6 +2874,7 @@ function withReason(error, reason, cause = error) {
 var DEFAULT_LOCK_LEASE_MS = 1e4;
 var MIN_LOCK_LEASE_MS = 1000;
 var MAX_LEASE_MS = 86400000;
+var BESIDE_GO_RENEW_MS = 5000 / 3;
 function leaseTiming(leaseMs, untoldLeaseMs = leaseMs) {
   return {
     leaseMs,

@@ -101,9 +101,7 @@ export function checkPageLimit(what: string, limit: number): void {
 function checkPage(prefix: string, limit: number, pageToken: string): void {
   if (prefix !== "") checkKey(prefix);
   checkPageLimit("keys", limit);
-  if (pageToken === "") return;
-  checkKey(pageToken);
-  if (pageToken.startsWith(prefix)) return;
+  if (pageToken === "" || pageToken.startsWith(prefix)) return; // the store checks it as a key
   throw usageError(
     "keys: the page token belongs to another prefix: use the previous page's prefix",
   );

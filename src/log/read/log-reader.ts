@@ -9,7 +9,7 @@ import type { GetOptions, WatchOptions } from "../api.ts";
 import type { LogEntry } from "../entry.ts";
 import { type KeyPage, type KeysOptions, readKeyPage } from "./key-page.ts";
 import { type Mirror, type MirrorOptions, type MirrorSource, openMirror } from "../watch/mirror.ts";
-import type { StoredLogOptions } from "../options.ts";
+import { entryLimitsOf, type StoredLogOptions } from "../options.ts";
 import { type PageOptions, readPage, readVersions, type VersionPage } from "./page.ts";
 import { type ListOptions, type ListPage, readListPage } from "./snapshot.ts";
 import type { PrefixWatchOptions, WatchBatch } from "../watch/api.ts";
@@ -58,7 +58,7 @@ export class LogReader {
 
   /** Reads versions, newest first. See ReadLimit. */
   async get(key: string, options: GetOptions = {}): Promise<LogEntry[]> {
-    checkUserKey(key);
+    checkUserKey(key, entryLimitsOf(this.options));
     const { limit = 0 } = options;
     if (!Number.isSafeInteger(limit)) {
       throw usageError(`get: limit ${limit}: give a whole number`);
@@ -70,7 +70,7 @@ export class LogReader {
 
   /** Reads versions in pages. */
   async getPage(key: string, options: PageOptions = {}): Promise<VersionPage<LogEntry>> {
-    checkUserKey(key);
+    checkUserKey(key, entryLimitsOf(this.options));
     const { limit, pageToken } = options;
     return this.#read("get", options, key.length, (timeoutMs) =>
       readPage(this.options.store, key, { limit, pageToken, timeoutMs }),

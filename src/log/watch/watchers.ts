@@ -4,7 +4,7 @@ import { checkUserKey } from "../../store/reserved-names.ts";
 import type { WatchOptions } from "../api.ts";
 import type { LogEntry } from "../entry.ts";
 import { checkPrefix } from "../read/prefix-rules.ts";
-import type { StoredLogOptions } from "../options.ts";
+import { entryLimitsOf, type StoredLogOptions } from "../options.ts";
 import type { PrefixWatchOptions, WatchBatch } from "./api.ts";
 import { CommitFeed } from "./commit-feed.ts";
 import { KeyWatch } from "./key-watch.ts";
@@ -43,7 +43,7 @@ export class Watchers {
     const { options } = this;
     const targets = this.#targets;
     return this.#start(signal, async function* (operation) {
-      checkUserKey(key);
+      checkUserKey(key, entryLimitsOf(options));
       using use = targets.useKey(key);
       yield* new KeyWatch(key, use.target, operation, options).versions(fromId);
     });

@@ -1,4 +1,5 @@
 import { HedgerowError } from "../../errors.ts";
+import { exceeds, SPANNER_LIMITS } from "../../limits.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import type { TableNames } from "../adapter.ts";
 import { fenced } from "../calls.ts";
@@ -17,6 +18,10 @@ import type { SpannerTransaction } from "./transaction.ts";
 import { COMMIT_TIMESTAMP, insert, insertOrUpdate, microsOf, type Mutation } from "./values.ts";
 
 const REFUSED: CommitOutcome = { kind: "refused" };
+/** Maximum characters of a column of the type STRING(MAX). */
+const MAX_CHARACTERS = 2_621_440;
+/** Bytes of a timestamp, which the index by time adds to a row's key. */
+const TIMESTAMP_BYTES = 12;
 
 /** Commits in two round trips: one query for all conditions, then the rows. Without any condition it takes one. */
 export async function commitRows(
@@ -48,8 +53,23 @@ export async function commitRows(
     });
   } catch (error) {
     if (HedgerowError.is(error, "conflict")) return REFUSED; // a row's key and id exist
+    const oversized = HedgerowError.is(error, "store_failed") ? rows.flatMap(sizeErrorOf) : [];
+    if (oversized.length > 0) return { kind: "failed", errors: new Map(oversized) };
     throw error;
   }
+}
+
+/** The key and error of a row that may have made Spanner refuse the commit; empty for other rows. */
+function sizeErrorOf({ key, id, value }: Entry): [string, HedgerowError][] {
+  const maxKeyBytes = SPANNER_LIMITS.keyBytes - TIMESTAMP_BYTES;
+  const tooLarge = (message: string): [string, HedgerowError][] => [
+    [key, new HedgerowError("too_large", message)],
+  ];
+  if (exceeds(key + id, maxKeyBytes))
+    return tooLarge(`key and id have over ${maxKeyBytes} bytes together: shorten one`);
+  const isTooLong =
+    value.length > MAX_CHARACTERS && !value[Symbol.iterator]().drop(MAX_CHARACTERS).next().done;
+  return isTooLong ? tooLarge(`value has over ${MAX_CHARACTERS} characters: shorten it`) : [];
 }
 
 function isExpected(newest: VersionHead | null, { id, timestamp }: ExpectedVersion): boolean {

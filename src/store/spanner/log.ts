@@ -9,7 +9,7 @@ import {
   checkTrim,
   firstKeyFrom,
 } from "../argument-checks.ts";
-import { checkKey } from "../../limits.ts";
+import { checkKey, SPANNER_LIMITS } from "../../limits.ts";
 import type { LogAbilities, LogCursor, LogStore, StoredEntry } from "../ports.ts";
 import { fillPage, type ReadRange, readRange } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
@@ -80,12 +80,12 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
     end,
 
     async commit(commit, fence, options = {}) {
-      checkCommit(commit, fence, ABILITIES);
+      checkCommit(commit, fence, ABILITIES, SPANNER_LIMITS);
       return commitRows(connection, tables, commit, fence, options);
     },
 
     async lookUp(lookup, options = {}) {
-      checkLookup(lookup);
+      checkLookup(lookup, SPANNER_LIMITS);
       return connection.readOnly("look up versions", options, async (snapshot) => {
         const found = await lookUp(snapshot, tables, lookup);
         return { ...found, time: snapshot.readMicros };
@@ -101,14 +101,14 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
 
     async newest(prefix, at, start, size, options = {}) {
       checkPrefixRead(prefix, at ?? 0, size);
-      const keys = { prefix, from: firstKeyFrom(start) };
+      const keys = { prefix, from: firstKeyFrom(start, SPANNER_LIMITS) };
       return connection.readOnly("list", options, (snapshot) =>
         readNewest(snapshot, logTable, keys, at, size),
       );
     },
 
     async read(key, limit, options = {}) {
-      checkKey(key);
+      checkKey(key, SPANNER_LIMITS);
       return connection.readOnly("read", options, (snapshot) =>
         readVersions(snapshot, key, readRange(limit), null),
       );
@@ -116,7 +116,7 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
 
     /** Reads the sizes first, since values are large and a statement cannot limit their sum. */
     async readPage(key, before, size, options = {}) {
-      checkKey(key);
+      checkKey(key, SPANNER_LIMITS);
       checkCount(size.count);
       const newest = (count: number) => ({ oldestFirst: false, count });
       return connection.readOnly("read a page", options, async (snapshot) => {
@@ -130,7 +130,7 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
     },
 
     async readAfter(key, after, limit, options = {}) {
-      checkKey(key);
+      checkKey(key, SPANNER_LIMITS);
       checkCount(limit);
       return connection.readOnly("read on", options, (snapshot) =>
         readVersions(snapshot, key, { oldestFirst: true, count: limit }, after),
@@ -138,7 +138,7 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
     },
 
     async keys(start, limit, options = {}) {
-      const from = firstKeyFrom(start);
+      const from = firstKeyFrom(start, SPANNER_LIMITS);
       checkCount(limit);
       const sql = `SELECT key, oldest, newest, leader FROM (
           SELECT key, MIN(timestamp) AS oldest, MAX(timestamp) AS newest, ${NEWEST_ID} AS id FROM ${table}
@@ -154,7 +154,7 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
     },
 
     async trim(keys, keep, limit, fence, options = {}) {
-      checkTrim(keys, keep, limit, fence);
+      checkTrim(keys, keep, limit, fence, SPANNER_LIMITS);
       const rest = timeLeft(clock, options);
       // Searches outside the transaction, which then locks no other versions.
       const query = oldVersions(logTable, keys, keep, limit);

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { runProgram } from "../../../src/cli/program.ts";
 import type * as api from "../../../src/node/api.ts";
 import { MESSAGE_LIMIT_RANGE } from "../../../src/rpc/limits.ts";
-import { MAX_VALUE_BYTES } from "../../../src/limits.ts";
+import { MAX_VALUE_BYTES, SPANNER_LIMITS } from "../../../src/limits.ts";
 import { cli, cliKit } from "../../kit/cli/cli-kit.ts";
 import { withServer } from "./server-kit.ts";
 
@@ -48,7 +48,7 @@ test.each(["send", "broadcast"])("%s - sends any bytes, or none", async (command
 });
 
 test.each([
-  ["put k -", MAX_VALUE_BYTES],
+  ["put k -", SPANNER_LIMITS.valueBytes],
   ["send -", MESSAGE_LIMIT_RANGE.max],
   ["broadcast -", MESSAGE_LIMIT_RANGE.max],
 ])("%s refuses more than %i bytes", async (typed, bytes) => {

@@ -1,6 +1,6 @@
 import { HedgerowError, messageOf } from "../errors.ts";
 import { Operation } from "../runtime/operation.ts";
-import type { Clock, Timer } from "../runtime/runtime.ts";
+import type { CallOptions, Clock, Timer } from "../runtime/runtime.ts";
 import { NO_SINK, SOCKET_HANDLERS, SocketPipe } from "./pipe.ts";
 
 /**
@@ -39,34 +39,8 @@ export class Application {
   }
 
   /** Opens a new connection. Throws `unavailable`. */
-  async connect(): Promise<SocketPipe> {
-    using operation = new Operation(this.clock, "connect", {}, CONNECT_TIMEOUT_MS);
-    const { host, port } = this.to;
-    const ready = Promise.withResolvers<SocketPipe>();
-    const connecting = Bun.connect<SocketPipe>({
-      hostname: host,
-      port,
-      allowHalfOpen: true,
-      socket: {
-        ...SOCKET_HANDLERS,
-        open(socket) {
-          socket.data = new SocketPipe(socket);
-          ready.resolve(socket.data);
-        },
-        connectError: (_, error) => ready.reject(error),
-      },
-    });
-    connecting.catch(ready.reject);
-    try {
-      return await operation.race(ready.promise);
-    } catch (error) {
-      ready.promise.then(
-        (late) => late.abort(),
-        () => {}, // the connection was never opened
-      );
-      const problem = `${host}:${port} does not respond: ${messageOf(error)}`;
-      throw new HedgerowError("unavailable", problem, { cause: error });
-    }
+  connect(): Promise<SocketPipe> {
+    return connectPipe(this.clock, this.to);
   }
 
   /** Keeps a connection whose request has ended. */
@@ -93,5 +67,39 @@ export class Application {
     for (const { pipe } of this.#idle.splice(0, kept < 0 ? this.#idle.length : kept)) pipe.end();
     this.#sweep =
       this.#idle.length === 0 ? null : this.clock.schedule(MAX_IDLE_MS, () => this.#closeOld());
+  }
+}
+
+/** Opens a connection, by default within 2 s. Throws `unavailable`. */
+export async function connectPipe(
+  clock: Clock,
+  { host, port }: HostPort,
+  call: CallOptions = {},
+): Promise<SocketPipe> {
+  using operation = new Operation(clock, "connect", call, CONNECT_TIMEOUT_MS);
+  const ready = Promise.withResolvers<SocketPipe>();
+  const connecting = Bun.connect<SocketPipe>({
+    hostname: host,
+    port,
+    allowHalfOpen: true,
+    socket: {
+      ...SOCKET_HANDLERS,
+      open(socket) {
+        socket.data = new SocketPipe(socket);
+        ready.resolve(socket.data);
+      },
+      connectError: (_, error) => ready.reject(error),
+    },
+  });
+  connecting.catch(ready.reject);
+  try {
+    return await operation.race(ready.promise);
+  } catch (error) {
+    ready.promise.then(
+      (late) => late.abort(),
+      () => {}, // the connection was never opened
+    );
+    const problem = `${host}:${port} does not respond: ${messageOf(error)}`;
+    throw new HedgerowError("unavailable", problem, { cause: error });
   }
 }

@@ -62,8 +62,10 @@ export class SocketPipe implements Pipe {
     socket.setKeepAlive(true, KEEP_ALIVE_MS); // a client may vanish while its stream is quiet
   }
 
+  /** Empty if the other side has reset the connection already. */
   get remoteAddress(): string {
-    return this.socket.remoteAddress.replace(/^::ffff:(?=\d+\.)/, ""); // an IPv4 client at an IPv6 listener
+    const address: string | undefined = this.socket.remoteAddress;
+    return (address ?? "").replace(/^::ffff:(?=\d+\.)/, ""); // an IPv4 client at an IPv6 listener
   }
 
   get isClosed(): boolean {

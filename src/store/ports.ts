@@ -424,6 +424,11 @@ export interface PermitChange {
   readonly acquire: readonly Permit[];
   /** Permits to mark as `revoked`. Ignores the same permits as `release`. Default: none. */
   readonly revoke?: readonly Pick<Permit, "owner" | "grant">[];
+  /**
+   * `keep`: the semaphore outlasts its last permit unless it was full, as in the Go system. `create`: the same, and the
+   * change creates a missing semaphore, also without permits. Default: it ends with its last permit.
+   */
+  readonly limitRow?: "keep" | "create";
 }
 
 export type AcquireOutcome =
@@ -436,7 +441,7 @@ export type AcquireOutcome =
 
 /** A semaphore's state in the table. */
 export interface SemaphoreRows {
-  /** Limit of the latest permit; null without permits. */
+  /** Limit of the latest permit; null if the semaphore does not exist. */
   readonly limit: number | null;
   /** In the order of their acquisition. */
   readonly permits: readonly Permit[];

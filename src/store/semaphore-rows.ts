@@ -41,9 +41,9 @@ export function namedPermits({ semaphore, release, acquire, revoke = [] }: Permi
   return [...owners].map((owner) => permitRowKey(semaphore, owner));
 }
 
-function limitRow(name: string, limit: number, leader: string): Entry {
-  const id = LIMIT_PREFIX + limit;
-  return { key: semaphoreKey(name), id, value: DELETE_ON_EMPTY, leader };
+function limitRow(name: string, { limit, deleteOnEmpty }: Limit, leader: string): Entry {
+  const value = deleteOnEmpty ? DELETE_ON_EMPTY : leader;
+  return { key: semaphoreKey(name), id: LIMIT_PREFIX + limit, value, leader };
 }
 
 export function permitRow(name: string, permit: Permit): Entry {
@@ -69,11 +69,15 @@ export interface FoundRows {
   readonly count: number;
 }
 
-interface FoundLimit {
+/** A semaphore's own row. */
+interface Limit {
   readonly limit: number;
-  readonly row: RowKey;
-  /** Whether the row is deleted with the last permit. Rows of the Go system stay longer. */
+  /** Whether the row is deleted with the last permit. Rows of the Go system stay until the semaphore was full. */
   readonly deleteOnEmpty: boolean;
+}
+
+interface FoundLimit extends Limit {
+  readonly row: RowKey;
 }
 
 /** Maximum length of permits' keys, in bytes of UTF-8. */
@@ -168,15 +172,12 @@ export function planPermitChange(found: FoundRows, change: PermitChange): Permit
     insert.push(permitRow(name, permit));
     return "acquired";
   });
-  const row = found.limit;
-  const [first] = insert;
-  if (first === undefined) {
-    const isDrained = count === 0 && (remove.length > 0 || row?.deleteOnEmpty === true);
-    if (isDrained && row !== null) remove.push(row.row);
-  } else if (row?.limit !== change.limit || !row.deleteOnEmpty) {
-    // A row of the Go system is replaced by one that is deleted with the last permit.
-    if (row !== null) remove.push(row.row);
-    insert.unshift(limitRow(name, change.limit, first.leader));
+  const before = found.limit;
+  const effect = { count, hasAcquired: insert.length > 0, hasReleased: remove.length > 0 };
+  const after = limitAfter(before, change, effect);
+  if (after?.limit !== before?.limit || after?.deleteOnEmpty !== before?.deleteOnEmpty) {
+    if (before !== null) remove.push(before.row);
+    if (after !== null) insert.unshift(limitRow(name, after, insert[0]?.leader ?? ""));
   }
   for (const { owner, grant } of change.revoke ?? []) {
     const permit = held.get(owner);
@@ -185,6 +186,25 @@ export function planPermitChange(found: FoundRows, change: PermitChange): Permit
     insert.push(permitRow(name, { ...permit, revoked: true }));
   }
   return { outcomes, remove, insert };
+}
+
+/** A semaphore's own row after a change that leaves `count` permits; null: none. */
+function limitAfter(
+  before: Limit | null,
+  { limit, limitRow: rule }: PermitChange,
+  {
+    count,
+    hasAcquired,
+    hasReleased,
+  }: { count: number; hasAcquired: boolean; hasReleased: boolean },
+): Limit | null {
+  if (hasAcquired) {
+    const wasFull = count >= limit || (before?.limit === limit && before.deleteOnEmpty);
+    return { limit, deleteOnEmpty: rule === undefined || wasFull };
+  }
+  const isDeleted = before?.deleteOnEmpty === true || (rule === undefined && hasReleased);
+  const kept = count === 0 && isDeleted ? null : before;
+  return kept ?? (rule === "create" ? { limit, deleteOnEmpty: false } : null);
 }
 
 /** Returns a semaphore's state from its rows. */

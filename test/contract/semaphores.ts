@@ -161,6 +161,25 @@ export function semaphoresContract(makeWorld: MakeWorld): void {
       expect(await store().log.read("__hedge/semaphore/s", -1)).toMatchObject([{ id: "limit=7" }]);
     });
 
+    test("with `limitRow` a semaphore exists without permits, until it was full", async () => {
+      const limit = async () => (await other().semaphores.read("s")).limit;
+      await change("s", null, { limit: 2, limitRow: "create" });
+      await change("s", null, { limit: 3, limitRow: "create" });
+      const kept = { limit: 2, limitRow: "keep" } as const;
+      await change("s", null, { ...kept, acquire: [permit("a")] });
+      await change("s", null, { ...kept, release: [permit("a")] });
+      expect(await limit()).toBe(2);
+      await change("s", null, { ...kept, acquire: [permit("a"), permit("b")] });
+      await change("s", null, {
+        ...kept,
+        release: [permit("a"), permit("b")],
+        acquire: [permit("c")],
+      });
+      expect(await limit()).toBe(2);
+      await change("s", null, { ...kept, release: [permit("c")] });
+      expect(await limit()).toBeNull();
+    });
+
     test("a release does not affect the owner's permits of semaphores with similar names", async () => {
       const claim = await fence();
       const names = ["s", "s/t", "st", "S", "s%"];

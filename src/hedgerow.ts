@@ -14,6 +14,7 @@ import type * as api from "./node/api.ts";
 import * as given from "./node/arguments.ts";
 import type { Core } from "./node/core.ts";
 import type { NodeCall } from "./node/counts.ts";
+import type { GuestsOptions } from "./node/guests.ts";
 import { OptionPasswords } from "./node/options/option-passwords.ts";
 import { type CheckedOptions, checkOptions, type HedgerowOptions } from "./node/options/options.ts";
 import { passiveError } from "./node/passive.ts";
@@ -64,7 +65,7 @@ export class Hedgerow implements api.HedgerowNode {
       const logger = startLog(settings, passwords.maskLogger(checked.logger));
       const isQuiet = options.logger === undefined;
       const openHttp = (clock: Clock) => openListener({ ...checked, logger }, clock);
-      const starting = { ...checked, logger, isQuiet, openHttp };
+      const starting = { ...checked, logger, isQuiet, openHttp, openGuests: guestsOf(checked) };
       return await startNode(starting, call, (parts) => new Hedgerow(parts));
     } catch (error) {
       throw passwords.maskError(error);
@@ -83,8 +84,9 @@ export class Hedgerow implements api.HedgerowNode {
     isolation: Isolation | undefined,
     demoHandlers?: readonly string[],
   ): Promise<Hedgerow> {
-    const checked = { ...checkOptions(options), demoHandlers };
-    return startNode(checked, call, (parts) => new Hedgerow(parts), isolation);
+    const checked = checkOptions(options);
+    const starting = { ...checked, demoHandlers, openGuests: guestsOf(checked) };
+    return startNode(starting, call, (parts) => new Hedgerow(parts), isolation);
   }
 
   get name(): string {
@@ -592,4 +594,13 @@ async function openListener(options: CheckedOptions, clock: Clock) {
 
 function stopped(): HedgerowError {
   return new HedgerowError("stopped", "the node is stopping");
+}
+
+/** Opens the protocol of Go's hedge, which is loaded only with its option. */
+function guestsOf({ hedgePeers }: CheckedOptions) {
+  if (!hedgePeers) return undefined;
+  return async (options: GuestsOptions) => {
+    const { HedgePeers } = await import("./hedge-peers/hedge-peers.ts");
+    return new HedgePeers(options);
+  };
 }

@@ -5,14 +5,6 @@ import { readable, readableUrl } from "../node/options/setting-kinds.ts";
 
 export * from "../node/options/setting-kinds.ts";
 
-/** A flag without a value, and so without a placeholder. */
-export const SWITCH = {
-  schema: readable("", "give true or false", (text) =>
-    /^true$/i.test(text) ? true : /^(false)?$/i.test(text) ? false : undefined,
-  ).schema,
-  fallback: "false",
-};
-
 /** `NAME=TOKEN`, where the name may contain `=`; null for the empty text. */
 export const fence = readable(
   "NAME=TOKEN",

@@ -106,7 +106,7 @@ export async function callNode<I extends DescMessage, O extends DescMessage>(
 
 /**
  * Calls the leader, and retries after a change of leader until the operation ends. Retries only if there is no leader
- * or the transport failed, never because of an error from the leader's handler. Fails at once while the Go system leads.
+ * or the transport failed, never because of an error from the leader's handler. Fails at once if it cannot call a Go leader.
  */
 export async function callLeader<T>(
   operation: Operation,
@@ -125,7 +125,7 @@ export async function callLeader<T>(
       const ms = backoffMs(runtime.random, attempt - 1, FIRST_PAUSE_MS, longestPauseMs);
       if (!(await pause(operation, directory, runtime.clock, ms))) break;
     }
-    const { leader, goLeader } = directory;
+    const { leader, unreachedGoLeader: goLeader } = directory;
     if (goLeader !== null) {
       failure = goLeaderError(operation.what, goLeader);
       access.onLeaderUnreachable();

@@ -2,6 +2,7 @@ import type { LeaderHint } from "../errors.ts";
 import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import { hintFromWire } from "../rpc/leader-hint.ts";
 import { type PeerRoute, serve } from "../rpc/port.ts";
+import { isAddress } from "../runtime/hosts.ts";
 
 /** A term that no Hedgerow node has marked as its own in the store. */
 export interface GoTerm {
@@ -28,10 +29,14 @@ export class LeaderDirectory {
   #hedgerowToken: number | null = null;
   readonly #listeners = new Set<() => void>();
 
-  /** `isForeign` tells whether the node at an address belongs to another cluster and so cannot lead this one. */
+  /**
+   * `isForeign` tells whether the node at an address belongs to another cluster and so cannot lead this one.
+   * `speaksHedge`: see `Peers`.
+   */
   constructor(
     private readonly isForeign: (address: string) => boolean = () => false,
     private readonly isMember: (address: string) => boolean = () => false,
+    private readonly speaksHedge = false,
   ) {}
 
   /** The current leader; null if none is known or the last one has released its lease. */
@@ -51,6 +56,12 @@ export class LeaderDirectory {
     const term = this.#goTerm;
     if (term === null || term.token === this.#hedgerowToken) return null;
     return this.isMember(term.writer) ? null : term.writer;
+  }
+
+  /** The same, unless this node's calls reach that leader. */
+  get unreachedGoLeader(): string | null {
+    const { goLeader } = this;
+    return this.speaksHedge && goLeader !== null && isAddress(goLeader) ? null : goLeader;
   }
 
   /** Called after each read of the lock's row. null: the row shows no running term of the Go system. */

@@ -102,9 +102,9 @@ export class Election {
     return leader?.address === this.options.self && !this.isLeader ? null : leader;
   }
 
-  /** Writer of the lock's row while a process of the Go system leads, else null. */
+  /** Writer of the lock's row while a process of the Go system leads that this node cannot call, else null. */
   get goLeader(): string | null {
-    return this.options.directory.goLeader;
+    return this.options.directory.unreachedGoLeader;
   }
 
   start(): void {
@@ -117,7 +117,7 @@ export class Election {
    * system never becomes a member, and a rolling update replaces it only if the new nodes are ready.
    */
   checkReady(): void {
-    if (this.goLeader !== null) return;
+    if (this.options.directory.goLeader !== null) return;
     const { leader } = this;
     if (leader === null) throw new HedgerowError("no_leader", "no leader is known yet");
     const { address } = leader;

@@ -37,8 +37,8 @@ export class StoreDiscovery {
 
   /** Called repeatedly while `goLeader` leads. Holds this node's row, and searches once per lease. */
   async step(goLeader: string): Promise<void> {
-    const { runtime, timing, logger } = this.options;
-    if (goLeader !== this.#loggedLeader)
+    const { runtime, timing, logger, directory } = this.options;
+    if (goLeader !== this.#loggedLeader && directory.unreachedGoLeader !== null)
       logger.warn(`${goLeaderProblem(goLeader)}: ${GO_LEADER_FIX}`);
     this.#loggedLeader = goLeader;
     if (this.#row === null) this.#row = this.#holdRow();

@@ -11,7 +11,7 @@ import { Log } from "../log/log.ts";
 import { Gossip } from "../members/gossip.ts";
 import { joinThroughLockRow } from "../members/join-through-lock-row.ts";
 import { MemberGroups } from "../members/member-groups.ts";
-import { PeerState } from "../members/member.ts";
+import { type MemberRecord, PeerState } from "../members/member.ts";
 import { Observers } from "../members/observers.ts";
 import type { TableChange } from "../members/change-collector.ts";
 import { Messaging } from "../messaging/messaging.ts";
@@ -36,6 +36,7 @@ import { ClusterReporter } from "./cluster-reporter.ts";
 import { ClusterClaims } from "../claims/cluster-claims.ts";
 import { HoldDirectory } from "../claims/hold-directory.ts";
 import { SeedJoiner, type ResolveAddress } from "../members/seed-joiner.ts";
+import type { Guests } from "./guests.ts";
 import { memberInfo, newRecord, peerState, stateName } from "./member-info.ts";
 import { MemberSharder } from "./member-sharder.ts";
 import { passiveError } from "./passive.ts";
@@ -50,6 +51,8 @@ export interface NodeDependencies {
   /** null: membership, broadcasts and sharders work; features that need a leader do not. */
   readonly store: Store | null;
   readonly peers: Peers;
+  /** Absent: all members run Hedgerow. */
+  readonly guests?: Guests | undefined;
   /** Finds the nodes behind an address to join through. Absent: each address stands for itself. */
   readonly resolve?: ResolveAddress | undefined;
   /** Files for the spill store. Absent: no disk. */
@@ -133,7 +136,7 @@ export class Core {
     readonly config: NodeConfig,
     private readonly dependencies: NodeDependencies,
   ) {
-    const { runtime, store, peers } = dependencies;
+    const { runtime, store, peers, guests } = dependencies;
     const { logger, address, label, lockName, leaseMs, protections } = config;
     const { clock } = runtime;
     const onFatal = (error: HedgerowError) => this.#onFatal(error);
@@ -148,7 +151,9 @@ export class Core {
       peers,
       self: address,
       directory: this.#add(
-        store === null ? new NoLeaders() : new LeaderDirectory(isForeign, isMember),
+        store === null
+          ? new NoLeaders()
+          : new LeaderDirectory(isForeign, isMember, peers.speaksHedge),
       ),
       shutdown: this.#shutdown.signal,
       routes: () => this.routes,
@@ -258,7 +263,8 @@ export class Core {
     this.#owners = this.#createOwners(shared);
 
     const messaging = { ...config, ...shared, members: () => groups.receivers() };
-    this.messaging = this.#add(new Messaging(messaging));
+    const withGuests = () => [...groups.receivers(), ...this.#guests.map(({ address }) => address)];
+    this.messaging = this.#add(new Messaging({ ...messaging, members: withGuests }));
     this.streams = this.#add(new Streams(messaging));
     const { locks, log } = this;
     this.tasks = this.#add(new NodeTasks({ ...shared, lockName, owners: () => this.owners }));
@@ -288,6 +294,14 @@ export class Core {
     this.holds = this.#add(new HoldDirectory(clock, { peers, others: () => groups.others() }));
     this.reporter = this.#add(new ClusterReporter({ ...dependencies, config, gossip, node: this }));
     this.#sharder = new MemberSharder(config.sharder, logger, () => this.members());
+    if (guests !== undefined) {
+      this.#add(guests).attach({
+        ...shared,
+        semaphores: this.semaphores,
+        ownMembers: () => gossip.members(),
+        onGuestsChange: (joined, left) => this.#onGuestsChange(joined, left),
+      });
+    }
 
     this.routes = this.#parts.flatMap((part) => part.routes ?? []);
     this.streamRoutes = this.#parts.flatMap((part) => part.streamRoutes ?? []);
@@ -372,7 +386,15 @@ export class Core {
   }
 
   members(): api.MemberInfo[] {
-    return this.#gossip.members().map(memberInfo);
+    return this.#records().map(memberInfo);
+  }
+
+  #records(): MemberRecord[] {
+    return [...this.#gossip.members(), ...this.#guests];
+  }
+
+  get #guests(): readonly MemberRecord[] {
+    return this.dependencies.guests?.members() ?? [];
   }
 
   observe(observer: api.MembersObserver, options: api.ObserveOptions = {}): () => void {
@@ -511,23 +533,33 @@ export class Core {
 
   #onMembersChange(change: TableChange): void {
     if (!change.onlyLiveness) this.#onListChange(change);
-    this.#observers.notify(this.#gossip.members());
+    this.#observers.notify(this.#records());
+  }
+
+  #onGuestsChange(joined: readonly MemberRecord[], left: readonly MemberRecord[]): void {
+    this.#reportMembers(joined, left);
+    this.#observers.notify(this.#records());
   }
 
   #onListChange(change: TableChange): void {
-    const joined = change.joined.map(memberInfo);
-    const left = change.left.map(memberInfo);
-    for (const { address } of joined) {
-      this.config.logger.info("member joined", { member: address });
+    for (const { address } of change.joined) {
       for (const part of this.#parts) part.memberJoined?.(address);
     }
-    for (const { address } of left) this.config.logger.info("member left", { member: address });
     for (const address of change.vacated) this.spill.addressVacated(address);
     this.joining.onMembersChange();
     this.#sharder.update();
     this.#participate();
+    this.#reportMembers(change.joined, change.left);
+  }
+
+  /** Tells the log and the application of members that have joined or left. */
+  #reportMembers(joined: readonly MemberRecord[], left: readonly MemberRecord[]): void {
+    const { logger } = this.config;
+    for (const { address } of joined) logger.info("member joined", { member: address });
+    for (const { address } of left) logger.info("member left", { member: address });
     if (joined.length + left.length === 0) return;
-    this.#callBack("onMembersChanged", () => this.config.onMembersChanged?.({ joined, left }));
+    const change = { joined: joined.map(memberInfo), left: left.map(memberInfo) };
+    this.#callBack("onMembersChanged", () => this.config.onMembersChanged?.(change));
   }
 
   /**

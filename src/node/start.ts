@@ -18,6 +18,7 @@ import { findCluster } from "./find-cluster.ts";
 import type { NodeConfig } from "./config.ts";
 import { type ClientParts, Core } from "./core.ts";
 import { NodeCounts } from "./counts.ts";
+import type { Guests, GuestsOptions } from "./guests.ts";
 import type { CheckedOptions } from "./options/options.ts";
 import { NodeRoute } from "./node-route.ts";
 import { openNodeStore } from "./node-store.ts";
@@ -58,6 +59,8 @@ interface StartOptions extends CheckedOptions, Pick<NodeConfig, "demoHandlers"> 
   readonly isQuiet?: boolean;
   /** Opens the listener of the option `http`. */
   readonly openHttp?: (clock: Clock) => Promise<ClientListener | undefined>;
+  /** Loads the protocol of members that run another program, if an option asks for it. */
+  readonly openGuests?: ((options: GuestsOptions) => Promise<Guests>) | undefined;
 }
 
 declare const HEDGEROW_UNPROTECTED: boolean | undefined;
@@ -130,10 +133,16 @@ export async function startNode<N extends { stop(): Promise<void> }>(
       await checked.onFatal?.(error);
     },
   };
+  const { maxMessageBytes } = limits;
+  const guests =
+    store === null
+      ? undefined
+      : await checked.openGuests?.({ ...config, store, peers, maxMessageBytes });
   const core = new Core(config, {
     runtime,
-    store,
-    peers,
+    store: guests?.store ?? store,
+    peers: guests?.peers ?? peers,
+    guests,
     resolve: network === undefined ? resolveAll : undefined,
     scratch: systemScratch(checked.spill.folder),
     limits: processLimits,
@@ -151,7 +160,9 @@ export async function startNode<N extends { stop(): Promise<void> }>(
     ),
   };
   // Listeners and timers keep the context of their creation, which may be a span of the program.
-  const listener = outsideTraces(() => openTo(serving, checked, peerAddress, credentials, runtime));
+  const listener = outsideTraces(() =>
+    openTo(serving, checked, peerAddress, credentials, runtime, guests),
+  );
   opening.defer(() => listener.stop());
   opening.defer(() => core.stop());
   processNode.drainMs = () => (route?.drainMs ?? 0) + (store === null ? 0 : core.schedules.graceMs);

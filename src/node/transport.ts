@@ -2,11 +2,13 @@ import { usageError } from "../errors.ts";
 import { type EndpointOptions, PeerEndpoint } from "../peers/endpoint.ts";
 import { startPeerListener } from "../peers/listener.ts";
 import type { ProcessNetwork } from "../peers/memory-network.ts";
+import type { HostPort } from "../router/application.ts";
 import type { Credentials } from "../tls/tls.ts";
 import { isAddress, isLoopback } from "../runtime/hosts.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { findAdapter } from "../store/open.ts";
 import { type PeerAddress, resolvePeerAddress, splitAddress } from "./address.ts";
+import type { Guests } from "./guests.ts";
 import type { CheckedOptions } from "./options/options.ts";
 
 /** Opened access for requests from peers. */
@@ -37,17 +39,20 @@ export function openTo(
   { address, host, port }: PeerAddress,
   credentials: Credentials,
   runtime: Runtime,
+  guests?: Guests,
 ): Opening {
   if (network === undefined && listen) {
-    const listener = startPeerListener({
-      ...serving,
-      runtime,
-      host,
-      port,
-      tls: credentials.current(),
-    });
-    credentials.onRenewed((material) => listener.renew(material));
-    return listener;
+    const open = (at: HostPort) => {
+      const listener = startPeerListener({
+        ...serving,
+        ...at,
+        runtime,
+        tls: credentials.current(),
+      });
+      credentials.onRenewed((material) => listener.renew(material));
+      return listener;
+    };
+    return guests?.listen({ host, port }, serving.routes, open) ?? open({ host, port });
   }
   const endpoint = new PeerEndpoint({ ...serving, clock: runtime.clock });
   const close = network?.listen(address, endpoint) ?? (() => endpoint.stop());

@@ -51,6 +51,8 @@ export interface Peers {
   lastReplyAt?(address: Address): number | undefined;
   /** Whether the node at the address has recently replied for another cluster. */
   isForeign?(address: Address): boolean;
+  /** Whether calls also reach nodes of Go's hedge, and permits of these nodes are renewed. Default false. */
+  readonly speaksHedge?: boolean;
 }
 
 /** Data about the call that a handler serves. */

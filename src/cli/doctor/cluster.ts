@@ -34,6 +34,7 @@ export function checkCluster(
     ...(holder === undefined ? [] : [checkLeaders(answers, holder)]),
     checkClocks(asked.address, nodes),
     checkSettings(answers),
+    ...checkHedgePeers(answers),
     checkReleases(nodes),
     ...(holder === undefined ? [] : checkHandlers(answers)),
     ...checkLimits(answers),
@@ -105,6 +106,14 @@ function checkSettings(answers: readonly Answer[]): Finding {
   });
   if (differing.length === 0) return fine("settings", "all nodes that tell theirs agree");
   return failed("settings", differing.join("; "), "give all nodes the same");
+}
+
+function checkHedgePeers(answers: readonly Answer[]): Finding[] {
+  const open = answers.filter(({ settings }) => settings.hedgePeers === "true");
+  if (open.length === 0) return [];
+  const problem = "hedge's protocol has no encryption and does not check who calls";
+  const fix = "remove --hedge-peers when the last Go node has gone";
+  return [fine("hedge peers", `warning: open at ${addressesOf(open)}: ${problem}: ${fix}`)];
 }
 
 function checkReleases(nodes: readonly NodeReport[]): Finding {

@@ -44,12 +44,12 @@ export default command({
     const running = await askNode(context, config, ASK_TIMEOUT_MS);
     const answered =
       running && (await askNode(context, config, ASK_MEMBERS_TIMEOUT_MS, { askMembers: true }));
-    const question = { ...storeOf(config, running?.settings), leaseMs: config.lease };
+    const members = running?.members.map(({ address }) => address) ?? [];
+    const question = { ...storeOf(config, running?.settings), leaseMs: config.lease, members };
     const own = running?.members.find(({ name }) => name === running.node);
     const isDefaultAddr = config.peerAddr === SERVE_FLAGS.peerAddr.fallback;
     const peerAddr = (isDefaultAddr && own?.address) || config.peerAddr;
     const storage = await asking.race(checkStore(question, runtime));
-    const members = running?.members.map(({ address }) => address) ?? [];
     const peers = new Set([...members, ...config.join]);
     if (storage.leader !== null) peers.add(storage.leader);
     const hasOwnLeader = question.spec !== NO_STORE && !running?.goLeader;

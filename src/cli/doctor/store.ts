@@ -23,6 +23,8 @@ export interface StoreQuestion extends TableNames {
   readonly lockName: string;
   /** Value of `--lease` in milliseconds; null: the cluster's. */
   readonly leaseMs: number | null;
+  /** Addresses of the running node's members, which include Go nodes with `--hedge-peers`. Default: none. */
+  readonly members?: readonly string[];
 }
 
 /** Checks the store without any change. */
@@ -64,6 +66,9 @@ async function inspectStore(
   const leaseMs = await readLease({ store, lockName, givenMs: question.leaseMs });
   const slow = checkRoundTrip(roundTripMs, leaseMs);
   if (holder === null) return { pingMs, leader: null, lease: slow };
+  if (holder.isGoTerm === true && question.members?.includes(holder.writer) === true) {
+    return { pingMs, leader: holder.writer, lease: slow };
+  }
   if (holder.isGoTerm === true && !(await isNodeAt(holder.writer, runtime.clock))) {
     const goLeader = failed("leader", goLeaderProblem(holder.writer), GO_LEADER_FIX);
     return { pingMs, leader: null, lease: [goLeader, ...slow] };

@@ -833,6 +833,11 @@ interface HedgerowOptions {
      */
     readonly tls?: "auto" | "none" | TlsFiles | undefined;
     /**
+     * true: forms one cluster with nodes of Go's hedge on the same Spanner tables, for a rolling update from or to hedge.
+     * The peer port then also speaks hedge's protocol, which has no encryption and does not check who calls. Default false.
+     */
+    readonly hedgePeers?: boolean | undefined;
+    /**
      * URL of an OpenTelemetry collector, which gets traces by OTLP over HTTP, such as `http://127.0.0.1:4318`. Default: the
      * program's own OpenTelemetry SDK, or else the URL in OTEL_EXPORTER_OTLP_ENDPOINT. Without any, nothing is traced.
      */

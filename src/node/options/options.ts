@@ -13,6 +13,7 @@ import { DEFAULT_STREAM_LIMITS } from "../../peers/link/limits.ts";
 import type { TlsFiles } from "../../tls/tls.ts";
 import type { Compression } from "../../spill/limits.ts";
 import { NO_STORE } from "../../store/open.ts";
+import { spanner } from "../../store/spanner/adapter.ts";
 import type { MembersChange, MessageHandler, SharderChoice, StreamHandler } from "../api.ts";
 import { PASSIVE_HANDLERS, passiveError } from "../passive.ts";
 import { readSetting, type Setting } from "./setting.ts";
@@ -202,6 +203,11 @@ export interface HedgerowOptions {
    */
   readonly tls?: "auto" | "none" | TlsFiles | undefined;
   /**
+   * true: forms one cluster with nodes of Go's hedge on the same Spanner tables, for a rolling update from or to hedge.
+   * The peer port then also speaks hedge's protocol, which has no encryption and does not check who calls. Default false.
+   */
+  readonly hedgePeers?: boolean | undefined;
+  /**
    * URL of an OpenTelemetry collector, which gets traces by OTLP over HTTP, such as `http://127.0.0.1:4318`. Default: the
    * program's own OpenTelemetry SDK, or else the URL in OTEL_EXPORTER_OTLP_ENDPOINT. Without any, nothing is traced.
    */
@@ -266,6 +272,7 @@ function schemaOf<T>(setting: SettingKind<T>) {
 /** The text of an option's value; null if the value has the wrong type. */
 function textOf({ value = "", fallback }: SettingKind<unknown>, given: unknown): string | null {
   if (given === undefined) return fallback;
+  if (value === "") return typeof given === "boolean" ? `${given}` : null;
   if (typeof given === "string") return given;
   if (typeof given === "number" && value in UNITS) return `${given}${UNITS[value]}`;
   const isList = value.endsWith(",...") && Array.isArray(given);
@@ -273,6 +280,7 @@ function textOf({ value = "", fallback }: SettingKind<unknown>, given: unknown):
 }
 
 function wanted({ value = "" }: SettingKind<unknown>): string {
+  if (value === "") return "true or false";
   if (value.endsWith(",...")) return "an array of strings";
   return value in UNITS ? "a number" : "a string";
 }
@@ -490,6 +498,7 @@ export function checkOptions(options: HedgerowOptions) {
     throw usageError(`${where || "options"}: ${issue?.message}`);
   }
   const { data } = parsed;
+  if (data.hedgePeers) checkHedgePeers(data);
   const { sharder, maxMessage: maxMessageBytes, maxStreams, syncInterval: syncIntervalMs } = data;
   return {
     ...data,
@@ -512,6 +521,19 @@ export function checkOptions(options: HedgerowOptions) {
     tls: tlsOf(data),
     ...(data.passive && passiveOptions(options)),
   };
+}
+
+/** Throws `invalid_argument` unless nodes of hedge can share the store, and reach a port of this node. */
+function checkHedgePeers({ store, listen, network }: GivenOptions): void {
+  const option = "hedgePeers (--hedge-peers)";
+  if (!spanner.owns(store)) {
+    throw usageError(
+      `${option}: hedge runs only on Spanner: give the store ${spanner.form}, or leave it out`,
+    );
+  }
+  if (listen && network === undefined) return;
+  const other = listen ? "network" : "listen: false";
+  throw usageError(`${option}: Go nodes need a peer port of this node's own: leave out ${other}`);
 }
 
 /** Throws `invalid_argument` for an option that has no effect on a passive node. */

@@ -28,6 +28,14 @@ export function readable<T>(value: string, fix: string, read: Read<T>) {
   return { value, schema };
 }
 
+/** A flag without a value, and so without a placeholder. */
+export const SWITCH = {
+  schema: readable("", "give true or false", (text) =>
+    /^true$/i.test(text) ? true : /^(false)?$/i.test(text) ? false : undefined,
+  ).schema,
+  fallback: "false",
+};
+
 /** The text itself, if `is` accepts it. */
 const accepted =
   (is: (text: string) => boolean): Read<string> =>

@@ -155,6 +155,12 @@ export const SETTINGS = {
       similarOption: "tls.ca",
       help: "PEM certificates of the authorities that sign the nodes' certificates",
     },
+    hedgePeers: {
+      ...kinds.SWITCH,
+      option: "hedgePeers",
+      isShared: true,
+      help: "forms one cluster with nodes of Go's hedge, on Spanner; opens the peer port to their protocol, which has no encryption and does not check who calls",
+    },
   }),
   ...inSection("Owners of keys", {
     shards: {

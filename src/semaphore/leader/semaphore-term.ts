@@ -287,11 +287,13 @@ export class SemaphoreTerm implements AllocatorTerm {
     if (this.isReleased(permit.grant) && permit.revoked !== true) return -Infinity;
     if (this.#others.hold(permit)) return this.#others.hasEnded(permit) ? -Infinity : null;
     if (this.#seemsGone(permit)) void this.#revokeAt(permit.holder);
-    if (permit.incarnation === 0) return this.options.runtime.clock.now() + GO_PATIENCE_MS;
-    const confirmedAt = readBefore
-      ? this.options.runtime.clock.now()
-      : (this.#closedAt.get(semaphore) ?? this.#since);
-    return confirmedAt + this.options.timing.revokeAfterMs;
+    const { runtime, peers, timing } = this.options;
+    const now = runtime.clock.now();
+    if (permit.incarnation === 0) {
+      return now + (peers.speaksHedge === true ? timing.revokeAfterMs : GO_PATIENCE_MS);
+    }
+    const confirmedAt = readBefore ? now : (this.#closedAt.get(semaphore) ?? this.#since);
+    return confirmedAt + timing.revokeAfterMs;
   }
 
   #isGoneAt(address: string): (permit: Permit) => boolean {

@@ -347,7 +347,7 @@ function isOthers({ expiresAt }: Held): boolean {
 }
 
 /** Whether a newer process at the same address has replaced the holder of the earlier permit. */
-function isSuperseded(earlier: Permit, later: Permit): boolean {
+export function isSuperseded(earlier: Permit, later: Permit): boolean {
   const isSameAddress = earlier.holder === later.holder;
   return isSameAddress && earlier.incarnation < later.incarnation && !earlier.detached;
 }

@@ -25,7 +25,7 @@ const RANKS: readonly (readonly string[])[] = [
   ["tasks"],
   ["spill"],
   ["node"],
-  ["http"],
+  ["http", "hedge-peers"],
   ["client"],
   ["hedgerow.ts"],
   ["sidecar"],

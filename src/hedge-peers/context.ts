@@ -1,0 +1,19 @@
+import type { GuestHost } from "../node/guests.ts";
+import type { PermitTiming } from "../semaphore/timing.ts";
+import type { LockStore, SemaphoreStore } from "../store/ports.ts";
+import type { HedgeClient } from "./hedge-client.ts";
+
+/** Data that the parts of this folder share. */
+export interface HedgeContext extends GuestHost {
+  readonly client: HedgeClient;
+  readonly lockName: string;
+  readonly locks: Pick<LockStore, "read">;
+  /** null: no log table is configured. */
+  readonly permits: SemaphoreStore | null;
+  readonly timing: PermitTiming;
+}
+
+/** Whether a member at this address runs Hedgerow. */
+export function isOwnMember({ ownMembers }: GuestHost, address: string): boolean {
+  return ownMembers().some((member) => member.address === address);
+}

@@ -1,0 +1,152 @@
+import { errorFields, HedgerowError } from "../errors.ts";
+import type { Logger } from "../observe/logger.ts";
+import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
+import { connectPipe, type HostPort } from "../router/application.ts";
+import { SOCKET_HANDLERS, SocketPipe } from "../router/pipe.ts";
+import { bindError } from "../rpc/bind.ts";
+import { Operation } from "../runtime/operation.ts";
+import type { Clock } from "../runtime/runtime.ts";
+import { type LineBudget, LineConnection } from "./line-connection.ts";
+import { COMMAND_BYTES, errorLine, isCommand } from "./protocol.ts";
+import { relay } from "./relay.ts";
+
+/** Maximum milliseconds for a caller to send a line, to read one, and to close. */
+export const CALLER_TIMEOUT_MS = 30_000;
+/** Maximum connections that wait for their caller. Beyond this, the one that has waited longest is closed. */
+export const MAX_WAITING = 2_048;
+/** Bytes of all lines in progress, as a multiple of the longest line. */
+const BUDGET_LINES = 8;
+/** Milliseconds for connections to close at a stop. */
+const CLOSE_MS = 500;
+
+export interface SharedPortOptions extends HostPort {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The node's own peer listener. */
+  readonly inner: HostPort;
+  readonly maxLineBytes: number;
+  /** Returns the response to a line; null: close the connection. `from` is the caller's IP address. Never rejects. */
+  readonly respond: (line: string, from: string) => Promise<string | null>;
+}
+
+/**
+ * The peer port, for both protocols. A connection that begins with a command of hedge is served line by line. All others
+ * are relayed to the node's own listener, which checks their certificates.
+ */
+export class SharedPort {
+  readonly #listener: Bun.TCPSocketListener<SocketPipe>;
+  /** Open connections, each with the end of its work. */
+  readonly #open = new Map<SocketPipe, Promise<void>>();
+  /** The longest waiting connection first. */
+  readonly #waiting = new Set<SocketPipe>();
+  readonly #budget: LineBudget;
+  readonly #warner: RateLimitedWarner;
+
+  /** Throws like `bind`. */
+  constructor(private readonly options: SharedPortOptions) {
+    const { host, port, clock, logger, maxLineBytes } = options;
+    this.#budget = { remainingBytes: BUDGET_LINES * maxLineBytes };
+    this.#warner = new RateLimitedWarner(clock, logger);
+    const open = (socket: Bun.Socket<SocketPipe>) => {
+      const pipe = new SocketPipe(socket);
+      socket.data = pipe;
+      const served = this.#serve(pipe).finally(() => this.#open.delete(pipe));
+      this.#open.set(pipe, served);
+    };
+    try {
+      this.#listener = Bun.listen<SocketPipe>({
+        hostname: host,
+        port,
+        exclusive: true,
+        allowHalfOpen: true,
+        socket: { ...SOCKET_HANDLERS, open },
+      });
+    } catch (error) {
+      throw bindError(host, port, error);
+    }
+  }
+
+  /** Closes the port. Open connections continue. */
+  stopAccepting(): void {
+    this.#listener.stop();
+  }
+
+  /** Gives the connections a moment to deliver their last bytes, and cuts the rest. */
+  async close(): Promise<void> {
+    this.stopAccepting();
+    for (const pipe of this.#waiting) if (!pipe.hasUnsent) pipe.end();
+    using closing = new Operation(this.options.clock, "close", {}, CLOSE_MS);
+    await closing.race(Promise.all(this.#open.values())).catch(() => {
+      for (const pipe of this.#open.keys()) pipe.abort();
+    });
+  }
+
+  async #serve(pipe: SocketPipe): Promise<void> {
+    const connection = new LineConnection(pipe, this.options.maxLineBytes, this.#budget);
+    const from = pipe.remoteAddress;
+    try {
+      const start = await this.#awaitCaller(pipe, (wait) => connection.peek(COMMAND_BYTES, wait));
+      if (start !== null && !isCommand(start)) return await this.#relay(connection);
+      while (await this.#serveLine(connection, from)) connection.refund();
+      connection.discard();
+      pipe.end();
+      await this.#awaitCaller(pipe, (wait) => wait.race(connection.closed));
+    } catch (error) {
+      this.options.logger.debug("closed a connection", { from, ...errorFields(error) });
+      pipe.abort();
+      connection.discard();
+    }
+  }
+
+  async #relay(connection: LineConnection): Promise<void> {
+    const { clock, inner: address } = this.options;
+    const { pipe } = connection;
+    const inner = await connectPipe(clock, address);
+    if (pipe.isClosed) return inner.abort();
+    const relayed = relay(clock, pipe, inner, connection.unread);
+    connection.discard();
+    if (connection.hasEnded) pipe.end();
+    await relayed;
+  }
+
+  /** Reads a request and writes its response. Returns whether another request may follow. */
+  async #serveLine(connection: LineConnection, from: string): Promise<boolean> {
+    const { pipe } = connection;
+    const write = (line: string) => this.#awaitCaller(pipe, (wait) => connection.write(line, wait));
+    const command = await this.#awaitCaller(pipe, (wait) => connection.peek(COMMAND_BYTES, wait));
+    if (command === null) return false;
+    try {
+      const line = await this.#awaitCaller(pipe, (wait) => connection.read(wait));
+      const response = line === null ? null : await this.options.respond(line, from);
+      if (response === null) return false;
+      await write(response);
+      // A Go leader never closes the connection of its ping.
+      return line !== "HEY";
+    } catch (error) {
+      if (!HedgerowError.is(error, "too_large", "overloaded")) throw error;
+      this.#warner.warn(error.code, "refused a call of hedge", { from, ...errorFields(error) });
+      const refusal = errorLine(command, error.message);
+      if (refusal !== null) await write(refusal);
+      return false;
+    }
+  }
+
+  /** Runs a step that the caller can delay, within the limits of time and of waiting connections. */
+  async #awaitCaller<T>(pipe: SocketPipe, step: (wait: Operation) => Promise<T>): Promise<T> {
+    using wait = new Operation(this.options.clock, "wait for the caller", {}, CALLER_TIMEOUT_MS);
+    this.#waiting.add(pipe);
+    if (this.#waiting.size > MAX_WAITING) this.#closeLongestWaiting();
+    try {
+      return await step(wait);
+    } finally {
+      this.#waiting.delete(pipe);
+    }
+  }
+
+  #closeLongestWaiting(): void {
+    const pipe = this.#waiting.values().next().value as SocketPipe; // the set is full
+    this.#waiting.delete(pipe);
+    this.#warner.warn("waiting", "too many silent connections at the peer port: closing some", {});
+    pipe.abort();
+  }
+}

@@ -1,0 +1,49 @@
+import type { LeaderAccess } from "../leader/call-leader.ts";
+import type { MemberRecord } from "../members/member.ts";
+import type { PeerListener } from "../peers/listener.ts";
+import type { HostPort } from "../router/application.ts";
+import type { PeerRoute, Peers } from "../rpc/port.ts";
+import type { Semaphores } from "../semaphore/semaphores.ts";
+import type { Store } from "../store/ports.ts";
+
+/**
+ * Members that run another program. They may lead, and they get broadcasts. They take no part in gossip, streams, spill
+ * stores and the ownership of keys.
+ */
+export interface Guests {
+  /** The node uses these in place of its own. */
+  readonly store: Store;
+  readonly peers: Peers;
+  members(): readonly MemberRecord[];
+  /** Called once, when the node's parts exist. */
+  attach(host: GuestHost): void;
+  /** Called when a member joins that is no guest. */
+  memberJoined(address: string): void;
+  /**
+   * Opens the peer port for all members. `openOwn` opens the node's own listener, which serves `routes`, at another
+   * address. Throws like `bind`.
+   */
+  listen(
+    address: HostPort,
+    routes: readonly PeerRoute[],
+    openOwn: (address: HostPort) => PeerListener,
+  ): Pick<PeerListener, "endpoint" | "stop">;
+}
+
+/** The store and the peers of a node, and the cluster's settings. */
+export interface GuestsOptions {
+  readonly store: Store;
+  readonly peers: Peers;
+  readonly lockName: string;
+  readonly leaseMs: number;
+  readonly maxMessageBytes: number;
+}
+
+/** The parts of a node that serve its guests. */
+export interface GuestHost extends LeaderAccess {
+  readonly semaphores: Pick<Semaphores, "leases" | "server">;
+  /** The members that are no guests, including this node. */
+  readonly ownMembers: () => readonly MemberRecord[];
+  /** Called when guests have joined or left. */
+  readonly onGuestsChange: (joined: readonly MemberRecord[], left: readonly MemberRecord[]) => void;
+}

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { $ } from "bun";
+import { installPythonClient } from "../test/kit/python.ts";
 import { newFile } from "./contenders/node.ts";
 import type { Member } from "./failover/cluster.ts";
 import { etcdMembers, hedgerowMembers } from "./failover/members.ts";
@@ -60,6 +61,17 @@ const GO: Language = {
     return [program];
   },
 };
+
+function python(style: "threads" | "asyncio"): Language {
+  return {
+    name: `Python with ${style}`,
+    warmUpSeconds: 1,
+    async build() {
+      requireProgram("python3", "python3-venv");
+      return [await installPythonClient(), join(import.meta.dir, "contenders/on_python.py"), style];
+    },
+  };
+}
 
 /** Starts three members. Returns the URL of one that does not lead. */
 async function startFollower(kind: ClientKind, stack: AsyncDisposableStack): Promise<string> {
@@ -122,5 +134,8 @@ function caseOf(language: Language, callers: number): Case {
 
 export const benchmark: Benchmark = {
   summary: "put of 64 B by each language's client, to a follower of three members",
-  cases: [NODE, GO].flatMap((language) => [caseOf(language, 1), caseOf(language, 64)]),
+  cases: [NODE, GO, python("threads"), python("asyncio")].flatMap((language) => [
+    caseOf(language, 1),
+    caseOf(language, 64),
+  ]),
 };

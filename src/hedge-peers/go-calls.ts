@@ -1,4 +1,6 @@
 import type { DescMethodUnary } from "@bufbuild/protobuf";
+import { HedgerowError } from "../errors.ts";
+import { LogService } from "../gen/hedgerow/v1/log_pb.ts";
 import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import { type PeerRoute, serve } from "../rpc/port.ts";
 import { sleep } from "../runtime/operation.ts";
@@ -29,6 +31,10 @@ export class GoCalls {
       serve(deliverBroadcast, async ({ data }, call) => ({
         data: await client.broadcast(address, data, call),
       })),
+      // Writes come here only while the Go leader's lease seems expired. After this error the node commits them itself.
+      serve(LogService.method.commit, async () => {
+        throw new HedgerowError("unavailable", `the Go node ${address} has not renewed its lease`);
+      }),
       ...(address === directory.leader?.address ? (this.#currentPermits()?.routes ?? []) : []),
     ];
     return routes.find((route) => route.method === method);

@@ -93,6 +93,22 @@ describeWithEmulator("a cluster with nodes of hedge", () => {
     await expectCode(node.put("k", "3", { fence, ifVersion: version }), "fenced");
   });
 
+  test("while a running Go leader is late with its renewal, puts and messages succeed", async () => {
+    const { startGoLeader, startOwn } = await mixedCluster();
+    const leader = await startGoLeader();
+    const node = await startOwn({ passive: true });
+    await untilMembers(node, [leader, node]);
+    await leader.resign();
+    const isReady = () =>
+      node.ready().then(
+        () => true,
+        () => false,
+      );
+    await until("its lease has expired", async () => !(await isReady()));
+    await node.put("k", "v");
+    expect(textOf(await node.send("late"))).toBe(`send ${leader.address} late`);
+  });
+
   test("H2: while a Hedgerow node leads, Go nodes join, put and send, and leave the list when they stop", async () => {
     const { startGo, startOwn } = await mixedCluster();
     const changes: string[] = [];

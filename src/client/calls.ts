@@ -35,7 +35,7 @@ import {
   isVague,
   lacksId,
   mayRepeat,
-} from "./retry.ts";
+} from "./retry-rules.ts";
 
 /** Pauses between attempts, in milliseconds: doubled from the first to the longest. */
 const PAUSE = { first: 50, longest: 1_000 };

@@ -9,7 +9,7 @@ import { HedgerowError } from "../errors.ts";
 import { sleep } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { Calls } from "./calls.ts";
-import { mayRepeat } from "./retry.ts";
+import { mayRepeat } from "./retry-rules.ts";
 
 /** Pause before the next stream, in milliseconds. A stream may respond at once, and break right after that. */
 const REOPEN_PAUSE_MS = 50;

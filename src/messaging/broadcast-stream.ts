@@ -3,7 +3,7 @@ import type { Address, Replies, StreamCallOptions, PeerStreamInput } from "../rp
 import type { Operation } from "../runtime/operation.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { BroadcastReply } from "./api.ts";
-import { FanOut } from "./fan-out.ts";
+import { FanOut } from "./stream-fan-out.ts";
 import { Mailbox } from "./mailbox.ts";
 
 /** Milliseconds after which a member that reads no message is dropped, if other members wait for it. */

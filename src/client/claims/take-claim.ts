@@ -4,7 +4,7 @@ import { onAbort } from "../../runtime/abort.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";
-import { isVague, mayRepeat } from "../retry.ts";
+import { isVague, mayRepeat } from "../retry-rules.ts";
 import type { ClaimCalls } from "./claim-calls.ts";
 import { ClientClaim, type Grant } from "./client-claim.ts";
 

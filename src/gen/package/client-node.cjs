@@ -2410,7 +2410,7 @@ async function wholeHistory(request, ask) {
   return whole;
 }
 
-// src/client/retry.ts
+// src/client/retry-rules.ts
 var import_connect5 = require("@connectrpc/connect");
 var IDEMPOTENCY = {
   status: "none",

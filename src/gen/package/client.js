@@ -1376,7 +1376,7 @@ async function wholeHistory(request, ask) {
   return whole;
 }
 
-// src/client/retry.ts
+// src/client/retry-rules.ts
 import { Code as Code4, ConnectError as ConnectError3 } from "@connectrpc/connect";
 var IDEMPOTENCY = {
   status: "none",

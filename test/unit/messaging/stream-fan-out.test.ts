@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { type Branch, FanOut } from "../../../src/messaging/fan-out.ts";
+import { type Branch, FanOut } from "../../../src/messaging/stream-fan-out.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 
 type Message = Uint8Array | string;

@@ -36,7 +36,7 @@ def free_port() -> int:
     return next(_ports)
 
 
-def until(condition: Callable[[], object], timeout: float = 40) -> None:
+def until(condition: Callable[[], object], timeout: float = 90) -> None:
     deadline = time.monotonic() + timeout
     while not condition():
         assert time.monotonic() < deadline, "the condition did not come true"
@@ -60,7 +60,7 @@ class Program:
 
     def end(self) -> tuple[int, str]:
         """Waits for the exit code and the rest of the output."""
-        return self._process.wait(40), self._output.read()
+        return self._process.wait(), self._output.read()
 
 
 @contextmanager

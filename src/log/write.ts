@@ -70,7 +70,7 @@ export function writeBytes({ changes, conditions }: Write): number {
   return bytes;
 }
 
-/** Whether a key or value exceeds the limits of all stores. No leader takes such a write from another node. */
+/** Whether a key or value exceeds the limits of all stores. No leader takes such a write in a `Commit`. */
 export function isOversized({ changes, conditions }: Write): boolean {
   return (
     changes.some(

@@ -13,6 +13,7 @@ import { type LeaderAccess, notLeaderError } from "../../leader/call-leader.ts";
 import { fromBatchError, toBatchError } from "../../rpc/errors.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import { isMark, replacedAt } from "../marks.ts";
+import { entryLimitsOf, type LogOptions } from "../options.ts";
 import {
   type Change,
   callOf,
@@ -145,7 +146,7 @@ function isAppendable(write: Write): boolean {
   return isPlainPut(write) && write.conditions.every(({ version }) => replacedAt(version) === null);
 }
 
-export interface CommitServerOptions extends LeaderAccess {
+export interface CommitServerOptions extends LeaderAccess, Pick<LogOptions, "mayHaveGoReaders"> {
   readonly logClock: LogClock;
   readonly format: LogFormat;
   /** Commits with the leader's fence. */
@@ -221,7 +222,7 @@ export class CommitServer {
       conditions,
       fence: fenceFromWire(request),
     };
-    checkWrite(write);
+    checkWrite(write, entryLimitsOf(this.options)); // the put of a Go node also arrives here
     const deadline = runtime.clock.now() + call.timeoutMs;
     for (;;) {
       try {

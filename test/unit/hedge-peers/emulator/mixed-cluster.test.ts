@@ -138,6 +138,14 @@ describeWithEmulator("a cluster with nodes of hedge", () => {
     ]);
   });
 
+  test("H6: while a Hedgerow node leads, a Go node puts keys and values beyond the limits of other stores", async () => {
+    const { startOwn } = await mixedCluster();
+    const leader = await startOwn({ lease: 30_000 });
+    const [key, value] = ["k".repeat(6_000), "v".repeat(2_500_000)];
+    expect(await ask(leader.address, putLine(key, value))).toBe("ACK");
+    expect((await leader.get(key))[0]?.value === value).toBe(true);
+  });
+
   test("a put of a reserved key is refused, and a caller of Hedgerow's protocol needs a certificate", async () => {
     const { sql, startOwn } = await mixedCluster();
     const { address } = await startOwn();

@@ -151,10 +151,10 @@ export class PermitAllocator {
   }
 
   /** Like `confirm`, but reads the table if memory does not know the permit. */
-  async renew(permit: PermitRef): Promise<void> {
-    if (this.confirm(permit)) return;
+  async renew(permit: PermitRef): Promise<boolean> {
+    if (this.confirm(permit)) return true;
     await this.open();
-    this.confirm(permit);
+    return this.confirm(permit);
   }
 
   /** Reads the table again, unless the last read is too recent. Resolves also if the read fails. */

@@ -25,6 +25,8 @@ const MAX_REVOKED = 10_000;
 const READ_TIMEOUT_MS = 2_000;
 /** Maximum semaphores that one renewal reads at the same time. */
 const CONCURRENT_REREADS = 4;
+/** Maximum milliseconds that a renewal waits for these reads. A client's node repeats its request after 3 s. */
+const MAX_REREAD_WAIT_MS = 500;
 
 interface ClusterState {
   /** The lock's heartbeat, null without a row, and the time since which this node has seen it unchanged. */
@@ -131,12 +133,15 @@ export class SemaphoreTerm implements AllocatorTerm {
   async renew(claims: readonly PermitClaim[]): Promise<PermitClaim[]> {
     const { runtime, timing } = this.options;
     const permits = claims.map((claim) => ({ claim, allocator: this.allocator(claim.semaphore) }));
-    await Promise.all(permits.map(({ claim, allocator }) => allocator.renew(claim)));
-    const unread = new Set(permits.map(({ allocator }) => allocator)).values();
+    const isHeld = await Promise.all(permits.map(({ claim, allocator }) => allocator.renew(claim)));
+    // A client's first attempt to acquire also arrives as a renewal, and needs no read.
+    const held = permits.filter((_, i) => isHeld[i]);
+    const unread = new Set(held.map(({ allocator }) => allocator)).values();
     const readers = Array.from({ length: CONCURRENT_REREADS }, async () => {
       for (const allocator of unread) await allocator.reread();
     });
-    using wait = new Operation(runtime.clock, "renew", {}, timing.renewEveryMs / 4);
+    const waitMs = Math.min(MAX_REREAD_WAIT_MS, timing.renewEveryMs / 4);
+    using wait = new Operation(runtime.clock, "renew", {}, waitMs);
     await wait.race(Promise.all(readers)).catch(() => {}); // the next renewal gets the results
     return permits.flatMap(({ claim, allocator }) => (allocator.confirm(claim) ? [] : [claim]));
   }

@@ -30,7 +30,7 @@ function insertGoPermit(): void {
 /** A client's call that acquires or renews its permit. */
 function renewLease({ core }: SimulatedNode, hold = "first") {
   const request = { semaphore: "leased", limit: 1, owner: "client", hold, waitMs: 0 };
-  return story.outcome(core.semaphores.leases.acquire(request, {}));
+  return story.outcome(core.semaphores.leases.acquire(request, { timeoutMs: 10_000 }));
 }
 
 test.each([0.1, 0.5, 0.9])(
@@ -70,6 +70,34 @@ test("if the reads of the rows are slower than the renewals, the holder keeps it
   delayMs = 2 * timing.renewEveryMs;
   story.pass(5 * timing.leaseMs);
   expect(permit.held).toBe(true);
+});
+
+test("with a lease of a minute, a client renews its permit while the semaphore's rows are out of reach", () => {
+  let hangs = false;
+  const never = new Promise<never>(() => {});
+  const store = changedStore({
+    semaphores: (real) => ({
+      read: (...call) => (hangs ? never : real.read(...call)),
+      change: (...call) => (hangs ? never : real.change(...call)),
+    }),
+  });
+  story = new SemaphoreStory({ store, leaseMs: 60_000 });
+  const [, node] = story.leaderFirst();
+  expect(renewLease(node).error).toBeNull();
+  hangs = true;
+  story.waiting(node, { name: "leased", limit: 2 });
+  story.pass(5_000);
+  expect(renewLease(node).error).toBeNull();
+});
+
+test("if a client without a permit tries a full semaphore, the leader reads no rows", () => {
+  story = new SemaphoreStory();
+  const [, holder, other] = story.leaderFirst();
+  story.taken(holder, { name: "leased" });
+  story.pass(CALLS_MS);
+  story.recordTrace();
+  expect(renewLease(other).error?.code).toBe("taken");
+  expect(story.count(/store .*read permits$/)).toBe(0);
 });
 
 test("the renewals of 200 semaphores read at most 100 of them per second", () => {

@@ -151,10 +151,10 @@ export class SemaphoreState {
       }
     }
     this.#others = this.#held.values().filter(isOthers).toArray().length;
-    this.#hasGoPermit = rows.permits.some(isGoPermit);
+    this.#hasGoPermit = rows.permits.some(isGoRow);
     this.#findNextExpiry();
     this.#dismiss(({ permit }) => this.#held.has(permit.owner));
-    const own = held.values().filter((each) => !isOthers(each) && !isGoPermit(each.permit));
+    const own = held.values().filter((each) => !isOthers(each) && !isGoRow(each.permit));
     const deleted = own.filter(({ permit }) => this.#heldBy(permit) === null);
     return deleted.map(({ permit }) => permit).toArray();
   }
@@ -338,7 +338,7 @@ export class SemaphoreState {
   }
 }
 
-function isGoPermit({ incarnation }: Permit): boolean {
+function isGoRow({ incarnation }: Permit): boolean {
   return incarnation === 0;
 }
 

@@ -128,9 +128,9 @@ test("idle nodes beside a Go leader query no more than the last release", () => 
   startBesideGo();
   story.pass(10 * LEASE_MS);
   story.recordTrace();
-  story.pass(100 * LEASE_MS);
-  // The count is from this scenario on the release 037c9d95.
-  expect(story.count(/store (?!.* answer$)/)).toBeLessThanOrEqual(1_800);
+  story.pass(30 * LEASE_MS);
+  // The release 037c9d95 makes 18 queries per lease in this scenario.
+  expect(story.count(/store (?!.* answer$)/)).toBeLessThanOrEqual(30 * 18);
 });
 
 describe("a Hedgerow leader never counts as one of the Go system", () => {

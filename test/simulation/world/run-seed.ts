@@ -1,3 +1,4 @@
+import { lockRowName } from "../../../src/lease/row-name.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import { permitTiming } from "../../../src/semaphore/timing.ts";
 import type { StoredEntry } from "../../../src/store/ports.ts";
@@ -225,6 +226,8 @@ function slowest(ms: number): number {
 function isWhole(cluster: SimulatedCluster): boolean {
   const [leader, second] = cluster.leaders();
   if (leader === undefined || second !== undefined) return false;
+  // A Go contender may have overwritten the row just before the faults ended. The leader has not noticed that yet.
+  if (cluster.database.locks.read(lockRowName("simulated"))?.isGoTerm === true) return false;
   return cluster.nodes.every(
     ({ core }) =>
       core.running &&

@@ -55,7 +55,7 @@ export class LeaderDirectory {
   get goLeader(): string | null {
     const term = this.#goTerm;
     if (term === null || term.token === this.#hedgerowToken) return null;
-    return this.isMember(term.writer) ? null : term.writer;
+    return this.isMember(term.writer) || this.#isSucceeded(term) ? null : term.writer;
   }
 
   /** The same, unless this node's calls reach that leader. */
@@ -83,9 +83,7 @@ export class LeaderDirectory {
     const isReleasedNow = hint.token === token && hint.released && !released;
     if (hint.token <= token && !isReleasedNow) return;
     this.#known = hint;
-    // A successor that is no member may be another Go process. The next read of the row tells.
-    const goToken = this.#goTerm?.token ?? Infinity;
-    if (hint.token > goToken && this.isMember(hint.address)) this.#goTerm = null;
+    if (this.#goTerm !== null && this.#isSucceeded(this.#goTerm)) this.#goTerm = null;
     this.#notify();
   }
 
@@ -102,6 +100,12 @@ export class LeaderDirectory {
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
+  }
+
+  /** Whether a member leads with a greater token. Any other successor may be a Go process, too. */
+  #isSucceeded({ token }: GoTerm): boolean {
+    const { leader } = this;
+    return leader !== null && leader.token > token && this.isMember(leader.address);
   }
 
   #notify(): void {

@@ -13,3 +13,13 @@ test("a hint counts only while no other cluster's node is at its address", () =>
   directory.learn(next);
   expect(directory.leader).toEqual(next);
 });
+
+test("a Go leader's successor that becomes a member only after its announcement ends Go's term", () => {
+  const members = new Set<string>();
+  const directory = new LeaderDirectory(undefined, (address) => members.has(address));
+  directory.learnGoTerm({ writer: "go:1", token: 1 });
+  directory.learn({ address: "a:1", token: 2, released: false });
+  expect(directory.goLeader).toBe("go:1");
+  members.add("a:1");
+  expect(directory.goLeader).toBeNull();
+});

@@ -37,6 +37,8 @@ export class LeaderMonitor {
   #silent: SilentLeader | null = null;
   /** Writer of the lock's row when last read, and time of the row's heartbeat by this node's clock. */
   #seen: { readonly writer: string; readonly renewedAt: number } | null = null;
+  /** Token of the leader at the last check that reached it. */
+  #checkedToken: number | null = null;
   readonly #stopped = new AbortController();
   #running: Promise<void> | null = null;
 
@@ -81,7 +83,9 @@ export class LeaderMonitor {
     const since = this.#now();
     if (newest === null || leader === self) return this.#withdraw();
     if (await this.#reaches(leader)) {
-      directory.learnHedgerowTerm(newest.token);
+      // A reply from before the term may be from a former process at that address.
+      if (newest.token === this.#checkedToken) directory.learnHedgerowTerm(newest.token);
+      this.#checkedToken = newest.token;
       return this.#withdraw();
     }
     this.#silent ??= { address: leader, since, missed: 0, request: null };

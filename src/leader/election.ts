@@ -2,12 +2,12 @@ import { HedgerowError, type LeaderHint, messageOf } from "../errors.ts";
 import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import { Lease } from "../lease/lease.ts";
 import { lockRowName } from "../lease/row-name.ts";
-import { leaseTiming, withoutDeadline } from "../lease/timing.ts";
+import { besideGo, leaseTiming, withoutDeadline } from "../lease/timing.ts";
 import { hintToWire } from "../rpc/leader-hint.ts";
 import type { Address } from "../rpc/port.ts";
 import { isAddress } from "../runtime/hosts.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import type { LockRow, LockStore } from "../store/ports.ts";
+import type { Fence, LockRow, LockStore } from "../store/ports.ts";
 import { LeaderHandover, type LeaderHandoverOptions } from "./leader-handover.ts";
 import { LeaderMonitor } from "./leader-monitor.ts";
 import { StoreDiscovery } from "./store-discovery.ts";
@@ -57,7 +57,8 @@ export class Election {
 
   constructor(private readonly options: ElectionOptions) {
     const { leaseMs, lockName, protections, directory } = options;
-    const timing = leaseTiming(leaseMs, options.untoldLeaseMs);
+    const own = leaseTiming(leaseMs, options.untoldLeaseMs);
+    const timing = options.peers.speaksHedge === true ? besideGo(own) : own;
     this.lease = new Lease({
       ...options,
       timing: protections ? timing : withoutDeadline(timing),
@@ -123,6 +124,11 @@ export class Election {
     const { address } = leader;
     if (address === this.options.self || this.options.members().includes(address)) return;
     throw new HedgerowError("unavailable", `not joined yet: the leader is ${address}`);
+  }
+
+  /** Called when the database rejected a write with this fence. If it is this node's term, the term ends. */
+  invalidate({ name, token }: Fence): void {
+    if (name === lockRowName(this.options.lockName)) this.lease.invalidate(token);
   }
 
   /** Called when a caller could not reach the leader. Reads the lock's row, at most every RECHECK_INTERVAL_MS. */

@@ -208,7 +208,9 @@ export class Core {
               ephemeralFence: (what, options) => ephemeralLock.fence(what, options),
               settings: store.settings,
               mayHaveGoReaders: mayHaveGoReaders(store),
-              onFenced: (fence) => this.locks.invalidate(fence),
+              onFenced: (fence) => {
+                for (const part of [this.locks, election, this.#owners]) part?.invalidate(fence);
+              },
               putTimeoutMs: leaderTimeoutMs,
               pollMs: config.gossip.syncIntervalMs,
               hasCutOffMember: () => election?.isAskedToYield === true || groups.hasSuspect(),

@@ -3,7 +3,7 @@ import { OwnerService } from "../gen/hedgerow/v1/owners_pb.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import { type LeaseTiming, leaderCallTimeoutMs } from "../lease/timing.ts";
 import { type PeerRoute, serve } from "../rpc/port.ts";
-import type { Store } from "../store/ports.ts";
+import type { Fence, Store } from "../store/ports.ts";
 import { ShardRowNames } from "../store/shard-rows.ts";
 import { agreeOnSharding } from "./cluster-sharding.ts";
 import { type KeyHandler, KeyMessages } from "./key-messages.ts";
@@ -153,6 +153,12 @@ export class Owners {
   /** Begins work that delays the key's next owner until the result is disposed; null without a claim to the key. */
   beginWork(key: string): Disposable | null {
     return this.keeper.claim(this.keyShards.shardOf(key))?.begin() ?? null;
+  }
+
+  /** Called when the database rejected a write with this fence. If it is one of this node's claims, the claim ends. */
+  invalidate({ name, token }: Fence): void {
+    const shard = Number(name.slice(name.lastIndexOf("/") + 1));
+    if (name === this.#rowNames.shard(shard)) this.keeper.invalidate({ shard, token });
   }
 
   /** Returns what this node knows of a key's owner. Needs no I/O. */

@@ -159,6 +159,14 @@ export class ShardKeeper {
     return this.#change.promise;
   }
 
+  /** Ends the claim with this token, which the shard's row no longer has. The node then takes the shard again. */
+  invalidate({ shard, token }: ShardToken): void {
+    if (this.claim(shard)?.token !== token) return;
+    this.#ownership.drop(shard);
+    this.#endClaims([shard]);
+    this.#checkNow();
+  }
+
   /** Handles another node's request for shards that it should hold. Returns the shards that are free now. */
   async release(shards: readonly ShardToken[]): Promise<readonly ShardToken[]> {
     if (shards.length === 0) {

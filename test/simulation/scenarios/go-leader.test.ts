@@ -1,11 +1,13 @@
 // Hedgerow nodes while a process of the Go system leads.
-import { afterEach, describe, expect, test } from "bun:test";
+import { afterEach, describe, expect, spyOn, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import { lockRowName } from "../../../src/lease/row-name.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import { failureOf } from "../../kit/wait.ts";
+import { changed } from "../world/changed-store.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { goStatements } from "../world/go-contender.ts";
+import { Network } from "../world/network.ts";
 import { LEASE_MS, Story } from "./world.ts";
 
 const GO = "10.0.1.1:8080";
@@ -176,11 +178,11 @@ describe("a Hedgerow leader never counts as one of the Go system", () => {
 });
 
 describe("beside Go processes with their shortest lease, a lease of 30 s", () => {
-  /** Whether Go finds the lock expired at some moment of two minutes. */
+  /** Whether Go finds the lock expired at some moment of a minute. */
   function expiresForGo(): boolean {
     const go = goStatements(story.cluster, GO);
     const isExpired = () => go.check().diffMs > 2_000;
-    return story.cluster.scheduler.runUntilDone(story.now + 120_000, isExpired);
+    return story.cluster.scheduler.runUntilDone(story.now + 60_000, isExpired);
   }
 
   test("is renewed before Go takes it, by each node that has seen a Go leader", () => {
@@ -192,7 +194,18 @@ describe("beside Go processes with their shortest lease, a lease of 30 s", () =>
     expect(expiresForGo()).toBe(false);
   });
 
-  test("control: without such a leader it is renewed every 10 s", () => {
+  test("is renewed before Go takes it with --hedge-peers, also if no Go leader was seen", () => {
+    const { peersOf } = Network.prototype;
+    using peers = spyOn(Network.prototype, "peersOf");
+    peers.mockImplementation(function (this: Network, ...given) {
+      return changed(peersOf.apply(this, given), { speaksHedge: true });
+    });
+    story = new Story({ leaseMs: 30_000 });
+    story.settledLeader();
+    expect(expiresForGo()).toBe(false);
+  });
+
+  test("control: without the option and such a leader it is renewed every 10 s", () => {
     story = new Story({ leaseMs: 30_000 });
     story.settledLeader();
     expect(expiresForGo()).toBe(true);

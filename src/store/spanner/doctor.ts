@@ -115,7 +115,10 @@ async function checkTables(connection: Connection, tables: TableNames): Promise<
   if (missing.length > 0) return failed("schema", `the database ${missingText(missing)}`, fix);
   return missingIndex === null
     ? fine("schema", "nothing is missing")
-    : fine("schema", `complete; ${missingIndex.what} would make get faster: ${fix}`);
+    : fine(
+        "schema",
+        `complete; ${missingIndex.what} would make get faster: ${fix} once no Go node runs`,
+      );
 }
 
 async function checkPermissions({

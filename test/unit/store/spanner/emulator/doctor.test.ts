@@ -40,7 +40,10 @@ describeWithEmulator("doctor", () => {
   const APPLY = "run hedgerow schema apply --store spanner:";
   const OTHER = "CREATE TABLE locktable (name STRING(MAX), token INT64) PRIMARY KEY (name)";
   test.each([
-    [`complete; index logtable_by_time would make get faster: ${APPLY}`, GO_SYSTEM_TABLES],
+    [
+      `complete; index logtable_by_time would make get faster: ${APPLY} once no Go node runs`,
+      GO_SYSTEM_TABLES,
+    ],
     [`the database has no table locktable and no table logtable: ${APPLY}`, []],
     ["column token of locktable is INT64 instead of TIMESTAMP: ", [OTHER]],
   ])(

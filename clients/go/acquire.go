@@ -11,7 +11,7 @@ const (
 	longestWait = 8 * time.Second
 	// Time after the end of a wait within which a node must respond.
 	responseTime = 5 * time.Second
-	// Time after the caller's deadline within which the node ends the wait itself, so that no grant is lost on its way.
+	// Time after the caller's deadline within which the node ends the wait itself. So no grant is lost on its way.
 	deadlineGrace = 250 * time.Millisecond
 	// Pause after a failed request for a claim.
 	acquirePause = 500 * time.Millisecond
@@ -47,6 +47,7 @@ func (c *Client) acquire(ctx context.Context, what string, waits bool, request r
 	var (
 		last           *Error
 		giveUpAt       = time.Now().Add(c.timeout)
+		failures       int
 		hasResponded   bool
 		mayBeOwnPermit bool
 	)
@@ -63,13 +64,16 @@ func (c *Client) acquire(ctx context.Context, what string, waits bool, request r
 			break
 		}
 		last = failure
+		failures++
 		mayBeOwnPermit = mayBeOwnPermit || last.isVague() || last.Code == ErrClaimLost
 		hasResponded = hasResponded || !(last.isVague() || last.Code == ErrUnavailable)
+		// One node that dies or hangs during a wait can use up the timeout, so each address gets a request.
+		isUnreachable := !hasResponded && failures >= len(c.nodes) && time.Now().After(giveUpAt)
 		switch {
 		case last.Code == errNotAcquired:
 			continue
 		case last.Code == ErrClaimLost, last.Code == ErrCanceled, last.Code == ErrAlreadyHeld && mayBeOwnPermit:
-		case !last.isTransient(), !hasResponded && time.Now().After(giveUpAt):
+		case !last.isTransient(), isUnreachable:
 			return nil, last
 		}
 		sleep(ctx, min(max(acquirePause, last.RetryDelay), longestWait))

@@ -30,7 +30,7 @@ type policy struct {
 	limited bool
 	// The call renews or releases a claim, which a closing client still does.
 	holds bool
-	// Time for which the node may wait before it responds. Such a call tries each node once.
+	// Time for which the node may wait before it responds. Such a call tries each node once, while a whole wait fits.
 	wait time.Duration
 }
 
@@ -79,8 +79,8 @@ func call[Request, Response any](
 		}
 		pause := c.pause(attempt, last)
 		mayRepeat := last.didNothing() || (last.isVague() && !p.once)
-		hasTriedAll := p.wait > 0 && attempt == len(c.nodes)-1
-		if !mayRepeat || hasTriedAll || pause >= time.Until(deadline) {
+		isLastWait := p.wait > 0 && (attempt == len(c.nodes)-1 || time.Until(deadline) < p.wait+shortestAttempt)
+		if !mayRepeat || isLastWait || pause >= time.Until(deadline) {
 			return response, finalError(ctx, last, mayHaveWritten)
 		}
 		mayHaveWritten = mayHaveWritten || (p.writes && last.isVague())

@@ -3,6 +3,8 @@ package hedgerow_test
 import (
 	"context"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -89,6 +91,19 @@ func TestWaiterWhoseGrantIsLostWaitsForItsOwnPermitToExpire(t *testing.T) {
 	client := connect(t, hedgerow.Config{Addresses: []string{addresses[0], "http://" + freeAddress()}, Transport: lossy})
 	lossy.losses.Store(1)
 	must(client.Semaphore("lost-grant", 1).Acquire(ctx))
+}
+
+func TestFirstWaitContinuesAtNextNodeWhenItsNodeDies(t *testing.T) {
+	ctx, other := begin(t)
+	held := must(other.Lock(ctx, "first-wait"))
+	dying := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		time.Sleep(500 * time.Millisecond)
+		panic(http.ErrAbortHandler)
+	}))
+	defer dying.Close()
+	client := connect(t, hedgerow.Config{Addresses: []string{dying.URL, addresses[0]}, Timeout: 5 * time.Second})
+	time.AfterFunc(10*time.Second, held.Release) // after the client's timeout, and after one whole wait
+	must(client.Lock(ctx, "first-wait"))
 }
 
 func TestCloseReleasesClaimsAndEndsWaits(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 const (
 	// Minimum time between two renewals, and minimum timeout of one.
 	shortestRenewal = 10 * time.Millisecond
+	// Maximum time between two checks of the deadline. Timers do not count a suspend of the machine.
+	longestCheckInterval = time.Second
 	// Timeouts of a release. The second is for a claim that was lost or never certain.
 	releaseTimeout     = 5 * time.Second
 	lostReleaseTimeout = 500 * time.Millisecond
@@ -87,15 +89,17 @@ func (c *Client) confirm(ctx context.Context, what string, g grant) (*claim, err
 // hold for a node that is gone.
 func (cl *claim) keep() {
 	defer cl.renewals.Done()
+	var retryAt time.Time
 	for cl.err() == nil {
 		cl.mu.Lock()
 		lease, untilRenewal, remaining := cl.lease, time.Until(cl.renewAt), time.Until(cl.deadline)
 		cl.mu.Unlock()
-		if untilRenewal <= 0 {
+		if untilRenewal <= 0 && !time.Now().Before(retryAt) {
+			retryAt = time.Now().Add(max(shortestRenewal, lease/32))
 			cl.renewals.Add(1)
 			go cl.renew(max(shortestRenewal, lease/4))
 		}
-		sleep(cl.ctx, min(remaining, max(untilRenewal, lease/32, shortestRenewal)))
+		sleep(cl.ctx, min(remaining, max(untilRenewal, time.Until(retryAt)), longestCheckInterval))
 	}
 }
 

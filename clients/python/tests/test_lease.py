@@ -61,3 +61,20 @@ def test_a_renewal_that_returns_after_the_deadline_does_not_revive_the_claim(mon
         await claim.release()
 
     asyncio.run(main())
+
+
+def test_a_lease_that_ends_during_a_suspend_wakes_blocked_work(monkeypatch: pytest.MonkeyPatch) -> None:
+    times = [0.0]
+    monkeypatch.setattr(_claim, "now", lambda: times[-1])
+
+    async def renew(_: float) -> None:
+        pytest.fail("no renewal is due")
+
+    async def main() -> None:
+        claim = Claim("lock", Grant("1", Duration(seconds=3600), renew, lambda _: asyncio.sleep(0)), sent_at=0)
+        await asyncio.sleep(0)  # the claim sets its timer
+        times.append(3600)
+        await asyncio.wait_for(claim.lost.wait(), 40)
+        await claim.release()
+
+    asyncio.run(main())

@@ -19,6 +19,8 @@ _RELEASE_TIMEOUT = 5
 _LOST_RELEASE_TIMEOUT = 0.5
 _SHORTEST = 0.01
 """Minimum seconds between two renewals, and minimum timeout of one."""
+_LONGEST_TICK = 1
+"""Maximum seconds between two checks of the deadline. Timers do not count a suspend of the machine."""
 
 
 @dataclass(frozen=True)
@@ -46,6 +48,7 @@ class Claim:
         self._deadline_lock = threading.Lock()  # an expiry that a thread has seen must not be revived
         self._renewals: set[asyncio.Task[None]] = set()
         self._releasing: asyncio.Task[None] | None = None
+        self._retry_at = sent_at
         if now() < sent_at + self._lease / 8:
             self._confirmed.set()
             self._deadline, self._renew_at = sent_at + self._lease, sent_at + self._lease / 8
@@ -90,11 +93,12 @@ class Claim:
         if time >= self._deadline:
             self.lose(self._why_expired)
             return
-        if time >= self._renew_at:
+        if time >= max(self._renew_at, self._retry_at):
+            self._retry_at = time + max(self._lease / 32, _SHORTEST)
             renewal = asyncio.create_task(self._renew())
             self._renewals.add(renewal)
             renewal.add_done_callback(self._renewals.discard)
-        delay = min(max(self._renew_at - time, self._lease / 32, _SHORTEST), self._deadline - time)
+        delay = min(max(self._renew_at, self._retry_at) - time, self._deadline - time, _LONGEST_TICK)
         self._timer = asyncio.get_running_loop().call_later(delay, self._tick)
 
     async def _renew(self) -> None:

@@ -1,0 +1,28 @@
+package hedgerow
+
+import (
+	"context"
+	"testing"
+	"time"
+)
+
+func TestLeaseThatEndsDuringSuspendWakesBlockedWork(t *testing.T) {
+	t.Parallel()
+	held, err := (&Client{}).confirm(t.Context(), "lock", grant{
+		lease: time.Hour, sentAt: time.Now(), release: func(context.Context) error { return nil },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer held.release()
+	done := held.context().Done()
+	time.Sleep(100 * time.Millisecond) // the claim sets its timer
+	held.mu.Lock()
+	held.deadline = time.Now() // as after a suspend: the deadline has passed, and no timer is due
+	held.mu.Unlock()
+	select {
+	case <-done:
+	case <-time.After(time.Minute):
+		t.Fatal("the context has not ended")
+	}
+}

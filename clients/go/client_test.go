@@ -105,6 +105,16 @@ func TestWrongAddressNamesFix(t *testing.T) {
 	expectError(t, errOf(at(strings.Replace(website.URL, "http", "https", 1)).Members(t.Context())), hedgerow.ErrUnavailable, "use http")
 }
 
+func TestEmptyResponseIsNoCommit(t *testing.T) {
+	ctx, _ := begin(t)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/proto")
+	}))
+	defer server.Close()
+	client := connect(t, hedgerow.Config{Addresses: []string{server.URL}})
+	expectError(t, errOf(client.Put(ctx, "k", "v")), hedgerow.ErrOutcomeUnknown, "no node sent it")
+}
+
 func TestOwnAuthorityIsTrustedOnlyIfGiven(t *testing.T) {
 	ctx, _ := begin(t)
 	proxy := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(must(url.Parse(addresses[0]))))

@@ -145,6 +145,9 @@ func resultOf[Response writeResponse](response Response, err error) (Result, err
 	if err != nil {
 		return Result{}, err
 	}
+	if response.GetTimestamp() == nil {
+		return Result{}, newError(ErrOutcomeUnknown, nil, "the response has no timestamp, so no node sent it: %s", addressFix)
+	}
 	// Older nodes leave the version empty.
 	version := cmp.Or(response.GetVersion(), response.GetId())
 	return Result{ID: response.GetId(), Version: version, Time: response.GetTimestamp().AsTime()}, nil

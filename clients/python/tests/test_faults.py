@@ -1,6 +1,7 @@
 """Nodes that die or hang, and proxies that lose responses."""
 
 import contextlib
+import http.server
 import itertools
 import socket
 import socketserver
@@ -39,6 +40,38 @@ def proxy(node: Node, passes: Callable[[], bool]) -> Iterator[str]:
             yield f"http://127.0.0.1:{server.server_address[1]}"
         finally:
             server.shutdown()
+
+
+@contextlib.contextmanager
+def other_server(status: int, content_type: str, body: bytes) -> Iterator[tuple[str, list[str]]]:
+    """Gives each request the same response. Yields its URL, and the paths of the requests."""
+    paths: list[str] = []
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            self.rfile.read(int(self.headers.get("content-length", 0)))
+            paths.append(self.path)
+            self.send_response(status)
+            self.send_header("content-type", content_type)
+            self.send_header("content-length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}", paths
+        finally:
+            server.shutdown()
+
+
+def test_an_empty_response_is_no_commit() -> None:
+    with (
+        other_server(200, "application/proto", b"") as (url, _),
+        hedgerow.connect(url) as cluster,
+        raises("outcome_unknown", "no node sent it"),
+    ):
+        cluster.put("k", "v")
 
 
 def test_after_a_lost_response_a_put_is_written_once_and_a_message_is_not_repeated(node: Node) -> None:

@@ -4,6 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 from protobuf.wkt import Timestamp
 
+from ._errors import HedgerowError
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._types import Entry, Reply, RunInfo, ScheduleInfo, Written
 
@@ -19,6 +20,8 @@ def _optional_time_of(timestamp: Timestamp | None) -> datetime | None:
 
 
 def written_of(response: pb.PutResponse | pb.TransactResponse | pb.DeleteResponse | pb.PurgeResponse) -> Written:
+    if response.timestamp is None:
+        raise HedgerowError("outcome_unknown", "the response has no timestamp, so no node sent it: check the address")
     return Written(response.id, response.version or response.id, time_of(response.timestamp))
 
 

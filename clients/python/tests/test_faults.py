@@ -74,6 +74,15 @@ def test_an_empty_response_is_no_commit() -> None:
         cluster.put("k", "v")
 
 
+@pytest.mark.parametrize(("reason", "is_repeated"), [("connection termination", False), ("connection failure", True)])
+def test_after_a_503_of_envoy_a_message_is_repeated_only_if_it_was_not_sent(reason: str, is_repeated: bool) -> None:
+    body = f"upstream connect error or disconnect/reset before headers. reset reason: {reason}".encode()
+    with other_server(503, "text/plain", body) as (url, paths), hedgerow.connect(url) as cluster:
+        with pytest.raises(hedgerow.HedgerowError) as caught:
+            cluster.send("once", timeout=5)
+        assert (caught.value.code == "outcome_unknown", len(paths) > 1) == (not is_repeated, is_repeated)
+
+
 def test_after_a_lost_response_a_put_is_written_once_and_a_message_is_not_repeated(node: Node) -> None:
     losses: list[bool] = []
     with proxy(node, lambda: losses.pop() if losses else True) as url, hedgerow.connect(url) as cluster:

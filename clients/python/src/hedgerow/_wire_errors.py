@@ -4,6 +4,7 @@ import asyncio
 import base64
 import json
 import math
+import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 
@@ -29,6 +30,9 @@ _PROXY_ERRORS = {
     503: ("unavailable", _NODES_RUN),
     504: ("outcome_unknown", f"raise its timeout, and {_NODES_RUN}"),
 }
+# Reasons in Envoy's 503. After the first a node may have got the request, unless the second is given too.
+_MAYBE_SENT = re.compile(rb"disconnect/reset before headers")
+_NOT_SENT = re.compile(rb"connection (failure|timeout)|overflow|refused")
 
 
 def response_error(address: str, response: pyqwest.FullResponse) -> HedgerowError:
@@ -40,7 +44,8 @@ def response_error(address: str, response: pyqwest.FullResponse) -> HedgerowErro
         for each in body.get("details", ()):
             if each["type"] == "hedgerow.v1.ErrorDetail":
                 detail = pb.ErrorDetail.from_binary(base64.b64decode(each["value"] + "=="))
-    return _node_error(address, message, detail) or _proxy_error(address, response.status, response.headers)
+    node_error = _node_error(address, message, detail)
+    return node_error or _proxy_error(address, response.status, response.headers, response.content)
 
 
 @contextmanager
@@ -59,7 +64,7 @@ def stream_errors(address: str) -> Iterator[None]:
             if status is None and isinstance(cause, ENCODING_ERRORS):
                 raise encoding_error(cause) from None
             if status is not None and status != 200:
-                raise _proxy_error(address, status, metadata.headers) from None
+                raise _proxy_error(address, status, metadata.headers, None) from None
             raise connection_error(address, cause if status is None else error) from None
 
 
@@ -91,10 +96,13 @@ def _node_error(address: str, message: str, detail: pb.ErrorDetail | None) -> He
     return HedgerowError(detail.code, message, current, detail.key or None, detail.retry_delay_ms / 1000)
 
 
-def _proxy_error(address: str, status: int, headers: Mapping[str, str] | pyqwest.Headers) -> HedgerowError:
+def _proxy_error(
+    address: str, status: int, headers: Mapping[str, str] | pyqwest.Headers, body: bytes | None
+) -> HedgerowError:
+    """Connect does not pass on the body of a stream's error. Any 503 may then have followed the request."""
     code, fix = _PROXY_ERRORS.get(status, ("outcome_unknown", _NODE_ADDRESS))
-    if status == 503 and "envoy" in headers.get("server", ""):
-        code = "outcome_unknown"  # Envoy also sends 503 after a node has got the request
+    if status == 503 and (body is None or (_MAYBE_SENT.search(body) and not _NOT_SENT.search(body))):
+        code = "outcome_unknown"
     retry_after = headers.get("retry-after", "")
     delay = int(retry_after) if retry_after.isdecimal() else math.inf if status == 429 else 0
     return HedgerowError(code, f"HTTP status {status} from {address}, not from a node: {fix}", retry_delay=delay)

@@ -114,6 +114,8 @@ test("control: each check finds its violation", () => {
   expect(watchErrors(["1", "1"], ["1", "2"])).toHaveLength(1);
   expect(putErrors([{ event: "put", value: "1" }], ["1", "1"])).toHaveLength(1);
   expect(putErrors([{ event: "put", value: "1" }], [])).toHaveLength(1);
+  expect(putErrors([{ event: "put", value: "1", error: "unavailable" }], ["1"])).toHaveLength(1);
+  expect(putErrors([{ event: "put", value: "1", error: "timeout" }], ["1"])).toEqual([]);
 
   const first = { event: "ran", time: 60_000, attempt: 1 } as const;
   const second = { ...first, attempt: 2 };

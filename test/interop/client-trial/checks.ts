@@ -55,11 +55,16 @@ export function watchErrors(seen: readonly string[], history: readonly string[])
   return i === -1 ? [] : [`a watch gave ${seen[i]} instead of ${history[i]}`];
 }
 
-/** Each put is in `history` at most once, and each acknowledged put exactly once. */
+/** The errors that say that a call had no effect. */
+const NOTHING_DONE = ["no_leader", "not_leader", "moved", "unavailable", "overloaded"];
+
+/** Each put is in `history` at most once: an acknowledged put exactly once, and a refused put never. */
 export function putErrors(events: readonly DriverEvent[], history: readonly string[]): string[] {
   const written = Map.groupBy(history, (value) => value);
   return eventsOf(events, "put").flatMap(({ value, error }) => {
     const times = written.get(value)?.length ?? 0;
+    if (times > 0 && NOTHING_DONE.includes(error ?? ""))
+      return [`put ${value} is written, but failed with ${error}`];
     const isRight = times === 1 || (times === 0 && error !== undefined);
     return isRight ? [] : [`put ${value} is written ${times} times`];
   });

@@ -42,6 +42,8 @@ export interface TakeOptions {
 
 /** Maximum wait of one call, in milliseconds. Proxies end requests that are quiet for longer. */
 const LONGEST_WAIT_MS = 8_000;
+/** Wait of a call that finds out whether any node responds, in milliseconds. */
+const PROBE_WAIT_MS = 1_000;
 /** Milliseconds after the end of the wait within which a node must respond. */
 const ANSWER_MS = 5_000;
 /** Pause after a refusal that did not wait, such as that of an owner whose earlier run was killed, in milliseconds. */
@@ -97,9 +99,10 @@ async function awaitGrant(
   let refusal: HedgerowError | null = null;
   let giveUpAt = clock.now() + reachMs;
   let mayBeOwnPermit = waitsForOwner;
+  let isProbe = false;
   for (;;) {
     const wholeMs = remainingMs();
-    const nextMs = Math.min(LONGEST_WAIT_MS, wholeMs);
+    const nextMs = Math.min(isProbe ? PROBE_WAIT_MS : LONGEST_WAIT_MS, wholeMs);
     let hasWaitedAll = nextMs === wholeMs;
     const wait = { waitMs: nextMs, waitedMs: waitedMs + clock.now() - since, signal };
     try {
@@ -117,8 +120,10 @@ async function awaitGrant(
       if (isOver || !(error instanceof HedgerowError) || !mayWaitOn(error)) throw error;
       if (refusal !== null && !mayBeOwnPermit) throw error;
       mayBeOwnPermit ||= isVague(error) || error.code === "canceled";
-      if (!isVague(error) && error.code !== "unavailable") giveUpAt = Infinity;
-      if (clock.now() >= giveUpAt) throw error;
+      if (hasNodeResponded(error)) giveUpAt = Infinity;
+      // A node that dies or hangs during a long wait uses up `reachMs`. So a short wait decides.
+      if (clock.now() >= giveUpAt && (isProbe || !isVague(error))) throw error;
+      isProbe = giveUpAt < Infinity && isVague(error);
       if (error.code === "not_acquired") {
         if (hasWaitedAll) throw error;
         continue;
@@ -127,6 +132,12 @@ async function awaitGrant(
       await sleep(clock, Math.min(leftMs, Math.max(PAUSE_MS, error.retryDelayMs ?? 0)), signal);
     }
   }
+}
+
+/** `cause` has the last attempt's error if an earlier attempt's outcome is unknown. */
+function hasNodeResponded(error: HedgerowError): boolean {
+  if (isVague(error)) return HedgerowError.is(error.cause, "not_acquired");
+  return error.code !== "unavailable";
 }
 
 /**

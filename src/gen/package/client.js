@@ -3158,6 +3158,7 @@ function unconfirmedError() {
 
 // src/client/claims/take-claim.ts
 var LONGEST_WAIT_MS = 8000;
+var PROBE_WAIT_MS = 1000;
 var ANSWER_MS = 5000;
 var PAUSE_MS4 = 500;
 var AGAIN_MS = 100;
@@ -3190,9 +3191,10 @@ async function awaitGrant(clients, calls, { waitMs, waitedMs = 0, reachMs = Infi
   let refusal = null;
   let giveUpAt = clock.now() + reachMs;
   let mayBeOwnPermit = waitsForOwner;
+  let isProbe = false;
   for (;; ) {
     const wholeMs = remainingMs();
-    const nextMs = Math.min(LONGEST_WAIT_MS, wholeMs);
+    const nextMs = Math.min(isProbe ? PROBE_WAIT_MS : LONGEST_WAIT_MS, wholeMs);
     let hasWaitedAll = nextMs === wholeMs;
     const wait = { waitMs: nextMs, waitedMs: waitedMs + clock.now() - since, signal };
     try {
@@ -3213,10 +3215,11 @@ async function awaitGrant(clients, calls, { waitMs, waitedMs = 0, reachMs = Infi
       if (refusal !== null && !mayBeOwnPermit)
         throw error;
       mayBeOwnPermit ||= isVague(error) || error.code === "canceled";
-      if (!isVague(error) && error.code !== "unavailable")
+      if (hasNodeResponded(error))
         giveUpAt = Infinity;
-      if (clock.now() >= giveUpAt)
+      if (clock.now() >= giveUpAt && (isProbe || !isVague(error)))
         throw error;
+      isProbe = giveUpAt < Infinity && isVague(error);
       if (error.code === "not_acquired") {
         if (hasWaitedAll)
           throw error;
@@ -3227,6 +3230,11 @@ async function awaitGrant(clients, calls, { waitMs, waitedMs = 0, reachMs = Infi
       await sleep(clock, Math.min(leftMs, Math.max(PAUSE_MS4, error.retryDelayMs ?? 0)), signal);
     }
   }
+}
+function hasNodeResponded(error) {
+  if (isVague(error))
+    return HedgerowError.is(error.cause, "not_acquired");
+  return error.code !== "unavailable";
 }
 function mayWaitOn(error) {
   return HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") || mayRepeat(error, "none");

@@ -1,6 +1,7 @@
 // What a client of `connect` does on a faulty network, and with wrong settings. Runs on Node and Bun.
 import { createServer, request as forward, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
+import { setTimeout } from "node:timers/promises";
 import type { ConnectOptions, connect } from "../../../src/client/index.ts";
 import { TcpProxy } from "../tcp-proxy.ts";
 import { aborted, fails, same, until } from "./assertions.ts";
@@ -103,6 +104,22 @@ export const NETWORK_CASES: Record<string, (world: NetworkWorld) => Promise<void
     same([(await watch.next()).value.value, (await watch.next()).value.value], ["the second", "3"]);
     await until("a renewal", () => performance.now() + held.heldForMs > before + 500);
     same([permit.signal.aborted, (await cluster.get(`${name}/alive`)).length], [false, 1]);
+  },
+
+  async "if a first wait breaks after the client's timeout, the wait continues"(world) {
+    const { connect, urls, name } = world;
+    await using proxy = await proxyTo(urls[0]);
+    const held = await connect(urls[1] ?? "").lock(name).acquire();
+    const reply = proxy.loseReplyTo(name);
+    const cluster = connect(`http://${proxy.host}`, { timeoutMs: 500 });
+    const breakWait = async () => {
+      await reply.passed;
+      await setTimeout(600);
+      reply.cut();
+      await setTimeout(600); // the node ends the broken wait
+      await held.release();
+    };
+    await Promise.all([cluster.lock(name).acquire(), breakWait()]);
   },
 
   async "a message whose connection breaks is not sent again"({ connect, urls }) {

@@ -17,9 +17,11 @@ import { ClientTrial } from "./client-trial/client-trial.ts";
 import { CONTROL, DRIVERS } from "./client-trial/drivers.ts";
 import { FAULTS, lateGrant, lateRenewal } from "./client-trial/faults.ts";
 
-/** Rounds for each language, and how many of them run at the same time. A round mostly waits, for about 80 s. */
-const [ROUNDS, LANES] = LONG ? [20, 2] : [1, 1];
-const TIMEOUT_MS = 300_000 * (1 + ROUNDS / LANES);
+/** A lane runs its rounds one after another, and all lanes run at once. A round mostly waits, for about 80 s. */
+const ROUNDS_PER_LANE = LONG ? 10 : 1;
+/** The long form has two lanes for each language. Python's two drivers have one each. */
+const lanesOf = (driver: string) => (LONG && !driver.startsWith("Python") ? 2 : 1);
+const TIMEOUT_MS = 300_000 * (1 + ROUNDS_PER_LANE);
 /** Time between the end of a holder's lease and the next holder's begin. A longer stall delays the lost signal. */
 const MARGIN_MS = 1_500;
 /** A slow machine can make a fault miss its moment. */
@@ -37,8 +39,8 @@ beforeAll(async () => {
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
 /** Runs each fault once on new nodes, beginning with fault number `round`. Returns the counts of the events. */
-async function runRound(language: string, round: number): Promise<Record<string, number>> {
-  await using trial = await ClientTrial.start(commands.get(language) ?? []);
+async function runRound(driver: string, round: number): Promise<Record<string, number>> {
+  await using trial = await ClientTrial.start(commands.get(driver) ?? []);
   const step = async (name: string, act: () => Promise<void>) => {
     const stopwatch = new Stopwatch();
     await act();
@@ -57,21 +59,22 @@ async function runRound(language: string, round: number): Promise<Record<string,
   return { faults: faults.length, ...trial.counts() };
 }
 
-for (const language of Object.keys(DRIVERS)) {
+for (const driver of Object.keys(DRIVERS)) {
   test.concurrent(
-    `${language}: under each fault, a lock has one holder, watches are whole, and puts and jobs happen once`,
+    `${driver}: under each fault, a lock has one holder, watches are whole, and puts and jobs happen once`,
     async () => {
       const totals: Record<string, number> = {};
       const runLane = async (lane: number) => {
-        for (let round = lane; round < ROUNDS; round += LANES) {
+        for (let round = 0; round < ROUNDS_PER_LANE; round++) {
           await conclusively(async () => {
-            for (const [name, count] of Object.entries(await runRound(language, round)))
+            const counts = await runRound(driver, lane * ROUNDS_PER_LANE + round);
+            for (const [name, count] of Object.entries(counts))
               totals[name] = (totals[name] ?? 0) + count;
+            console.log(`${driver} so far: ${JSON.stringify(totals)}`);
           });
         }
       };
-      await allConclusive(Array.from({ length: LANES }, (_, lane) => runLane(lane)));
-      console.log(language, JSON.stringify(totals));
+      await allConclusive(Array.from({ length: lanesOf(driver) }, (_, lane) => runLane(lane)));
     },
     TIMEOUT_MS,
   );

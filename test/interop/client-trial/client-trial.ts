@@ -13,8 +13,8 @@ import {
 } from "./checks.ts";
 import { DriverProcess, type Route } from "./driver-process.ts";
 
-/** Maximum milliseconds for each step of a recovery. A watch needs 12 s to notice a silent connection. */
-const PATIENCE_MS = 60_000;
+/** Maximum milliseconds for each step of a recovery. A watch needs 12 s to notice a silent connection, and a loaded machine a minute to start a driver. */
+const WAIT_MS = 120_000;
 const POLL_MS = 50;
 /** The `lease` in a node's response, for the drivers' lock of 4 s. */
 const GRANTED_MS = 3_500;
@@ -37,7 +37,7 @@ export class ClientTrial implements AsyncDisposable {
   static async start(command: readonly string[]): Promise<ClientTrial> {
     await using resources = new AsyncDisposableStack();
     const cluster = resources.use(await Cluster.start({ flags: ["--lease", "5s"] }));
-    await cluster.settled(PATIENCE_MS);
+    await cluster.settled(WAIT_MS);
     const drivers: DriverProcess[] = [];
     for (const name of ["a", "b"]) {
       const routes: Route[] = [];
@@ -51,10 +51,14 @@ export class ClientTrial implements AsyncDisposable {
   until<T>(what: string, condition: () => T | Promise<T>): Promise<NonNullable<T>> {
     const check = async () => {
       await Bun.sleep(POLL_MS);
-      for (const driver of this.drivers) await driver.requireRunning();
+      for (const driver of this.drivers) driver.requireRunning();
       return condition();
     };
-    return until<T>(what, check, PATIENCE_MS);
+    return until<T>(what, check, WAIT_MS).catch((cause: Error) => {
+      throw new Error([cause.message, ...this.drivers.map(({ report }) => report)].join("\n"), {
+        cause,
+      });
+    });
   }
 
   /** Waits until a driver other than `former` holds the lock. */
@@ -72,6 +76,14 @@ export class ClientTrial implements AsyncDisposable {
       });
       return locks?.find(({ name, token }) => name === "trial" && token !== former)?.token;
     });
+  }
+
+  /** Waits for the driver's next put, and returns its route. */
+  calledRoute(driver: DriverProcess): Promise<Route> {
+    let called: Route | undefined;
+    for (const route of driver.routes)
+      void route.proxy.nextRequest(driver.key).then(() => (called ??= route));
+    return this.until(`a put of ${driver.key} is sent`, () => called);
   }
 
   rivalOf(driver: DriverProcess): DriverProcess {
@@ -123,7 +135,7 @@ export class ClientTrial implements AsyncDisposable {
       await Bun.sleep(250);
       return (await this.#readRuns()).some(({ manual, outcome }) => !manual && outcome === "ok");
     };
-    await until("a scheduled time runs", hasRun, 60_000 + PATIENCE_MS);
+    await until("a scheduled time runs", hasRun, 60_000 + WAIT_MS);
   }
 
   /** Returns the broken promises that no stall of the machine can excuse. */
@@ -192,7 +204,7 @@ export class ClientTrial implements AsyncDisposable {
   }
 
   #leader(): Promise<Node> {
-    return this.cluster.settled(PATIENCE_MS);
+    return this.cluster.settled(WAIT_MS);
   }
 
   async #readRuns(): Promise<RecordedRun[]> {

@@ -13,7 +13,7 @@ export class DriverProcess implements AsyncDisposable {
   readonly events: DriverEvent[] = [];
   readonly key: string;
   readonly #child: Bun.Subprocess<"ignore", "pipe", "pipe">;
-  readonly #stderr: Promise<string>;
+  #stderr = "";
 
   constructor(
     command: readonly string[],
@@ -27,8 +27,8 @@ export class DriverProcess implements AsyncDisposable {
       stdout: "pipe",
       stderr: "pipe",
     });
-    this.#stderr = new Response(this.#child.stderr).text();
-    void this.#collect();
+    void this.#collectEvents();
+    void this.#collectLog();
   }
 
   /** Token of the lock, while the driver has reported no loss. */
@@ -53,17 +53,17 @@ export class DriverProcess implements AsyncDisposable {
     this.#child.kill(signal);
   }
 
-  /** Throws the driver's log if it has exited. */
-  async requireRunning(): Promise<void> {
-    if (this.#child.exitCode !== null)
-      throw new Error(`a driver has exited: ${await this.#stderr}`);
+  /** The last events and log lines, for a failure's message. */
+  get report(): string {
+    const last = Object.values(Object.groupBy(this.events, ({ event }) => event)).map((each) =>
+      each.at(-1),
+    );
+    return `${this.key} has ${this.events.length} events, last ${JSON.stringify(last)}\n${this.#stderr.slice(-2_000)}`;
   }
 
-  /** The route of the driver's next put. */
-  async calledRoute(): Promise<Route> {
-    return await Promise.race(
-      this.routes.map((route) => route.proxy.nextRequest(this.key).then(() => route)),
-    );
+  requireRunning(): void {
+    if (this.#child.exitCode !== null || this.#child.signalCode !== null)
+      throw new Error(`the driver of ${this.key} has exited`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -71,7 +71,12 @@ export class DriverProcess implements AsyncDisposable {
     await this.#child.exited;
   }
 
-  async #collect(): Promise<void> {
+  async #collectLog(): Promise<void> {
+    for await (const text of this.#child.stderr.pipeThrough(new TextDecoderStream()))
+      this.#stderr += text;
+  }
+
+  async #collectEvents(): Promise<void> {
     let rest = "";
     for await (const text of this.#child.stdout.pipeThrough(new TextDecoderStream())) {
       const lines = (rest + text).split("\n");

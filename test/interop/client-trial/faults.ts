@@ -16,7 +16,7 @@ const ASKS_AGAIN_MS = 600;
 const restart =
   (signal: NodeJS.Signals): Fault =>
   async (trial, holder) => {
-    const { node } = await holder.calledRoute();
+    const { node } = await trial.calledRoute(holder);
     node.signal(signal);
     await node.exited();
     await trial.written(holder);
@@ -58,15 +58,15 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   "the called node is killed": restart("SIGKILL"),
   "the called node is restarted": restart("SIGTERM"),
 
-  async "the called node is paused"(_, holder) {
-    const { node } = await holder.calledRoute();
+  async "the called node is paused"(trial, holder) {
+    const { node } = await trial.calledRoute(holder);
     node.signal("SIGSTOP");
     await Bun.sleep(OUTAGE_MS);
     node.signal("SIGCONT");
   },
 
   async "the called node is cut off from the client"(trial, holder) {
-    const { proxy } = await holder.calledRoute();
+    const { proxy } = await trial.calledRoute(holder);
     proxy.blackHole();
     await trial.written(holder);
     proxy.heal(); // its connections stay silent
@@ -81,7 +81,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
 
   async "a proxy loses a put's reply, and breaks connections"(trial, holder) {
-    const reply = (await holder.calledRoute()).proxy.loseReplyTo(holder.key);
+    const reply = (await trial.calledRoute(holder)).proxy.loseReplyTo(holder.key);
     await Promise.race([reply.passed, Bun.sleep(OUTAGE_MS)]);
     await Bun.sleep(200); // the node commits
     reply.cut();

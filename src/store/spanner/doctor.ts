@@ -117,7 +117,7 @@ async function checkTables(connection: Connection, tables: TableNames): Promise<
     ? fine("schema", "nothing is missing")
     : fine(
         "schema",
-        `complete; ${missingIndex.what} would make get faster: ${fix} once no Go node runs`,
+        `complete; ${missingIndex.what} would make get faster: when no Go node runs, ${fix}`,
       );
 }
 

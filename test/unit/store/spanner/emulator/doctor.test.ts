@@ -41,7 +41,7 @@ describeWithEmulator("doctor", () => {
   const OTHER = "CREATE TABLE locktable (name STRING(MAX), token INT64) PRIMARY KEY (name)";
   test.each([
     [
-      `complete; index logtable_by_time would make get faster: ${APPLY} once no Go node runs`,
+      `complete; index logtable_by_time would make get faster: when no Go node runs, ${APPLY}`,
       GO_SYSTEM_TABLES,
     ],
     [`the database has no table locktable and no table logtable: ${APPLY}`, []],

@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
+import type { Finding } from "../../../../../src/observe/finding.ts";
 import { takeFence } from "../../../../contract/world.ts";
-import { atEnd } from "../../../../kit/at-end.ts";
 import { cli } from "../../../../kit/cli/cli-kit.ts";
-import { Process, testFolder } from "../../../../kit/cli/process-kit.ts";
+import { testFolder } from "../../../../kit/cli/process-kit.ts";
+import { startProcess } from "../../../../kit/cli/serve-kit.ts";
 import { freePortRange } from "../../../../kit/ports.ts";
 import { freshDatabase } from "../../../../kit/spanner/database.ts";
 import { finish, GoContender } from "../../../../kit/spanner/go-contender.ts";
@@ -55,11 +56,7 @@ describeWithEmulator("nodes beside a Go leader", () => {
     const store = ["--store", `spanner:${database.path}`, "--lock-name", "demo", "--lease", "5m"];
     const nodes = [1, 3].map((offset) => {
       const addresses = ["--peer-addr", at(offset), "--http-addr", at(offset + 1)];
-      return new Process(["serve", ...store, ...addresses], folder, env);
-    });
-    atEnd(async () => {
-      for (const { child } of nodes) child.kill("SIGKILL");
-      await Promise.all(nodes.map((node) => node.ended()));
+      return startProcess(["serve", ...store, ...addresses], folder, env);
     });
     const run = (...argv: string[]) => cli([...argv, "--server", `http://${at(2)}`]);
     const named = `the leader ${at(0)} is a node of Go's hedge or spindle`;
@@ -77,11 +74,13 @@ describeWithEmulator("nodes beside a Go leader", () => {
     const sent = await fetch(`http://${at(2)}/send`, { method: "POST", body: "hello" });
     expect([sent.status, await sent.text()]).toEqual([409, expect.stringContaining(named)]);
 
-    const doctor = new Process(["doctor", "--json", "--http-addr", at(2)], folder, env);
+    const doctor = startProcess(["doctor", "--json", ...store, "--http-addr", at(2)], folder, env);
     expect(await doctor.ended()).toBe(1);
-    const findings: { ok: boolean; says: string }[] = JSON.parse(doctor.stdout);
-    const problems = findings.filter(({ ok }) => !ok).map(({ says }) => says);
-    expect(problems).toEqual([expect.stringContaining(named)]);
+    const findings: Finding[] = JSON.parse(doctor.stdout);
+    const ofLeader = findings.filter(({ check }) => check === "leader" || check === "lease");
+    expect(ofLeader).toEqual([
+      { check: "leader", ok: false, says: expect.stringContaining(named) },
+    ]);
     for (const { stdout, stderr } of nodes) {
       expect(stdout + stderr).toContain(named);
       expect(stdout + stderr).not.toMatch(/not joined|asking it to yield/);

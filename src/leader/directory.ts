@@ -41,6 +41,9 @@ export class LeaderDirectory {
 
   /** The current leader; null if none is known or the last one has released its lease. */
   get leader(): LeaderHint | null {
+    const goTerm = this.#reachedGoTerm;
+    // Go's tokens may fall, so the row counts instead of the greatest token.
+    if (goTerm !== null) return { address: goTerm.writer, token: goTerm.token, released: false };
     const { newest } = this;
     return newest?.released === false ? newest : null;
   }
@@ -60,8 +63,14 @@ export class LeaderDirectory {
 
   /** The same, unless this node's calls reach that leader. */
   get unreachedGoLeader(): string | null {
+    return this.#reachedGoTerm === null ? this.goLeader : null;
+  }
+
+  /** The running term of a Go leader that this node's calls reach. */
+  get #reachedGoTerm(): GoTerm | null {
+    if (!this.speaksHedge) return null;
     const { goLeader } = this;
-    return this.speaksHedge && goLeader !== null && isAddress(goLeader) ? null : goLeader;
+    return goLeader !== null && isAddress(goLeader) ? this.#goTerm : null;
   }
 
   /** Called after each read of the lock's row. null: the row shows no running term of the Go system. */
@@ -104,8 +113,8 @@ export class LeaderDirectory {
 
   /** Whether a member leads with a greater token. Any other successor may be a Go process, too. */
   #isSucceeded({ token }: GoTerm): boolean {
-    const { leader } = this;
-    return leader !== null && leader.token > token && this.isMember(leader.address);
+    const { newest } = this;
+    return newest?.released === false && newest.token > token && this.isMember(newest.address);
   }
 
   #notify(): void {

@@ -23,3 +23,17 @@ test("a Go leader's successor that becomes a member only after its announcement 
   members.add("a:1");
   expect(directory.goLeader).toBeNull();
 });
+
+test("with hedge's protocol a Go leader counts, even if its token is smaller than its predecessor's", () => {
+  const directory = new LeaderDirectory(undefined, (address) => address === "own:1", true);
+  directory.learn({ address: "own:1", token: 5, released: true });
+  directory.learnGoTerm({ writer: "go:1", token: 4 });
+  expect(directory.leader).toEqual({ address: "go:1", token: 4, released: false });
+  expect(directory.unreachedGoLeader).toBeNull();
+  directory.learnGoTerm({ writer: "an id of spindle", token: 3 });
+  expect([directory.leader, directory.unreachedGoLeader]).toEqual([null, "an id of spindle"]);
+  directory.learnGoTerm({ writer: "go:1", token: 4 });
+  const next = { address: "own:1", token: 6, released: false };
+  directory.learn(next);
+  expect(directory.leader).toEqual(next);
+});

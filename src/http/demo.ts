@@ -149,7 +149,8 @@ async function spillAndReadBack(
   signal: AbortSignal,
 ): Promise<void> {
   await using store = node.spill(name, LIMITS);
-  const room = (LIMITS.memoryBytes + LIMITS.diskBytes) * node.members().length * FILLED;
+  const hosts = node.members().filter(({ incarnation }) => incarnation > 0); // Go nodes store no records
+  const room = (LIMITS.memoryBytes + LIMITS.diskBytes) * hosts.length * FILLED;
   const bytes = Math.min(MAX_RECORD_BYTES, Math.floor(room / RECORDS) - OVERHEAD_BYTES);
   {
     await using writer = store.writer();

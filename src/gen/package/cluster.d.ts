@@ -783,12 +783,12 @@ interface ObserveOptions {
 interface MemberInfo {
     readonly name: string;
     readonly address: string;
-    /** Grows with each start of the member. */
+    /** Grows with each start of the member; 0 for a node of Go's hedge. */
     readonly incarnation: number;
     readonly state: PeerStateName;
     /** The member did not respond recently. It is removed unless it refutes the suspicion. */
     readonly suspect: boolean;
-    /** Release that it runs, such as 0.1.0; undefined while unknown, as for members of the first release. */
+    /** Release that it runs, such as 0.1.0, or `hedge`; undefined while unknown, as for members of the first release. */
     readonly release?: string | undefined;
     /** true if the member never leads, owns no keys and gets no broadcasts; else absent. */
     readonly passive?: true | undefined;

@@ -40,6 +40,7 @@ function stepDownAction({ leader, token, members = [] }: Status): PageAction {
   const candidates = members
     .filter(({ address, passive }) => address !== leader && !passive)
     .filter(isHealthy)
+    .filter(runsHedgerow)
     .map(({ address, name }) => element("option", { value: address }, name || address));
   const anyMember = element("option", { value: "" }, "Any other member");
   const successor = element("select", { id: "successor" }, anyMember, ...candidates);
@@ -67,6 +68,11 @@ function isHealthy({ state }: Member): boolean {
   return state === "participant" || state === "viewer";
 }
 
+/** A node of Go's hedge has no time of start. */
+function runsHedgerow({ incarnation }: Member): boolean {
+  return Number(incarnation) > 0;
+}
+
 function memberRow(member: Member, leader: string) {
   const { address, name, state, incarnation, release, passive } = member;
   const health = isHealthy(member) ? "good" : "bad";
@@ -80,13 +86,13 @@ function memberRow(member: Member, leader: string) {
     ),
     element("span", { class: `state ${health}` }, passive && health === "good" ? "passive" : state),
     release || "unknown",
-    age(Number(incarnation)),
+    runsHedgerow(member) ? age(Number(incarnation)) : "unknown",
   );
 }
 
 /** Events before the page was opened, as far as the status has them. */
 function past({ leader, token, members = [] }: Status) {
-  const events = members.map(({ address, incarnation }) => ({
+  const events = members.filter(runsHedgerow).map(({ address, incarnation }) => ({
     at: Number(incarnation),
     text: `${address} started`,
   }));

@@ -47,12 +47,15 @@ export class GoMembers {
   /** Handles a heartbeat. Returns the encoded list of all members. */
   serveHeartbeat(member: string): string {
     this.#consider(member);
+    this.#confirmSoon();
     return this.#encodeList(member);
   }
 
   /** Takes over the list that a leader has sent. */
   serveList(members: readonly string[]): void {
-    if (this.context.leadership.heldLease() === null) this.#learn(members);
+    if (this.context.leadership.heldLease() !== null) return;
+    this.#learn(members);
+    this.#confirmSoon();
   }
 
   /** Called when a Hedgerow node joins, which may have taken the address of a Go node. */
@@ -97,7 +100,10 @@ export class GoMembers {
     const isKnown = this.has(address) || isOwnMember(this.context, address);
     if (isKnown || this.#confirmed.size + this.#candidates.size >= MAX_MEMBERS) return;
     this.#candidates.add(address);
-    if (this.context.leadership.heldLease() !== null) this.#news.abort();
+  }
+
+  #confirmSoon(): void {
+    if (this.#candidates.size > 0) this.#news.abort();
   }
 
   /** A list also has Hedgerow nodes that have just left, or have not joined yet. */

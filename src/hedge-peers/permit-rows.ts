@@ -1,6 +1,7 @@
 import { LEASE_PREFIX } from "../semaphore/lease-grants.ts";
+import type { PermitRef } from "../semaphore/leader/permit-queue.ts";
 import { isName } from "../limits.ts";
-import type { Permit, PermitChange, SemaphoreStore } from "../store/ports.ts";
+import type { Permit, PermitChange, SemaphoreRows, SemaphoreStore } from "../store/ports.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 
 /** Prefix of the `hold` of a Go node's permit. */
@@ -19,23 +20,30 @@ export function isGoPermit({ grant }: Pick<Permit, "grant">): boolean {
  * its holder's address in the key. Rows that hedge wrote have no grant, and get one here.
  */
 export function sharedPermitRows(store: SemaphoreStore): SemaphoreStore {
+  /** The rows of the permits that `read` has returned. A change then misses a permit that has moved since. */
+  const storedAs = new WeakMap<PermitRef, Permit>();
+
+  async function read(name: string, options?: CallOptions): Promise<SemaphoreRows> {
+    const { limit, permits: rows } = await store.read(name, options);
+    const permits = decodeAll(name, rows);
+    for (const [i, permit] of permits.entries()) storedAs.set(permit, rows[i] as Permit);
+    return { limit, permits };
+  }
+
   async function toStored(change: PermitChange, options?: CallOptions): Promise<PermitChange> {
     const { semaphore, release, acquire, revoke = [], limitRow = "keep" } = change;
-    const namesRows = release.length + revoke.length > 0;
-    const rows = namesRows ? (await store.read(semaphore, options)).permits : [];
-    const byClaim = new Map(decodeAll(semaphore, rows).map((each, i) => [claimKey(each), rows[i]]));
-    const rowsOf = (claims: PermitChange["release"]) =>
-      claims.flatMap((claim) => byClaim.get(claimKey(claim)) ?? []);
+    const isKnown = [...release, ...revoke].every((named) => storedAs.has(named));
+    const current = isKnown ? [] : (await read(semaphore, options)).permits;
+    const rows = new Map(current.map((permit) => [claimKey(permit), storedAs.get(permit)]));
+    const rowsOf = (permits: readonly PermitRef[]) =>
+      permits.flatMap((named) => storedAs.get(named) ?? rows.get(claimKey(named)) ?? []);
     const stored = { release: rowsOf(release), revoke: rowsOf(revoke) };
     return { ...change, ...stored, acquire: acquire.map(encode), limitRow };
   }
 
   return {
     ...store,
-    async read(name, options) {
-      const { limit, permits } = await store.read(name, options);
-      return { limit, permits: decodeAll(name, permits) };
-    },
+    read,
     async change(changes, fence, options) {
       const stored = await Promise.all(changes.map((change) => toStored(change, options)));
       return store.change(stored, fence, options);
@@ -43,7 +51,7 @@ export function sharedPermitRows(store: SemaphoreStore): SemaphoreStore {
   };
 }
 
-function claimKey({ owner, grant }: Pick<Permit, "owner" | "grant">): string {
+function claimKey({ owner, grant }: PermitRef): string {
   return JSON.stringify([owner, grant]);
 }
 

@@ -134,7 +134,8 @@ export class TablePermits {
       ...bySemaphore.entries().map(([name, named]) => this.#renew(name, named, call)),
     ]);
     // A Hedgerow leader would not know of this renewal.
-    if (row?.token !== this.token) throw notLeaderError("renew: the leader has changed");
+    const isSameTerm = row?.token === this.token && row.isGoTerm === true;
+    if (!isSameTerm) throw notLeaderError("renew: the leader has changed");
     const held = new Set(renewed.flat());
     return { lost: claims.filter((claim) => !held.has(claim)), leaseMs: timing.leaseMs };
   }

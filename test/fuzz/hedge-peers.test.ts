@@ -123,7 +123,7 @@ describeWithEmulator("a node with hedgePeers", () => {
     const { sql, startGo, startOwn } = await mixedCluster();
     const errors: unknown[] = [];
     const logger = { ...silentLogger, error: (...line: unknown[]) => void errors.push(line) };
-    const node = await startOwn({ logger, lease: "10s" });
+    const node = await startOwn({ logger });
     const { address: go } = startGo();
     const ownRows = () =>
       sql.query("select key, id, value from logtable where starts_with(key, '__hedgerow/')");
@@ -146,7 +146,7 @@ describeWithEmulator("a node with hedgePeers", () => {
       else await once(socket.end(), "close").catch(() => {}); // the node may reset the connection
     });
     expect(await ask(node.address, putLine("k", "v"))).toBe("ACK");
-    const other = await startOwn({ lease: "10s" });
+    const other = await startOwn();
     expect(textOf(await other.send("hi"))).toBe(`send ${node.address} hi`);
     expect(errors).toEqual([]);
     expect(await ownRows()).toEqual(before);

@@ -4,7 +4,6 @@ import { silentLogger } from "../../../src/observe/logger.ts";
 import { atEnd } from "../at-end.ts";
 import { freePort } from "../ports.ts";
 import { freshDatabase } from "../spanner/database.ts";
-import { GO_LEASE_MS } from "../spanner/go-kit.ts";
 import { Sql } from "../spanner/sql.ts";
 import { withHost } from "../spanner/with-host.ts";
 import { start } from "../started.ts";
@@ -14,14 +13,17 @@ import { HedgeStandIn } from "./stand-in.ts";
 
 export const textOf = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
+/** The lease of tests that wait for no expiry. It outlasts the stalls of a busy machine. */
+const LONG_LEASE_MS = 20_000;
+
 /** A database with the Go system's tables, for nodes of both kinds. All end with the test. */
-export async function mixedCluster() {
+export async function mixedCluster(leaseMs = LONG_LEASE_MS) {
   const database = await freshDatabase();
   const sql = new Sql(database.host, database.path);
   for (const opened of [database, sql]) atEnd(() => opened[Symbol.asyncDispose]());
 
   function startGo(): HedgeStandIn {
-    const node = new HedgeStandIn(sql);
+    const node = new HedgeStandIn(sql, leaseMs);
     atEnd(() => node[Symbol.asyncDispose]());
     return node;
   }
@@ -37,7 +39,8 @@ export async function mixedCluster() {
       start({
         store: `spanner:${database.path}`,
         lockName: "demo",
-        lease: GO_LEASE_MS,
+        lease: leaseMs,
+        gossip: "lan", // suspects a node later on a busy machine
         hedgePeers: true,
         logger: silentLogger,
         address,

@@ -3,7 +3,7 @@ import { createServer, type Socket } from "node:net";
 import { createInterface } from "node:readline";
 import { freePort } from "../ports.ts";
 import { finish, GoContender } from "../spanner/go-contender.ts";
-import { GO_LEASE_MS, NAME } from "../spanner/go-kit.ts";
+import { NAME } from "../spanner/go-kit.ts";
 import { GoLog } from "../spanner/go-log.ts";
 import type { Sql } from "../spanner/sql.ts";
 import { until } from "../wait.ts";
@@ -25,9 +25,12 @@ export class HedgeStandIn implements AsyncDisposable {
   #renewing: Promise<void> | null = null;
   #isStopped = false;
 
-  constructor(private readonly sql: Sql) {
+  constructor(
+    private readonly sql: Sql,
+    leaseMs: number,
+  ) {
     this.log = new GoLog(sql, this.address);
-    this.#lock = new GoContender(sql, { name: NAME, id: this.address, leaseMs: GO_LEASE_MS });
+    this.#lock = new GoContender(sql, { name: NAME, id: this.address, leaseMs });
     this.#server.listen(Number(this.address.split(":")[1]), "127.0.0.1");
   }
 

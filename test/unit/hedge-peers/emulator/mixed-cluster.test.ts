@@ -7,6 +7,7 @@ import { expectCode } from "../../../kit/errors.ts";
 import * as lines from "../../../kit/hedge/lines.ts";
 import { mixedCluster, textOf, untilMembers } from "../../../kit/hedge/mixed-cluster.ts";
 import { freePort } from "../../../kit/ports.ts";
+import { GO_LEASE_MS } from "../../../kit/spanner/go-kit.ts";
 import { describeWithEmulator } from "../../../kit/spanner/rule.ts";
 import { cliOn } from "../../../kit/spanner/with-host.ts";
 import { until } from "../../../kit/wait.ts";
@@ -94,7 +95,7 @@ describeWithEmulator("a cluster with nodes of hedge", () => {
   });
 
   test("while a running Go leader is late with its renewal, puts and messages succeed", async () => {
-    const { startGoLeader, startOwn } = await mixedCluster();
+    const { startGoLeader, startOwn } = await mixedCluster(GO_LEASE_MS);
     const leader = await startGoLeader();
     const node = await startOwn({ passive: true });
     await untilMembers(node, [leader, node]);
@@ -181,7 +182,7 @@ describeWithEmulator("a cluster with nodes of hedge", () => {
     expect(fromBase64(refusal ?? "")).toContain("the limit is 4194304");
   });
 
-  test("the log and doctor say that the protocol is open, and doctor accepts a Go leader", async () => {
+  test("the log and doctor say that the protocol is open, and doctor and the demo accept a Go leader", async () => {
     const { database, startGoLeader, startOwn } = await mixedCluster();
     const leader = await startGoLeader();
     const warnings: string[] = [];
@@ -196,6 +197,17 @@ describeWithEmulator("a cluster with nodes of hedge", () => {
     expect(findings.find(({ check }) => check === "hedge peers")?.says).toContain(problem);
     expect(warnings).toEqual([expect.stringContaining(problem)]);
     expect(await (await fetch(`http://${http}/readyz`)).text()).toBe("ok\n");
+    expect(await (await fetch(`http://${http}/sos`)).text()).toBe("OK\n");
+  });
+
+  test("a peer port that is in use ends the start, and a stop frees the port", async () => {
+    const { startOwn } = await mixedCluster();
+    const first = await startOwn();
+    const { address } = first;
+    expect((await expectCode(startOwn({ address }), "unavailable")).message).toContain("is in use");
+    await first.stop();
+    expect(await ask(address, "HEY")).toBeNull();
+    await startOwn({ address });
   });
 
   test("without the option the peer port does not respond to hedge", async () => {

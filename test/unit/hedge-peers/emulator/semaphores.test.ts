@@ -20,7 +20,7 @@ function lease(node: Hedgerow, semaphore: string, owner: string): Promise<number
 
 describeWithEmulator("a semaphore that nodes of hedge share", () => {
   test("H3: a Go leader counts the permits of any owner, and they outlast changes of leader in both directions", async () => {
-    const { startGo, startGoLeader, startOwn } = await mixedCluster();
+    const { startGo, startGoLeader, startOwn } = await mixedCluster(GO_LEASE_MS);
     const [leader, holder, rival] = [await startGoLeader(), startGo(), startGo()];
     const [first, node] = [await startOwn(), await startOwn({ passive: true })];
     const semaphore = node.semaphore("s", 4);
@@ -66,7 +66,7 @@ describeWithEmulator("a semaphore that nodes of hedge share", () => {
   });
 
   test("while a Go node leads, a holder is told of a deleted row, and permits without a holder become free", async () => {
-    const { sql, startGo, startGoLeader, startOwn } = await mixedCluster();
+    const { sql, startGo, startGoLeader, startOwn } = await mixedCluster(GO_LEASE_MS);
     const [leader, crashed] = [await startGoLeader(), startGo()];
     const [a, b] = [await startOwn(), await startOwn()];
     await lease(b, "abandoned", "client");
@@ -91,7 +91,7 @@ describeWithEmulator("a semaphore that nodes of hedge share", () => {
   });
 
   test("a Hedgerow leader keeps the permits of running and paused Go nodes, and frees those of crashed ones", async () => {
-    const { startGo, startGoLeader, startOwn } = await mixedCluster();
+    const { startGo, startGoLeader, startOwn } = await mixedCluster(GO_LEASE_MS);
     const former = await startGoLeader();
     const [running, paused, crashed] = [startGo(), startGo(), startGo()];
     expect(await running.tryAcquire("s", 3)).toBe("acquired");

@@ -29,8 +29,13 @@ func (h Held) Context() context.Context { return h.claim.context() }
 // process.
 func (h Held) Err() error { return h.claim.err() }
 
-// Release releases the lock. It is idempotent. A failure is only logged, since the lease ends by itself.
-func (h Held) Release() { h.claim.release() }
+// Release releases the lock. It is idempotent, and does nothing for the zero value that a failed call returns.
+// A failure is only logged, since the lease ends by itself.
+func (h Held) Release() {
+	if h.claim != nil {
+		h.claim.release()
+	}
+}
 
 // LockOption changes the terms of a lock.
 type LockOption func(*lockTerms)

@@ -32,8 +32,13 @@ func (p Permit) Context() context.Context { return p.claim.context() }
 // Err returns nil while the permit is held, and [ErrClaimLost] after a loss.
 func (p Permit) Err() error { return p.claim.err() }
 
-// Release releases the permit. It is idempotent. A failure is only logged, since the lease ends by itself.
-func (p Permit) Release() { p.claim.release() }
+// Release releases the permit. It is idempotent, and does nothing for the zero value that a failed call returns.
+// A failure is only logged, since the lease ends by itself.
+func (p Permit) Release() {
+	if p.claim != nil {
+		p.claim.release()
+	}
+}
 
 // PermitOption changes the terms of a permit.
 type PermitOption func(*permitTerms)

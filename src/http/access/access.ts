@@ -87,7 +87,8 @@ const OPEN_PATHS: ReadonlySet<string> = new Set([
 ]);
 
 const BEARER = /^bearer +([\w.~+/-]+=*)$/i;
-const FIX = "send the header Authorization: Bearer TOKEN, or give the command line a --token-file";
+const FIX =
+  "send the header Authorization: Bearer TOKEN, give the client a token, or give the command line a --token-file";
 
 /**
  * The error with which the HTTP or gRPC listener rejects the call, `unauthenticated` or `forbidden`; null if it

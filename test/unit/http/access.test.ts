@@ -150,7 +150,7 @@ test("plain endpoints reject a call with 401 or 403 and one line, and do nothing
   const anonymous = await askWith({});
   expect(anonymous.status).toBe(401);
   expect(anonymous.headers.get("www-authenticate")).toStartWith("Bearer");
-  expect(await anonymous.text()).toMatch(/^this listener requires a token: [^\n]+\n$/);
+  expect(await anonymous.text()).toMatch(/^this listener requires a token: .*client a token.*\n$/);
   const reader = await askWith({ authorization: `Bearer ${RO}` });
   expect([reader.status, await reader.text()]).toEqual([
     403,

@@ -1,11 +1,12 @@
 """A wrong address, token, option or type is an error that names the fix."""
 
+import asyncio
 import http.server
 import pickle
 import subprocess
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -20,6 +21,14 @@ TOKEN = "0123456789abcdef0123456789abcdef"
 
 
 async def coroutine(_: object) -> None: ...
+
+
+def generator(_: object) -> Iterator[None]:
+    yield
+
+
+async def async_generator(_: object) -> AsyncIterator[None]:
+    yield
 
 
 @pytest.mark.parametrize(
@@ -62,6 +71,8 @@ def test_a_wrong_option_raises_at_connect(addresses: Any, options: Any, error: t
         (lambda c: c.watch("k", until=threading.Event()), TypeError, "`lost` of a lock"),
         (lambda c: c.while_locked("l", None), TypeError, "without calling it"),
         (lambda c: c.while_locked("l", coroutine), TypeError, "connect_async"),
+        (lambda c: c.schedule("s", "@daily", generator), TypeError, "without yield"),
+        (lambda c: c.while_locked("l", async_generator), TypeError, "without yield"),
     ],
 )
 def test_a_wrong_argument_raises_and_writes_nothing(
@@ -70,6 +81,27 @@ def test_a_wrong_argument_raises_and_writes_nothing(
     with pytest.raises(error, match=fix):
         call(cluster)
     assert cluster.get("never") is None
+
+
+def test_a_lock_or_semaphore_that_is_entered_twice_names_the_fix(cluster: hedgerow.Cluster) -> None:
+    lock, semaphore = cluster.lock("twice"), cluster.semaphore("twice", 2)
+    with lock, semaphore as permit:
+        with pytest.raises(RuntimeError, match=r"call cluster\.semaphore\(...\) in each"), semaphore:
+            pass
+        assert not permit.lost.is_set()
+    with pytest.raises(RuntimeError, match=r"call cluster\.lock\(...\) in each"), lock:
+        pass
+
+
+def test_an_async_lock_or_semaphore_that_is_entered_twice_names_the_fix(node: Node) -> None:
+    async def main() -> None:
+        async with hedgerow.connect_async(node.url) as cluster:
+            for block in cluster.lock("twice-async"), cluster.semaphore("twice-async", 2):
+                with pytest.raises(RuntimeError, match="in each `with` statement"):
+                    async with block, block:
+                        pass
+
+    asyncio.run(main())
 
 
 FIRST_CALLS: list[Callable[[hedgerow.Cluster], object]] = [

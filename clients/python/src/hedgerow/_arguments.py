@@ -1,5 +1,6 @@
 """Checks of the callers' arguments. They raise TypeError or ValueError before anything is sent."""
 
+import inspect
 import math
 from collections.abc import Iterable
 from datetime import timedelta
@@ -35,6 +36,8 @@ def check_callable(**arguments: object) -> None:
     for name, value in arguments.items():
         if not callable(value):
             raise TypeError(f"{name} is {type(value).__name__}: pass the function itself, without calling it")
+        if inspect.isgeneratorfunction(value) or inspect.isasyncgenfunction(value):
+            raise TypeError(f"{name} is a generator function, so its body would not run: pass one without yield")
 
 
 def seconds_of(name: str, value: Seconds, minimum: float = 0.001, maximum: float = _MAX_SECONDS) -> float:

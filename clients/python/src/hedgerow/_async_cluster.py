@@ -25,6 +25,7 @@ from ._loop_thread import enter_loop
 from ._mirror import Mirror, open_mirror
 from ._schedule import Schedule, local_time_zone
 from ._service import Response, Service
+from ._single_use import async_single_use
 from ._tasks import Background, BackgroundGroup, run_while_locked
 from ._types import Batch, Entry, Fence, Held, Member, Permit, Reply, Run, RunInfo, ScheduleInfo, Value, Written
 from ._watches import AsyncWatch, KeyWatch, PrefixWatch
@@ -276,7 +277,7 @@ class AsyncCluster:
         await enter_loop()
         return await open_mirror(self._calls, prefix, self._followers, seconds)
 
-    @asynccontextmanager
+    @async_single_use
     async def lock(
         self, name: str, *, timeout: Seconds | None = None, lease: Seconds = DEFAULT_LEASE, label: str | None = None
     ) -> AsyncIterator[Held[asyncio.Event]]:
@@ -292,7 +293,7 @@ class AsyncCluster:
         async with self._holding(await self._claims.lock(name, lease, label, timeout)) as claim:
             yield Held[asyncio.Event](name, claim.id, claim.lost)
 
-    @asynccontextmanager
+    @async_single_use
     async def semaphore(
         self, name: str, limit: int, *, timeout: Seconds | None = None
     ) -> AsyncIterator[Permit[asyncio.Event]]:

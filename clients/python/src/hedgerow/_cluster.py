@@ -4,7 +4,7 @@ import asyncio
 import atexit
 import threading
 from collections.abc import Callable, Coroutine, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from functools import partial, wraps
 from typing import Any, Concatenate, Generic, ParamSpec, Self, cast
 
@@ -16,6 +16,7 @@ from ._errors import HedgerowError
 from ._fork import is_forked
 from ._loop_thread import LoopThread, Result, call_in_thread, check_blocking
 from ._signal import Signal
+from ._single_use import single_use
 from ._tasks import Background
 from ._types import Batch, Entry, Held, Permit, Run
 from ._watches import AsyncWatch, Item
@@ -161,7 +162,7 @@ class Cluster:
         """
         return Watch(self._loop, self._async.watch_prefix(prefix, cursor=cursor, until=cast(Any, until)))
 
-    @contextmanager
+    @single_use
     def lock(
         self, name: str, *, timeout: Seconds | None = None, lease: Seconds = DEFAULT_LEASE, label: str | None = None
     ) -> Iterator[Held[threading.Event]]:
@@ -177,7 +178,7 @@ class Cluster:
         with self._loop.enter(self._async.lock(name, timeout=timeout, lease=lease, label=label)) as held:
             yield Held(name, held.token, _for_threads(held.lost))
 
-    @contextmanager
+    @single_use
     def semaphore(self, name: str, limit: int, *, timeout: Seconds | None = None) -> Iterator[Permit[threading.Event]]:
         """Holds one of `limit` permits during the block. The errors are those of `lock`.
 

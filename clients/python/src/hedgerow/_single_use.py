@@ -1,0 +1,65 @@
+"""`contextmanager` and `asynccontextmanager`, with an error that names the fix if a result is entered twice."""
+
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, contextmanager
+from functools import wraps
+from typing import Any, Generic, ParamSpec, TypeVar
+
+_Arguments = ParamSpec("_Arguments")
+_Manager = TypeVar("_Manager")
+_Value = TypeVar("_Value")
+
+
+class _SingleUse(Generic[_Manager]):
+    def __init__(self, method: str, manager: _Manager) -> None:
+        self._method, self._manager = method, manager
+        self._unused = [manager]  # pop() is atomic, so one of several threads gets it
+
+    def _take(self) -> _Manager:
+        try:
+            return self._unused.pop()
+        except IndexError:
+            problem = f"the result of {self._method}() is for one `with` block"
+            raise RuntimeError(f"{problem}: call cluster.{self._method}(...) in each `with` statement") from None
+
+
+class _Block(_SingleUse[AbstractContextManager[_Value]]):
+    def __enter__(self) -> _Value:
+        return self._take().__enter__()
+
+    def __exit__(self, *failure: Any) -> None:
+        self._manager.__exit__(*failure)
+
+
+class _AsyncBlock(_SingleUse[AbstractAsyncContextManager[_Value]]):
+    async def __aenter__(self) -> _Value:
+        return await self._take().__aenter__()
+
+    async def __aexit__(self, *failure: Any) -> None:
+        await self._manager.__aexit__(*failure)
+
+
+def single_use(
+    method: Callable[_Arguments, Iterator[_Value]],
+) -> Callable[_Arguments, AbstractContextManager[_Value, None]]:
+    """The method cannot suppress an error of the block."""
+    create = contextmanager(method)
+
+    @wraps(method)
+    def call(*arguments: _Arguments.args, **options: _Arguments.kwargs) -> _Block[_Value]:
+        return _Block(method.__name__, create(*arguments, **options))
+
+    return call
+
+
+def async_single_use(
+    method: Callable[_Arguments, AsyncIterator[_Value]],
+) -> Callable[_Arguments, AbstractAsyncContextManager[_Value, None]]:
+    """The method cannot suppress an error of the block."""
+    create = asynccontextmanager(method)
+
+    @wraps(method)
+    def call(*arguments: _Arguments.args, **options: _Arguments.kwargs) -> _AsyncBlock[_Value]:
+        return _AsyncBlock(method.__name__, create(*arguments, **options))
+
+    return call

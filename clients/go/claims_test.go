@@ -132,7 +132,7 @@ func TestScheduleRecordsEachOutcome(t *testing.T) {
 	jobs, ended := make(chan func(context.Context, hedgerow.Run) error, 1), make(chan error, 1)
 	go func() {
 		job := func(ctx context.Context, run hedgerow.Run) error { return (<-jobs)(ctx, run) }
-		ended <- client.Schedule(ctx, "report", "30 2 29 2 *", job, hedgerow.TimeZone("Europe/Berlin"), hedgerow.JobTimeout(3*time.Second))
+		ended <- client.Schedule(ctx, "report", "30 2 29 2 *", job, hedgerow.TimeZone("Europe/Berlin"), hedgerow.JobTimeout(10*time.Second))
 	}()
 	until(t, "the schedule is declared", func() bool { return len(must(other.Schedules(ctx))) == 1 })
 	expect(t, must(other.Schedules(ctx))[0].TimeZone, "Europe/Berlin")

@@ -95,6 +95,18 @@ def test_after_a_lost_response_a_put_is_written_once_and_a_message_is_not_repeat
             cluster.send("once")
 
 
+def test_after_a_lost_grant_a_try_has_an_unknown_outcome_and_an_ephemeral_put_succeeds(node: Node) -> None:
+    losses: list[bool] = []
+    with proxy(node, lambda: losses.pop() if losses else True) as url, hedgerow.connect(url) as cluster:
+        for claim in cluster.lock("lost-grant", timeout=0), cluster.semaphore("lost-grant", 1, timeout=0):
+            losses.append(False)
+            with raises("outcome_unknown", "an earlier attempt may have succeeded"), claim:
+                pass
+        losses.append(False)
+        cluster.put("lost-grant", "x", ephemeral=True)
+        assert losses == []
+
+
 @pytest.mark.parametrize("fault", [Node.kill, Node.pause])
 def test_claims_and_watches_outlast_the_called_node(tmp_path: Path, fault: Callable[[Node], None]) -> None:
     def read(versions: Iterator[hedgerow.Entry], values: list[str]) -> None:

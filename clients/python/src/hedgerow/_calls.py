@@ -10,7 +10,7 @@ from typing import Protocol
 from ._arguments import Seconds, seconds_of
 from ._clock import backoff, now
 from ._connection import Connection, Method
-from ._errors import HedgerowError, Idempotency, closed_error, may_have_taken_effect, may_repeat
+from ._errors import HedgerowError, Idempotency, closed_error, in_doubt_error, may_have_taken_effect, may_repeat
 from ._loop_thread import enter_loop, is_eager
 from ._service import Request, Response
 from ._signal import Signal, interrupted_by
@@ -132,8 +132,7 @@ class Calls:
                 # An attempt with almost no time would only replace this error by a timeout.
                 if not may_repeat(error, idempotency) or now() + pause + max(0.05, min(pause, 0.25)) >= deadline:
                     if is_in_doubt and not may_have_taken_effect(error) and error.code != "conflict":
-                        message = f"an earlier attempt may have succeeded; {error.message}"
-                        raise HedgerowError("outcome_unknown", message) from error
+                        raise in_doubt_error(error) from error
                     raise
                 is_in_doubt |= idempotency == "same" and may_have_taken_effect(error)
             failures += 1

@@ -14,7 +14,7 @@ from ._arguments import Seconds, check_count, check_text, seconds_of
 from ._calls import Calls
 from ._claim import Claim, Grant, logger
 from ._clock import now
-from ._errors import HedgerowError, closed_error, may_repeat
+from ._errors import HedgerowError, closed_error, in_doubt_error, may_have_taken_effect, may_repeat
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._service import Service
 from ._signal import Signal, interrupted_by
@@ -144,7 +144,7 @@ class Claims:
     async def _await_claim(self, what: str, lock: str | None, ask: _Ask, since: float, deadline: float) -> Claim:
         """Repeats the call until `deadline`. Once a node has responded, the wait outlasts any outage."""
         reach_by = now() + self._calls.timeout
-        has_responded, failures = False, 0
+        has_responded, is_in_doubt, failures = False, False, 0
         while True:
             sent_at = now()
             wait = min(_LONGEST_WAIT, max(0, deadline - sent_at))
@@ -152,8 +152,8 @@ class Claims:
                 return await self._confirm(Claim(what, await ask(wait, sent_at - since), sent_at), lock)
             except HedgerowError as error:
                 is_refusal = error.code in ("not_acquired", "claim_lost")
-                if not is_refusal and not may_repeat(error, "read"):
-                    raise
+                is_in_doubt |= may_have_taken_effect(error)
+                may_continue = is_refusal or may_repeat(error, "read")
                 has_responded |= error.code not in ("unavailable", "timeout", "outcome_unknown")
                 has_responded |= error.code == "outcome_unknown" and now() > sent_at + 1  # a node died during the wait
                 pause = 0 if is_refusal else self._calls.pause_after(error, failures)
@@ -161,7 +161,9 @@ class Claims:
                 end = reach_by if deadline == since and not is_refusal else deadline
                 if pause > 0 and not has_responded:  # each address has failed
                     end = min(end, reach_by)
-                if now() + pause + 0.001 >= end:
+                if not may_continue or now() + pause + 0.001 >= end:
+                    if deadline == since and is_in_doubt and not may_have_taken_effect(error):
+                        raise in_doubt_error(error) from error  # the holder may be this caller's lost grant
                     raise
                 failures = 0 if is_refusal else failures + 1
                 if pause > 0.5 and now() > self._warned_at + _WARNING_INTERVAL:

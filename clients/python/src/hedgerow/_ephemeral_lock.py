@@ -36,8 +36,8 @@ class EphemeralLock:
             try:
                 claim = await self._claims.lock(name, DEFAULT_LEASE, None, 0)
             except HedgerowError as error:
-                if error.code == "taken":  # by an attempt whose response was lost
-                    continue
+                if isinstance(last := error.__cause__, HedgerowError) and last.code == "taken":
+                    continue  # an attempt whose response was lost has the lock
                 raise
             self._tasks.start(partial(self._report_loss, claim))
             self._held = Held[asyncio.Event](name, claim.id, claim.lost)

@@ -41,5 +41,9 @@ def may_repeat(error: HedgerowError, idempotency: Idempotency) -> bool:
     return error.code in _NOTHING_DONE or (may_have_taken_effect(error) and idempotency != "twice")
 
 
+def in_doubt_error(last: HedgerowError) -> HedgerowError:
+    return HedgerowError("outcome_unknown", f"an earlier attempt may have succeeded; {last.message}")
+
+
 def closed_error() -> HedgerowError:
     return HedgerowError("stopped", "the client is closed: connect again")

@@ -3,7 +3,8 @@
 import asyncio
 import os
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from protobuf.wkt import Duration
 
@@ -27,8 +28,14 @@ _WARNING_INTERVAL = 30
 
 def local_time_zone() -> str:
     """The IANA name of the process's zone. A process whose zone has no name counts in UTC."""
-    zone = os.environ.get("TZ", "").lstrip(":") or "/etc/localtime"
-    return (os.path.realpath(zone).partition("/zoneinfo/")[2] or "UTC") if zone.startswith("/") else zone
+    zone = os.environ.get("TZ", "/etc/localtime").removeprefix(":")
+    if zone.startswith("/") and "zoneinfo/" not in zone:
+        with suppress(OSError):  # without a link the zone has no name
+            zone = os.readlink(zone)
+    try:
+        return ZoneInfo(zone.rpartition("zoneinfo/")[2]).key
+    except (ZoneInfoNotFoundError, ValueError, OSError):  # empty, a path, or a POSIX rule such as UTC0
+        return "UTC"
 
 
 class Schedule:

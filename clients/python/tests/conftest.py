@@ -2,14 +2,19 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from nodes import Node
+from nodes import LONG, Node, connect
 
 import hedgerow
 
 
+@pytest.fixture(autouse=True)
+def long_ephemeral_lease(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hedgerow._ephemeral_lock.DEFAULT_LEASE", LONG)
+
+
 @pytest.fixture(scope="session")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    with Node(tmp_path_factory.mktemp("node"), "--shards", "7") as node:
+    with Node(tmp_path_factory.mktemp("node"), "--shards", "7", "--lease", f"{LONG // 2}s") as node:
         yield node
 
 
@@ -22,11 +27,11 @@ def own_node(tmp_path: Path) -> Iterator[Node]:
 
 @pytest.fixture
 def cluster(node: Node) -> Iterator[hedgerow.Cluster]:
-    with hedgerow.connect(node.url) as cluster:
+    with connect(node.url) as cluster:
         yield cluster
 
 
 @pytest.fixture
 def other(node: Node) -> Iterator[hedgerow.Cluster]:
-    with hedgerow.connect(node.url) as cluster:
+    with connect(node.url) as cluster:
         yield cluster

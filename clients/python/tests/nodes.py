@@ -18,6 +18,13 @@ import hedgerow
 ROOT = Path(__file__).parents[3]
 BINARY = ROOT / "dist/hedgerow"
 
+LONG = 120
+"""Seconds for the leases and timeouts that a test does not test. A busy machine stalls for less."""
+LEASE = 20
+"""Seconds for a lease that must survive a busy machine, and whose length the test waits for."""
+PERMIT_LEASE_FLAGS = ("--lease", f"{(LEASE - 2) // 2}s")
+"""A node with these flags gives its permits a lease of `LEASE`."""
+
 
 def _unused_ports() -> Iterator[int]:
     """Reserves blocks below the ephemeral ports by listening at their first port, as test/kit/ports.ts does."""
@@ -34,6 +41,14 @@ _ports = _unused_ports()
 
 def free_port() -> int:
     return next(_ports)
+
+
+def connect(addresses: str | list[str]) -> hedgerow.Cluster:
+    return hedgerow.connect(addresses, timeout=LONG)
+
+
+def connect_async(address: str) -> hedgerow.AsyncCluster:
+    return hedgerow.connect_async(address, timeout=LONG)
 
 
 def until(condition: Callable[[], object], timeout: float = 90) -> None:

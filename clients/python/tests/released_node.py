@@ -3,23 +3,21 @@
 import os
 from pathlib import Path
 
-from nodes import Node, raises
-
-import hedgerow
+from nodes import LEASE, PERMIT_LEASE_FLAGS, Node, connect, raises
 
 
 def test_what_the_node_has_works_and_the_rest_is_not_supported(tmp_path: Path) -> None:
     binary = Path(os.environ["TEST_RELEASED_BINARY"])
-    with Node(tmp_path, "--shards", "7", binary=binary) as node, hedgerow.connect(node.url) as cluster:
+    with Node(tmp_path, "--shards", "7", *PERMIT_LEASE_FLAGS, binary=binary) as node, connect(node.url) as cluster:
         versions = cluster.watch("k")
         first = cluster.put("k", "1", if_version="")
-        with cluster.lock("l", lease=5) as held, cluster.semaphore("s", 1) as permit:
-            assert not held.lost.wait(6)
+        with cluster.lock("l", lease=LEASE) as held, cluster.semaphore("s", 1) as permit:
+            assert not held.lost.wait(LEASE + 1)
             assert not permit.lost.is_set()
             cluster.put("k", "2", if_version=first.version, fence=held)
             with raises("taken"), cluster.semaphore("s", 1, timeout=0):
                 pass
-        with cluster.lock("l", lease=5, timeout=0), cluster.semaphore("s", 1, timeout=0):
+        with cluster.lock("l", lease=LEASE, timeout=0), cluster.semaphore("s", 1, timeout=0):
             pass
         with raises("conflict"):
             cluster.put("k", "3", if_version=first.version)

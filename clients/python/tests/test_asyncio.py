@@ -4,14 +4,14 @@ import asyncio
 import time
 
 import pytest
-from nodes import Node, raises
+from nodes import LEASE, LONG, Node, connect_async, raises
 
 import hedgerow
 
 
 def test_a_blocked_loop_sees_the_loss_before_any_timer_runs(node: Node) -> None:
     async def main() -> None:
-        async with hedgerow.connect_async(node.url) as cluster, cluster.lock("blocked", lease=1) as held:
+        async with connect_async(node.url) as cluster, cluster.lock("blocked", lease=1) as held:
             time.sleep(1.1)  # noqa: ASYNC251
             seen.append(held.lost.is_set())
 
@@ -23,13 +23,13 @@ def test_a_blocked_loop_sees_the_loss_before_any_timer_runs(node: Node) -> None:
 
 def test_a_canceled_wait_raises_the_cancellation_and_leaves_the_queue(node: Node) -> None:
     async def main() -> None:
-        async with hedgerow.connect_async(node.url) as cluster:
-            async with cluster.lock("canceled"):
+        async with connect_async(node.url) as cluster:
+            async with cluster.lock("canceled", lease=LONG):
                 with pytest.raises(TimeoutError):
-                    async with asyncio.timeout(0.3), cluster.lock("canceled"):
+                    async with asyncio.timeout(0.3), cluster.lock("canceled", lease=LONG):
                         pass
                 await asyncio.sleep(0.3)
-            async with cluster.lock("canceled", timeout=5):
+            async with cluster.lock("canceled", lease=LONG, timeout=LONG / 2):
                 pass
 
     asyncio.run(main())
@@ -37,7 +37,7 @@ def test_a_canceled_wait_raises_the_cancellation_and_leaves_the_queue(node: Node
 
 def test_a_watch_continues_after_a_canceled_read(node: Node) -> None:
     async def main() -> None:
-        async with hedgerow.connect_async(node.url) as cluster, cluster.watch("async") as versions:
+        async with connect_async(node.url) as cluster, cluster.watch("async") as versions:
             with pytest.raises(TimeoutError):
                 await asyncio.wait_for(anext(versions), 0.2)
             await cluster.put("async", "1")
@@ -58,8 +58,8 @@ def test_a_loss_cancels_the_task_and_runs_it_again(node: Node) -> None:
             finally:
                 events.put_nowait(f"lost {held.lost.is_set()}")
 
-        async with hedgerow.connect_async(node.url) as cluster:
-            await cluster.while_locked("async-task", task, lease=2)
+        async with connect_async(node.url) as cluster:
+            await cluster.while_locked("async-task", task, lease=LEASE)
             assert await events.get() == "began"
             await asyncio.to_thread(node.run, "locks", "revoke", "async-task")
             assert [await events.get(), await events.get()] == ["lost True", "began"]

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from nodes import Node, raises, until
+from nodes import LEASE, LONG, PERMIT_LEASE_FLAGS, Node, connect, raises, until
 
 import hedgerow
 
@@ -68,7 +68,7 @@ def other_server(status: int, content_type: str, body: bytes) -> Iterator[tuple[
 def test_an_empty_response_is_no_commit() -> None:
     with (
         other_server(200, "application/proto", b"") as (url, _),
-        hedgerow.connect(url) as cluster,
+        connect(url) as cluster,
         raises("outcome_unknown", "no node sent it"),
     ):
         cluster.put("k", "v")
@@ -77,7 +77,7 @@ def test_an_empty_response_is_no_commit() -> None:
 @pytest.mark.parametrize(("reason", "is_repeated"), [("connection termination", False), ("connection failure", True)])
 def test_after_a_503_of_envoy_a_message_is_repeated_only_if_it_was_not_sent(reason: str, is_repeated: bool) -> None:
     body = f"upstream connect error or disconnect/reset before headers. reset reason: {reason}".encode()
-    with other_server(503, "text/plain", body) as (url, paths), hedgerow.connect(url) as cluster:
+    with other_server(503, "text/plain", body) as (url, paths), connect(url) as cluster:
         with pytest.raises(hedgerow.HedgerowError) as caught:
             cluster.send("once", timeout=5)
         assert (caught.value.code == "outcome_unknown", len(paths) > 1) == (not is_repeated, is_repeated)
@@ -85,7 +85,7 @@ def test_after_a_503_of_envoy_a_message_is_repeated_only_if_it_was_not_sent(reas
 
 def test_after_a_lost_response_a_put_is_written_once_and_a_message_is_not_repeated(node: Node) -> None:
     losses: list[bool] = []
-    with proxy(node, lambda: losses.pop() if losses else True) as url, hedgerow.connect(url) as cluster:
+    with proxy(node, lambda: losses.pop() if losses else True) as url, connect(url) as cluster:
         assert cluster.get("once") is None
         losses += [False, False]  # on the caller's thread, then on the client's
         cluster.put("once", "1", if_version="")
@@ -97,8 +97,8 @@ def test_after_a_lost_response_a_put_is_written_once_and_a_message_is_not_repeat
 
 def test_after_a_lost_grant_a_try_has_an_unknown_outcome_and_an_ephemeral_put_succeeds(node: Node) -> None:
     losses: list[bool] = []
-    with proxy(node, lambda: losses.pop() if losses else True) as url, hedgerow.connect(url) as cluster:
-        for claim in cluster.lock("lost-grant", timeout=0), cluster.semaphore("lost-grant", 1, timeout=0):
+    with proxy(node, lambda: losses.pop() if losses else True) as url, connect(url) as cluster:
+        for claim in cluster.lock("lost-grant", lease=LONG, timeout=0), cluster.semaphore("lost-grant", 1, timeout=0):
             losses.append(False)
             with raises("outcome_unknown", "an earlier attempt may have succeeded"), claim:
                 pass
@@ -108,21 +108,28 @@ def test_after_a_lost_grant_a_try_has_an_unknown_outcome_and_an_ephemeral_put_su
 
 
 @pytest.mark.parametrize("fault", [Node.kill, Node.pause])
-def test_claims_and_watches_outlast_the_called_node(tmp_path: Path, fault: Callable[[Node], None]) -> None:
+def test_claims_and_watches_outlast_the_called_node(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, fault: Callable[[Node], None]
+) -> None:
     def read(versions: Iterator[hedgerow.Entry], values: list[str]) -> None:
         for entry in itertools.islice(versions, 3):
             values.append(entry.value)
 
-    with Node(tmp_path) as leader, Node(tmp_path) as called, hedgerow.connect([called.url, leader.url]) as cluster:
+    monkeypatch.setattr("hedgerow._ephemeral_lock.DEFAULT_LEASE", LEASE)
+    with (
+        Node(tmp_path, *PERMIT_LEASE_FLAGS) as leader,
+        Node(tmp_path, *PERMIT_LEASE_FLAGS) as called,
+        connect([called.url, leader.url]) as cluster,
+    ):
         mirror, values = cluster.mirror("k"), list[str]()
         threading.Thread(target=read, args=(cluster.watch("k"), values)).start()
         cluster.put("ephemeral", "x", ephemeral=True)
-        with cluster.lock("l") as held, cluster.semaphore("s", 1) as permit:
+        with cluster.lock("l", lease=LEASE) as held, cluster.semaphore("s", 1) as permit:
             cluster.put("k", "1")
             until(lambda: values)
             fault(called)
             cluster.put("k", "2")
-            assert not held.lost.wait(10)
+            assert not held.lost.wait(LEASE)
             assert not permit.lost.is_set()
             cluster.put("k", "3", fence=held)
         until(lambda: mirror["k"].value == values[-1] == "3")
@@ -143,28 +150,28 @@ def test_a_hanging_first_address_is_left_within_the_deadline(
 ) -> None:
     with socket.create_server(("127.0.0.1", 0)) as hanging:
         addresses = [f"http://127.0.0.1:{hanging.getsockname()[1]}", node.url]
-        with hedgerow.connect(addresses, timeout=8) as cluster:
+        with hedgerow.connect(addresses, timeout=20) as cluster:
             call(cluster)
 
 
 def test_at_a_paused_node_a_put_times_out_a_lock_is_lost_and_close_ends_the_calls(own_node: Node) -> None:
-    with hedgerow.connect(own_node.url) as cluster, ThreadPoolExecutor() as pool:
-        with raises("claim_lost", "did not respond"), cluster.lock("l", lease=4) as held:
+    with connect(own_node.url) as cluster, ThreadPoolExecutor() as pool:
+        with raises("claim_lost", "did not respond"), cluster.lock("l", lease=LEASE // 2) as held:
             own_node.pause()
             put = pool.submit(cluster.put, "k", "v", timeout=600)
             with raises("timeout", "see that its node runs"):
                 cluster.put("k", "v", timeout=0.5)
-            assert held.lost.wait(30)
+            assert held.lost.wait(LONG)
         cluster.close()
         with raises("stopped"):
-            put.result(30)
+            put.result(LONG)
 
 
 def test_an_outage_is_reported_and_outlasted(own_node: Node) -> None:
     node, tokens = own_node, list[str]()
     with hedgerow.connect(node.url, timeout=2) as cluster:
-        cluster.put("k", "1", timeout=20)
-        mirror = cluster.mirror("k", timeout=20)
+        cluster.put("k", "1", timeout=LONG)
+        mirror = cluster.mirror("k", timeout=LONG)
         cluster.while_locked("task", lambda held: tokens.append(held.token), lease=2)
         until(lambda: tokens)
         node.kill()
@@ -172,5 +179,5 @@ def test_an_outage_is_reported_and_outlasted(own_node: Node) -> None:
         assert (mirror.synced, mirror["k"].value) == (False, "1")
         time.sleep(3)  # longer than the lease and the timeout
         node.start()
-        cluster.put("k", "2", timeout=20)
+        cluster.put("k", "2", timeout=LONG)
         until(lambda: mirror.synced and mirror["k"].value == "2" and len(set(tokens)) > 1)

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from nodes import Node, free_port, program, raises
+from nodes import LONG, Node, connect, connect_async, free_port, program, raises
 
 import hedgerow
 
@@ -84,7 +84,7 @@ def test_a_wrong_argument_raises_and_writes_nothing(
 
 
 def test_a_lock_or_semaphore_that_is_entered_twice_names_the_fix(cluster: hedgerow.Cluster) -> None:
-    lock, semaphore = cluster.lock("twice"), cluster.semaphore("twice", 2)
+    lock, semaphore = cluster.lock("twice", lease=LONG), cluster.semaphore("twice", 2)
     with lock, semaphore as permit:
         with pytest.raises(RuntimeError, match=r"call cluster\.semaphore\(...\) in each"), semaphore:
             pass
@@ -95,8 +95,8 @@ def test_a_lock_or_semaphore_that_is_entered_twice_names_the_fix(cluster: hedger
 
 def test_an_async_lock_or_semaphore_that_is_entered_twice_names_the_fix(node: Node) -> None:
     async def main() -> None:
-        async with hedgerow.connect_async(node.url) as cluster:
-            for block in cluster.lock("twice-async"), cluster.semaphore("twice-async", 2):
+        async with connect_async(node.url) as cluster:
+            for block in cluster.lock("twice-async", lease=LONG), cluster.semaphore("twice-async", 2):
                 with pytest.raises(RuntimeError, match="in each `with` statement"):
                     async with block, block:
                         pass
@@ -142,7 +142,7 @@ def test_another_server_is_named_as_no_node(status: int, body: bytes, code: str,
     with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever).start()
         try:
-            with hedgerow.connect(f"http://127.0.0.1:{server.server_port}") as cluster:
+            with connect(f"http://127.0.0.1:{server.server_port}") as cluster:
                 for call in FIRST_CALLS:
                     with raises(code, fix):
                         call(cluster)
@@ -159,9 +159,9 @@ def test_a_node_with_tls_and_tokens_needs_both(tmp_path: Path) -> None:
     flags = ["--client-tls-cert", str(cert), "--client-tls-key", str(key), "--client-token-file", str(tokens)]
     with Node(tmp_path, *flags) as node:
         url = node.url.replace("http:", "https:")
-        with hedgerow.connect(url, ca_file=cert, token=lambda: TOKEN) as cluster:
+        with hedgerow.connect(url, ca_file=cert, token=lambda: TOKEN, timeout=LONG) as cluster:
             cluster.put("k", "v")
-        with hedgerow.connect(url, ca_file=cert, token="wrong") as cluster:
+        with hedgerow.connect(url, ca_file=cert, token="wrong", timeout=LONG) as cluster:
             for call in FIRST_CALLS:
                 with raises("unauthenticated", "token"):
                     call(cluster)
@@ -174,7 +174,9 @@ def test_a_node_with_tls_and_tokens_needs_both(tmp_path: Path) -> None:
 def test_a_loopback_address_ignores_the_proxy(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     for name, value in {"http_proxy": f"http://127.0.0.1:{free_port()}", "no_proxy": "", "NO_PROXY": ""}.items():
         monkeypatch.setenv(name, value)
-    with program(sys.executable, "import sys, hedgerow; hedgerow.connect(sys.argv[1]).get('k')", node.url) as child:
+    with program(
+        sys.executable, "import sys, hedgerow; hedgerow.connect(sys.argv[1]).get('k', timeout=600)", node.url
+    ) as child:
         assert child.end() == (0, "")
 
 

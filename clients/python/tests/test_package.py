@@ -10,9 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from nodes import BINARY, ROOT, free_port, program
-
-import hedgerow
+from nodes import BINARY, ROOT, connect, free_port, program
 
 PROGRAM = (ROOT / "clients/python/README.md").read_text().split("```python\n")[1].split("```")[0]
 
@@ -30,17 +28,18 @@ def test_the_program_has_at_most_20_lines_and_is_that_of_the_manual() -> None:
 def dev(tmp_path: Path) -> Iterator[str]:
     """The URL of a node of `hedgerow dev`."""
     http_port, peer_port = free_port(), free_port()
-    flags = ["--nodes", "1", "--http-port", str(http_port), "--peer-port", str(peer_port)]
+    flags = ["--nodes", "1", "--lease", "60s", "--http-port", str(http_port), "--peer-port", str(peer_port)]
     url, env = f"http://127.0.0.1:{http_port}", {"TMPDIR": str(tmp_path)}
     with subprocess.Popen([BINARY, "dev", *flags], stdin=subprocess.DEVNULL, cwd=tmp_path, env=env) as process:
         try:
-            with hedgerow.connect(url) as cluster:
-                cluster.put("ready", "yes", timeout=60)
+            with connect(url) as cluster:
+                cluster.put("ready", "yes")
             yield url
         finally:
             process.terminate()
 
 
+@pytest.mark.timeout(600)  # pip needs much CPU
 @pytest.mark.parametrize("source", ["wheel", "git"])
 def test_installed_outside_the_checkout_the_program_runs_against_dev(source: str, tmp_path: Path, dev: str) -> None:
     repository, python = tmp_path / "repository", tmp_path / "venv/bin/python"
@@ -60,7 +59,7 @@ def test_installed_outside_the_checkout_the_program_runs_against_dev(source: str
     if source == "git":  # the wheel has the same dependencies, and a second download takes long
         (installed / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
 
-    with program(python, re.sub(r"http://127.0.0.1:\d+", dev, PROGRAM)) as child, hedgerow.connect(dev) as cluster:
+    with program(python, re.sub(r"http://127.0.0.1:\d+", dev, PROGRAM)) as child, connect(dev) as cluster:
         assert child.readline() == "orders are open\n"
         assert child.readline() == "this process sends the mail\n"
         cluster.run_schedule("report")

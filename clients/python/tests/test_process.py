@@ -12,7 +12,8 @@ from hedgerow import Cluster
 BUSY = """
 import asyncio, signal, sys, threading, time, hedgerow
 url, name = sys.argv[1:]
-cluster = hedgerow.connect(url)
+cluster = hedgerow.connect(url, timeout=600)
+hedgerow._ephemeral_lock.DEFAULT_LEASE = 600
 began = threading.Event()
 cluster.put(name, "x", ephemeral=True)
 mirror, unread = cluster.mirror(name), cluster.watch(name, from_id="")
@@ -27,7 +28,7 @@ began.wait()
     ("name", "end", "signalled", "code"),
     [
         ("last-line", "", None, 0),
-        ("exit", "with cluster.lock('inner'): sys.exit(3)", None, 3),
+        ("exit", "with cluster.lock('inner', lease=600): sys.exit(3)", None, 3),
         ("ctrl-c-in-wait", "with cluster.lock(name, lease=600): pass", signal.SIGINT, -signal.SIGINT),
         ("ctrl-c-in-watch", "next(unread)", signal.SIGINT, -signal.SIGINT),
         ("close-in-handler", "cluster.wait_closed()", signal.SIGTERM, 0),
@@ -44,7 +45,7 @@ def test_any_end_of_a_program_releases_its_claims(
             time.sleep(0.3)
             child.signal(signalled)
         assert child.end() == (code, "")
-    with cluster.lock(name, timeout=0):
+    with cluster.lock(name, lease=600, timeout=0):
         until(lambda: cluster.get(name) is None)
 
 
@@ -53,7 +54,7 @@ def test_an_asyncio_program_with_an_unread_watch_ends_cleanly(node: Node, cluste
 import asyncio, sys, hedgerow
 async def main():
     global unread
-    async with hedgerow.connect_async(sys.argv[1]) as cluster, cluster.lock("asyncio-end", lease=600):
+    async with hedgerow.connect_async(sys.argv[1], timeout=600) as cluster, cluster.lock("asyncio-end", lease=600):
         unread = cluster.watch_prefix("asyncio-end")
         await anext(unread)
         print("ready")
@@ -67,7 +68,7 @@ except KeyboardInterrupt:
         assert child.readline() == "ready\n"
         child.signal(signal.SIGINT)
         assert child.end() == (3, "")
-    with cluster.lock("asyncio-end", timeout=0):
+    with cluster.lock("asyncio-end", lease=600, timeout=0):
         pass
 
 
@@ -94,10 +95,10 @@ except KeyboardInterrupt:
 def test_a_client_without_calls_works_in_each_forked_child(node: Node, cluster: Cluster) -> None:
     source = """
 import os, sys, hedgerow
-cluster = hedgerow.connect(sys.argv[1])
+cluster = hedgerow.connect(sys.argv[1], timeout=600)
 for child in "ab":
     if os.fork() == 0:
-        with cluster.lock("early-fork") as held:
+        with cluster.lock("early-fork", lease=600) as held:
             cluster.put(f"early-fork/{child}", "x", fence=held)
         sys.exit()
 assert [os.wait()[1], os.wait()[1]] == [0, 0]
@@ -111,9 +112,9 @@ def test_after_a_call_a_forked_child_is_refused_and_releases_nothing(node: Node)
     source = """
 import asyncio, os, sys, warnings, hedgerow
 warnings.filterwarnings("ignore", ".*multi-threaded")  # from Python 3.12
-cluster = hedgerow.connect(sys.argv[1])
+cluster = hedgerow.connect(sys.argv[1], timeout=600)
 mirror = cluster.mirror("late-fork")
-with cluster.lock("late-fork") as held:
+with cluster.lock("late-fork", lease=600) as held:
     if os.fork() == 0:
         warnings.simplefilter("ignore", ResourceWarning)  # for the parent's loop
         for call in (

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from nodes import Node, raises, until
+from nodes import LEASE, LONG, Node, raises, until
 
 import hedgerow
 from hedgerow import Cluster, Held, Run, Value
@@ -53,7 +53,7 @@ def test_keys_end_with_their_ttl_or_client(cluster: Cluster, other: Cluster) -> 
     other.put("e/ttl", "x", ttl=timedelta(seconds=1))
     until(lambda: cluster.keys("e/") == ["e/ephemeral"])
     other.close()
-    until(lambda: cluster.keys("e/") == [], timeout=7)  # before the lease is over
+    until(lambda: cluster.keys("e/") == [], timeout=LONG / 2)  # before the lease is over
 
 
 def test_a_watch_begins_at_its_call_and_ends_with_close(cluster: Cluster) -> None:
@@ -68,13 +68,14 @@ def test_a_watch_begins_at_its_call_and_ends_with_close(cluster: Cluster) -> Non
 
 
 def test_closing_the_client_stops_watches_waits_and_calls(cluster: Cluster, other: Cluster) -> None:
-    with other.lock("closing"), ThreadPoolExecutor() as pool:
-        watch, lock = pool.submit(list, cluster.watch("quiet")), pool.submit(cluster.lock("closing").__enter__)
+    with other.lock("closing", lease=LONG), ThreadPoolExecutor() as pool:
+        watch = pool.submit(list, cluster.watch("quiet"))
+        lock = pool.submit(cluster.lock("closing", lease=LONG).__enter__)
         time.sleep(0.2)
         cluster.close()
         for wait in (watch, lock, pool.submit(cluster.get, "a")):
             with raises("stopped"):
-                wait.result(10)
+                wait.result(LONG / 2)
 
 
 def test_a_mirror_follows_puts_and_deletions(cluster: Cluster) -> None:
@@ -87,28 +88,28 @@ def test_a_mirror_follows_puts_and_deletions(cluster: Cluster) -> None:
 
 
 def test_a_lock_excludes_others_beyond_its_lease(cluster: Cluster, other: Cluster) -> None:
-    with cluster.lock("l", lease=5) as held:
-        with raises("taken"), other.lock("l", lease=5, timeout=0):
+    with cluster.lock("l", lease=LEASE) as held:
+        with raises("taken"), other.lock("l", lease=LEASE, timeout=0):
             pass
-        with raises("timeout", "raise the timeout"), other.lock("l", lease=5, timeout=7):
+        with raises("timeout", "raise the timeout"), other.lock("l", lease=LEASE, timeout=LEASE + 2):
             pass
         cluster.put("fenced", "1", fence=held)
         assert not held.lost.is_set()
-    with other.lock("l", lease=5, timeout=0) as later:
+    with other.lock("l", lease=LEASE, timeout=0) as later:
         assert int(later.token) > int(held.token)
         with raises("fenced"):
             cluster.put("fenced", "2", fence=held)
 
 
 def test_an_exit_in_the_block_releases_the_lock(cluster: Cluster) -> None:
-    with pytest.raises(SystemExit), cluster.lock("exit"):
+    with pytest.raises(SystemExit), cluster.lock("exit", lease=LONG):
         raise SystemExit
-    with cluster.lock("exit", timeout=0):
+    with cluster.lock("exit", lease=LONG, timeout=0):
         pass
 
 
 def test_a_revoked_lock_sets_lost_ends_its_watch_and_raises(cluster: Cluster, node: Node) -> None:
-    with raises("claim_lost"), cluster.lock("revoked") as held:
+    with raises("claim_lost"), cluster.lock("revoked", lease=LEASE) as held:
         versions = cluster.watch("quiet", until=held.lost)
         node.run("locks", "revoke", "revoked")
         assert list(versions) == []
@@ -118,7 +119,7 @@ def test_a_revoked_lock_sets_lost_ends_its_watch_and_raises(cluster: Cluster, no
 def test_a_blocked_token_function_does_not_hide_the_loss(node: Node) -> None:
     may_return = threading.Event()
     may_return.set()
-    with hedgerow.connect(node.url, token=lambda: "token" if may_return.wait() else None) as cluster:
+    with hedgerow.connect(node.url, token=lambda: "token" if may_return.wait() else None, timeout=LONG) as cluster:
         with raises("claim_lost"), cluster.lock("blocked-token", lease=2) as held:
             may_return.clear()
             is_lost = held.lost.wait()
@@ -127,9 +128,9 @@ def test_a_blocked_token_function_does_not_hide_the_loss(node: Node) -> None:
 
 
 def test_a_task_can_close_its_client(cluster: Cluster, other: Cluster) -> None:
-    other.while_locked("closes", lambda _: other.close())
+    other.while_locked("closes", lambda _: other.close(), lease=LONG)
     other.wait_closed()
-    with cluster.lock("closes", timeout=0):
+    with cluster.lock("closes", lease=LONG, timeout=0):
         pass
 
 
@@ -139,7 +140,7 @@ def test_threads_of_one_client_share_the_permits(cluster: Cluster) -> None:
     def work(_: int) -> None:
         with cluster.semaphore("s", 2) as permit:
             inside.add(permit.owner)
-            both.wait(30)
+            both.wait(LONG)
             time.sleep(0.1)
             counts.append(len(inside))
             inside.remove(permit.owner)
@@ -160,9 +161,9 @@ def test_a_task_is_repeated_after_an_error_and_moves_after_its_end(cluster: Clus
         time.sleep(0.3)
         events.append("end")
 
-    background = cluster.while_locked("task", task)
+    background = cluster.while_locked("task", task, lease=LONG)
     until(lambda: len(events) == 2)
-    other.while_locked("task", lambda _: events.append("other"))
+    other.while_locked("task", lambda _: events.append("other"), lease=LONG)
     background.stop()
     until(lambda: "other" in events)
     assert events == ["call", "call", "end", "other"]
@@ -217,7 +218,7 @@ def test_lost_ephemeral_keys_are_put_again_by_the_callback(node: Node, cluster: 
         calls.append(1)
 
     calls: list[int] = []
-    with hedgerow.connect(node.url, on_ephemeral_lost=register) as client:
+    with hedgerow.connect(node.url, on_ephemeral_lost=register, timeout=LONG) as client:
         register()
         held = client._async._ephemeral_lock._held
         assert held is not None

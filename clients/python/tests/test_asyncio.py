@@ -47,6 +47,18 @@ def test_a_watch_continues_after_a_canceled_read(node: Node) -> None:
     asyncio.run(main())
 
 
+def test_a_plain_event_ends_a_blocked_watch(node: Node) -> None:
+    async def main() -> None:
+        stop = asyncio.Event()
+        async with connect_async(node.url) as cluster, cluster.watch("async-until", until=stop) as versions:
+            await cluster.put("async-until", "1")
+            assert (await anext(versions)).value == "1"
+            asyncio.get_running_loop().call_later(0.3, stop.set)
+            assert [entry async for entry in versions] == []
+
+    asyncio.run(main())
+
+
 def test_a_loss_cancels_the_task_and_runs_it_again(node: Node) -> None:
     async def main() -> None:
         events = asyncio.Queue[str]()

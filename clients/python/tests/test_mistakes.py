@@ -68,7 +68,7 @@ def test_a_wrong_option_raises_at_connect(addresses: Any, options: Any, error: t
         (lambda c: c.delete_prefix(""), ValueError, "at least one character"),
         (lambda c: c.send({}), TypeError, "bytes or str"),
         (lambda c: c.semaphore("s", 0).__enter__(), ValueError, "pass 1 to"),
-        (lambda c: c.watch("k", until=threading.Event()), TypeError, "`lost` of a lock"),
+        (lambda c: c.watch("k", until=5), TypeError, "`lost` of a lock"),
         (lambda c: c.while_locked("l", None), TypeError, "without calling it"),
         (lambda c: c.while_locked("l", coroutine), TypeError, "connect_async"),
         (lambda c: c.schedule("s", "@daily", generator), TypeError, "without yield"),

@@ -67,6 +67,16 @@ def test_a_watch_begins_at_its_call_and_ends_with_close(cluster: Cluster) -> Non
     assert next(cluster.watch("w", from_id=old.id)).value == "new"
 
 
+def test_a_plain_event_ends_a_blocked_watch_and_one_with_unread_versions(cluster: Cluster) -> None:
+    stop = threading.Event()
+    blocked, unread = cluster.watch("until", until=stop), cluster.watch_prefix("until", until=stop)
+    cluster.put("until", "1")
+    assert next(blocked).value == "1"
+    threading.Timer(0.3, stop.set).start()
+    assert list(blocked) == []
+    assert list(unread) == []
+
+
 def test_closing_the_client_stops_watches_waits_and_calls(cluster: Cluster, other: Cluster) -> None:
     with other.lock("closing", lease=LONG), ThreadPoolExecutor() as pool:
         watch = pool.submit(list, cluster.watch("quiet"))

@@ -90,6 +90,27 @@ def any_signal(*sources: Signal) -> Iterator[Signal]:
         yield signal
 
 
+@contextmanager
+def polling(signal: Signal) -> Iterator[None]:
+    """Reads the signal at intervals, which wakes its listeners when only its `poll` knows the reason."""
+
+    loop = asyncio.get_running_loop()
+    timer: asyncio.Handle
+
+    def check() -> None:
+        nonlocal timer
+        if reason := signal.reason:
+            signal.abort(reason)
+        else:
+            timer = loop.call_later(_POLL, check)
+
+    timer = loop.call_later(_POLL, check)
+    try:
+        yield
+    finally:
+        timer.cancel()
+
+
 class interrupted_by:  # noqa: N801
     """Cancels the block when the signal is set, and raises its reason. Raises TimeoutError after `timeout`.
 

@@ -1,8 +1,9 @@
 """Watches of a key or a prefix. They continue at the next node without a gap or a repetition."""
 
 import asyncio
+import threading
 from collections.abc import AsyncGenerator, Awaitable, Callable
-from contextlib import aclosing
+from contextlib import aclosing, nullcontext
 from typing import Generic, Self, TypeVar
 
 from ._calls import Calls
@@ -10,7 +11,7 @@ from ._errors import HedgerowError
 from ._from_wire import entry_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._service import Service
-from ._signal import Signal, ThreadSignal, any_signal, interrupted_by
+from ._signal import Signal, ThreadSignal, any_signal, interrupted_by, polling
 from ._types import Batch, Entry
 
 Item = TypeVar("Item")
@@ -24,12 +25,14 @@ class AsyncWatch(Generic[Item]):
 
     def __init__(self, begin: Callable[[], Awaitable[AsyncGenerator[Item, None]]], calls: Calls, until: object) -> None:
         until = until.source if isinstance(until, ThreadSignal) else until
-        if until is not None and not isinstance(until, Signal):
-            raise TypeError(f"until is {type(until).__name__}: pass the `lost` of a lock, permit or run")
+        if until is not None and not isinstance(until, asyncio.Event | threading.Event):
+            raise TypeError(f"until is {type(until).__name__}: pass an Event, such as the `lost` of a lock")
         self._begin = begin
         self._calls = calls
-        self._closed = Signal()
-        self._ends = [self._closed] if until is None else [self._closed, until]
+        self._closed = Signal(lambda: _ended_error() if until is not None and until.is_set() else None)
+        self._ends = [self._closed, until] if isinstance(until, Signal) else [self._closed]
+        self._is_polled = until is not None and not isinstance(until, Signal)
+        """A plain event calls no listeners."""
         self._reading = asyncio.Lock()
         self._items: AsyncGenerator[Item, None] | None = None
 
@@ -45,9 +48,14 @@ class AsyncWatch(Generic[Item]):
 
     async def __anext__(self) -> Item:
         try:
-            with any_signal(*self._ends, self._calls.closed) as stop:
+            with (
+                any_signal(*self._ends, self._calls.closed) as stop,
+                polling(self._closed) if self._is_polled else nullcontext(),
+            ):
                 async with self._reading, interrupted_by(stop):
-                    return await self._read()
+                    item = await self._read()
+                stop.raise_if_set()
+                return item
         except HedgerowError:
             has_ended = any(end.is_set() for end in self._ends)
             await self.close()
@@ -57,7 +65,7 @@ class AsyncWatch(Generic[Item]):
 
     async def close(self) -> None:
         """Ends the iteration, also in another task."""
-        self._closed.abort(HedgerowError("canceled", "the watch is closed"))
+        self._closed.abort(_ended_error())
         await self._close_stream()
 
     async def _close_stream(self) -> None:
@@ -77,6 +85,10 @@ class AsyncWatch(Generic[Item]):
             self._items = await self._begin()
             self._calls.watches.add(self)
         return self._items
+
+
+def _ended_error() -> HedgerowError:
+    return HedgerowError("canceled", "the watch is closed")
 
 
 class KeyWatch:

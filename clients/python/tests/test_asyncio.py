@@ -59,6 +59,16 @@ def test_a_plain_event_ends_a_blocked_watch(node: Node) -> None:
     asyncio.run(main())
 
 
+def test_owner_no_append_and_skip_self_reach_the_node(node: Node) -> None:
+    async def main() -> None:
+        async with connect_async(node.url) as cluster, cluster.semaphore("async-owned", 1, owner="orders") as permit:
+            assert permit.owner == "orders"
+            assert (await cluster.put("replaced-async", "1", no_append=True)).id == "-"
+            assert await cluster.broadcast("ping", skip_self=True) == []
+
+    asyncio.run(main())
+
+
 def test_a_loss_cancels_the_task_and_runs_it_again(node: Node) -> None:
     async def main() -> None:
         events = asyncio.Queue[str]()

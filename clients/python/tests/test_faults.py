@@ -10,11 +10,13 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from nodes import LEASE, LONG, PERMIT_LEASE_FLAGS, Node, connect, raises, until
 
 import hedgerow
+from hedgerow._calls import Calls
 
 
 @contextlib.contextmanager
@@ -93,6 +95,35 @@ def test_after_a_lost_response_a_put_is_written_once_and_a_message_is_not_repeat
         losses.append(False)
         with raises("outcome_unknown"):
             cluster.send("once")
+        losses.append(False)
+        with raises("outcome_unknown"):
+            cluster.put("once", "2", no_append=True)
+
+
+def test_after_a_lost_grant_an_owner_waits_for_the_end_of_its_own_permit(own_node: Node) -> None:
+    passes: list[bool] = []
+    with proxy(own_node, lambda: passes.pop(0) if passes else True) as url, connect(url) as cluster:
+        passes += [True, False]  # the node's status, then the grant
+        with cluster.semaphore("s", 2, owner="orders"):
+            assert passes == []
+
+
+def test_a_node_without_holds_is_not_asked_for_the_permit_of_an_owner() -> None:
+    with other_server(200, "application/proto", b"") as (url, paths), connect(url) as cluster:
+        with raises("not_supported", "update"), cluster.semaphore("s", 1, owner="orders"):
+            pass
+        assert paths == ["/hedgerow.v1.HedgerowService/Status"]
+
+
+def test_each_write_passes_on_direct_write(node: Node) -> None:
+    with connect(node.url) as cluster, patch.object(Calls, "call", autospec=True, side_effect=Calls.call) as call:
+        cluster.put("direct", "1", direct_write=True)
+        cluster.put("direct", "2", ttl=600, direct_write=True)
+        cluster.transaction(put={"direct": "3"}, direct_write=True)
+        for purge in False, True:
+            cluster.delete("direct", purge=purge, direct_write=True)
+            cluster.delete_prefix("direct", purge=purge, direct_write=True)
+        assert [each.args[2].direct_write for each in call.call_args_list] == [True] * 7
 
 
 def test_after_a_lost_grant_a_try_has_an_unknown_outcome_and_an_ephemeral_put_succeeds(node: Node) -> None:

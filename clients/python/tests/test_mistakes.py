@@ -64,6 +64,8 @@ def test_a_wrong_option_raises_at_connect(addresses: Any, options: Any, error: t
         (lambda c: c.put("never", "x", fence=c.lock("l")), TypeError, "as held"),
         (lambda c: c.put("never", "\ud800"), hedgerow.HedgerowError, "invalid_argument"),
         (lambda c: c.put("never", "x" * 3_000_000), hedgerow.HedgerowError, "too_large"),
+        (lambda c: c.put("never", "x", no_append=True, id="1"), ValueError, "remove one"),
+        (lambda c: c.semaphore("s", 1, owner="").__enter__(), ValueError, "owner is empty"),
         (lambda c: c.transaction(delete="never"), TypeError, "list of str"),
         (lambda c: c.delete_prefix(""), ValueError, "at least one character"),
         (lambda c: c.send({}), TypeError, "bytes or str"),

@@ -40,6 +40,16 @@ def test_a_transaction_writes_all_or_nothing(cluster: Cluster) -> None:
     assert cluster.delete_prefix("t/") == 1
 
 
+def test_no_append_keeps_one_version_also_with_a_ttl(cluster: Cluster) -> None:
+    first = cluster.put("replaced", "1", no_append=True)
+    cluster.put("replaced", "2", no_append=True, ttl=600, if_version=first.version)
+    assert [(each.id, each.value, each.ttl) for each in cluster.history("replaced")] == [
+        ("-", "2", timedelta(minutes=10))
+    ]
+    with raises("conflict"):
+        cluster.put("replaced", "3", no_append=True, if_version=first.version)
+
+
 def test_results_over_one_page_come_whole(cluster: Cluster) -> None:
     for index in range(3):
         cluster.put("long", str(index) * 700_000)
@@ -160,6 +170,15 @@ def test_threads_of_one_client_share_the_permits(cluster: Cluster) -> None:
     assert max(counts) == 2
 
 
+def test_an_owner_has_one_permit(cluster: Cluster, other: Cluster) -> None:
+    with cluster.semaphore("owned", 2, owner="orders") as permit:
+        assert permit.owner == "orders"
+        with raises("already_held"), other.semaphore("owned", 2, owner="orders"):
+            pass
+    with other.semaphore("owned", 2, owner="orders", timeout=0):
+        pass
+
+
 def test_a_task_is_repeated_after_an_error_and_moves_after_its_end(cluster: Cluster, other: Cluster) -> None:
     events: list[str] = []
 
@@ -219,6 +238,7 @@ def test_each_kind_of_message_gets_its_reply(cluster: Cluster, node: Node) -> No
     assert b"ping" in cluster.send_to_owner("key", b"ping")
     assert [(reply.node, b"ping" in reply.data) for reply in cluster.broadcast("ping")] == [(node.address, True)]
     assert cluster.broadcast("ping", only_send_to=[]) == []
+    assert cluster.broadcast("ping", skip_self=True) == []
     assert [member.address for member in cluster.list_members()] == [node.address]
 
 

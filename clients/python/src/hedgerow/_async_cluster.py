@@ -96,25 +96,37 @@ class AsyncCluster:
         if_version: str | None = None,
         ttl: Seconds | None = None,
         ephemeral: bool = False,
+        no_append: bool = False,
         fence: Fence | None = None,
         id: str | None = None,
+        direct_write: bool = False,
         timeout: Seconds | None = None,
     ) -> Written:
         """Appends a version to a key. Raises `conflict` unless the key has `if_version`, where "" means absent.
 
         The key is purged after `ttl`. An `ephemeral` key is purged with the lock in `fence`, or else with this client.
-        A write with the `id` of an earlier one is not written again.
+        A write with the `id` of an earlier one is not written again. `no_append` replaces the key's version with the
+        id "-" instead; such a put is not repeated if its outcome is unknown. With `direct_write` the called node
+        writes, not the leader, and watchers may get the version 30 seconds later.
 
         Example:
             cluster.put("sessions/7", "open", ttl=1800, if_version="")
         """
         check_type(str, key=key, value=value, if_version="" if if_version is None else if_version)
+        check_type(bool, no_append=no_append)
+        if no_append and id is not None:
+            raise ValueError("a put with no_append has no id: remove one of them")
+        id = "" if no_append else _id_of(id)
         if ttl is not None or ephemeral is not False:  # an older node would ignore them in a Put
-            conditions = None if if_version is None else {key: if_version}
-            put = {key: Value(value, ttl=ttl, ephemeral=ephemeral)}
-            return await self.transaction(if_versions=conditions, put=put, fence=fence, id=id, timeout=timeout)
-        request = pb.PutRequest(key=key, value=value, if_version=if_version, id=_id_of(id))
-        return written_of(await self._write(Service.put, request, fence, timeout))
+            transaction = pb.TransactRequest(
+                conditions=[] if if_version is None else [_condition_of(key, if_version)],
+                puts=[_key_put_of(key, Value(value, ttl=ttl, ephemeral=ephemeral))],
+                id=id,
+                no_append=no_append,
+            )
+            return await self._transact(transaction, fence, direct_write, timeout)
+        request = pb.PutRequest(key=key, value=value, if_version=if_version, id=id, no_append=no_append)
+        return written_of(await self._write(Service.put, request, fence, direct_write, timeout))
 
     async def transaction(
         self,
@@ -124,6 +136,7 @@ class AsyncCluster:
         delete: Iterable[str] = (),
         fence: Fence | None = None,
         id: str | None = None,
+        direct_write: bool = False,
         timeout: Seconds | None = None,
     ) -> Written:
         """Checks versions, puts keys and deletes keys, all or nothing.
@@ -139,10 +152,7 @@ class AsyncCluster:
             deletes=texts_of("delete", delete),
             id=_id_of(id),
         )
-        if fence is None and any(each.ephemeral for each in request.puts):
-            await enter_loop()
-            fence = await self._ephemeral_lock.fence(None if timeout is None else seconds_of("timeout", timeout))
-        return written_of(await self._write(Service.transact, request, fence, timeout))
+        return await self._transact(request, fence, direct_write, timeout)
 
     async def delete(
         self,
@@ -152,6 +162,7 @@ class AsyncCluster:
         purge: bool = False,
         fence: Fence | None = None,
         id: str | None = None,
+        direct_write: bool = False,
         timeout: Seconds | None = None,
     ) -> Written:
         """Deletes a key, also an absent one. `purge` removes its history too.
@@ -163,12 +174,18 @@ class AsyncCluster:
         check_type(bool, purge=purge)
         if purge:
             purging = pb.PurgeRequest(key=key, if_version=if_version, id=_id_of(id))
-            return written_of(await self._write(Service.purge, purging, fence, timeout))
+            return written_of(await self._write(Service.purge, purging, fence, direct_write, timeout))
         request = pb.DeleteRequest(key=key, if_version=if_version, id=_id_of(id))
-        return written_of(await self._write(Service.delete, request, fence, timeout))
+        return written_of(await self._write(Service.delete, request, fence, direct_write, timeout))
 
     async def delete_prefix(
-        self, prefix: str, *, purge: bool = False, fence: Fence | None = None, timeout: Seconds | None = None
+        self,
+        prefix: str,
+        *,
+        purge: bool = False,
+        fence: Fence | None = None,
+        direct_write: bool = False,
+        timeout: Seconds | None = None,
     ) -> int:
         """Deletes the keys with a prefix, in steps, and returns their number. After an error, call it again.
 
@@ -178,8 +195,10 @@ class AsyncCluster:
         check_text(prefix=prefix)
         check_type(bool, purge=purge)
         if purge:
-            return (await self._write(Service.purge, pb.PurgeRequest(prefix=prefix), fence, timeout)).count
-        return (await self._write(Service.delete, pb.DeleteRequest(prefix=prefix), fence, timeout)).count
+            return (
+                await self._write(Service.purge, pb.PurgeRequest(prefix=prefix), fence, direct_write, timeout)
+            ).count
+        return (await self._write(Service.delete, pb.DeleteRequest(prefix=prefix), fence, direct_write, timeout)).count
 
     async def get(self, key: str, *, timeout: Seconds | None = None) -> Entry | None:
         """Returns the newest version, or None if the key is absent or deleted.
@@ -295,15 +314,17 @@ class AsyncCluster:
 
     @async_single_use
     async def semaphore(
-        self, name: str, limit: int, *, timeout: Seconds | None = None
+        self, name: str, limit: int, *, owner: str | None = None, timeout: Seconds | None = None
     ) -> AsyncIterator[Permit[asyncio.Event]]:
         """Holds one of `limit` permits during the block. The errors are those of `lock`.
+
+        An `owner` can have one permit: a second raises `already_held`. By default each permit gets a new owner.
 
         Example:
             async with cluster.semaphore("exports", 3) as permit:
                 await export(stop=permit.lost)
         """
-        async with self._holding(await self._claims.permit(name, limit, timeout)) as claim:
+        async with self._holding(await self._claims.permit(name, limit, owner, timeout)) as claim:
             yield Permit[asyncio.Event](name, claim.id, claim.lost)
 
     async def while_locked(
@@ -426,14 +447,22 @@ class AsyncCluster:
         return (await self._calls.call(Service.send_to_owner, request, "twice", timeout)).data
 
     async def broadcast(
-        self, data: bytes | str, *, only_send_to: Iterable[str] | None = None, timeout: Seconds | None = None
+        self,
+        data: bytes | str,
+        *,
+        only_send_to: Iterable[str] | None = None,
+        skip_self: bool = False,
+        timeout: Seconds | None = None,
     ) -> builtins.list[Reply]:
         """Sends a message to all members, or to those with the given addresses. Returns each one's reply or error.
+
+        `skip_self` leaves out the node that the client calls.
 
         Example:
             failed = [reply.node for reply in cluster.broadcast("reload") if reply.error]
         """
-        request = pb.BroadcastRequest(data=bytes_of(data))
+        check_type(bool, skip_self=skip_self)
+        request = pb.BroadcastRequest(data=bytes_of(data), skip_self=skip_self)
         if only_send_to is not None:
             request.only_send_to = texts_of("only_send_to", only_send_to)
             if not request.only_send_to:
@@ -481,9 +510,24 @@ class AsyncCluster:
         finally:
             await self._claims.release(claim)
 
+    async def _transact(
+        self, request: pb.TransactRequest, fence: Fence | None, direct_write: bool, timeout: Seconds | None
+    ) -> Written:
+        if fence is None and any(each.ephemeral for each in request.puts):
+            await enter_loop()
+            fence = await self._ephemeral_lock.fence(None if timeout is None else seconds_of("timeout", timeout))
+        return written_of(await self._write(Service.transact, request, fence, direct_write, timeout))
+
     async def _write(
-        self, method: Method[_Write, Awaitable[Response]], request: _Write, fence: Fence | None, timeout: Seconds | None
+        self,
+        method: Method[_Write, Awaitable[Response]],
+        request: _Write,
+        fence: Fence | None,
+        direct_write: bool,
+        timeout: Seconds | None,
     ) -> Response:
+        check_type(bool, direct_write=direct_write)
+        request.direct_write = direct_write
         if fence is not None:
             if not all(isinstance(getattr(fence, field, None), str) for field in ("name", "token")):
                 raise TypeError(f"fence is {type(fence).__name__}: pass the value of `with cluster.lock(...) as held`")

@@ -79,14 +79,16 @@ class Claims:
 
         return await self._acquire(f"lock {name!r}", name, ask, timeout)
 
-    async def permit(self, name: str, limit: int, timeout: Seconds | None) -> Claim:
-        check_text(name=name)
+    async def permit(self, name: str, limit: int, given_owner: str | None, timeout: Seconds | None) -> Claim:
+        check_text(name=name, owner="-" if given_owner is None else given_owner)
         check_count(1, limit=limit)
         calls = self._calls
 
         async def ask(wait: float, waited: float) -> Grant:
+            if given_owner is not None:
+                await self._require_holds()
             hold = str(uuid.uuid4())
-            owner = f"{worker_name()}/{hold}"  # an owner has one permit, and each thread or task needs its own
+            owner = given_owner or f"{worker_name()}/{hold}"  # each thread or task needs its own permit
             request = pb.AcquireSemaphoreRequest(
                 name=name, limit=limit, owner=owner, hold=hold, wait=_duration_of(wait), waited=_duration_of(waited)
             )
@@ -120,6 +122,12 @@ class Claims:
         self._stopped.abort(closed_error())
         await asyncio.gather(*(self.release(claim) for claim in list(self._held)))
 
+    async def _require_holds(self) -> None:
+        """Nodes of the first release give one permit to all callers with the same owner. They report no settings."""
+        status = await self._calls.attempt(Service.status, pb.StatusRequest(), _RESPONSE_TIME)
+        if status.settings is None:
+            raise HedgerowError("not_supported", "the node cannot tell callers with one owner apart: update it")
+
     async def _acquire(self, what: str, lock: str | None, ask: _Ask, timeout: Seconds | None) -> Claim:
         since = now()
         seconds = math.inf if timeout is None else seconds_of("timeout", timeout, 0, math.inf)
@@ -144,7 +152,8 @@ class Claims:
     async def _await_claim(self, what: str, lock: str | None, ask: _Ask, since: float, deadline: float) -> Claim:
         """Repeats the call until `deadline`. Once a node has responded, the wait outlasts any outage."""
         reach_by = now() + self._calls.timeout
-        has_responded, is_in_doubt, failures = False, False, 0
+        has_responded = is_in_doubt = may_be_own = False
+        failures = 0
         while True:
             sent_at = now()
             wait = min(_LONGEST_WAIT, max(0, deadline - sent_at))
@@ -153,7 +162,10 @@ class Claims:
             except HedgerowError as error:
                 is_refusal = error.code in ("not_acquired", "claim_lost")
                 is_in_doubt |= may_have_taken_effect(error)
-                may_continue = is_refusal or may_repeat(error, "read")
+                may_be_own |= is_in_doubt or error.code == "claim_lost"
+                # The owner's permit may be an earlier grant of this call, which ends with its lease.
+                waits_for_own = error.code == "already_held" and may_be_own and deadline > since
+                may_continue = is_refusal or waits_for_own or may_repeat(error, "read")
                 has_responded |= error.code not in ("unavailable", "timeout", "outcome_unknown")
                 has_responded |= error.code == "outcome_unknown" and now() > sent_at + 1  # a node died during the wait
                 pause = 0 if is_refusal else self._calls.pause_after(error, failures)

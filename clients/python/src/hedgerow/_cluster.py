@@ -179,14 +179,18 @@ class Cluster:
             yield Held(name, held.token, _for_threads(held.lost))
 
     @single_use
-    def semaphore(self, name: str, limit: int, *, timeout: Seconds | None = None) -> Iterator[Permit[threading.Event]]:
+    def semaphore(
+        self, name: str, limit: int, *, owner: str | None = None, timeout: Seconds | None = None
+    ) -> Iterator[Permit[threading.Event]]:
         """Holds one of `limit` permits during the block. The errors are those of `lock`.
+
+        An `owner` can have one permit: a second raises `already_held`. By default each permit gets a new owner.
 
         Example:
             with cluster.semaphore("exports", 3) as permit:
                 export(stop=permit.lost)
         """
-        with self._loop.enter(self._async.semaphore(name, limit, timeout=timeout)) as permit:
+        with self._loop.enter(self._async.semaphore(name, limit, owner=owner, timeout=timeout)) as permit:
             yield Permit(name, permit.owner, _for_threads(permit.lost))
 
     def while_locked(

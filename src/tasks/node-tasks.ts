@@ -70,7 +70,9 @@ export class NodeTasks {
       const claim = leadership.heldLease();
       if (claim === null) throw new HedgerowError("not_leader", "this node no longer leads");
       const term = { name: lockRowName(lockName), token: String(claim.token), signal };
-      const run = runTask(this.#abandoned, "whileLeader", signal, () => task(term));
+      const run = runTask(this.#abandoned, "whileLeader", signal, async () => {
+        await task(term);
+      });
       this.#leaderRuns.add(run);
       return run.finally(() => this.#leaderRuns.delete(run));
     });

@@ -3,15 +3,15 @@ import { onAbort } from "../runtime/abort.ts";
 import type { Clock } from "../runtime/runtime.ts";
 
 /** Runs a task of the application. The log names the task if it continues long after its signal has aborted. */
-export async function runTask(
+export async function runTask<Result>(
   abandoned: AbandonedHandlers,
   name: string,
   signal: AbortSignal,
-  task: () => unknown,
-): Promise<void> {
+  task: () => Result | Promise<Result>,
+): Promise<Result> {
   const work = (async () => task())();
   const unfollow = onAbort(signal, () => void abandoned.track(work, { handler: name }));
-  await work.finally(unfollow);
+  return await work.finally(unfollow);
 }
 
 /** Resolves when all tasks have ended, or after `limitMs`. Returns null without tasks. */

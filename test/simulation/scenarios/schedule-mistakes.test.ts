@@ -187,3 +187,16 @@ describe("deletion", () => {
     expect(refusal()).toContain("is running");
   });
 });
+
+test.each([
+  ["a generator function", function* () {}],
+  ["an async generator function", async function* () {}],
+])("a job that is %s is recorded as failed, with the fix", (_, job) => {
+  const story = new ScheduleStory({ nodes: 1 });
+  story.declare({ job });
+  story.pass(MINUTE_MS);
+  expect(story.history()).toEqual([expect.stringContaining("22:14 #1 failed")]);
+  expect(story.lines.map(({ fields }) => fields.error)).toEqual([
+    expect.stringContaining("remove the * and yield"),
+  ]);
+});

@@ -58,7 +58,7 @@ export class ScheduleStory extends Story {
         const call: JobCall = { node, run, beganAt: this.now, endedAt: null };
         this.calls.push(call);
         try {
-          await job(call);
+          return await job(call);
         } finally {
           call.endedAt = this.now;
         }

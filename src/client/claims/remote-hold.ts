@@ -6,6 +6,8 @@ import type { Clock } from "../../runtime/runtime.ts";
 const SHORTEST_MS = 10;
 /** Maximum milliseconds between renewals before the claim is confirmed, since the work waits for that. */
 const LONGEST_UNCONFIRMED_MS = 500;
+/** Maximum milliseconds between two comparisons of the clock with the deadline. Timers do not count a suspend. */
+const CHECK_EVERY_MS = 1_000;
 
 export interface RemoteHoldOptions {
   readonly clock: Clock;
@@ -25,7 +27,7 @@ export interface RemoteHoldOptions {
  */
 export class RemoteHold {
   #deadline = Number.NEGATIVE_INFINITY;
-  /** Time of the next renewal. It stays in the past until one succeeds. */
+  /** Time of the next renewal. A success postpones it. */
   #renewAt = Number.POSITIVE_INFINITY;
   #forMs: number;
 
@@ -67,9 +69,11 @@ export class RemoteHold {
   async untilOver(): Promise<void> {
     const { clock, signal } = this.options;
     for (let now = clock.now(); now < this.#deadline && !signal.aborted; now = clock.now()) {
-      if (now >= this.#renewAt) void this.#extend();
-      const nextMs = Math.max(this.#renewAt - now, this.#retryMs);
-      await this.#pause(Math.min(nextMs, this.#deadline - now));
+      if (now >= this.#renewAt) {
+        this.#renewAt = now + this.#retryMs;
+        void this.#extend();
+      }
+      await this.#pause(Math.min(this.#renewAt - now, this.#deadline - now, CHECK_EVERY_MS));
     }
   }
 

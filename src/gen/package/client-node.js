@@ -2818,6 +2818,7 @@ import { durationMs as durationMs3 } from "@bufbuild/protobuf/wkt";
 import { durationMs as durationMs2 } from "@bufbuild/protobuf/wkt";
 var SHORTEST_MS = 10;
 var LONGEST_UNCONFIRMED_MS = 500;
+var CHECK_EVERY_MS = 1000;
 
 class RemoteHold {
   options;
@@ -2852,10 +2853,11 @@ class RemoteHold {
   async untilOver() {
     const { clock, signal } = this.options;
     for (let now = clock.now();now < this.#deadline && !signal.aborted; now = clock.now()) {
-      if (now >= this.#renewAt)
+      if (now >= this.#renewAt) {
+        this.#renewAt = now + this.#retryMs;
         this.#extend();
-      const nextMs = Math.max(this.#renewAt - now, this.#retryMs);
-      await this.#pause(Math.min(nextMs, this.#deadline - now));
+      }
+      await this.#pause(Math.min(this.#renewAt - now, this.#deadline - now, CHECK_EVERY_MS));
     }
   }
   async#extend() {
@@ -3996,7 +3998,7 @@ async function callJob(clock, { definition: { timeoutMs, graceMs }, job, stoppin
       return signal;
     }
   };
-  const call = async () => job(scheduled);
+  const call = async () => checkHasRun(await job(scheduled));
   call().then(() => settle({ outcome: "ok" }), (error) => settle(failedEnd(error)));
   const end = await ended;
   for (const unfollow of unfollows)
@@ -4004,6 +4006,11 @@ async function callJob(clock, { definition: { timeoutMs, graceMs }, job, stoppin
   for (const timer of timers)
     timer.cancel();
   return end;
+}
+function checkHasRun(result) {
+  if (!Object.prototype.toString.call(result).endsWith("Generator]"))
+    return;
+  throw usageError("the job returned a generator, which nobody runs: remove the * and yield");
 }
 
 // src/tasks/schedule-definition.ts

@@ -109,7 +109,9 @@ export const NETWORK_CASES: Record<string, (world: NetworkWorld) => Promise<void
   async "if a first wait breaks after the client's timeout, the wait continues"(world) {
     const { connect, urls, name } = world;
     await using proxy = await proxyTo(urls[0]);
-    const held = await connect(urls[1] ?? "").lock(name).acquire();
+    const held = await connect(urls[1] ?? "")
+      .lock(name)
+      .acquire();
     const reply = proxy.loseReplyTo(name);
     const cluster = connect(`http://${proxy.host}`, { timeoutMs: 500 });
     const breakWait = async () => {

@@ -168,3 +168,26 @@ test("if all renewals hang, the client loses its claim after the lease, and stop
 test("if all renewals succeed, the client sends eight in each lease", () => {
   expect(heldUntil(() => false).calls).toBeWithin(79, 82);
 });
+
+test("after a suspend that timers do not count, the client notices the loss within a second", () => {
+  const scheduler = new Scheduler();
+  const caller = new Machine(scheduler, 1);
+  const forMs = 80_000;
+  let suspendedMs = 0;
+  const clock = {
+    bootId: caller.bootId,
+    now: () => caller.now() + suspendedMs,
+    wallMicros: () => caller.wallMicros(),
+    schedule: (ms: number, run: () => void) => caller.schedule(ms, run),
+  };
+  const renew = async () => durationFromMs(forMs);
+  const kept = new RemoteHold({ clock, renew, forMs, signal: new AbortController().signal });
+  let until = Number.POSITIVE_INFINITY;
+  void kept.confirmed().then(async () => {
+    await kept.untilOver();
+    until = scheduler.now;
+  });
+  scheduler.at(100, () => (suspendedMs = forMs));
+  scheduler.runUntil(forMs);
+  expect(until).toBeWithin(100, 1_101);
+});

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -126,6 +127,23 @@ func TestCloseReleasesClaimsAndEndsWaits(t *testing.T) {
 	must(other.Semaphore("closed", 1).TryAcquire(ctx))
 }
 
+func TestScheduleUnderALostLockRecordsItsRun(t *testing.T) {
+	ctx, client := begin(t)
+	locked, lose := context.WithCancelCause(ctx)
+	defer lose(nil)
+	ended := make(chan error, 1)
+	go func() {
+		ended <- client.Schedule(locked, "under-a-lock", "30 2 29 2 *", func(ctx context.Context, _ hedgerow.Run) error {
+			lose(hedgerow.ErrClaimLost)
+			<-ctx.Done()
+			return nil
+		})
+	}()
+	until(t, "the run begins", func() bool { return errOf(client.RunSchedule(ctx, "under-a-lock")) == nil })
+	expect(t, receive(t, ended), nil)
+	expect(t, must(client.Runs(ctx, "under-a-lock"))[0].Outcome, "interrupted")
+}
+
 func TestScheduleRecordsEachOutcome(t *testing.T) {
 	ctx, other := begin(t)
 	client := connect(t, hedgerow.Config{})
@@ -134,8 +152,11 @@ func TestScheduleRecordsEachOutcome(t *testing.T) {
 		job := func(ctx context.Context, run hedgerow.Run) error { return (<-jobs)(ctx, run) }
 		ended <- client.Schedule(ctx, "report", "30 2 29 2 *", job, hedgerow.TimeZone("Europe/Berlin"), hedgerow.JobTimeout(10*time.Second))
 	}()
-	until(t, "the schedule is declared", func() bool { return len(must(other.Schedules(ctx))) == 1 })
-	expect(t, must(other.Schedules(ctx))[0].TimeZone, "Europe/Berlin")
+	until(t, "the schedule is declared with its zone", func() bool {
+		return slices.ContainsFunc(must(other.Schedules(ctx)), func(listed *pb.ScheduleStatus) bool {
+			return listed.Name == "report" && listed.TimeZone == "Europe/Berlin"
+		})
+	})
 	run := func(job func(context.Context, hedgerow.Run) error) (last *pb.RunStatus) {
 		jobs <- job
 		until(t, "the run begins", func() bool { return errOf(other.RunSchedule(ctx, "report")) == nil })

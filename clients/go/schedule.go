@@ -179,7 +179,8 @@ func (s *schedule) attempt(ctx context.Context, granted *pb.AcquireRunResponse, 
 	request := &pb.FinishRunRequest{Name: s.name, Token: token, Outcome: outcome}
 	if err != nil {
 		logger.Error("a scheduled job did not end well", "outcome", outcome, "error", err)
-		if outcome == "interrupted" && errors.Is(err, ErrClaimLost) {
+		// The caller's context may end with the loss of another claim.
+		if outcome == "interrupted" && errors.Is(err, ErrClaimLost) && err != context.Cause(ctx) {
 			return
 		}
 		text := err.Error()

@@ -128,6 +128,8 @@ export class PermitAllocator {
   /** Resolves when the permit is no longer in the table. A revoked permit stays until it expires. */
   release(permit: PermitRef): Promise<void> {
     return this.#call(async () => {
+      // A waiter leaves even while the store fails. It would otherwise get a permit that blocks others for a lease.
+      this.abandon(permit);
       await this.#refresh();
       if (this.state.isRevoked(permit)) return;
       this.state.leave(permit);

@@ -150,7 +150,7 @@ export class SemaphoreTerm implements AllocatorTerm {
   async release(semaphore: string, permit: PermitRef, withdrawnBy: string): Promise<void> {
     const allocator = this.allocator(semaphore);
     if (withdrawnBy !== "") {
-      await allocator.open();
+      if (allocator.state.find(permit) === null) await allocator.open();
       if (allocator.state.isOfOther(permit, withdrawnBy)) return;
     }
     this.#released.set(permit.grant, this.options.runtime.clock.now());

@@ -1,6 +1,8 @@
 // The order in which waiters get permits, limits, and stops.
 import { afterEach, expect, test } from "bun:test";
+import { HedgerowError } from "../../../src/errors.ts";
 import type { HeldPermit } from "../../../src/semaphore/held-permit.ts";
+import { changedStore } from "../world/changed-store.ts";
 import { EXPIRY_MS, FAIL_OVER_MS, HAND_OVER_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
 import { LEASE_MS } from "./world.ts";
 
@@ -249,4 +251,25 @@ test("the permit of a crashed leader expires a lease after the next term's start
   story.pass(timing.revokeAfterMs - 1_000);
   story.value(story.taken(other, { name: "another" }).release());
   story.untilHeld(story.waiting(other), 1_500);
+});
+
+test("waiters that give up while the semaphore's rows are out of reach do not delay the next one", () => {
+  let isAway = false;
+  const fail = () => Promise.reject(new HedgerowError("unavailable", "the rows are out of reach"));
+  const store = changedStore({
+    semaphores: (real) => ({
+      read: (...call) => (isAway ? fail() : real.read(...call)),
+      change: (...call) => (isAway ? fail() : real.change(...call)),
+    }),
+  });
+  story = new SemaphoreStory({ store });
+  const [, holder, other] = story.leaderFirst();
+  const held = story.taken(holder);
+  for (const owner of ["a", "b", "c"]) story.waiting(other, { owner, timeoutMs: 1_000 });
+  const patient = story.waiting(other);
+  isAway = true;
+  void held.release();
+  story.pass(2 * EXPIRY_MS);
+  isAway = false;
+  story.untilHeld(patient, EXPIRY_MS / 2);
 });

@@ -103,7 +103,8 @@ export class GoHolders {
       await callNode(this.context, self, releasePermit, { claim }, call);
     } catch {
       // The leader finds the row missing at its next read.
-      await this.#store.change([{ semaphore, limit: 1, release: [permit], acquire: [] }], null);
+      const change = { semaphore, limit: 1, release: [permit], acquire: [] };
+      await this.#store.change([{ ...change, limitRow: "stay" }], null);
     }
   }
 

@@ -109,9 +109,10 @@ export class GoMembers {
   /** A list also has Hedgerow nodes that have just left, or have not joined yet. */
   async #confirmCandidates(): Promise<void> {
     const confirm = async (address: string) => {
-      const isGo = await this.context.client.isGoNode(address);
+      const kind = await this.context.client.identify(address);
       this.#candidates.delete(address);
-      if (!isGo || isOwnMember(this.context, address)) return;
+      if (kind === "hedgerow") this.context.onNodeFound(address);
+      if (kind !== "go" || isOwnMember(this.context, address)) return;
       this.#confirmed.set(address, "");
       this.#publish();
     };

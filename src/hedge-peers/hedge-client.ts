@@ -40,11 +40,12 @@ export class HedgeClient {
     }
   }
 
-  /** Whether a node of hedge responds at the address. */
-  async isGoNode(to: string): Promise<boolean> {
+  /** The kind of node at the address; null without a valid response. */
+  async identify(to: string): Promise<"go" | "hedgerow" | null> {
     const identify = this.#call("identify", to, {}, (ask) => ask(protocol.IDENTIFY));
     const response = await identify.catch(() => null); // the next round asks again
-    return response === protocol.ACK || response === protocol.NOT_LEADING;
+    if (response === protocol.IS_HEDGEROW) return "hedgerow";
+    return response === protocol.ACK || response === protocol.NOT_LEADING ? "go" : null;
   }
 
   /** Adds a member to the leader's list. Returns the list. */
@@ -89,6 +90,11 @@ export class HedgeClient {
       const response = await ask(`SEA ${semaphore} hedgerow`);
       if (response === protocol.ACK) await ask(`SER ${semaphore} hedgerow`);
     });
+  }
+
+  /** Makes a Go leader delete the row of a semaphore that was full and has no permits. Any release does that. */
+  async endSemaphore(leader: string, semaphore: string): Promise<void> {
+    await this.#call("end of a semaphore", leader, {}, (ask) => ask(`SER ${semaphore} hedgerow`));
   }
 
   async #call<T>(

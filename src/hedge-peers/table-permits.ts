@@ -170,7 +170,7 @@ export class TablePermits {
     if (permit?.grant !== grant || permit.revoked === true) return {};
     // The client has repeated its call at another node.
     if (withdrawnBy !== "" && permit.holder !== withdrawnBy && permit.incarnation > 0) return {};
-    await this.#write({ semaphore, limit: 1, release: [permit], acquire: [] }, call);
+    await this.#remove(semaphore, permit, call);
     this.#managed.delete(keyOf({ semaphore, owner, grant }));
     return {};
   }
@@ -183,7 +183,7 @@ export class TablePermits {
     if (this.#managed.get(keyOf(managed.claim)) !== managed) return; // acquired again, or released
     const permit = permitOf(await this.#read(semaphore, call), owner);
     if (permit?.grant === grant && permit.holder === self) {
-      await this.#write({ semaphore, limit: 1, release: [permit], acquire: [] }, call);
+      await this.#remove(semaphore, permit, call);
       const why = "its holder did not renew it";
       logger.warn("permit revoked", { semaphore, owner, holder: self, why });
     }
@@ -220,8 +220,22 @@ export class TablePermits {
 
   /** Returns whether the change has acquired its permit. Throws `fenced` after the end of the term. */
   async #write(change: PermitChange, call: CallOptions): Promise<boolean> {
-    const [outcomes] = await this.store.change([change], this.#fence, call);
+    const [outcomes] = await this.store.change(
+      [{ ...change, limitRow: "stay" }],
+      this.#fence,
+      call,
+    );
     return outcomes?.[0] === "acquired";
+  }
+
+  /** Deletes a permit. Only the leader can safely delete the semaphore's own row after the last one. */
+  async #remove(semaphore: string, permit: Permit, call: CallOptions): Promise<void> {
+    const { client, logger } = this.context;
+    await this.#write({ semaphore, limit: 1, release: [permit], acquire: [] }, call);
+    if ((await this.#read(semaphore, call)).limit !== null) return;
+    client.endSemaphore(this.leader, semaphore).catch((error: unknown) => {
+      logger.debug("the Go leader did not end the semaphore", { semaphore, ...errorFields(error) });
+    });
   }
 
   #checkHolders(semaphore: string): void {

@@ -301,6 +301,7 @@ export class Core {
         ...shared,
         semaphores: this.semaphores,
         ownMembers: () => gossip.members(),
+        onNodeFound: (node) => gossip.rejoin(node, false),
         onGuestsChange: (joined, left) => this.#onGuestsChange(joined, left),
       });
     }

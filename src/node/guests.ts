@@ -44,6 +44,8 @@ export interface GuestHost extends LeaderAccess {
   readonly semaphores: Pick<Semaphores, "leases" | "server">;
   /** The members that are no guests, including this node. */
   readonly ownMembers: () => readonly MemberRecord[];
+  /** Called with the address of a Hedgerow node that guests know, but that is no member yet. */
+  readonly onNodeFound: (address: string) => void;
   /** Called when guests have joined or left. */
   readonly onGuestsChange: (joined: readonly MemberRecord[], left: readonly MemberRecord[]) => void;
 }

@@ -426,9 +426,10 @@ export interface PermitChange {
   readonly revoke?: readonly Pick<Permit, "owner" | "grant">[];
   /**
    * `keep`: the semaphore outlasts its last permit unless it was full, as in the Go system. `create`: the same, and the
-   * change creates a missing semaphore, also without permits. Default: it ends with its last permit.
+   * change creates a missing semaphore, also without permits. `stay`: like `keep`, but the change never deletes the
+   * semaphore's row. Default: the semaphore ends with its last permit.
    */
-  readonly limitRow?: "keep" | "create";
+  readonly limitRow?: "keep" | "create" | "stay";
 }
 
 export type AcquireOutcome =

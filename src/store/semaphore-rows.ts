@@ -202,6 +202,7 @@ function limitAfter(
     const wasFull = count >= limit || (before?.limit === limit && before.deleteOnEmpty);
     return { limit, deleteOnEmpty: rule === undefined || wasFull };
   }
+  if (rule === "stay") return before;
   const isDeleted = before?.deleteOnEmpty === true || (rule === undefined && hasReleased);
   const kept = count === 0 && isDeleted ? null : before;
   return kept ?? (rule === "create" ? { limit, deleteOnEmpty: false } : null);

@@ -176,8 +176,12 @@ export function semaphoresContract(makeWorld: MakeWorld): void {
         acquire: [permit("c")],
       });
       expect(await limit()).toBe(2);
-      await change("s", null, { ...kept, release: [permit("c")] });
+      await change("s", null, { ...kept, release: [permit("c")], limitRow: "stay" });
       expect(await limit()).toBeNull();
+      const rows = () => other().log.read("__hedge/semaphore/s", -1);
+      expect(await rows()).toHaveLength(1);
+      await change("s", null, kept);
+      expect(await rows()).toEqual([]);
     });
 
     test("a release does not affect the owner's permits of semaphores with similar names", async () => {

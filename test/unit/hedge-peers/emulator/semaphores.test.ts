@@ -65,28 +65,37 @@ describeWithEmulator("a semaphore that nodes of hedge share", () => {
     expect(await go.tryAcquire("s", 1)).toBe("acquired");
   });
 
-  test("while a Go node leads, a holder is told of a deleted row, and permits without a holder become free", async () => {
-    const { sql, startGo, startGoLeader, startOwn } = await mixedCluster(GO_LEASE_MS);
-    const [leader, crashed] = [await startGoLeader(), startGo()];
+  test("while a Go node leads, a client's permit moves to the node of its last renewal", async () => {
+    const { startGoLeader, startOwn } = await mixedCluster();
+    const leader = await startGoLeader();
     const [a, b] = [await startOwn(), await startOwn()];
-    await lease(b, "abandoned", "client");
-    await lease(a, "moved", "client");
-    await lease(b, "moved", "client");
+    await lease(a, "s", "client");
+    await lease(b, "s", "client");
     await a.stop();
-    expect(await leader.tryAcquire("moved", 1)).toBe(FULL);
+    expect(await leader.tryAcquire("s", 1)).toBe(FULL);
+  });
 
-    const permit = await b.semaphore("deleted", 1).acquire();
-    await lease(b, "deleted-too", "client");
-    await sql.execute("delete from logtable where starts_with(id, '__hedge/semaphore/deleted')");
-    await expectCode(lease(b, "deleted-too", "client"), "claim_lost");
+  test("while a Go node leads, the next renewal tells a holder of its deleted row", async () => {
+    const { sql, startGoLeader, startOwn } = await mixedCluster(6_000);
+    await startGoLeader();
+    const node = await startOwn({ passive: true });
+    const permit = await node.semaphore("a", 1).acquire();
+    await lease(node, "b", "client");
+    await sql.execute("delete from logtable where starts_with(key, '__caller=')");
+    await expectCode(lease(node, "b", "client"), "claim_lost");
     await until("the holder is told", () => permit.signal.aborted);
     expect(permit.signal.reason.message).toContain("revoked");
+  });
 
+  test("while a Go node leads, the permits of a crashed Go node and of a silent client become free", async () => {
+    const { startGo, startGoLeader, startOwn } = await mixedCluster(GO_LEASE_MS);
+    const [leader, crashed] = [await startGoLeader(), startGo()];
+    const node = await startOwn({ passive: true });
+    await lease(node, "abandoned", "client");
+    expect(await leader.log.holders("abandoned")).toEqual([node.address]);
     expect(await crashed.tryAcquire("crashed", 1)).toBe("acquired");
     await crashed[Symbol.asyncDispose]();
-    await b.semaphore("crashed", 1).acquire();
-
-    expect(await leader.tryAcquire("abandoned", 1)).toBe(FULL);
+    await node.semaphore("crashed", 1).acquire();
     await until("it expires", async () => (await leader.log.holders("abandoned")).length === 0);
   });
 
@@ -127,6 +136,18 @@ describeWithEmulator("a semaphore that nodes of hedge share", () => {
     isDone = true;
     await go.release("s");
     await Promise.all(workers);
+  });
+
+  test("only the Go leader deletes the row of a semaphore, since it may be about to grant a permit", async () => {
+    const { startGoLeader, startOwn } = await mixedCluster();
+    const go = await startGoLeader();
+    const semaphore = (await startOwn()).semaphore("s", 1);
+    go.isPaused = true;
+    await (await semaphore.acquire()).release();
+    expect(await go.log.readSemaphore("s")).not.toBeNull();
+    go.isPaused = false;
+    await (await semaphore.acquire()).release();
+    await until("the row is deleted", async () => (await go.log.readSemaphore("s")) === null);
   });
 
   test("a semaphore that was never full outlasts Hedgerow's permits, so a Go node's handle stays valid", async () => {

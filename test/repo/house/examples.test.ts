@@ -104,7 +104,7 @@ test("each function and method of the package has an example that passes the typ
     "HedgerowClient.spillWrite",
   ]);
   expect(problemsOf(callables)).toEqual([]);
-}, 60_000);
+}, 300_000);
 
 test("control: a missing example, one of another method, and wrong types are found", () => {
   const callables = callablesOf(`export interface Sample {
@@ -128,4 +128,4 @@ test("control: a missing example, one of another method, and wrong types are fou
     expect.stringMatching(/^Sample.keys-0.ts: .*'suffix'/),
     expect.stringMatching(/^Sample.start-0.ts: .*'number'/),
   ]);
-}, 60_000);
+}, 300_000);

@@ -167,6 +167,11 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
     const { metricsPage } = await import("./metrics-page.ts");
     return metricsPage(node, c.req.header("accept"));
   });
+  for (const path of ["/livez", "/readyz", "/metrics"]) {
+    app.all(path, (c) =>
+      c.text(`${path} takes no ${c.req.method}: use GET\n`, 405, { allow: "GET, HEAD" }),
+    );
+  }
   const bodyOf = (request: Request) =>
     readText(request, clock, textBytesFor(maxMessageBytes), shutdown);
   app.route("/", demoRoutes(node, options.hostname, logger, clock, bodyOf));

@@ -74,6 +74,12 @@ test("an unknown route lists the existing routes", async () => {
   expect(await response.text()).toMatch(/^no route \/nope: there are \/put \/get .*\n$/);
 });
 
+test.each(["/livez", "/readyz", "/metrics"])("a POST to %s is told to use GET", async (path) => {
+  const response = await appKit().ask(path, { method: "POST" });
+  expect([response.status, response.headers.get("allow")]).toEqual([405, "GET, HEAD"]);
+  expect(await response.text()).toBe(`${path} takes no POST: use GET\n`);
+});
+
 test("browsers do not interpret values as pages", async () => {
   const { headers } = await appKit().ask("/get", { method: "POST", body: "k" });
   expect(headers.get("content-type")).toBe("text/plain; charset=utf-8");

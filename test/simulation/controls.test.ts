@@ -42,11 +42,6 @@ describe("without fence and deadline checks", () => {
     search({ protections: false }, 4)(/leads, though 10\.0\.1\./));
 });
 
-test("W2: without generations, an abandoned noAppend put replaces a newer value", () =>
-  search({ generations: false })(
-    /^register-\d is not linearizable: .* must each come before the other/,
-  ));
-
 describe("with a database", () => {
   const violationsWith = (changes: StoreChanges, seeds: readonly number[] = FEW) =>
     violationsOf(seeds, { store: changedStore(changes) });

@@ -6,6 +6,8 @@ import { changedStore } from "../world/changed-store.ts";
 import type { ClusterOptions, SimulatedCluster, SimulatedNode } from "../world/cluster.ts";
 import { ObservedTable } from "../world/observed-table.ts";
 import { RecordedCalls, type WriteSpec } from "../world/recorded-calls.ts";
+import { RegisterWorkload } from "../world/register-workload.ts";
+import { Tempo } from "../world/tempo.ts";
 import { LEASE_MS, Story } from "./world.ts";
 
 /** A story whose writes are checked against the table's history. */
@@ -175,6 +177,33 @@ describe("a copy of a put reaches the database after a purge has erased the put'
       }),
     );
     expect(story.wrong).toContainEqual(expect.stringMatching(/is written twice/));
+  });
+});
+
+describe("W2: every fifth commit reaches the database after the leader has abandoned it", () => {
+  const WORK_MS = 300_000;
+  const LATE_MS = 12_000;
+
+  function violationsOf(generations: boolean): string[] {
+    const story = new Story({ generations });
+    const { cluster } = story;
+    story.leaderFirst();
+    let commits = 0;
+    cluster.storeFaults.lateMs = (_, what) =>
+      what === "commit" && ++commits % 5 === 0 ? LATE_MS : 0;
+    const registers = new RegisterWorkload(cluster, 0);
+    registers.start(story.now + WORK_MS, 1, new Tempo(cluster.scheduler, cluster.prng.fork(), 0));
+    story.pass(WORK_MS + 2 * LATE_MS);
+    expect(registers.acknowledged).toBeGreaterThan(20);
+    return registers.check();
+  }
+
+  test("no older value returns", () => expect(violationsOf(true)).toEqual([]));
+
+  test("control: without generations, an abandoned noAppend put replaces a newer value", () => {
+    expect(violationsOf(false)).toContainEqual(
+      expect.stringMatching(/^register-\d is not linearizable: .* must each come before the other/),
+    );
   });
 });
 

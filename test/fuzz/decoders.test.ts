@@ -33,6 +33,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "client/node-http.ts": CHECKED_ADDRESS,
   "cli/spill/explain.ts": "parses the limit in an error of a node",
   "cli/values.ts": "flags.test.ts",
+  "hedge-peers/protocol.ts": "hedge-peers.test.ts",
   "http/access/access.ts": "client-access.test.ts",
   "http/body.ts": "client-api.test.ts",
   "http/access/client-tls.ts": "files.test.ts",

@@ -45,6 +45,7 @@ describe("requests as curl sends them", () => {
         node: self,
         leader: self,
         isLeader: true,
+        goLeader: "",
         logFormat: 0,
         token: "1735787045123456",
         members: [
@@ -72,7 +73,7 @@ describe("requests as curl sends them", () => {
     const unknown = { node: "n", isLeader: false, members: [] };
     const status = () => ({ ...fakeNode().status(), ...unknown, leader: null, token: null });
     const { body } = await appKit({ status }).call("Status", {});
-    expect(body).toEqual({ ...unknown, leader: "", token: "", logFormat: 0 });
+    expect(body).toEqual({ ...unknown, leader: "", goLeader: "", token: "", logFormat: 0 });
     expect((await appKit().call("Get", { key: "nobody" })).body).toEqual({ entries: [] });
   });
 

@@ -15,6 +15,9 @@ export type HttpClient = (
   isStreamed: boolean,
 ) => Promise<UniversalClientResponse>;
 
+/** Deno's `fetch` sends a request again if its connection breaks, unless the body is a stream. */
+const REPEATS_WHOLE_BODIES = "Deno" in globalThis;
+
 /** An HTTP client that calls `fetch`. It streams only the bodies that need it, since browsers can stream none. */
 export function fetchClient(fetch: Fetch): HttpClient {
   return async ({ url, method, header, body, signal }, isStreamed) => {
@@ -26,7 +29,7 @@ export function fetchClient(fetch: Fetch): HttpClient {
       signal: signal ?? null,
       body: null,
     };
-    if (body !== undefined && isStreamed) {
+    if (body !== undefined && (isStreamed || REPEATS_WHOLE_BODIES)) {
       init.body = streamOf(body);
       init.duplex = "half";
     } else if (body !== undefined) {

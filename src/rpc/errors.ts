@@ -239,8 +239,16 @@ export function distrustedPeer(thrown: unknown): boolean {
   return DISTRUSTED.has(codeOf(thrown) ?? "");
 }
 
+/** Deno's errors have no codes. These texts name failures before the request was sent. */
+const DENO_CODES = [
+  ["client error (Connect): tcp connect error: Connection refused", "ECONNREFUSED"],
+  ["client error (Connect): dns error", "ENOTFOUND"],
+  ["client error (Connect): invalid peer certificate", "UNABLE_TO_VERIFY_LEAF_SIGNATURE"],
+] as const;
+
 function codeOf(thrown: unknown): string | undefined {
-  if (!(thrown instanceof Error) || !("code" in thrown)) return undefined;
+  if (!(thrown instanceof Error)) return undefined;
+  if (!("code" in thrown)) return DENO_CODES.find(([text]) => thrown.message.includes(text))?.[1];
   return typeof thrown.code === "string" ? thrown.code : undefined;
 }
 

@@ -518,9 +518,16 @@ function errorFromFetch(thrown, peer) {
 function distrustedPeer(thrown) {
   return DISTRUSTED.has(codeOf(thrown) ?? "");
 }
+var DENO_CODES = [
+  ["client error (Connect): tcp connect error: Connection refused", "ECONNREFUSED"],
+  ["client error (Connect): dns error", "ENOTFOUND"],
+  ["client error (Connect): invalid peer certificate", "UNABLE_TO_VERIFY_LEAF_SIGNATURE"]
+];
 function codeOf(thrown) {
-  if (!(thrown instanceof Error) || !("code" in thrown))
+  if (!(thrown instanceof Error))
     return;
+  if (!("code" in thrown))
+    return DENO_CODES.find(([text]) => thrown.message.includes(text))?.[1];
   return typeof thrown.code === "string" ? thrown.code : undefined;
 }
 function lostToWire({ from, to }) {
@@ -2015,6 +2022,7 @@ import { createTransport } from "@connectrpc/connect/protocol-connect";
 import {
   universalClientResponseFromFetch
 } from "@connectrpc/connect/protocol";
+var REPEATS_WHOLE_BODIES = "Deno" in globalThis;
 function fetchClient(fetch2) {
   return async ({ url, method, header, body, signal }, isStreamed) => {
     const init = {
@@ -2025,7 +2033,7 @@ function fetchClient(fetch2) {
       signal: signal ?? null,
       body: null
     };
-    if (body !== undefined && isStreamed) {
+    if (body !== undefined && (isStreamed || REPEATS_WHOLE_BODIES)) {
       init.body = streamOf(body);
       init.duplex = "half";
     } else if (body !== undefined) {

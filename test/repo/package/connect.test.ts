@@ -7,10 +7,11 @@ import { allOk } from "../../kit/cluster-suite/run-cases.ts";
 import { SuiteCluster } from "../../kit/cluster-suite/suite-cluster.ts";
 import { Project } from "./package-kit.ts";
 
-// The suite of `connect` on Node, with the package's generated files.
+// The suite of `connect` on Node and Deno, with the package's generated files.
 
 const ROOT = join(import.meta.dir, "../../..");
 const NODES = (process.env.TEST_NODES ?? "node").split(":");
+const DENOS = process.env.TEST_DENO?.split(":") ?? [];
 
 let cluster: SuiteCluster;
 let targets: NetworkTargets;
@@ -20,28 +21,45 @@ beforeAll(async () => {
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
+/** Runs the suite in a project that has the package. Returns each case's result. */
+async function runSuite(format: "esm" | "cjs", command: string, ...flags: string[]) {
+  const project = await Project.create();
+  const file = format === "esm" ? "suite.mjs" : "suite.cjs";
+  await mkdir(join(project.folder, "node_modules"));
+  await symlink(ROOT, join(project.folder, "node_modules/hedgerow"));
+  await Bun.build({
+    entrypoints: [join(ROOT, "test/kit/cluster-suite/node-program.ts")],
+    external: ["hedgerow"],
+    target: "node",
+    format,
+    outdir: project.folder,
+    naming: file,
+  });
+  return JSON.parse(await project.run(command, ...flags, file, JSON.stringify(targets)));
+}
+
+const ALL_OK = allOk({ ...CASES, ...NETWORK_CASES });
+
 for (const node of NODES) {
   const version = Bun.spawnSync([node, "--version"]).stdout.toString().trim();
   test.each([
-    ["an ES module", "esm", "suite.mjs"],
-    ["CommonJS", "cjs", "suite.cjs"],
+    ["an ES module", "esm"],
+    ["CommonJS", "cjs"],
   ] as const)(
     `on Node ${version} as %s all cases pass, and the process ends by itself`,
-    async (_, format, file) => {
-      const project = await Project.create();
-      await mkdir(join(project.folder, "node_modules"));
-      await symlink(ROOT, join(project.folder, "node_modules/hedgerow"));
-      await Bun.build({
-        entrypoints: [join(ROOT, "test/kit/cluster-suite/node-program.ts")],
-        external: ["hedgerow"],
-        target: "node",
-        format,
-        outdir: project.folder,
-        naming: file,
-      });
-      const printed = await project.run(node, file, JSON.stringify(targets));
-      expect(JSON.parse(printed)).toEqual(allOk({ ...CASES, ...NETWORK_CASES }));
-    },
+    async (_, format) => expect(await runSuite(format, node)).toEqual(ALL_OK),
     120_000,
   );
+}
+
+for (const deno of DENOS) {
+  test("on Deno all cases pass, except that the option tls is refused", async () => {
+    const flags = ["run", "--allow-all", "--node-modules-dir=manual"];
+    expect(await runSuite("esm", "env", "DENO_NO_UPDATE_CHECK=1", deno, ...flags)).toEqual({
+      ...ALL_OK,
+      "with TLS a client needs the authority and a token": expect.stringContaining(
+        "tls works only on Node and Bun",
+      ),
+    });
+  }, 120_000);
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"slices"
+	"strconv"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -113,9 +114,14 @@ func newWrite(what string, options []WriteOption, refused ...string) (*write, er
 	case w.ttl != nil && w.ttl.AsDuration() < time.Second:
 		return nil, usageError("%s: the TTL is %v: give a duration such as 30*time.Second, minimum 1s", what, w.ttl.AsDuration())
 	case !w.hasID && !w.noAppend && !slices.Contains(refused, "ID"):
-		w.id = rand.Text()
+		w.id = newID()
 	}
 	return w, nil
+}
+
+// newID begins with the time, so consecutive writes share a page of the database's index of ids.
+func newID() string {
+	return strconv.FormatInt(time.Now().UnixMicro(), 32) + rand.Text()
 }
 
 func (w *write) fence() *pb.Fence {

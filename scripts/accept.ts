@@ -1,6 +1,6 @@
 // Runs the process tests in their full length: `bun scripts/accept.ts [PART [-t PATTERN]]`. PATTERN selects tests by name.
-// All parts take about two hours on two cores. Tests of network partitions and full disks need root, and are
-// skipped without.
+// All parts take about two and a half hours on two cores. Tests of network partitions and full disks need root,
+// and are skipped without.
 import { runBun } from "./bun.ts";
 
 const PARTS: Readonly<Record<string, readonly string[]>> = {

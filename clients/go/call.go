@@ -80,7 +80,9 @@ func call[Request, Response any](
 		pause := c.pause(attempt, last)
 		mayRepeat := last.didNothing() || (last.isVague() && !p.once)
 		isLastWait := p.wait > 0 && (attempt == len(c.nodes)-1 || time.Until(deadline) < p.wait+shortestAttempt)
-		if !mayRepeat || isLastWait || pause >= time.Until(deadline) {
+		// An attempt just before the deadline would time out, and hide the reason of the failures before it.
+		isTooLate := 2*pause >= time.Until(deadline)
+		if !mayRepeat || isLastWait || isTooLate {
 			return response, finalError(ctx, last, mayHaveWritten)
 		}
 		mayHaveWritten = mayHaveWritten || (p.writes && last.isVague())

@@ -18,7 +18,7 @@ export type HttpClient = (
 /** Deno's `fetch` sends a request again if its connection breaks, unless the body is a stream. */
 const REPEATS_WHOLE_BODIES = "Deno" in globalThis;
 
-/** An HTTP client that calls `fetch`. It streams only the bodies that need it, since browsers can stream none. */
+/** An HTTP client that calls `fetch`. Outside Deno it streams only where it must, since browsers cannot. */
 export function fetchClient(fetch: Fetch): HttpClient {
   return async ({ url, method, header, body, signal }, isStreamed) => {
     const init: RequestInit & { duplex?: "half"; timeout?: boolean } = {

@@ -26,7 +26,7 @@ const codecs = new Map<DescMessage, PlainCodec>();
 /**
  * The codec for the plain messages of one type: those that only use short bytes, short ASCII text, uint32, double, and
  * lists of doubles or plain messages. For them, the objects of protobuf's own codec cost as much as the rest of a call.
- * test/unit/peers/call-codec.test.ts compares the results of both.
+ * test/unit/peers/call.test.ts compares the results of both.
  */
 export class PlainCodec {
   /** In the order of their numbers. */

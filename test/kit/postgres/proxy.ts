@@ -23,6 +23,7 @@ export class PostgresProxy implements AsyncDisposable {
   /** All that clients have sent after their startup messages, a text for each chunk. */
   readonly sent: string[] = [];
   readonly #links = new Set<Link>();
+  #onSent: ((sent: string) => void) | null = null;
 
   private constructor(
     private readonly listener: Server,
@@ -52,6 +53,18 @@ export class PostgresProxy implements AsyncDisposable {
   /** Forgets the open connections, without telling either side. New ones work. */
   forget(state: "silent" | "reset" = "silent"): void {
     for (const link of this.#links) link.state = state;
+  }
+
+  /** Forgets the open connections when a client next sends this text, which the server then does not get. */
+  forgetAt(text: string, state: "silent" | "reset"): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onSent = (sent) => {
+        if (!sent.includes(text)) return;
+        this.#onSent = null;
+        this.forget(state);
+        resolve();
+      };
+    });
   }
 
   /** Closes the open connections, and sends new ones to another server. */
@@ -98,7 +111,9 @@ export class PostgresProxy implements AsyncDisposable {
     server.on("error", () => {}); // "close" follows
     server.write(startup);
     client.on("data", (chunk: Buffer) => {
-      this.sent.push(chunk.toString("latin1"));
+      const sent = chunk.toString("latin1");
+      this.sent.push(sent);
+      if (link.state === "open") this.#onSent?.(sent);
       if (link.state === "open") server.write(chunk);
       else if (link.state === "reset") client.resetAndDestroy();
     });

@@ -7,6 +7,7 @@ import { countBackends, createUser } from "../../kit/postgres/services.ts";
 import { until, untilStill } from "../../kit/wait.ts";
 import { startLeader, startNode, untilOneCluster, urlOf } from "./postgres-kit.ts";
 import type { Hedgerow } from "../../../src/hedgerow.ts";
+import { lockRowName } from "../../../src/lease/row-name.ts";
 
 /** Creates a user in the shared server, and returns the options for tables of its own. */
 async function ownTables(user: string) {
@@ -43,26 +44,30 @@ describeWithPostgres("connections to PostgreSQL that end while they are idle", (
         () => node.lock("other").tryAcquire(),
         () => node.semaphore("s", 1).tryAcquire(),
       ];
+      const leaderRow = lockRowName("hedgerow");
+      /** Each loss costs up to a second, so several within one renewal would cost the lease. */
+      const untilRenewed = async (name: string, times: number) => {
+        const heartbeat = async () => {
+          const query = `SELECT heartbeat FROM ${options.lockTable} WHERE name = '${name}'`;
+          return Number((await server.sql(query))[0]?.heartbeat);
+        };
+        const wanted = (await heartbeat()) + times;
+        const isLost = () => held.signal.aborted || node.token !== token;
+        await until(`${name} is renewed`, async () => isLost() || (await heartbeat()) >= wanted);
+      };
       for (const call of calls) {
         await burst(node);
         nat.forget(how);
         await call();
+        await untilRenewed(leaderRow, 1);
       }
+      await nat.forgetAt(leaderRow, how);
+      await untilRenewed(leaderRow, 1);
       nat.forget(how);
-      const heartbeats = async () => {
-        const rows = await server.sql(
-          `SELECT heartbeat FROM ${options.lockTable} WHERE name = 'job'`,
-        );
-        return Number(rows[0]?.heartbeat);
-      };
-      const before = await heartbeats();
-      await until(
-        "the lock is renewed twice",
-        async () => held.signal.aborted || (await heartbeats()) > before + 1,
-      );
+      await untilRenewed("job", 2);
       expect([held.heldForMs > 0, node.isLeader, node.token]).toEqual([true, true, token]);
       expect(await countBackends(server, `nat_${how}`)).toBeLessThanOrEqual(10);
-    });
+    }, 60_000);
   }
 
   test.skipIf(!hasPgBouncer)(

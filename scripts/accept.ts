@@ -1,20 +1,30 @@
 // Runs the process tests in their full length: `bun scripts/accept.ts [PART [-t PATTERN]]`. PATTERN selects tests by name.
-// All parts take about two and a half hours on two cores. Tests of network partitions and full disks need root,
-// and are skipped without.
-import { runBun } from "./bun.ts";
+// All parts take about 80 minutes on two cores. Tests of network partitions and full disks need root, and are skipped
+// without.
+import { findTests, root, runBun } from "./bun.ts";
 
+/** Files that run at the same time. The tests mostly wait. */
+const LANES = 2;
+/** Files that count processor time or memory, and so run alone. */
+const MEASURED = "test/process/measured/";
+
+/** Paths of files and folders. The longest come first, so the lanes end together. */
 const PARTS: Readonly<Record<string, readonly string[]>> = {
   all: [
-    "test/process",
-    "test/unit/cli/spare-descriptors.test.ts",
-    "test/unit/spill/memory.test.ts",
+    "test/process/faults",
+    "test/interop/client-trial.test.ts",
+    "test/process/failover.test.ts",
     "test/unit/owners",
     "test/unit/store/postgres/migration.test.ts",
+    "test/process/members",
+    "test/process/revoke.test.ts",
     "test/repo/package",
-    "test/interop/client-trial.test.ts",
-    "test/simulation/scenarios/ttl.test.ts",
     "test/simulation/schedules",
+    "test/simulation/scenarios/ttl.test.ts",
+    "test/unit/cli/spare-descriptors.test.ts",
+    "test/unit/spill/memory.test.ts",
     "test/unit/router/connections.test.ts",
+    "test/process",
   ],
   calls: ["test/process/many-calls.test.ts", "test/unit/cli/spare-descriptors.test.ts"],
   clients: ["test/interop/client-trial.test.ts"],
@@ -35,6 +45,33 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   streams: ["test/process/streams.test.ts", "test/process/unread.test.ts"],
 };
 
+/** Runs one file in a process of its own, and prints its output in one piece. Returns whether it passed. */
+async function runFile(file: string, filter: readonly string[]): Promise<boolean> {
+  const words = ["test", "--timeout", "60000", "--pass-with-no-tests", ...filter, file];
+  const { exitCode, stdout, stderr } = await Bun.$`${process.execPath} ${words}`
+    .cwd(root)
+    .env({ ...process.env, HEDGEROW_LONG: "1" })
+    .quiet()
+    .nothrow();
+  console.log(`${stdout}${stderr}`);
+  return exitCode === 0;
+}
+
+/** Returns the files that failed. */
+async function runFiles(
+  files: readonly string[],
+  lanes: number,
+  filter: readonly string[],
+): Promise<string[]> {
+  const queue = files.values();
+  const failed: string[] = [];
+  const runLane = async () => {
+    for (const file of queue) if (!(await runFile(file, filter))) failed.push(file);
+  };
+  await Promise.all(Array.from({ length: lanes }, runLane));
+  return failed;
+}
+
 const [part = "all", ...filter] = process.argv.slice(2);
 const tests = PARTS[part];
 const isFilterValid = filter.length === 0 || (filter.length === 2 && filter[0] === "-t");
@@ -43,4 +80,11 @@ if (tests === undefined || !isFilterValid) {
   process.exit(2);
 }
 runBun(["scripts/build.ts", "--all", "--if-stale"]);
-runBun(["test", "--timeout", "60000", ...filter, ...tests], { HEDGEROW_LONG: "1" });
+const files = [...new Set(tests.flatMap((path) => findTests([path, `${path}/**`])))];
+const { alone = [], beside = [] } = Object.groupBy(files, (file) =>
+  file.includes(MEASURED) ? "alone" : "beside",
+);
+const failed = [...(await runFiles(beside, LANES, filter)), ...(await runFiles(alone, 1, filter))];
+for (const file of failed) console.log(`failed: ${file}`);
+console.log(`${files.length - failed.length} files passed, ${failed.length} failed`);
+process.exit(failed.length === 0 ? 0 : 1);

@@ -11,3 +11,13 @@ export function runBun(words: readonly string[], env: Readonly<Record<string, st
   });
   if (exitCode !== 0) process.exit(exitCode ?? 1);
 }
+
+/** The test files that match a wanted pattern and no unwanted one, as arguments of `bun test`. */
+export function findTests(wanted: readonly string[], unwanted: readonly string[] = []): string[] {
+  const matches = (patterns: readonly string[], path: string) =>
+    patterns.some((pattern) => new Bun.Glob(pattern).match(path));
+  const all = [...new Bun.Glob("test/**/*.test.ts").scanSync(root)].sort();
+  return all
+    .filter((path) => matches(wanted, path) && !matches(unwanted, path))
+    .map((path) => `./${path}`);
+}

@@ -1,6 +1,6 @@
 // Runs the tests that need no built binary: `bun scripts/test.ts quick` or `slow`. Each test file is in exactly one of the
 // two, or belongs to test:cluster or test:interop.
-import { root, runBun } from "./bun.ts";
+import { findTests, runBun } from "./bun.ts";
 
 /** Files of test:cluster and test:interop. */
 const BUILT = [
@@ -28,22 +28,13 @@ and the built binary under faults, in browsers and beside other programs. "bun r
 const TIMEOUT = ["--timeout", "30000"];
 const PARALLEL = ["--parallel=4", "--no-isolate"];
 
-function findTests(wanted: readonly string[], unwanted: readonly string[]): string[] {
-  const matches = (patterns: readonly string[], path: string) =>
-    patterns.some((pattern) => new Bun.Glob(pattern).match(path));
-  const all = [...new Bun.Glob("test/**/*.test.ts").scanSync(root)].sort();
-  return all
-    .filter((path) => matches(wanted, path) && !matches(unwanted, path))
-    .map((path) => `./${path}`);
-}
-
 const [kind] = process.argv.slice(2);
 if (kind === "quick") {
   process.on("exit", () => console.log(`\n${LEFT_OUT}`));
   runBun(["test", ...PARALLEL, ...TIMEOUT, ...findTests(["**"], [...BUILT, ...MEASURED, ...SLOW])]);
 } else if (kind === "slow") {
   runBun(["test", ...PARALLEL, ...TIMEOUT, ...findTests(SLOW, [...BUILT, ...MEASURED])]);
-  runBun(["test", ...TIMEOUT, ...findTests(MEASURED, [])]);
+  runBun(["test", ...TIMEOUT, ...findTests(MEASURED)]);
 } else {
   console.error("bun scripts/test.ts quick | slow");
   process.exit(2);

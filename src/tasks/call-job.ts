@@ -1,7 +1,8 @@
-import { HedgerowError, messageOf, usageError } from "../errors.ts";
+import { HedgerowError, messageOf } from "../errors.ts";
 import { onAbort } from "../runtime/abort.ts";
 import type { Clock, Timer } from "../runtime/runtime.ts";
 import type { LockTenure, ScheduledJob, ScheduledRun } from "./api.ts";
+import { checkHasRun } from "./check-has-run.ts";
 import { failedEnd } from "./failed-end.ts";
 import { LINGER_MS, type RunEnd, timedOutEnd } from "./run-end.ts";
 import type { ScheduleRules } from "./schedule-definition.ts";
@@ -66,7 +67,7 @@ export async function callJob(
       return signal;
     },
   };
-  const call = async () => checkHasRun(await job(scheduled));
+  const call = async () => checkHasRun("job", await job(scheduled));
   call().then(
     () => settle({ outcome: "ok" }),
     (error: unknown) => settle(failedEnd(error)),
@@ -75,10 +76,4 @@ export async function callJob(
   for (const unfollow of unfollows) unfollow();
   for (const timer of timers) timer.cancel();
   return end;
-}
-
-/** A generator function returns before its first line has run. */
-function checkHasRun(result: unknown): void {
-  if (!Object.prototype.toString.call(result).endsWith("Generator]")) return;
-  throw usageError("the job returned a generator, which nobody runs: remove the * and yield");
 }

@@ -3,6 +3,7 @@ import type { Logger } from "../observe/logger.ts";
 import { anySignal } from "../runtime/abort.ts";
 import { sleep } from "../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../runtime/runtime.ts";
+import { checkHasRun } from "./check-has-run.ts";
 
 /** Pauses before a failed task runs again, in milliseconds. */
 const PAUSE_MS = { first: 1_000, longest: 60_000 };
@@ -45,7 +46,7 @@ export class HeldTask {
     const { signal, leave } = anySignal(held, this.#end.signal);
     for (let failures = 0; !signal.aborted; failures++) {
       try {
-        await this.task(signal);
+        checkHasRun("task", await this.task(signal));
         break;
       } catch (error) {
         if (signal.aborted) break; // the task has ended as requested

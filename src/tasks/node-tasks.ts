@@ -27,7 +27,7 @@ export class NodeTasks {
   readonly locked: LockedTasks;
   readonly #leaderTasks = new Set<HeldTask>();
   /** Runs of leader tasks. A stop waits for them before it releases the lease. */
-  readonly #leaderRuns = new Set<Promise<void>>();
+  readonly #leaderRuns = new Set<Promise<unknown>>();
   readonly #abandoned: AbandonedHandlers;
   #term: AbortController | null = null;
 
@@ -70,9 +70,7 @@ export class NodeTasks {
       const claim = leadership.heldLease();
       if (claim === null) throw new HedgerowError("not_leader", "this node no longer leads");
       const term = { name: lockRowName(lockName), token: String(claim.token), signal };
-      const run = runTask(this.#abandoned, "whileLeader", signal, async () => {
-        await task(term);
-      });
+      const run = runTask(this.#abandoned, "whileLeader", signal, () => task(term));
       this.#leaderRuns.add(run);
       return run.finally(() => this.#leaderRuns.delete(run));
     });
@@ -92,7 +90,7 @@ export class NodeTasks {
       const owned = owners.messages.owned(key, signal);
       if (owned === null) throw new HedgerowError("moved", "this node no longer owns the key");
       using _ = owners.beginWork(key);
-      await runTask(this.#abandoned, name, signal, () => task(owned));
+      return await runTask(this.#abandoned, name, signal, () => task(owned));
     });
     const begin = () => {
       const owned = owners.messages.owned(key);

@@ -1557,6 +1557,13 @@ function leaseRuntime() {
   return { clock: { ...clock, now }, random: webRandom() };
 }
 
+// src/tasks/check-has-run.ts
+function checkHasRun(what, result) {
+  if (!Object.prototype.toString.call(result).endsWith("Generator]"))
+    return;
+  throw usageError(`the ${what} returned a generator, which nobody runs: remove the * and yield`);
+}
+
 // src/tasks/held-task.ts
 var PAUSE_MS2 = { first: 1000, longest: 60000 };
 
@@ -1583,7 +1590,7 @@ class HeldTask {
     const { signal, leave } = anySignal(held, this.#end.signal);
     for (let failures = 0;!signal.aborted; failures++) {
       try {
-        await this.task(signal);
+        checkHasRun("task", await this.task(signal));
         break;
       } catch (error) {
         if (signal.aborted)
@@ -4006,7 +4013,7 @@ async function callJob(clock, { definition: { timeoutMs, graceMs }, job, stoppin
       return signal;
     }
   };
-  const call = async () => checkHasRun(await job(scheduled));
+  const call = async () => checkHasRun("job", await job(scheduled));
   call().then(() => settle({ outcome: "ok" }), (error) => settle(failedEnd(error)));
   const end = await ended;
   for (const unfollow of unfollows)
@@ -4014,11 +4021,6 @@ async function callJob(clock, { definition: { timeoutMs, graceMs }, job, stoppin
   for (const timer of timers)
     timer.cancel();
   return end;
-}
-function checkHasRun(result) {
-  if (!Object.prototype.toString.call(result).endsWith("Generator]"))
-    return;
-  throw usageError("the job returned a generator, which nobody runs: remove the * and yield");
 }
 
 // src/tasks/schedule-definition.ts

@@ -200,3 +200,12 @@ test.each([
     expect.stringContaining("remove the * and yield"),
   ]);
 });
+
+test("a task of whileLeader that is a generator function fails, with the fix", () => {
+  const story = new ScheduleStory({ nodes: 1 });
+  story.settledLeader().core.tasks.whileLeader(function* () {});
+  story.pass(100);
+  expect(story.lines.map(({ fields }) => fields.error)).toEqual([
+    expect.stringContaining("remove the * and yield"),
+  ]);
+});

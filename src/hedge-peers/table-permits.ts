@@ -8,12 +8,13 @@ import {
 } from "../gen/hedgerow/v1/claims_pb.ts";
 import { notLeaderError } from "../leader/call-leader.ts";
 import { lockRowName } from "../lease/row-name.ts";
+import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { type PeerRoute, type ServedCall, serve } from "../rpc/port.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { PermitClaim } from "../semaphore/held-permit.ts";
-import { withoutSuffix } from "../semaphore/lease-grants.ts";
+import { holdKey } from "../semaphore/lease-grants.ts";
 import { isSuperseded } from "../semaphore/leader/state.ts";
 import type { Fence, Permit, PermitChange, SemaphoreRows, SemaphoreStore } from "../store/ports.ts";
 import type { HedgeContext } from "./context.ts";
@@ -53,6 +54,7 @@ export class TablePermits {
     }),
   ];
   readonly #fence: Fence;
+  readonly #warner: RateLimitedWarner;
   /** By `keyOf`. */
   readonly #managed = new Map<string, Managed>();
   readonly #writes = new KeyedMutex("semaphores");
@@ -68,11 +70,12 @@ export class TablePermits {
     readonly token: number,
   ) {
     this.#fence = { name: lockRowName(context.lockName), token };
+    this.#warner = new RateLimitedWarner(context.runtime.clock, context.logger);
   }
 
   /** Deletes this node's permits that were not renewed in time. Never rejects. */
   async expire(): Promise<void> {
-    const { lockName, logger, timing } = this.context;
+    const { lockName, timing } = this.context;
     const call = { timeoutMs: timing.callTimeoutMs };
     try {
       // The leader keeps a permit as long as this node responds, also one that its owner has abandoned in an earlier term.
@@ -84,7 +87,8 @@ export class TablePermits {
         if (this.#isExpired(managed)) await this.#delete(managed, call);
       }
     } catch (error) {
-      logger.debug("cannot expire permits", errorFields(error));
+      const problem = "cannot expire permits: they stay taken until the next attempt succeeds";
+      this.#warner.warn("expire", problem, errorFields(error));
     }
   }
 
@@ -95,7 +99,7 @@ export class TablePermits {
     const incarnation = Number(request.incarnation);
     const wanted = { owner, grant, holder, incarnation, detached, cluster };
     const claim = { semaphore, owner, grant };
-    if (this.#lost.has(holdKeyOf(claim))) {
+    if (this.#lost.has(holdKey(semaphore, claim))) {
       const message = `permit of ${semaphore} is lost: it was revoked: stop the work`;
       throw new HedgerowError("claim_lost", message);
     }
@@ -149,7 +153,7 @@ export class TablePermits {
     for (const claim of claims) {
       const permit = byOwner.get(claim.owner);
       if (permit?.grant !== claim.grant || permit.revoked === true) {
-        if (this.#managed.has(keyOf(claim))) this.#lost.set(holdKeyOf(claim), true);
+        if (this.#managed.has(keyOf(claim))) this.#lost.set(holdKey(semaphore, claim), true);
         continue;
       }
       this.#markRenewed(claim);
@@ -256,10 +260,6 @@ export class TablePermits {
 /** A client may use one grant for several permits. */
 function keyOf({ semaphore, owner, grant }: PermitClaim): string {
   return JSON.stringify([semaphore, owner, grant]);
-}
-
-function holdKeyOf(claim: PermitClaim): string {
-  return keyOf({ ...claim, grant: withoutSuffix(claim.grant) });
 }
 
 function permitOf({ permits }: SemaphoreRows, owner: string): Permit | undefined {

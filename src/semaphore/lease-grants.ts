@@ -1,4 +1,5 @@
 // Grants of permits that no node renews: `lease-HOLD`, or `lease-HOLD/SUFFIX` if that grant was withdrawn.
+import type { PermitRef } from "./leader/permit-queue.ts";
 
 export const LEASE_PREFIX = "lease-";
 export const SUFFIX_LENGTH = 12;
@@ -12,6 +13,11 @@ export function isOfHold(grant: string, hold: string): boolean {
 }
 
 /** The part that all grants of one hold have in common. */
-export function withoutSuffix(grant: string): string {
+function withoutSuffix(grant: string): string {
   return grant.replace(SUFFIX, "");
+}
+
+/** Identifies a client's hold of a permit across its grants. */
+export function holdKey(semaphore: string, { owner, grant }: PermitRef): string {
+  return JSON.stringify([semaphore, owner, withoutSuffix(grant)]);
 }

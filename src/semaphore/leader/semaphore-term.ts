@@ -9,7 +9,7 @@ import { RecentMap } from "../../runtime/recent-map.ts";
 import type { Permit, SemaphoreStore } from "../../store/ports.ts";
 import type { SemaphoreContext } from "../context.ts";
 import type { PermitClaim } from "../held-permit.ts";
-import { LEASE_PREFIX, withoutSuffix } from "../lease-grants.ts";
+import { holdKey, LEASE_PREFIX } from "../lease-grants.ts";
 import { type AllocatorTerm, PermitAllocator, PermitCommitter } from "./permit-allocator.ts";
 import type { PermitRef } from "./permit-queue.ts";
 import type { PermitHolder } from "./state.ts";
@@ -312,10 +312,6 @@ export class SemaphoreTerm implements AllocatorTerm {
     const present = this.options.incarnationsAt(holder);
     return !present.includes(incarnation) && present.some((other) => other > incarnation);
   }
-}
-
-function holdKey(semaphore: string, { owner, grant }: PermitRef): string {
-  return `${semaphore} ${owner} ${withoutSuffix(grant)}`;
 }
 
 /** The error of a node without a term. */

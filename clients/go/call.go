@@ -81,7 +81,7 @@ func call[Request, Response any](
 		mayRepeat := last.didNothing() || (last.isVague() && !p.once)
 		isLastWait := p.wait > 0 && (attempt == len(c.nodes)-1 || time.Until(deadline) < p.wait+shortestAttempt)
 		// An attempt just before the deadline would time out, and hide the reason of the failures before it.
-		isTooLate := 2*pause >= time.Until(deadline)
+		isTooLate := pause >= time.Until(deadline)/2
 		if !mayRepeat || isLastWait || isTooLate {
 			return response, finalError(ctx, last, mayHaveWritten)
 		}

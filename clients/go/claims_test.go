@@ -20,7 +20,9 @@ func TestHeldLockIsTakenUntilReleased(t *testing.T) {
 	expectError(t, errOf(client.TryLock(ctx, "taken")), hedgerow.ErrTaken, "")
 	brief, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
-	expectError(t, errOf(client.Lock(brief, "taken")), context.DeadlineExceeded, `lock "taken"`)
+	late := errOf(client.Lock(brief, "taken"))
+	expectError(t, late, context.DeadlineExceeded, `lock "taken"`)
+	expectError(t, late, hedgerow.ErrTimeout, "allow more time")
 
 	time.AfterFunc(1500*time.Millisecond, held.Release) // after this wait a renewal must confirm the grant
 	next := must(client.Lock(ctx, "taken"))

@@ -126,7 +126,10 @@ func contextError(ctx context.Context, what string, last *Error) *Error {
 		return newError(ErrCanceled, errors.Join(ctx.Err(), cause), "%s: %v", what, cause)
 	}
 	if last == nil {
-		return newError(ErrTimeout, context.DeadlineExceeded, "%s: not done before the deadline", what)
+		return newError(ErrTimeout, context.DeadlineExceeded, "%s: not done before the deadline: allow more time", what)
+	}
+	if last.Code == errNotAcquired {
+		return newError(ErrTimeout, context.DeadlineExceeded, "%s: held by others until the deadline: allow more time, or see `hedgerow locks`", what)
 	}
 	return newError(ErrTimeout, context.DeadlineExceeded, "%s: not done before the deadline; %s", what, last.Message)
 }

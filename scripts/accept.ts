@@ -1,5 +1,5 @@
 // Runs the process tests in their full length: `bun scripts/accept.ts [PART [-t PATTERN]]`. PATTERN selects tests by name.
-// All parts take about 80 minutes on two cores. Tests of network partitions and full disks need root, and are skipped
+// All parts take about 70 minutes on two cores. Tests of network partitions and full disks need root, and are skipped
 // without.
 import { findTests, root, runBun } from "./bun.ts";
 
@@ -84,7 +84,7 @@ const files = [...new Set(tests.flatMap((path) => findTests([path, `${path}/**`]
 const { alone = [], beside = [] } = Object.groupBy(files, (file) =>
   file.includes(MEASURED) ? "alone" : "beside",
 );
-const failed = [...(await runFiles(beside, LANES, filter)), ...(await runFiles(alone, 1, filter))];
+const failed = [...(await runFiles(alone, 1, filter)), ...(await runFiles(beside, LANES, filter))];
 for (const file of failed) console.log(`failed: ${file}`);
 console.log(`${files.length - failed.length} files passed, ${failed.length} failed`);
 process.exit(failed.length === 0 ? 0 : 1);

@@ -24,6 +24,7 @@ const KEYS = 100;
 /** Longer turns are counted as this many milliseconds. */
 const MAX_TURN_MS = 10_000;
 const LOOK_MS = 5;
+const READINGS = { count: 6, everyMs: 400 };
 
 /** Milliseconds for which this thread waited for a processor. */
 function delayedMs(): number {
@@ -65,14 +66,23 @@ function residentMb(): number {
   return (Number(/^RssAnon:\s+(\d+) kB$/m.exec(status)?.[1]) * 1024) / 1e6;
 }
 
-function memory() {
+/** The allocator returns freed pages with a delay, so a single reading may be 70 MB too high. */
+async function settledResidentMb(): Promise<number> {
+  let leastMb = Number.POSITIVE_INFINITY;
+  for (let i = 0; i < READINGS.count; i++) {
+    Bun.gc(true);
+    Bun.shrink();
+    await Bun.sleep(READINGS.everyMs);
+    leastMb = Math.min(leastMb, residentMb());
+  }
+  return leastMb;
+}
+
+function heapMb(): number {
   for (let i = 0; i < 3; i++) Bun.gc(true);
   Bun.shrink();
   const { heapSize, extraMemorySize } = heapStats();
-  return {
-    heapMb: (heapSize + extraMemorySize) / 1e6,
-    residentMb: residentMb(),
-  };
+  return (heapSize + extraMemorySize) / 1e6;
 }
 
 const options = { onSend: (data: Uint8Array) => data, keepVersions: 10 };
@@ -101,6 +111,7 @@ await serveParent(options, async (node, { seconds, callers }: SteadyLoad) => {
   const { p99Ms, longestMs } = turns.stop();
   return {
     ...{ calls, failures: failures.counts, turnP99Ms: p99Ms, longestTurnMs: longestMs },
-    ...memory(),
+    heapMb: heapMb(),
+    residentMb: await settledResidentMb(),
   } satisfies SteadyOutcome;
 });

@@ -45,6 +45,8 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   streams: ["test/process/streams.test.ts", "test/process/unread.test.ts"],
 };
 
+let hasRunTest = false;
+
 /** Runs one file in a process of its own, and prints its output in one piece. Returns whether it passed. */
 async function runFile(file: string, filter: readonly string[]): Promise<boolean> {
   const words = ["test", "--timeout", "60000", "--pass-with-no-tests", ...filter, file];
@@ -54,6 +56,7 @@ async function runFile(file: string, filter: readonly string[]): Promise<boolean
     .quiet()
     .nothrow();
   console.log(`${stdout}${stderr}`);
+  hasRunTest ||= /^ *[1-9]\d* (pass|fail)$/m.test(Bun.stripANSI(`${stderr}`));
   return exitCode === 0;
 }
 
@@ -85,6 +88,10 @@ const { alone = [], beside = [] } = Object.groupBy(files, (file) =>
   file.includes(MEASURED) ? "alone" : "beside",
 );
 const failed = [...(await runFiles(alone, 1, filter)), ...(await runFiles(beside, LANES, filter))];
+if (failed.length === 0 && !hasRunTest) {
+  console.error("no test ran: check the pattern, and the reasons for skipped tests");
+  process.exit(1);
+}
 for (const file of failed) console.log(`failed: ${file}`);
 console.log(`${files.length - failed.length} files passed, ${failed.length} failed`);
 process.exit(failed.length === 0 ? 0 : 1);

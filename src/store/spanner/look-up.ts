@@ -18,9 +18,9 @@ export async function lookUp(
 ): Promise<LookupResult> {
   const selects = [`SELECT "time", "", "", "", "", CURRENT_TIMESTAMP()`];
   if (locks.length > 0) {
-    selects.push(
-      `SELECT "lock", name, "", "", "", token FROM \`${lockTable}\` WHERE name IN UNNEST(@locks)`,
-    );
+    // Most commits have one lock. For a list the emulator scans the whole table.
+    const condition = locks.length === 1 ? "name = @lock" : "name IN UNNEST(@locks)";
+    selects.push(`SELECT "lock", name, "", "", "", token FROM \`${lockTable}\` WHERE ${condition}`);
   }
   if (keys.length > 0) {
     const wanted =
@@ -33,7 +33,7 @@ export async function lookUp(
         ORDER BY timestamp DESC, id DESC LIMIT 1))`,
     );
   }
-  const query = statement(selects.join(" UNION ALL "), { locks, keys });
+  const query = statement(selects.join(" UNION ALL "), { lock: locks[0] ?? "", locks, keys });
   let time = 0;
   const tokens = new Map<string, number | null>();
   const newest = new Map<string, VersionHead>();

@@ -14,7 +14,10 @@ const READ_TIMEOUT_MS = 2_000;
 const PAUSE_MS = { first: 20, longest: 500 };
 /** Minimum milliseconds between repeated reads, per allocator and per permit. */
 const REREAD_COST_MS = { allocator: 10, permit: 1 };
-/** Maximum permits of a semaphore that renewals read again. Reading 8,000 blocks the event loop for 60 ms. */
+/**
+ * Maximum permits of a semaphore that renewals read again, unless the store has other writers. Reading 8,000 from
+ * SQLite blocks the event loop for 60 ms.
+ */
 const MAX_REREAD_PERMITS = 2_000;
 /** Milliseconds between reads of a semaphore that other clusters use, while callers wait for it. */
 const REREAD_MS = 1_000;
@@ -161,11 +164,12 @@ export class PermitAllocator {
     return this.confirm(permit);
   }
 
-  /** Reads the table again, unless the last read is too recent or too large. Resolves also if the read fails. */
+  /** Reads the table again, unless the last read is recent or the semaphore too large. Resolves also on a failure. */
   async reread(): Promise<void> {
     const isRecent = this.#now() - this.#readAt < this.#minRereadMs;
     const { taken } = this.state;
-    if (isRecent || taken === 0 || taken > MAX_REREAD_PERMITS || this.#ended !== null) return;
+    const isTooLarge = taken > MAX_REREAD_PERMITS && !this.term.store.hasOtherWriters;
+    if (isRecent || taken === 0 || isTooLarge || this.#ended !== null) return;
     this.#reread ??= Promise.withResolvers();
     const { promise } = this.#reread;
     this.#wake();

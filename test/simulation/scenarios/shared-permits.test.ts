@@ -16,9 +16,10 @@ let story: SemaphoreStory;
 afterEach(() => expect(story.wrong).toEqual([]));
 
 /** Deletes the permits' rows without a leader. */
-function deleteRows(semaphore = "jobs"): void {
+function deleteRows(semaphore = "jobs", count = Infinity): void {
   const store = story.cluster.database.connect().semaphores as SemaphoreStore;
-  const change = { semaphore, limit: 1, release: story.rows(semaphore).permits, acquire: [] };
+  const release = story.rows(semaphore).permits.slice(0, count);
+  const change = { semaphore, limit: 1, release, acquire: [] };
   story.value(store.change([change], null));
 }
 
@@ -109,6 +110,35 @@ test("the renewals of 200 semaphores read at most 100 of them per second", () =>
   story.recordTrace();
   story.pass(10_000);
   expect(story.count(/store .*read permits$/)).toBeWithin(500, 1_001);
+});
+
+/** Lets a follower hold all permits of a semaphore, and deletes the row of one. */
+function deleteOneRowOf(limit: number, hasOtherWriters = false) {
+  story = new SemaphoreStory({ store: changedStore({ semaphores: () => ({ hasOtherWriters }) }) });
+  const [leader, holder] = story.leaderFirst();
+  const acquire = (_: unknown, i: number) =>
+    holder.core.semaphores.semaphore("jobs", limit).acquire({ owner: `owner-${i}` });
+  const permits = story.value(Promise.all(Array.from({ length: limit }, acquire)));
+  deleteRows("jobs", 1);
+  story.pass(2 * timing.leaseMs);
+  return { leader, countLost: () => permits.filter(({ held }) => !held).length };
+}
+
+test("if one of 2,000 rows is deleted, a renewal tells its holder", () => {
+  expect(deleteOneRowOf(2_000).countLost()).toBe(1);
+});
+
+test("if one of 2,001 rows is deleted in a store that Go may write, a renewal tells its holder", () => {
+  expect(deleteOneRowOf(2_001, true).countLost()).toBe(1);
+});
+
+test("if one of 2,001 rows is deleted, the permit still counts, and the next leader tells its holder", () => {
+  const { leader, countLost } = deleteOneRowOf(2_001);
+  expect(countLost()).toBe(0);
+  expect(story.try(leader, { limit: 2_001 }).error?.code).toBe("taken");
+  story.cluster.stop(leader);
+  story.pass(2 * timing.leaseMs);
+  expect(countLost()).toBe(1);
 });
 
 test("when Go takes the leader's lock, holders lose their permits at the next renewal, and waiters fail", () => {

@@ -18,8 +18,8 @@ const MEANINGS: Readonly<Record<number, readonly [ErrorCode, fix: string]>> = {
 const MAYBE_SENT = /disconnect\/reset before headers/;
 const NOT_SENT = /connection (failure|timeout)|overflow|refused/;
 
-/** Longer than any call waits. */
-const NEVER_MS = 2 ** 32 - 1;
+/** Retry delay of a failure that is not retried. Longer than any call waits. */
+export const NEVER_MS = 2 ** 32 - 1;
 
 /** Whether the status alone determines the error, regardless of the response's JSON. */
 export function isProxyStatus(status: number): boolean {

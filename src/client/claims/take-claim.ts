@@ -1,5 +1,6 @@
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import { HedgerowError } from "../../errors.ts";
+import { NEVER_MS } from "../../rpc/proxy-error.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
@@ -145,6 +146,7 @@ function hasNodeResponded(error: HedgerowError): boolean {
  * the client repeated the call at an older node, which requests no new permit.
  */
 function mayWaitOn(error: HedgerowError): boolean {
+  if (error.retryDelayMs === NEVER_MS) return false;
   return (
     HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") ||
     mayRepeat(error, "none")

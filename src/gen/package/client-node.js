@@ -3071,6 +3071,8 @@ function hasNodeResponded(error) {
   return error.code !== "unavailable";
 }
 function mayWaitOn(error) {
+  if (error.retryDelayMs === NEVER_MS)
+    return false;
   return HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") || mayRepeat(error, "none");
 }
 async function grantByCall({ runtime, acquiring, holding }, calls, { waitMs, waitedMs, signal }) {

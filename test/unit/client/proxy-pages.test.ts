@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { createClient } from "../../../src/client/index.ts";
+import { connect, createClient } from "../../../src/client/index.ts";
 import { failureOf, httpServer, serving } from "./client-kit.ts";
 
 test("calls and streams work through a proxy that compresses", async () => {
@@ -61,4 +61,10 @@ test("after a rate limit the client waits as long as the proxy says", async () =
   });
   await createClient({ addresses: limited.url }).send({});
   expect(limited.seen.requests).toBe(2);
+});
+
+test("a rate limit without an end fails the wait for a lock at once", async () => {
+  const limited = httpServer(() => new Response("no", { status: 429 }));
+  await using client = connect(limited.url);
+  expect((await failureOf(client.lock("jobs").acquire())).code).toBe("overloaded");
 });

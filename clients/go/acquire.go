@@ -73,7 +73,7 @@ func (c *Client) acquire(ctx context.Context, what string, waits bool, request r
 		case last.Code == errNotAcquired:
 			continue
 		case last.Code == ErrClaimLost, last.Code == ErrCanceled, last.Code == ErrAlreadyHeld && mayBeOwnPermit:
-		case !last.isTransient(), isUnreachable:
+		case !last.isTransient(), last.RetryDelay == never, isUnreachable:
 			return nil, last
 		}
 		sleep(ctx, min(max(acquirePause, last.RetryDelay), longestWait))

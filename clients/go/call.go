@@ -2,6 +2,7 @@ package hedgerow
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -13,6 +14,8 @@ const (
 	longestPause = time.Second
 	// Minimum time of an attempt that another can follow.
 	shortestAttempt = time.Second
+	// Retry delay of a failure that is not retried.
+	never time.Duration = math.MaxInt64
 )
 
 // api is the generated client. Its method expressions, such as api.Put, name the calls.
@@ -81,7 +84,8 @@ func call[Request, Response any](
 		mayRepeat := last.didNothing() || (last.isVague() && !p.once)
 		isLastWait := p.wait > 0 && (attempt == len(c.nodes)-1 || time.Until(deadline) < p.wait+shortestAttempt)
 		// An attempt just before the deadline would time out, and hide the reason of the failures before it.
-		isTooLate := pause >= time.Until(deadline)/2
+		remaining := time.Until(deadline)
+		isTooLate := pause >= remaining-min(remaining/2, shortestAttempt)
 		if !mayRepeat || isLastWait || isTooLate {
 			return response, finalError(ctx, last, mayHaveWritten)
 		}

@@ -3,7 +3,6 @@ package hedgerow
 import (
 	"context"
 	"errors"
-	"math"
 	"testing"
 	"time"
 )
@@ -11,8 +10,8 @@ import (
 func TestCallThatCannotBeRepeatedInTimeEndsAtOnceWithItsReason(t *testing.T) {
 	t.Parallel()
 	for name, delay := range map[string]time.Duration{
-		"the next attempt would be just before the deadline": 40 * time.Minute,
-		"the rate limit has no end":                          math.MaxInt64,
+		"the next attempt would be just before the deadline": time.Hour - 500*time.Millisecond,
+		"the rate limit has no end":                          never,
 	} {
 		t.Run(name, func(t *testing.T) {
 			client, err := Connect(Config{Addresses: []string{"http://127.0.0.1:9090"}, Timeout: time.Hour})
@@ -29,5 +28,24 @@ func TestCallThatCannotBeRepeatedInTimeEndsAtOnceWithItsReason(t *testing.T) {
 				t.Fatalf("the call waited, or lost its reason: %v", err)
 			}
 		})
+	}
+}
+
+func TestCallIsRepeatedAfterDelayOfMoreThanHalfItsTime(t *testing.T) {
+	t.Parallel()
+	client, err := Connect(Config{Addresses: []string{"http://127.0.0.1:9090"}, Timeout: 8 * time.Second})
+	if err != nil {
+		t.Fatal(err)
+	}
+	hasRefused := false
+	refuseOnce := func(api, context.Context, struct{}) (struct{}, error) {
+		if hasRefused {
+			return struct{}{}, nil
+		}
+		hasRefused = true
+		return struct{}{}, &Error{Code: ErrOverloaded, RetryDelay: 4 * time.Second}
+	}
+	if _, err = call(t.Context(), client, policy{what: "get"}, refuseOnce, struct{}{}); err != nil {
+		t.Fatal(err)
 	}
 }

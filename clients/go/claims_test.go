@@ -22,7 +22,7 @@ func TestHeldLockIsTakenUntilReleased(t *testing.T) {
 	defer cancel()
 	late := errOf(client.Lock(brief, "taken"))
 	expectError(t, late, context.DeadlineExceeded, `lock "taken"`)
-	expectError(t, late, hedgerow.ErrTimeout, "allow more time")
+	expectError(t, late, hedgerow.ErrTimeout, "allow more time, or see `hedgerow locks`")
 
 	time.AfterFunc(1500*time.Millisecond, held.Release) // after this wait a renewal must confirm the grant
 	next := must(client.Lock(ctx, "taken"))
@@ -107,6 +107,16 @@ func TestFirstWaitContinuesAtNextNodeWhenItsNodeDies(t *testing.T) {
 	client := connect(t, hedgerow.Config{Addresses: []string{dying.URL, addresses[0]}, Timeout: 5 * time.Second})
 	time.AfterFunc(10*time.Second, held.Release) // after the client's timeout, and after one whole wait
 	must(client.Lock(ctx, "first-wait"))
+}
+
+func TestRateLimitWithoutEndEndsWait(t *testing.T) {
+	ctx, _ := begin(t)
+	limited := httptest.NewServer(http.HandlerFunc(func(response http.ResponseWriter, _ *http.Request) {
+		response.WriteHeader(http.StatusTooManyRequests)
+	}))
+	defer limited.Close()
+	client := connect(t, hedgerow.Config{Addresses: []string{limited.URL}})
+	expectError(t, errOf(client.Lock(ctx, "limited")), hedgerow.ErrOverloaded, "429")
 }
 
 func TestCloseReleasesClaimsAndEndsWaits(t *testing.T) {

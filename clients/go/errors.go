@@ -129,7 +129,7 @@ func contextError(ctx context.Context, what string, last *Error) *Error {
 		return newError(ErrTimeout, context.DeadlineExceeded, "%s: not done before the deadline: allow more time", what)
 	}
 	if last.Code == errNotAcquired {
-		return newError(ErrTimeout, context.DeadlineExceeded, "%s: held by others until the deadline: allow more time, or see `hedgerow locks`", what)
+		return newError(ErrTimeout, context.DeadlineExceeded, "%s: not acquired before the deadline (%s): allow more time, or see `hedgerow locks`", what, last.Message)
 	}
 	return newError(ErrTimeout, context.DeadlineExceeded, "%s: not done before the deadline; %s", what, last.Message)
 }

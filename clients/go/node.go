@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"math"
 	"net"
 	"net/http"
 	"net/url"
@@ -245,7 +244,7 @@ func (n *node) statusError(response *http.Response, body []byte) *Error {
 	if seconds, err := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 20); err == nil {
 		failure.RetryDelay = time.Duration(seconds) * time.Second
 	} else if status == http.StatusTooManyRequests {
-		failure.RetryDelay = math.MaxInt64 // a rate limit without an end is not retried
+		failure.RetryDelay = never // a rate limit without an end is not retried
 	}
 	return failure
 }

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { defineSchedule } from "../../../src/tasks/schedule-definition.ts";
 import { SCHEDULE_LEASE_MS } from "../../../src/tasks/schedule-worker.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
 import { MINUTE_MS, ScheduleStory, takes, untilAborted } from "./schedule-story.ts";
 
 const NIGHTLY = { cron: "30 2 * * *" };
@@ -201,11 +202,25 @@ test.each([
   ]);
 });
 
-test("a task of whileLeader that is a generator function fails, with the fix", () => {
-  const story = new ScheduleStory({ nodes: 1 });
-  story.settledLeader().core.tasks.whileLeader(function* () {});
-  story.pass(100);
-  expect(story.lines.map(({ fields }) => fields.error)).toEqual([
-    expect.stringContaining("remove the * and yield"),
-  ]);
-});
+const TASK_STARTS: Record<string, (node: SimulatedNode, task: () => unknown) => unknown> = {
+  whileLeader: ({ core }, task) => core.tasks.whileLeader(task),
+  whileOwner: ({ core }, task) => core.tasks.whileOwner("key", task),
+  whileLocked: ({ core }, task) => core.tasks.locked.add(core.locks.lock("lock"), task),
+};
+
+test.each(Object.entries(TASK_STARTS))(
+  "a task of %s that is a generator function fails, with the fix",
+  (_, start) => {
+    const story = new ScheduleStory({
+      nodes: 1,
+      configure: () => ({ sharding: { shards: 1, placement: "rendezvous" } }),
+    });
+    const node = story.settledLeader();
+    story.pass(MINUTE_MS);
+    start(node, function* () {});
+    story.pass(100);
+    expect(story.lines.map(({ fields }) => fields.error)).toEqual([
+      expect.stringContaining("remove the * and yield"),
+    ]);
+  },
+);

@@ -45,10 +45,11 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   streams: ["test/process/streams.test.ts", "test/process/unread.test.ts"],
 };
 
-let hasRunTest = false;
+/** `empty`: all tests of the file were skipped, or none has a matching name. */
+type Outcome = "passed" | "failed" | "empty";
 
-/** Runs one file in a process of its own, and prints its output in one piece. Returns whether it passed. */
-async function runFile(file: string, filter: readonly string[]): Promise<boolean> {
+/** Runs one file in a process of its own, and prints its output in one piece. */
+async function runFile(file: string, filter: readonly string[]): Promise<Outcome> {
   const words = ["test", "--timeout", "60000", "--pass-with-no-tests", ...filter, file];
   const { exitCode, stdout, stderr } = await Bun.$`${process.execPath} ${words}`
     .cwd(root)
@@ -56,23 +57,28 @@ async function runFile(file: string, filter: readonly string[]): Promise<boolean
     .quiet()
     .nothrow();
   console.log(`${stdout}${stderr}`);
-  hasRunTest ||= /^ *[1-9]\d* (pass|fail)$/m.test(Bun.stripANSI(`${stderr}`));
-  return exitCode === 0;
+  if (exitCode !== 0) return "failed";
+  return /^ *[1-9]\d* pass$/m.test(Bun.stripANSI(`${stderr}`)) ? "passed" : "empty";
 }
 
-/** Returns the files that failed. */
+const filesByOutcome: Record<Outcome, string[]> = { passed: [], failed: [], empty: [] };
+
 async function runFiles(
   files: readonly string[],
   lanes: number,
   filter: readonly string[],
-): Promise<string[]> {
+): Promise<void> {
   const queue = files.values();
-  const failed: string[] = [];
   const runLane = async () => {
-    for (const file of queue) if (!(await runFile(file, filter))) failed.push(file);
+    for (const file of queue) filesByOutcome[await runFile(file, filter)].push(file);
   };
   await Promise.all(Array.from({ length: lanes }, runLane));
-  return failed;
+}
+
+function filesAt(path: string): string[] {
+  const files = findTests([path, `${path}/**`]);
+  if (files.length === 0) throw new Error(`${path} has no test file: correct PARTS`);
+  return files;
 }
 
 const [part = "all", ...filter] = process.argv.slice(2);
@@ -82,16 +88,18 @@ if (tests === undefined || !isFilterValid) {
   console.error(`bun scripts/accept.ts [${Object.keys(PARTS).join(" | ")}] [-t PATTERN]`);
   process.exit(2);
 }
+const files = [...new Set(tests.flatMap(filesAt))];
 runBun(["scripts/build.ts", "--all", "--if-stale"]);
-const files = [...new Set(tests.flatMap((path) => findTests([path, `${path}/**`])))];
-const { alone = [], beside = [] } = Object.groupBy(files, (file) =>
-  file.includes(MEASURED) ? "alone" : "beside",
+const { serialFiles = [], parallelFiles = [] } = Object.groupBy(files, (file) =>
+  file.includes(MEASURED) ? "serialFiles" : "parallelFiles",
 );
-const failed = [...(await runFiles(alone, 1, filter)), ...(await runFiles(beside, LANES, filter))];
-if (failed.length === 0 && !hasRunTest) {
+await runFiles(serialFiles, 1, filter);
+await runFiles(parallelFiles, LANES, filter);
+const { passed, failed, empty } = filesByOutcome;
+if (passed.length + failed.length === 0) {
   console.error("no test ran: check the pattern, and the reasons for skipped tests");
   process.exit(1);
 }
 for (const file of failed) console.log(`failed: ${file}`);
-console.log(`${files.length - failed.length} files passed, ${failed.length} failed`);
+console.log(`${passed.length} files passed, ${failed.length} failed, ${empty.length} ran no test`);
 process.exit(failed.length === 0 ? 0 : 1);

@@ -28,7 +28,7 @@ test("1,000 streams, each with 1,000 messages both ways", async () => {
   }, 50);
   await Promise.all(Array.from({ length: 1_000 }, (_, id) => one(id)));
   clearInterval(watching);
-  console.log("memory grew by", most - before); // streams/peers.test.ts reads this line
+  console.log("memory grew by", most - before); // ../many-streams.test.ts reads this line
   await until(
     "memory falls back",
     () => {

@@ -1,5 +1,6 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { systemRuntime } from "../../../src/runtime/system.ts";
 import { openSqlite } from "../../../src/store/sqlite/open.ts";
@@ -7,17 +8,18 @@ import { atEnd } from "../../kit/at-end.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { freePortRange } from "../../kit/ports.ts";
 import { ANY_PORTS, startProcess } from "../../kit/cli/serve-kit.ts";
+import { until } from "../../kit/wait.ts";
 
-/** Milliseconds after which a command waits for a locked file. */
-const START_MS = 1_500;
 const AT_ONCE_MS = 1_000;
+/** Linux's list of locked files. Nothing else shows that a command waits for a SQLite file. */
+const LOCKS = "/proc/locks";
 
 /** A store that does not respond, and the environment of a command that uses this store. */
 interface SilentStore {
   readonly url: string;
   readonly env: Readonly<Record<string, string>>;
   /** Resolves once a command waits for the store. */
-  readonly awaited: Promise<void>;
+  awaited(): Promise<unknown>;
 }
 
 /** An address that accepts connections and never responds. */
@@ -29,7 +31,7 @@ function silentSpanner(): SilentStore {
   return {
     url: "spanner:projects/p/instances/inst/databases/data",
     env: { SPANNER_EMULATOR_HOST: `127.0.0.1:${listener.port}` },
-    awaited: promise,
+    awaited: () => promise,
   };
 }
 
@@ -41,7 +43,14 @@ async function lockedSqlite(folder: string): Promise<SilentStore> {
   const database = new Database(path);
   atEnd(() => database.close());
   database.run("BEGIN IMMEDIATE");
-  return { url: `sqlite:${path}`, env: {}, awaited: Bun.sleep(START_MS) };
+  return { url: `sqlite:${path}`, env: {}, awaited: () => until(() => isOpenElsewhere(path)) };
+}
+
+/** Whether another process has the SQLite file open. Each connection to a file with a WAL holds a read lock on it. */
+function isOpenElsewhere(path: string): boolean {
+  const readLock = new RegExp(`READ +(\\d+) \\S+:${statSync(path, { bigint: true }).ino} `, "g");
+  const locks = [...readFileSync(LOCKS, "utf8").matchAll(readLock)];
+  return locks.some(([, pid]) => Number(pid) !== process.pid);
 }
 
 const port = freePortRange(2);
@@ -52,13 +61,13 @@ for (const [kind, open, commands] of [
   ["a silent Spanner", silentSpanner, [...COMMANDS, ["ca", "rotate"], ["schema", "apply"]]],
   ["a locked SQLite file", lockedSqlite, COMMANDS],
 ] as const) {
-  test.each(commands)(
+  test.skipIf(open === lockedSqlite && !existsSync(LOCKS)).each(commands)(
     `SIGTERM while %s waits for ${kind} ends it at once with 0`,
     async (...argv) => {
       const folder = await testFolder();
       const store = await open(folder);
       const command = startProcess([...argv, "--store", store.url], folder, store.env);
-      await store.awaited;
+      await store.awaited();
       const sentAt = performance.now();
       command.child.kill("SIGTERM");
       expect([await command.ended(), command.stderr]).toEqual([

@@ -146,6 +146,15 @@ const (
 	// HedgerowServiceSpillStatsProcedure is the fully-qualified name of the HedgerowService's
 	// SpillStats RPC.
 	HedgerowServiceSpillStatsProcedure = "/hedgerow.v1.HedgerowService/SpillStats"
+	// HedgerowServiceBatchReadsProcedure is the fully-qualified name of the HedgerowService's
+	// BatchReads RPC.
+	HedgerowServiceBatchReadsProcedure = "/hedgerow.v1.HedgerowService/BatchReads"
+	// HedgerowServiceBatchWritesProcedure is the fully-qualified name of the HedgerowService's
+	// BatchWrites RPC.
+	HedgerowServiceBatchWritesProcedure = "/hedgerow.v1.HedgerowService/BatchWrites"
+	// HedgerowServiceBatchClaimsProcedure is the fully-qualified name of the HedgerowService's
+	// BatchClaims RPC.
+	HedgerowServiceBatchClaimsProcedure = "/hedgerow.v1.HedgerowService/BatchClaims"
 )
 
 // HedgerowServiceClient is a client for the hedgerow.v1.HedgerowService service.
@@ -395,6 +404,24 @@ type HedgerowServiceClient interface {
 	// Returns the size, limits and losses of this node's spill stores. Fails with `not_found` if the named store does not
 	// exist.
 	SpillStats(context.Context, *SpillStatsRequest) (*SpillStatsResponse, error)
+	// Carries many calls of Get in one request. The clients use the three batch methods by themselves.
+	//
+	// A batch is not a transaction. Its calls run concurrently, each with its own deadline and error. Each call gets one
+	// result, as soon as that is ready. The stream ends after the last result.
+	//
+	// If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
+	//
+	// - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
+	// - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+	BatchReads(context.Context, *BatchReadsRequest) (*connect.ServerStreamForClient[BatchReadsResponse], error)
+	// Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+	BatchWrites(context.Context, *BatchWritesRequest) (*connect.ServerStreamForClient[BatchWritesResponse], error)
+	// Carries many calls of AcquireLock, ReleaseLock, AcquireSemaphore and ReleaseSemaphore in one request. Works like
+	// BatchReads.
+	//
+	// An acquisition in a batch does not wait: if it would have to queue, its result has `send_alone`. CancelWait does not
+	// reach it. To cancel it, read its result and release its grant.
+	BatchClaims(context.Context, *BatchClaimsRequest) (*connect.ServerStreamForClient[BatchClaimsResponse], error)
 }
 
 // NewHedgerowServiceClient constructs a client for the hedgerow.v1.HedgerowService service. By
@@ -654,6 +681,24 @@ func NewHedgerowServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			connect.WithSchema(hedgerowServiceMethods.ByName("SpillStats")),
 			connect.WithClientOptions(opts...),
 		),
+		batchReads: connect.NewClient[BatchReadsRequest, BatchReadsResponse](
+			httpClient,
+			baseURL+HedgerowServiceBatchReadsProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("BatchReads")),
+			connect.WithClientOptions(opts...),
+		),
+		batchWrites: connect.NewClient[BatchWritesRequest, BatchWritesResponse](
+			httpClient,
+			baseURL+HedgerowServiceBatchWritesProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("BatchWrites")),
+			connect.WithClientOptions(opts...),
+		),
+		batchClaims: connect.NewClient[BatchClaimsRequest, BatchClaimsResponse](
+			httpClient,
+			baseURL+HedgerowServiceBatchClaimsProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("BatchClaims")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -700,6 +745,9 @@ type hedgerowServiceClient struct {
 	spillRead        *connect.Client[SpillReadRequest, SpillReadResponse]
 	spillClose       *connect.Client[SpillCloseRequest, SpillCloseResponse]
 	spillStats       *connect.Client[SpillStatsRequest, SpillStatsResponse]
+	batchReads       *connect.Client[BatchReadsRequest, BatchReadsResponse]
+	batchWrites      *connect.Client[BatchWritesRequest, BatchWritesResponse]
+	batchClaims      *connect.Client[BatchClaimsRequest, BatchClaimsResponse]
 }
 
 // Status calls hedgerow.v1.HedgerowService.Status.
@@ -1031,6 +1079,21 @@ func (c *hedgerowServiceClient) SpillStats(ctx context.Context, req *SpillStatsR
 	return nil, err
 }
 
+// BatchReads calls hedgerow.v1.HedgerowService.BatchReads.
+func (c *hedgerowServiceClient) BatchReads(ctx context.Context, req *BatchReadsRequest) (*connect.ServerStreamForClient[BatchReadsResponse], error) {
+	return c.batchReads.CallServerStream(ctx, connect.NewRequest(req))
+}
+
+// BatchWrites calls hedgerow.v1.HedgerowService.BatchWrites.
+func (c *hedgerowServiceClient) BatchWrites(ctx context.Context, req *BatchWritesRequest) (*connect.ServerStreamForClient[BatchWritesResponse], error) {
+	return c.batchWrites.CallServerStream(ctx, connect.NewRequest(req))
+}
+
+// BatchClaims calls hedgerow.v1.HedgerowService.BatchClaims.
+func (c *hedgerowServiceClient) BatchClaims(ctx context.Context, req *BatchClaimsRequest) (*connect.ServerStreamForClient[BatchClaimsResponse], error) {
+	return c.batchClaims.CallServerStream(ctx, connect.NewRequest(req))
+}
+
 // HedgerowServiceHandler is an implementation of the hedgerow.v1.HedgerowService service.
 type HedgerowServiceHandler interface {
 	// Returns the node's view of the cluster: the leader, the members and the node's own settings.
@@ -1278,6 +1341,24 @@ type HedgerowServiceHandler interface {
 	// Returns the size, limits and losses of this node's spill stores. Fails with `not_found` if the named store does not
 	// exist.
 	SpillStats(context.Context, *SpillStatsRequest) (*SpillStatsResponse, error)
+	// Carries many calls of Get in one request. The clients use the three batch methods by themselves.
+	//
+	// A batch is not a transaction. Its calls run concurrently, each with its own deadline and error. Each call gets one
+	// result, as soon as that is ready. The stream ends after the last result.
+	//
+	// If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
+	//
+	// - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
+	// - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+	BatchReads(context.Context, *BatchReadsRequest, *connect.ServerStream[BatchReadsResponse]) error
+	// Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+	BatchWrites(context.Context, *BatchWritesRequest, *connect.ServerStream[BatchWritesResponse]) error
+	// Carries many calls of AcquireLock, ReleaseLock, AcquireSemaphore and ReleaseSemaphore in one request. Works like
+	// BatchReads.
+	//
+	// An acquisition in a batch does not wait: if it would have to queue, its result has `send_alone`. CancelWait does not
+	// reach it. To cancel it, read its result and release its grant.
+	BatchClaims(context.Context, *BatchClaimsRequest, *connect.ServerStream[BatchClaimsResponse]) error
 }
 
 // NewHedgerowServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -1533,6 +1614,24 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 		connect.WithSchema(hedgerowServiceMethods.ByName("SpillStats")),
 		connect.WithHandlerOptions(opts...),
 	)
+	hedgerowServiceBatchReadsHandler := connect.NewServerStreamHandlerSimple(
+		HedgerowServiceBatchReadsProcedure,
+		svc.BatchReads,
+		connect.WithSchema(hedgerowServiceMethods.ByName("BatchReads")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceBatchWritesHandler := connect.NewServerStreamHandlerSimple(
+		HedgerowServiceBatchWritesProcedure,
+		svc.BatchWrites,
+		connect.WithSchema(hedgerowServiceMethods.ByName("BatchWrites")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceBatchClaimsHandler := connect.NewServerStreamHandlerSimple(
+		HedgerowServiceBatchClaimsProcedure,
+		svc.BatchClaims,
+		connect.WithSchema(hedgerowServiceMethods.ByName("BatchClaims")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/hedgerow.v1.HedgerowService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case HedgerowServiceStatusProcedure:
@@ -1617,6 +1716,12 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 			hedgerowServiceSpillCloseHandler.ServeHTTP(w, r)
 		case HedgerowServiceSpillStatsProcedure:
 			hedgerowServiceSpillStatsHandler.ServeHTTP(w, r)
+		case HedgerowServiceBatchReadsProcedure:
+			hedgerowServiceBatchReadsHandler.ServeHTTP(w, r)
+		case HedgerowServiceBatchWritesProcedure:
+			hedgerowServiceBatchWritesHandler.ServeHTTP(w, r)
+		case HedgerowServiceBatchClaimsProcedure:
+			hedgerowServiceBatchClaimsHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -1788,4 +1893,16 @@ func (UnimplementedHedgerowServiceHandler) SpillClose(context.Context, *SpillClo
 
 func (UnimplementedHedgerowServiceHandler) SpillStats(context.Context, *SpillStatsRequest) (*SpillStatsResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.SpillStats is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) BatchReads(context.Context, *BatchReadsRequest, *connect.ServerStream[BatchReadsResponse]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.BatchReads is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) BatchWrites(context.Context, *BatchWritesRequest, *connect.ServerStream[BatchWritesResponse]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.BatchWrites is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) BatchClaims(context.Context, *BatchClaimsRequest, *connect.ServerStream[BatchClaimsResponse]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.BatchClaims is not implemented"))
 }

@@ -6948,6 +6948,531 @@ func (x *SpillStatsResponse) GetStores() []*SpillStatus {
 	return nil
 }
 
+type BatchReadsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Maximum 256.
+	Calls         []*BatchedCall `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchReadsRequest) Reset() {
+	*x = BatchReadsRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchReadsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchReadsRequest) ProtoMessage() {}
+
+func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
+func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
+}
+
+func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
+	if x != nil {
+		return x.Calls
+	}
+	return nil
+}
+
+type BatchReadsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The results that have become ready since the last response, in any order.
+	Results       []*BatchedResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchReadsResponse) Reset() {
+	*x = BatchReadsResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchReadsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchReadsResponse) ProtoMessage() {}
+
+func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
+func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
+}
+
+func (x *BatchReadsResponse) GetResults() []*BatchedResult {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+type BatchWritesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Maximum 256.
+	Calls         []*BatchedCall `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchWritesRequest) Reset() {
+	*x = BatchWritesRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchWritesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchWritesRequest) ProtoMessage() {}
+
+func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
+func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
+}
+
+func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
+	if x != nil {
+		return x.Calls
+	}
+	return nil
+}
+
+type BatchWritesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The results that have become ready since the last response, in any order.
+	Results       []*BatchedResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchWritesResponse) Reset() {
+	*x = BatchWritesResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchWritesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchWritesResponse) ProtoMessage() {}
+
+func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
+func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
+}
+
+func (x *BatchWritesResponse) GetResults() []*BatchedResult {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+type BatchClaimsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Maximum 256.
+	Calls         []*BatchedCall `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchClaimsRequest) Reset() {
+	*x = BatchClaimsRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchClaimsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchClaimsRequest) ProtoMessage() {}
+
+func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
+func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
+}
+
+func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
+	if x != nil {
+		return x.Calls
+	}
+	return nil
+}
+
+type BatchClaimsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The results that have become ready since the last response, in any order.
+	Results       []*BatchedResult `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchClaimsResponse) Reset() {
+	*x = BatchClaimsResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchClaimsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchClaimsResponse) ProtoMessage() {}
+
+func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
+func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
+}
+
+func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+// One call in a batch.
+type BatchedCall struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Name of the method, such as `Put`.
+	Method string `protobuf:"bytes,1,opt,name=method,proto3" json:"method,omitempty"`
+	// The method's request message, in protobuf's binary format.
+	Request []byte `protobuf:"bytes,2,opt,name=request,proto3" json:"request,omitempty"`
+	// Milliseconds until the call's deadline. 0: the default of a unary call.
+	TimeoutMs uint32 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	// The call's W3C trace context, as in the header `traceparent`. Empty: the call has no parent span.
+	Traceparent string `protobuf:"bytes,4,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
+	// As in the header `tracestate`.
+	Tracestate    string `protobuf:"bytes,5,opt,name=tracestate,proto3" json:"tracestate,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchedCall) Reset() {
+	*x = BatchedCall{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchedCall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchedCall) ProtoMessage() {}
+
+func (x *BatchedCall) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
+func (*BatchedCall) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
+}
+
+func (x *BatchedCall) GetMethod() string {
+	if x != nil {
+		return x.Method
+	}
+	return ""
+}
+
+func (x *BatchedCall) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *BatchedCall) GetTimeoutMs() uint32 {
+	if x != nil {
+		return x.TimeoutMs
+	}
+	return 0
+}
+
+func (x *BatchedCall) GetTraceparent() string {
+	if x != nil {
+		return x.Traceparent
+	}
+	return ""
+}
+
+func (x *BatchedCall) GetTracestate() string {
+	if x != nil {
+		return x.Tracestate
+	}
+	return ""
+}
+
+// The result of one call in a batch.
+type BatchedResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Position of the call in the request, from 0.
+	Index uint32 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// Types that are valid to be assigned to Outcome:
+	//
+	//	*BatchedResult_Response
+	//	*BatchedResult_Error
+	//	*BatchedResult_SendAlone
+	Outcome       isBatchedResult_Outcome `protobuf_oneof:"outcome"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchedResult) Reset() {
+	*x = BatchedResult{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchedResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchedResult) ProtoMessage() {}
+
+func (x *BatchedResult) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
+func (*BatchedResult) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
+}
+
+func (x *BatchedResult) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *BatchedResult) GetOutcome() isBatchedResult_Outcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return nil
+}
+
+func (x *BatchedResult) GetResponse() []byte {
+	if x != nil {
+		if x, ok := x.Outcome.(*BatchedResult_Response); ok {
+			return x.Response
+		}
+	}
+	return nil
+}
+
+func (x *BatchedResult) GetError() *BatchedError {
+	if x != nil {
+		if x, ok := x.Outcome.(*BatchedResult_Error); ok {
+			return x.Error
+		}
+	}
+	return nil
+}
+
+func (x *BatchedResult) GetSendAlone() bool {
+	if x != nil {
+		if x, ok := x.Outcome.(*BatchedResult_SendAlone); ok {
+			return x.SendAlone
+		}
+	}
+	return false
+}
+
+type isBatchedResult_Outcome interface {
+	isBatchedResult_Outcome()
+}
+
+type BatchedResult_Response struct {
+	// The method's response message, in protobuf's binary format.
+	Response []byte `protobuf:"bytes,2,opt,name=response,proto3,oneof"`
+}
+
+type BatchedResult_Error struct {
+	Error *BatchedError `protobuf:"bytes,3,opt,name=error,proto3,oneof"`
+}
+
+type BatchedResult_SendAlone struct {
+	// The call had no effect. Send it as its own method, at once: it must wait, its response is too large for a batch,
+	// or this batch method does not carry its method.
+	SendAlone bool `protobuf:"varint,4,opt,name=send_alone,json=sendAlone,proto3,oneof"`
+}
+
+func (*BatchedResult_Response) isBatchedResult_Outcome() {}
+
+func (*BatchedResult_Error) isBatchedResult_Outcome() {}
+
+func (*BatchedResult_SendAlone) isBatchedResult_Outcome() {}
+
+// The error of one call in a batch, as its own method would report it.
+type BatchedError struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Status code of gRPC and Connect, such as 10 for `aborted`.
+	Status        uint32       `protobuf:"varint,1,opt,name=status,proto3" json:"status,omitempty"`
+	Message       string       `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	Detail        *ErrorDetail `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BatchedError) Reset() {
+	*x = BatchedError{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BatchedError) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BatchedError) ProtoMessage() {}
+
+func (x *BatchedError) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
+func (*BatchedError) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
+}
+
+func (x *BatchedError) GetStatus() uint32 {
+	if x != nil {
+		return x.Status
+	}
+	return 0
+}
+
+func (x *BatchedError) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *BatchedError) GetDetail() *ErrorDetail {
+	if x != nil {
+		return x.Detail
+	}
+	return nil
+}
+
 // Detail of every error. In gRPC, `grpc-status-details-bin` has this message.
 type ErrorDetail struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6974,7 +7499,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6986,7 +7511,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6999,7 +7524,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -7071,7 +7596,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7083,7 +7608,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7096,7 +7621,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -7638,7 +8163,39 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x11SpillStatsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"F\n" +
 	"\x12SpillStatsResponse\x120\n" +
-	"\x06stores\x18\x01 \x03(\v2\x18.hedgerow.v1.SpillStatusR\x06stores\"\xfc\x01\n" +
+	"\x06stores\x18\x01 \x03(\v2\x18.hedgerow.v1.SpillStatusR\x06stores\"C\n" +
+	"\x11BatchReadsRequest\x12.\n" +
+	"\x05calls\x18\x01 \x03(\v2\x18.hedgerow.v1.BatchedCallR\x05calls\"J\n" +
+	"\x12BatchReadsResponse\x124\n" +
+	"\aresults\x18\x01 \x03(\v2\x1a.hedgerow.v1.BatchedResultR\aresults\"D\n" +
+	"\x12BatchWritesRequest\x12.\n" +
+	"\x05calls\x18\x01 \x03(\v2\x18.hedgerow.v1.BatchedCallR\x05calls\"K\n" +
+	"\x13BatchWritesResponse\x124\n" +
+	"\aresults\x18\x01 \x03(\v2\x1a.hedgerow.v1.BatchedResultR\aresults\"D\n" +
+	"\x12BatchClaimsRequest\x12.\n" +
+	"\x05calls\x18\x01 \x03(\v2\x18.hedgerow.v1.BatchedCallR\x05calls\"K\n" +
+	"\x13BatchClaimsResponse\x124\n" +
+	"\aresults\x18\x01 \x03(\v2\x1a.hedgerow.v1.BatchedResultR\aresults\"\xa0\x01\n" +
+	"\vBatchedCall\x12\x16\n" +
+	"\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n" +
+	"\arequest\x18\x02 \x01(\fR\arequest\x12\x1d\n" +
+	"\n" +
+	"timeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n" +
+	"\vtraceparent\x18\x04 \x01(\tR\vtraceparent\x12\x1e\n" +
+	"\n" +
+	"tracestate\x18\x05 \x01(\tR\n" +
+	"tracestate\"\xa2\x01\n" +
+	"\rBatchedResult\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n" +
+	"\bresponse\x18\x02 \x01(\fH\x00R\bresponse\x121\n" +
+	"\x05error\x18\x03 \x01(\v2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n" +
+	"\n" +
+	"send_alone\x18\x04 \x01(\bH\x00R\tsendAloneB\t\n" +
+	"\aoutcome\"r\n" +
+	"\fBatchedError\x12\x16\n" +
+	"\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x120\n" +
+	"\x06detail\x18\x03 \x01(\v2\x18.hedgerow.v1.ErrorDetailR\x06detail\"\xfc\x01\n" +
 	"\vErrorDetail\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n" +
@@ -7652,7 +8209,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\b_current\"1\n" +
 	"\vLostRecords\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\x04R\x02to2\xe7\x18\n" +
+	"\x02to\x18\x02 \x01(\x04R\x02to2\xe0\x1a\n" +
 	"\x0fHedgerowService\x12A\n" +
 	"\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n" +
 	"\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n" +
@@ -7700,7 +8257,11 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"SpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n" +
 	"\n" +
-	"SpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponseB\x82\x01\n" +
+	"SpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12O\n" +
+	"\n" +
+	"BatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n" +
+	"\vBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n" +
+	"\vBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01B\x82\x01\n" +
 	"\x0fcom.hedgerow.v1B\rHedgerowProtoP\x01Z\x13hedgerow/hedgerowv1\xa2\x02\x03HXX\xaa\x02\vHedgerow.V1\xca\x02\vHedgerow\\V1\xe2\x02\x17Hedgerow\\V1\\GPBMetadata\xea\x02\fHedgerow::V1b\x06proto3"
 
 var (
@@ -7715,7 +8276,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 	return file_hedgerow_v1_hedgerow_proto_rawDescData
 }
 
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 110)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 119)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*StatusRequest)(nil),            // 0: hedgerow.v1.StatusRequest
 	(*StatusResponse)(nil),           // 1: hedgerow.v1.StatusResponse
@@ -7822,98 +8383,107 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*SpillCloseResponse)(nil),       // 102: hedgerow.v1.SpillCloseResponse
 	(*SpillStatsRequest)(nil),        // 103: hedgerow.v1.SpillStatsRequest
 	(*SpillStatsResponse)(nil),       // 104: hedgerow.v1.SpillStatsResponse
-	(*ErrorDetail)(nil),              // 105: hedgerow.v1.ErrorDetail
-	(*LostRecords)(nil),              // 106: hedgerow.v1.LostRecords
-	nil,                              // 107: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                              // 108: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                              // 109: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	(*timestamppb.Timestamp)(nil),    // 110: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 111: google.protobuf.Duration
+	(*BatchReadsRequest)(nil),        // 105: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),       // 106: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),       // 107: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),      // 108: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),       // 109: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),      // 110: hedgerow.v1.BatchClaimsResponse
+	(*BatchedCall)(nil),              // 111: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),            // 112: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),             // 113: hedgerow.v1.BatchedError
+	(*ErrorDetail)(nil),              // 114: hedgerow.v1.ErrorDetail
+	(*LostRecords)(nil),              // 115: hedgerow.v1.LostRecords
+	nil,                              // 116: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                              // 117: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                              // 118: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	(*timestamppb.Timestamp)(nil),    // 119: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 120: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	8,   // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	7,   // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	2,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	110, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	119, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	3,   // 4: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	4,   // 5: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	107, // 6: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	116, // 6: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	6,   // 7: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	5,   // 8: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	111, // 9: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	120, // 9: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	8,   // 10: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	12,  // 11: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	110, // 12: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	110, // 13: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	119, // 12: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	119, // 13: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	15,  // 14: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	16,  // 15: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	12,  // 16: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	110, // 17: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	111, // 18: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	110, // 19: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	119, // 17: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	120, // 18: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	119, // 19: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	12,  // 20: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	110, // 21: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	110, // 22: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	119, // 21: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	119, // 22: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	12,  // 23: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	110, // 24: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	110, // 25: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	119, // 24: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	119, // 25: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	24,  // 26: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	110, // 27: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	111, // 28: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	119, // 27: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	120, // 28: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	24,  // 29: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	29,  // 30: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	110, // 31: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	110, // 32: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	119, // 31: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	119, // 32: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
 	39,  // 33: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	108, // 34: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	117, // 34: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	42,  // 35: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	109, // 36: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	118, // 36: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	44,  // 37: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
 	24,  // 38: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	24,  // 39: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	44,  // 40: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	111, // 41: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
-	111, // 42: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	111, // 43: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	111, // 44: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	111, // 45: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	111, // 46: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	111, // 47: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	111, // 48: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	111, // 49: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	111, // 50: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	111, // 51: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	111, // 52: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	111, // 53: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	120, // 41: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	120, // 42: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
+	120, // 43: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
+	120, // 44: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	120, // 45: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	120, // 46: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
+	120, // 47: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	120, // 48: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	120, // 49: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	120, // 50: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	120, // 51: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	120, // 52: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	120, // 53: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
 	67,  // 54: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
 	67,  // 55: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
 	68,  // 56: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
 	68,  // 57: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	111, // 58: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	111, // 59: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	110, // 60: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	120, // 58: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	120, // 59: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	119, // 60: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
 	68,  // 61: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	111, // 62: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	120, // 62: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
 	68,  // 63: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	111, // 64: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	120, // 64: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
 	77,  // 65: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
 	80,  // 66: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	110, // 67: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	110, // 68: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	119, // 67: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	119, // 68: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
 	81,  // 69: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	110, // 70: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	110, // 71: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	110, // 72: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	119, // 70: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	119, // 71: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	119, // 72: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
 	81,  // 73: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
 	81,  // 74: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	111, // 75: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	111, // 76: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	120, // 75: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	120, // 76: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
 	81,  // 77: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	111, // 78: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	111, // 79: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	120, // 78: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	120, // 79: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
 	81,  // 80: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
 	95,  // 81: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	111, // 82: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	120, // 82: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
 	97,  // 83: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
 	98,  // 84: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
 	98,  // 85: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
@@ -7921,94 +8491,108 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	98,  // 87: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
 	95,  // 88: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
 	97,  // 89: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	106, // 90: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	0,   // 91: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	11,  // 92: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	14,  // 93: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	18,  // 94: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	20,  // 95: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	22,  // 96: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	27,  // 97: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	25,  // 98: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	30,  // 99: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	32,  // 100: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	34,  // 101: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	36,  // 102: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	38,  // 103: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	41,  // 104: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	9,   // 105: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	45,  // 106: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	47,  // 107: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	49,  // 108: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	51,  // 109: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	53,  // 110: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	55,  // 111: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	57,  // 112: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	59,  // 113: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	61,  // 114: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	63,  // 115: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	65,  // 116: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	69,  // 117: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	71,  // 118: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	73,  // 119: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	75,  // 120: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	78,  // 121: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	82,  // 122: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	84,  // 123: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	86,  // 124: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	88,  // 125: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	90,  // 126: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	92,  // 127: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	94,  // 128: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	99,  // 129: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	101, // 130: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	103, // 131: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	1,   // 132: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	13,  // 133: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	17,  // 134: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	19,  // 135: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	21,  // 136: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	23,  // 137: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	28,  // 138: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	26,  // 139: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	31,  // 140: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	33,  // 141: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	35,  // 142: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	37,  // 143: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	40,  // 144: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	43,  // 145: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	10,  // 146: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	46,  // 147: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	48,  // 148: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	50,  // 149: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	52,  // 150: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	54,  // 151: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	56,  // 152: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	58,  // 153: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	60,  // 154: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	62,  // 155: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	64,  // 156: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	66,  // 157: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	70,  // 158: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	72,  // 159: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	74,  // 160: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	76,  // 161: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	79,  // 162: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	83,  // 163: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	85,  // 164: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	87,  // 165: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	89,  // 166: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	91,  // 167: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	93,  // 168: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	96,  // 169: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	100, // 170: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	102, // 171: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	104, // 172: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	132, // [132:173] is the sub-list for method output_type
-	91,  // [91:132] is the sub-list for method input_type
-	91,  // [91:91] is the sub-list for extension type_name
-	91,  // [91:91] is the sub-list for extension extendee
-	0,   // [0:91] is the sub-list for field type_name
+	111, // 90: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	112, // 91: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	111, // 92: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	112, // 93: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	111, // 94: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	112, // 95: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	113, // 96: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	114, // 97: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	115, // 98: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	0,   // 99: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	11,  // 100: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	14,  // 101: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	18,  // 102: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	20,  // 103: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	22,  // 104: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	27,  // 105: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	25,  // 106: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	30,  // 107: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	32,  // 108: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	34,  // 109: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	36,  // 110: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	38,  // 111: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	41,  // 112: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	9,   // 113: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	45,  // 114: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	47,  // 115: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	49,  // 116: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
+	51,  // 117: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
+	53,  // 118: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
+	55,  // 119: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	57,  // 120: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	59,  // 121: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	61,  // 122: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	63,  // 123: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	65,  // 124: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	69,  // 125: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	71,  // 126: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	73,  // 127: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	75,  // 128: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	78,  // 129: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	82,  // 130: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	84,  // 131: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	86,  // 132: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	88,  // 133: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	90,  // 134: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	92,  // 135: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	94,  // 136: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	99,  // 137: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	101, // 138: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	103, // 139: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	105, // 140: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	107, // 141: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	109, // 142: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	1,   // 143: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	13,  // 144: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	17,  // 145: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	19,  // 146: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	21,  // 147: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	23,  // 148: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	28,  // 149: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	26,  // 150: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	31,  // 151: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	33,  // 152: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	35,  // 153: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	37,  // 154: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	40,  // 155: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	43,  // 156: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	10,  // 157: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	46,  // 158: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	48,  // 159: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	50,  // 160: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
+	52,  // 161: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
+	54,  // 162: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
+	56,  // 163: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	58,  // 164: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	60,  // 165: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	62,  // 166: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	64,  // 167: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	66,  // 168: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	70,  // 169: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	72,  // 170: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	74,  // 171: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	76,  // 172: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	79,  // 173: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	83,  // 174: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	85,  // 175: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	87,  // 176: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	89,  // 177: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	91,  // 178: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	93,  // 179: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	96,  // 180: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	100, // 181: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	102, // 182: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	104, // 183: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	106, // 184: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	108, // 185: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	110, // 186: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	143, // [143:187] is the sub-list for method output_type
+	99,  // [99:143] is the sub-list for method input_type
+	99,  // [99:99] is the sub-list for extension type_name
+	99,  // [99:99] is the sub-list for extension extendee
+	0,   // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -8050,14 +8634,19 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[65].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[88].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[95].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[105].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[112].OneofWrappers = []any{
+		(*BatchedResult_Response)(nil),
+		(*BatchedResult_Error)(nil),
+		(*BatchedResult_SendAlone)(nil),
+	}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[114].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   110,
+			NumMessages:   119,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

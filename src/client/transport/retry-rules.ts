@@ -59,6 +59,9 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   holdSemaphore: "twice",
   spillWrite: "twice",
   spillClose: "twice",
+  batchReads: "none",
+  batchWrites: "twice",
+  batchClaims: "twice",
 };
 
 /** `request` must be a request of `method`. */

@@ -3118,6 +3118,218 @@ type SpillStatsResponse = Message<"hedgerow.v1.SpillStatsResponse"> & {
  */
 declare const SpillStatsResponseSchema: GenMessage<SpillStatsResponse>;
 /**
+ * @generated from message hedgerow.v1.BatchReadsRequest
+ */
+type BatchReadsRequest = Message<"hedgerow.v1.BatchReadsRequest"> & {
+    /**
+     * Maximum 256.
+     *
+     * @generated from field: repeated hedgerow.v1.BatchedCall calls = 1;
+     */
+    calls: BatchedCall[];
+};
+/**
+ * Describes the message hedgerow.v1.BatchReadsRequest.
+ * Use `create(BatchReadsRequestSchema)` to create a new message.
+ */
+declare const BatchReadsRequestSchema: GenMessage<BatchReadsRequest>;
+/**
+ * @generated from message hedgerow.v1.BatchReadsResponse
+ */
+type BatchReadsResponse = Message<"hedgerow.v1.BatchReadsResponse"> & {
+    /**
+     * The results that have become ready since the last response, in any order.
+     *
+     * @generated from field: repeated hedgerow.v1.BatchedResult results = 1;
+     */
+    results: BatchedResult[];
+};
+/**
+ * Describes the message hedgerow.v1.BatchReadsResponse.
+ * Use `create(BatchReadsResponseSchema)` to create a new message.
+ */
+declare const BatchReadsResponseSchema: GenMessage<BatchReadsResponse>;
+/**
+ * @generated from message hedgerow.v1.BatchWritesRequest
+ */
+type BatchWritesRequest = Message<"hedgerow.v1.BatchWritesRequest"> & {
+    /**
+     * Maximum 256.
+     *
+     * @generated from field: repeated hedgerow.v1.BatchedCall calls = 1;
+     */
+    calls: BatchedCall[];
+};
+/**
+ * Describes the message hedgerow.v1.BatchWritesRequest.
+ * Use `create(BatchWritesRequestSchema)` to create a new message.
+ */
+declare const BatchWritesRequestSchema: GenMessage<BatchWritesRequest>;
+/**
+ * @generated from message hedgerow.v1.BatchWritesResponse
+ */
+type BatchWritesResponse = Message<"hedgerow.v1.BatchWritesResponse"> & {
+    /**
+     * The results that have become ready since the last response, in any order.
+     *
+     * @generated from field: repeated hedgerow.v1.BatchedResult results = 1;
+     */
+    results: BatchedResult[];
+};
+/**
+ * Describes the message hedgerow.v1.BatchWritesResponse.
+ * Use `create(BatchWritesResponseSchema)` to create a new message.
+ */
+declare const BatchWritesResponseSchema: GenMessage<BatchWritesResponse>;
+/**
+ * @generated from message hedgerow.v1.BatchClaimsRequest
+ */
+type BatchClaimsRequest = Message<"hedgerow.v1.BatchClaimsRequest"> & {
+    /**
+     * Maximum 256.
+     *
+     * @generated from field: repeated hedgerow.v1.BatchedCall calls = 1;
+     */
+    calls: BatchedCall[];
+};
+/**
+ * Describes the message hedgerow.v1.BatchClaimsRequest.
+ * Use `create(BatchClaimsRequestSchema)` to create a new message.
+ */
+declare const BatchClaimsRequestSchema: GenMessage<BatchClaimsRequest>;
+/**
+ * @generated from message hedgerow.v1.BatchClaimsResponse
+ */
+type BatchClaimsResponse = Message<"hedgerow.v1.BatchClaimsResponse"> & {
+    /**
+     * The results that have become ready since the last response, in any order.
+     *
+     * @generated from field: repeated hedgerow.v1.BatchedResult results = 1;
+     */
+    results: BatchedResult[];
+};
+/**
+ * Describes the message hedgerow.v1.BatchClaimsResponse.
+ * Use `create(BatchClaimsResponseSchema)` to create a new message.
+ */
+declare const BatchClaimsResponseSchema: GenMessage<BatchClaimsResponse>;
+/**
+ * One call in a batch.
+ *
+ * @generated from message hedgerow.v1.BatchedCall
+ */
+type BatchedCall = Message<"hedgerow.v1.BatchedCall"> & {
+    /**
+     * Name of the method, such as `Put`.
+     *
+     * @generated from field: string method = 1;
+     */
+    method: string;
+    /**
+     * The method's request message, in protobuf's binary format.
+     *
+     * @generated from field: bytes request = 2;
+     */
+    request: Uint8Array;
+    /**
+     * Milliseconds until the call's deadline. 0: the default of a unary call.
+     *
+     * @generated from field: uint32 timeout_ms = 3;
+     */
+    timeoutMs: number;
+    /**
+     * The call's W3C trace context, as in the header `traceparent`. Empty: the call has no parent span.
+     *
+     * @generated from field: string traceparent = 4;
+     */
+    traceparent: string;
+    /**
+     * As in the header `tracestate`.
+     *
+     * @generated from field: string tracestate = 5;
+     */
+    tracestate: string;
+};
+/**
+ * Describes the message hedgerow.v1.BatchedCall.
+ * Use `create(BatchedCallSchema)` to create a new message.
+ */
+declare const BatchedCallSchema: GenMessage<BatchedCall>;
+/**
+ * The result of one call in a batch.
+ *
+ * @generated from message hedgerow.v1.BatchedResult
+ */
+type BatchedResult = Message<"hedgerow.v1.BatchedResult"> & {
+    /**
+     * Position of the call in the request, from 0.
+     *
+     * @generated from field: uint32 index = 1;
+     */
+    index: number;
+    /**
+     * @generated from oneof hedgerow.v1.BatchedResult.outcome
+     */
+    outcome: {
+        /**
+         * The method's response message, in protobuf's binary format.
+         *
+         * @generated from field: bytes response = 2;
+         */
+        value: Uint8Array;
+        case: "response";
+    } | {
+        /**
+         * @generated from field: hedgerow.v1.BatchedError error = 3;
+         */
+        value: BatchedError;
+        case: "error";
+    } | {
+        /**
+         * The call had no effect. Send it as its own method, at once: it must wait, its response is too large for a batch,
+         * or this batch method does not carry its method.
+         *
+         * @generated from field: bool send_alone = 4;
+         */
+        value: boolean;
+        case: "sendAlone";
+    } | {
+        case: undefined;
+        value?: undefined;
+    };
+};
+/**
+ * Describes the message hedgerow.v1.BatchedResult.
+ * Use `create(BatchedResultSchema)` to create a new message.
+ */
+declare const BatchedResultSchema: GenMessage<BatchedResult>;
+/**
+ * The error of one call in a batch, as its own method would report it.
+ *
+ * @generated from message hedgerow.v1.BatchedError
+ */
+type BatchedError = Message<"hedgerow.v1.BatchedError"> & {
+    /**
+     * Status code of gRPC and Connect, such as 10 for `aborted`.
+     *
+     * @generated from field: uint32 status = 1;
+     */
+    status: number;
+    /**
+     * @generated from field: string message = 2;
+     */
+    message: string;
+    /**
+     * @generated from field: hedgerow.v1.ErrorDetail detail = 3;
+     */
+    detail?: ErrorDetail | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.BatchedError.
+ * Use `create(BatchedErrorSchema)` to create a new message.
+ */
+declare const BatchedErrorSchema: GenMessage<BatchedError>;
+/**
  * Detail of every error. In gRPC, `grpc-status-details-bin` has this message.
  *
  * @generated from message hedgerow.v1.ErrorDetail
@@ -3798,6 +4010,48 @@ declare const HedgerowService: GenService<{
         input: typeof SpillStatsRequestSchema;
         output: typeof SpillStatsResponseSchema;
     };
+    /**
+     * Carries many calls of Get in one request. The clients use the three batch methods by themselves.
+     *
+     * A batch is not a transaction. Its calls run concurrently, each with its own deadline and error. Each call gets one
+     * result, as soon as that is ready. The stream ends after the last result.
+     *
+     * If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
+     *
+     * - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
+     * - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.BatchReads
+     */
+    batchReads: {
+        methodKind: "server_streaming";
+        input: typeof BatchReadsRequestSchema;
+        output: typeof BatchReadsResponseSchema;
+    };
+    /**
+     * Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.BatchWrites
+     */
+    batchWrites: {
+        methodKind: "server_streaming";
+        input: typeof BatchWritesRequestSchema;
+        output: typeof BatchWritesResponseSchema;
+    };
+    /**
+     * Carries many calls of AcquireLock, ReleaseLock, AcquireSemaphore and ReleaseSemaphore in one request. Works like
+     * BatchReads.
+     *
+     * An acquisition in a batch does not wait: if it would have to queue, its result has `send_alone`. CancelWait does not
+     * reach it. To cancel it, read its result and release its grant.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.BatchClaims
+     */
+    batchClaims: {
+        methodKind: "server_streaming";
+        input: typeof BatchClaimsRequestSchema;
+        output: typeof BatchClaimsResponseSchema;
+    };
 }>;
 
 type Methods = Client<typeof HedgerowService>;
@@ -4146,5 +4400,5 @@ interface ConnectTls {
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ClusterClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterClient, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, Logger, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, connect, createClient, file_hedgerow_v1_hedgerow };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, ConnectOptions, ConnectTls, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Entry, ErrorDetail, Fence, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterClient, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, Logger, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, connect, createClient, file_hedgerow_v1_hedgerow };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, ConnectOptions, ConnectTls, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Entry, ErrorDetail, Fence, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };

@@ -64,6 +64,9 @@ const METHODS: Readonly<Record<keyof typeof HedgerowService.method, Permission>>
   spillRead: "read",
   spillClose: "write",
   spillStats: "read",
+  batchReads: "read",
+  batchWrites: "write",
+  batchClaims: "write",
 };
 
 /** Paths that need only "read". All other paths need "write". */

@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimsRequest, ClaimsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, OwnerRequest, OwnerResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimsRequest, ClaimsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, OwnerRequest, OwnerResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -457,6 +457,36 @@ class HedgerowService(Protocol):
         """
         Returns the size, limits and losses of this node's spill stores. Fails with `not_found` if the named store does not
         exist.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def batch_reads(self, request: BatchReadsRequest, ctx: RequestContext[BatchReadsRequest, BatchReadsResponse], /) -> AsyncIterator[BatchReadsResponse]:
+        """
+        Carries many calls of Get in one request. The clients use the three batch methods by themselves.
+
+        A batch is not a transaction. Its calls run concurrently, each with its own deadline and error. Each call gets one
+        result, as soon as that is ready. The stream ends after the last result.
+
+        If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
+
+        - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
+        - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def batch_writes(self, request: BatchWritesRequest, ctx: RequestContext[BatchWritesRequest, BatchWritesResponse], /) -> AsyncIterator[BatchWritesResponse]:
+        """
+        Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def batch_claims(self, request: BatchClaimsRequest, ctx: RequestContext[BatchClaimsRequest, BatchClaimsResponse], /) -> AsyncIterator[BatchClaimsResponse]:
+        """
+        Carries many calls of AcquireLock, ReleaseLock, AcquireSemaphore and ReleaseSemaphore in one request. Works like
+        BatchReads.
+
+        An acquisition in a batch does not wait: if it would have to queue, its result has `send_alone`. CancelWait does not
+        reach it. To cancel it, read its result and release its grant.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -928,6 +958,39 @@ class HedgerowServiceASGIApplication(ConnectASGIApplication[HedgerowService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.spill_stats,
+                ),
+                "/hedgerow.v1.HedgerowService/BatchReads": Endpoint.server_stream(
+                    method=MethodInfo(
+                        name="BatchReads",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=BatchReadsRequest,
+                        output=BatchReadsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.SERVER_STREAM,
+                    ),
+                    function=svc.batch_reads,
+                ),
+                "/hedgerow.v1.HedgerowService/BatchWrites": Endpoint.server_stream(
+                    method=MethodInfo(
+                        name="BatchWrites",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=BatchWritesRequest,
+                        output=BatchWritesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.SERVER_STREAM,
+                    ),
+                    function=svc.batch_writes,
+                ),
+                "/hedgerow.v1.HedgerowService/BatchClaims": Endpoint.server_stream(
+                    method=MethodInfo(
+                        name="BatchClaims",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=BatchClaimsRequest,
+                        output=BatchClaimsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.SERVER_STREAM,
+                    ),
+                    function=svc.batch_claims,
                 ),
             },
             interceptors=interceptors,
@@ -2069,6 +2132,87 @@ class HedgerowServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
+    def batch_reads(
+        self,
+        request: BatchReadsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AsyncIterator[BatchReadsResponse]:
+        """
+        Carries many calls of Get in one request. The clients use the three batch methods by themselves.
+
+        A batch is not a transaction. Its calls run concurrently, each with its own deadline and error. Each call gets one
+        result, as soon as that is ready. The stream ends after the last result.
+
+        If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
+
+        - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
+        - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+        """
+        return self.execute_server_stream(
+            request=request,
+            method=MethodInfo(
+                name="BatchReads",
+                service_name="hedgerow.v1.HedgerowService",
+                input=BatchReadsRequest,
+                output=BatchReadsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def batch_writes(
+        self,
+        request: BatchWritesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AsyncIterator[BatchWritesResponse]:
+        """
+        Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+        """
+        return self.execute_server_stream(
+            request=request,
+            method=MethodInfo(
+                name="BatchWrites",
+                service_name="hedgerow.v1.HedgerowService",
+                input=BatchWritesRequest,
+                output=BatchWritesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def batch_claims(
+        self,
+        request: BatchClaimsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AsyncIterator[BatchClaimsResponse]:
+        """
+        Carries many calls of AcquireLock, ReleaseLock, AcquireSemaphore and ReleaseSemaphore in one request. Works like
+        BatchReads.
+
+        An acquisition in a batch does not wait: if it would have to queue, its result has `send_alone`. CancelWait does not
+        reach it. To cancel it, read its result and release its grant.
+        """
+        return self.execute_server_stream(
+            request=request,
+            method=MethodInfo(
+                name="BatchClaims",
+                service_name="hedgerow.v1.HedgerowService",
+                input=BatchClaimsRequest,
+                output=BatchClaimsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
 
 class HedgerowServiceSync(Protocol):
     """
@@ -2497,6 +2641,36 @@ class HedgerowServiceSync(Protocol):
         """
         Returns the size, limits and losses of this node's spill stores. Fails with `not_found` if the named store does not
         exist.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def batch_reads(self, request: BatchReadsRequest, ctx: RequestContext[BatchReadsRequest, BatchReadsResponse], /) -> Iterator[BatchReadsResponse]:
+        """
+        Carries many calls of Get in one request. The clients use the three batch methods by themselves.
+
+        A batch is not a transaction. Its calls run concurrently, each with its own deadline and error. Each call gets one
+        result, as soon as that is ready. The stream ends after the last result.
+
+        If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
+
+        - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
+        - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def batch_writes(self, request: BatchWritesRequest, ctx: RequestContext[BatchWritesRequest, BatchWritesResponse], /) -> Iterator[BatchWritesResponse]:
+        """
+        Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def batch_claims(self, request: BatchClaimsRequest, ctx: RequestContext[BatchClaimsRequest, BatchClaimsResponse], /) -> Iterator[BatchClaimsResponse]:
+        """
+        Carries many calls of AcquireLock, ReleaseLock, AcquireSemaphore and ReleaseSemaphore in one request. Works like
+        BatchReads.
+
+        An acquisition in a batch does not wait: if it would have to queue, its result has `send_alone`. CancelWait does not
+        reach it. To cancel it, read its result and release its grant.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -2966,6 +3140,39 @@ class HedgerowServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.spill_stats,
+                ),
+                "/hedgerow.v1.HedgerowService/BatchReads": EndpointSync.server_stream(
+                    method=MethodInfo(
+                        name="BatchReads",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=BatchReadsRequest,
+                        output=BatchReadsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.SERVER_STREAM,
+                    ),
+                    function=service.batch_reads,
+                ),
+                "/hedgerow.v1.HedgerowService/BatchWrites": EndpointSync.server_stream(
+                    method=MethodInfo(
+                        name="BatchWrites",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=BatchWritesRequest,
+                        output=BatchWritesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.SERVER_STREAM,
+                    ),
+                    function=service.batch_writes,
+                ),
+                "/hedgerow.v1.HedgerowService/BatchClaims": EndpointSync.server_stream(
+                    method=MethodInfo(
+                        name="BatchClaims",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=BatchClaimsRequest,
+                        output=BatchClaimsResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.SERVER_STREAM,
+                    ),
+                    function=service.batch_claims,
                 ),
             },
             interceptors=interceptors,
@@ -4103,6 +4310,87 @@ class HedgerowServiceClientSync(ConnectClientSync):
                 output=SpillStatsResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def batch_reads(
+        self,
+        request: BatchReadsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> Iterator[BatchReadsResponse]:
+        """
+        Carries many calls of Get in one request. The clients use the three batch methods by themselves.
+
+        A batch is not a transaction. Its calls run concurrently, each with its own deadline and error. Each call gets one
+        result, as soon as that is ready. The stream ends after the last result.
+
+        If the stream fails or ends early, each call without a result has had one attempt that ended with this error.
+
+        - `too_large`: the request has more than 256 calls. No call was started. Split the batch.
+        - `not_supported`, `forbidden`: the node may be older than 0.4.0. Send each call as its own method.
+        """
+        return self.execute_server_stream(
+            request=request,
+            method=MethodInfo(
+                name="BatchReads",
+                service_name="hedgerow.v1.HedgerowService",
+                input=BatchReadsRequest,
+                output=BatchReadsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def batch_writes(
+        self,
+        request: BatchWritesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> Iterator[BatchWritesResponse]:
+        """
+        Carries many calls of Put, Transact, Delete and Purge in one request. Works like BatchReads.
+        """
+        return self.execute_server_stream(
+            request=request,
+            method=MethodInfo(
+                name="BatchWrites",
+                service_name="hedgerow.v1.HedgerowService",
+                input=BatchWritesRequest,
+                output=BatchWritesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def batch_claims(
+        self,
+        request: BatchClaimsRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> Iterator[BatchClaimsResponse]:
+        """
+        Carries many calls of AcquireLock, ReleaseLock, AcquireSemaphore and ReleaseSemaphore in one request. Works like
+        BatchReads.
+
+        An acquisition in a batch does not wait: if it would have to queue, its result has `send_alone`. CancelWait does not
+        reach it. To cancel it, read its result and release its grant.
+        """
+        return self.execute_server_stream(
+            request=request,
+            method=MethodInfo(
+                name="BatchClaims",
+                service_name="hedgerow.v1.HedgerowService",
+                input=BatchClaimsRequest,
+                output=BatchClaimsResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.SERVER_STREAM,
             ),
             headers=headers,
             timeout_ms=timeout_ms,

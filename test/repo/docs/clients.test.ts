@@ -17,6 +17,7 @@ testProgram(PAGE, "tour", "does its four jobs, and frees its lock at SIGTERM", a
   await until("the position", async () => (await node.get("mail-sent"))[0]?.value === id);
   await until("a run begins", () => node.runSchedule("report").catch(() => false));
   await printed("report of ");
+  await until("the run is ok", async () => (await node.runs("report"))[0]?.outcome === "ok");
   await page.stop(program);
   await using _ = await node.lock("mailer").tryAcquire();
 });

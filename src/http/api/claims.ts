@@ -58,6 +58,24 @@ export function claimRoutes(
   ];
 }
 
+/**
+ * The handlers of `claimRoutes` for calls in a batch. An acquisition never waits: its handler resolves to null, without
+ * an effect, if the caller would have to queue.
+ */
+export function batchedClaimRoutes(address: string, parts: ClientParts): PeerRoute[] {
+  return claimRoutes(address, parts)
+    .filter(({ method }) => method !== cancelWait)
+    .map(({ method, handle }) => ({
+      method,
+      handle: async (request, call) => {
+        const { wait } = request as { wait?: Duration };
+        const mayWait = wait === undefined || durationMs(wait) > 0;
+        const acquires = method === acquireLock || method === acquireSemaphore;
+        return acquires && mayWait ? null : await handle(request, call);
+      },
+    }));
+}
+
 /** Milliseconds that the caller has already waited in earlier calls. */
 function msOf(waited: Duration | undefined): number {
   return waited === undefined ? 0 : Math.min(Math.max(0, durationMs(waited)), MAX_WAITED_MS);

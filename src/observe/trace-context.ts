@@ -91,6 +91,12 @@ export function continueTrace<T>(headers: Headers, run: () => T): T {
   return parent === undefined ? run() : withParents([parent], run);
 }
 
+/** Runs one of several calls in a request. Its spans continue only the trace of `headers`, never the request's. */
+export function withRemoteParent<T>(headers: TraceHeaders | undefined, run: () => T): T {
+  const parent = storage?.remoteParent(headers);
+  return withParents(parent && [parent], run);
+}
+
 /** Undefined outside of all traces. A trace that is not sampled has headers too. */
 export function currentTraceHeaders(): TraceHeaders | undefined {
   return currentSpan()?.headers();

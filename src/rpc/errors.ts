@@ -1,4 +1,4 @@
-import { create } from "@bufbuild/protobuf";
+import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import {
   codeToHttpStatus,
@@ -95,10 +95,10 @@ export function abortCause(error: unknown, signal: AbortSignal): unknown {
   return hasSpecificReason ? signal.reason : error;
 }
 
-/** Uses Connect's code, and adds a detail with the rest of the HedgerowError. */
-export function toConnectError(error: HedgerowError): ConnectError {
-  const { code, message, leader, retryDelayMs, current, key = "", lost } = error;
-  const detail = {
+/** The fields of an error besides its message. */
+export function errorDetailOf(error: HedgerowError): MessageInitShape<typeof ErrorDetailSchema> {
+  const { code, leader, retryDelayMs, current, key = "", lost } = error;
+  return {
     ...(current !== undefined && { current }),
     ...(lost !== undefined && { lost: lostToWire(lost) }),
     code,
@@ -108,11 +108,15 @@ export function toConnectError(error: HedgerowError): ConnectError {
     released: leader?.released ?? false,
     retryDelayMs: retryDelayToWire(retryDelayMs),
   };
+}
+
+/** Uses Connect's code, and adds a detail with the rest of the HedgerowError. */
+export function toConnectError(error: HedgerowError): ConnectError {
   return new ConnectError(
-    message,
-    ERROR_CODES[code].connect,
+    error.message,
+    ERROR_CODES[error.code].connect,
     undefined,
-    [{ desc: ErrorDetailSchema, value: detail }],
+    [{ desc: ErrorDetailSchema, value: errorDetailOf(error) }],
     error.cause,
   );
 }

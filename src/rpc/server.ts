@@ -98,9 +98,9 @@ const ACCEPTED = "application/proto, application/json";
 const CONTENT_TYPE = /^application\/(proto|json)\s*(;|$)/i;
 const TIMEOUT = /^\d{1,10}$/;
 /** Calls with a longer timeout keep their connection open. The server would close it after IDLE_SECONDS (bind.ts). */
-const LONG_CALL_MS = 60_000;
+export const LONG_CALL_MS = 60_000;
 /** Extra time for a handler to report its own timeout, before the call is ended. */
-const LATE_MS = 50;
+export const LATE_MS = 50;
 
 class UnaryService {
   readonly #routes = new Map<string, ByteRoute>();
@@ -296,10 +296,15 @@ export class CallInProgress implements ServedCall, Expiring {
   }
 
   expire(): void {
-    const error = new HedgerowError("timeout", `not done within ${Math.round(this.timeoutMs)} ms`);
+    const error = lateError(this.timeoutMs);
     this.#controller?.abort(error);
     this.#fail(error);
   }
+}
+
+/** The error of a call whose handler has not ended at the deadline. */
+export function lateError(timeoutMs: number): HedgerowError {
+  return new HedgerowError("timeout", `not done within ${Math.round(timeoutMs)} ms`);
 }
 
 export function stoppedError(): HedgerowError {

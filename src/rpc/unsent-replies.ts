@@ -33,7 +33,7 @@ const CONTENDED_PROGRESS: MinimumProgress = { bytes: 16 * 1024, checks: 4 };
 const FINISHED_FACTOR = 2;
 
 /** Smaller replies are counted only where that needs no extra work. */
-const SMALL_BYTES = 64 * 1024;
+export const SMALL_BYTES = 64 * 1024;
 /** Larger replies are sent in pieces of this size, so little data remains if a reply is aborted. */
 const PIECE_BYTES = 256 * 1024;
 
@@ -111,7 +111,7 @@ export class UnsentReplies {
   async reserve(reply: ReplyReservation, bytes: number, call: WaitOptions): Promise<void> {
     const { connection } = reply;
     const { waiters } = connection;
-    if (waiters.size === 0 && this.#fits(connection, bytes)) return this.#count(reply, bytes, 0);
+    if (this.tryReserve(reply, bytes)) return;
     this.#waiting.add(connection);
     using operation = new Operation(this.clock, "reserve memory", call, call.timeoutMs);
     try {
@@ -120,6 +120,14 @@ export class UnsentReplies {
       this.release(reply); // the call may have been admitted in the same moment
       throw HedgerowError.is(error, "timeout") ? unreadRepliesError() : error;
     }
+  }
+
+  /** Reserves memory for a reply if that needs no waiting. */
+  tryReserve(reply: ReplyReservation, bytes: number): boolean {
+    const { connection } = reply;
+    if (connection.waiters.size > 0 || !this.#fits(connection, bytes)) return false;
+    this.#count(reply, bytes, 0);
+    return true;
   }
 
   /** Replaces the reply's reservation by its size. Throws `outcome_unknown` if the reply must be dropped. */
@@ -134,10 +142,10 @@ export class UnsentReplies {
     if (reserved > bytes) this.#admit();
   }
 
-  /** Releases the memory of a reply that was sent or aborted. */
-  release(reply: ReplyReservation): void {
+  /** Releases the memory of a reply that was sent or aborted. `keptBytes` stay reserved. */
+  release(reply: ReplyReservation, keptBytes = 0): void {
     const { connection } = reply;
-    this.#count(reply, -reply.reserved, -reply.unsent);
+    this.#count(reply, keptBytes - reply.reserved, -reply.unsent);
     connection.replies.delete(reply);
     if (connection.replies.size === 0) this.#sending.delete(connection);
     this.#admit();
@@ -260,6 +268,19 @@ export class ReplyReservation {
     if (!this.#released) return;
     this.all.release(this);
     throw new HedgerowError("canceled", "the caller left");
+  }
+
+  /** Reserves more memory, and returns true, if that needs no waiting. */
+  tryReserve(bytes: number): boolean {
+    return !this.#released && this.all.tryReserve(this, bytes);
+  }
+
+  /** For a reply in several parts: reports that the client has read the settled bytes. */
+  markRead(): void {
+    if (this.#released || this.unsent === 0) return;
+    this.connection.readBytes += this.unsent;
+    this.all.release(this, this.reserved);
+    if (this.reserved === 0) this.#connection = null; // an idle connection is forgotten
   }
 
   /** For long calls with replies of unknown size. Throws `overloaded` if too many bytes are waiting. */

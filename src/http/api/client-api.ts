@@ -35,7 +35,9 @@ import {
   clientOf,
   StreamGate,
 } from "../access/client-address.ts";
-import { claimRoutes } from "./claims.ts";
+import type { BatchKind } from "../batch/batch.ts";
+import { batchKinds, batchResults } from "../batch/batch-methods.ts";
+import { batchedClaimRoutes, claimRoutes } from "./claims.ts";
 import { holdLock, holdSemaphore, keepHoldRoute } from "./older-holds.ts";
 import { checkReadiness } from "../health.ts";
 import { apiBytesFor } from "../limits.ts";
@@ -57,6 +59,8 @@ export interface ClientApi {
   readonly service: DescService;
   /** Unary methods. */
   readonly routes: readonly PeerRoute[];
+  /** Methods that carry many calls each. */
+  readonly batches: ReadonlyMap<DescMethod, BatchKind>;
   /** Default timeout of a call. */
   readonly timeoutMs: number;
   /** Limits the calls of all clients in progress, for all listeners together. */
@@ -95,7 +99,7 @@ export function createClientApi(
   const streamGate = new StreamGate(limits.maxStreams);
   const maxBytes = apiBytesFor(limits.maxMessage ?? MAX_MESSAGE_BYTES);
   const defaultTimeoutMs = leaderCallTimeoutMs(node.status().leaseMs);
-  const routes = [
+  const gated = [
     serve(status, async ({ askMembers, askLogTime, askReadiness }) => {
       const problem = askReadiness
         ? await checkReadiness(node, clock).then(() => undefined, messageOf)
@@ -132,7 +136,13 @@ export function createClientApi(
     if (!GATED.has(route.method)) return route;
     const handle: PeerRoute["handle"] = (request, call) =>
       calls.run(() => route.handle(request, call), loadOf(route.method, request));
-    return withReservation({ ...route, handle });
+    return { ...route, handle };
+  });
+  const routes = gated.map(withReservation);
+  const batches = batchKinds([...gated, ...batchedClaimRoutes(node.address, parts)], {
+    clock,
+    logger: parts.logger,
+    timeoutMs: defaultTimeoutMs,
   });
   const streams = {
     streamToLeader: (requests, context) => streamToLeader(node, requests, context),
@@ -149,6 +159,7 @@ export function createClientApi(
   return {
     service: HedgerowService,
     routes,
+    batches,
     timeoutMs: defaultTimeoutMs,
     calls,
     unsent: new UnsentReplies(clock),
@@ -166,6 +177,11 @@ export function createClientApi(
           });
           return create(method.output, reply as MessageInitShape<typeof method.output>);
         });
+      }
+      for (const [method, kind] of batches) {
+        const handle = (request: never, context: HandlerContext) =>
+          batchResults(kind, request, context);
+        router.rpc(method, handle as MethodImpl<DescMethod>);
       }
       router.rpc(methods.broadcast, (request, context) =>
         calls.runAll(() => broadcast(node, request, context)),

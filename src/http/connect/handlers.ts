@@ -12,6 +12,7 @@ import { setTrailerStatus } from "@connectrpc/connect/protocol-grpc";
 import { trailerFlag, trailerSerialize } from "@connectrpc/connect/protocol-grpc-web";
 import type { HedgerowError } from "../../errors.ts";
 import { pathOfUrl } from "../../rpc/base-route.ts";
+import { isBatchMethod } from "../batch/batch-methods.ts";
 import { chunksOf } from "./chunks.ts";
 import { type ClientCallOptions, type MediaType, mediaTypeOf, openCall } from "./open-call.ts";
 import { DirectResponse } from "./direct-response.ts";
@@ -92,8 +93,9 @@ async function serve(
   if (type === null || !isServed) return new Response(null, { status: 415 });
   const { contextOf, endOf, reservationOf, shutdown } = options;
   const body = request.body ?? (new Response("").body as ReadableStream<Uint8Array>);
-  const isSmall = spec.kind === "server_streaming" || spec.kind === "bidi_streaming";
-  const reservation = isUnary ? reservationOf?.(request, server) : undefined;
+  const isShort = isUnary || isBatchMethod(spec.method);
+  const isSmall = !isShort && spec.kind !== "client_streaming";
+  const reservation = isShort ? reservationOf?.(request, server) : undefined;
   const call = openCall(
     {
       ...type,
@@ -102,7 +104,7 @@ async function serve(
       headers,
       chunks: chunksOf(body, isSmall ? "small" : "large"),
       caller: signal,
-      shutdown: isUnary ? shutdown : (endOf?.(request) ?? shutdown),
+      shutdown: isShort ? shutdown : (endOf?.(request) ?? shutdown),
       values: contextOf?.(request, server) ?? createContextValues(),
       reservation,
       onRequestReceived: () => server.timeout(request, 0), // a quiet stream stays open

@@ -89,7 +89,9 @@ export function openCall(request: ClientRequest, options: ClientCallOptions) {
         ? request.values
         : request.values.set(REPLY_RESERVATION, reservation),
   });
-  const codec = new StreamCodec(method, format, { maxBytes, wires, reservation });
+  // The handler of a stream counts its replies itself.
+  const counted = spec.kind === "unary" ? reservation : undefined;
+  const codec = new StreamCodec(method, format, { maxBytes, wires, reservation: counted });
   const requests = new StreamRequests<never>(chunks, maxBytes, (data) => codec.read(data), budget);
   const publicError = (error: unknown) => handlerError(error, method.name, logger);
   const { onRequestReceived } = request;

@@ -2,6 +2,7 @@ import { constants, type Http2ServerRequest, type Http2ServerResponse } from "no
 import type { MethodImplSpec } from "@connectrpc/connect";
 import { HedgerowError, messageOf } from "../../errors.ts";
 import { continueTrace } from "../../observe/trace-context.ts";
+import { isBatchMethod } from "../batch/batch-methods.ts";
 import { Chunks } from "../connect/chunks.ts";
 import { type ClientCallOptions, mediaTypeOf, openCall } from "../connect/open-call.ts";
 import { registeredMethods } from "../connect/handlers.ts";
@@ -50,9 +51,9 @@ export function createGrpcService(options: GrpcServiceOptions): GrpcServed {
     if (spec === undefined) {
       throw new HedgerowError("not_supported", `nothing is served at ${path}`);
     }
-    const isUnary = spec.kind === "unary";
-    const end = isUnary ? ends.stopped : ends.signalFor({ path, authorization });
-    const reservation = isUnary ? reservationOf(response) : undefined;
+    const isShort = spec.kind === "unary" || isBatchMethod(spec.method);
+    const end = isShort ? ends.stopped : ends.signalFor({ path, authorization });
+    const reservation = isShort ? reservationOf(response) : undefined;
     return serveCall(spec, request, response, end, reservation, callOptions);
   };
 

@@ -32,6 +32,7 @@ export function conformanceApi(clock: Clock): ClientApi {
   return {
     service: ConformanceService,
     routes: UNARY_ROUTES,
+    batches: new Map(),
     timeoutMs: 60_000,
     calls: new CallGate(),
     unsent: new UnsentReplies(clock),

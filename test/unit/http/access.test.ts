@@ -28,6 +28,7 @@ const READING: ReadonlySet<Method> = new Set([
   "watchMembers",
   "spillRead",
   "spillStats",
+  "batchReads",
 ]);
 const READING_PATHS = [
   "/get",

@@ -1,0 +1,208 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { Deadlines, Expiring } from "../../concurrency/deadlines.ts";
+import { ERROR_CODES, HedgerowError } from "../../errors.ts";
+import type { BatchedCall, BatchedResultSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Logger } from "../../observe/logger.ts";
+import { traceHeaders, withRemoteParent } from "../../observe/trace-context.ts";
+import { decode, encode } from "../../rpc/codec.ts";
+import { errorDetailOf, handlerError } from "../../rpc/errors.ts";
+import { MAX_TIMEOUT_MS } from "../../rpc/limits.ts";
+import type { PeerRoute, ServedCall } from "../../rpc/port.ts";
+import { LATE_MS, lateError } from "../../rpc/server.ts";
+import { type ReplyReservation, SMALL_BYTES } from "../../rpc/unsent-replies.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+
+export const MAX_BATCH_CALLS = 256;
+/** Maximum bytes of the responses in one batch of reads, and of the results in one message. */
+export const MAX_RESULT_BYTES = 1024 * 1024;
+/** Maximum characters of an error's message, which may quote the request. */
+const MAX_ERROR_CHARS = 64 * 1024;
+
+export type CallInBatch = Omit<BatchedCall, "$typeName" | "$unknown">;
+type Outcome = NonNullable<MessageInitShape<typeof BatchedResultSchema>["outcome"]>;
+
+export interface ResultInBatch {
+  readonly index: number;
+  readonly outcome: Outcome;
+}
+
+/** One of the three batch methods. */
+export interface BatchKind {
+  /** The methods that it carries, by name. A handler returns null if its call had no effect, and must be sent alone. */
+  readonly routes: ReadonlyMap<string, PeerRoute>;
+  /** Whether the calls have no effect. Only then the batch may drop a response, and answer `send_alone`. */
+  readonly isReadOnly: boolean;
+  /** Timeout of a call without its own. */
+  readonly timeoutMs: number;
+  readonly deadlines: Deadlines;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** The request that carries a batch. */
+export interface BatchRequest {
+  readonly calls: readonly CallInBatch[];
+  /** Shortens the timeouts of the calls. undefined: the request has no timeout. */
+  readonly timeoutMs: number | undefined;
+  readonly reply: ReplyReservation | undefined;
+}
+
+const SEND_ALONE: Outcome = { case: "sendAlone", value: true };
+
+/**
+ * Runs the calls of one request concurrently, and collects their results. Only the caller's leaving cancels them. No
+ * error of a call reaches the request, since the client would take it for an error of all calls.
+ */
+export class Batch {
+  /** The longest timeout of a call, in milliseconds. */
+  readonly timeoutMs: number = 0;
+  readonly #canceled = new AbortController();
+  readonly #reply: ReplyReservation | undefined;
+  #running: number;
+  #ready: ResultInBatch[] = [];
+  /** Bytes of all results so far. */
+  #bytes = 0;
+  #wake: (() => void) | null = null;
+
+  /** Starts the calls. Throws `too_large` before it starts any. */
+  constructor(
+    private readonly kind: BatchKind,
+    { calls, timeoutMs: maxTimeoutMs = MAX_TIMEOUT_MS, reply }: BatchRequest,
+  ) {
+    if (calls.length > MAX_BATCH_CALLS) {
+      throw new HedgerowError("too_large", `the batch has over ${MAX_BATCH_CALLS} calls: split it`);
+    }
+    this.#reply = reply;
+    this.#running = calls.length;
+    const now = kind.clock.now();
+    const { signal } = this.#canceled;
+    for (const [index, given] of calls.entries()) {
+      const timeoutMs = Math.min(given.timeoutMs || kind.timeoutMs, maxTimeoutMs, MAX_TIMEOUT_MS);
+      this.timeoutMs = Math.max(this.timeoutMs, timeoutMs);
+      const call = new RunningCall(this, index, given.method, now, timeoutMs, signal);
+      const trace = traceHeaders(given.traceparent, given.tracestate);
+      void withRemoteParent(trace, () => this.#run(call, given.request));
+    }
+  }
+
+  /** Whether `next` has returned all results. */
+  get isDone(): boolean {
+    return this.#running === 0 && this.#ready.length === 0;
+  }
+
+  /**
+   * Waits for results, and returns those of one turn of the event loop. The caller must have sent the previous ones.
+   * Throws `outcome_unknown` if far too many replies are unread.
+   */
+  async next(): Promise<ResultInBatch[]> {
+    if (this.#bytes >= SMALL_BYTES) this.#reply?.markRead();
+    if (this.#running > 0) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+        if (this.#ready.length > 0) this.#wakeAfterTurn();
+      });
+      this.#wake = null;
+    }
+    if (this.#bytes < SMALL_BYTES) return this.#ready.splice(0);
+    let count = 0;
+    let bytes = 0;
+    for (const { outcome } of this.#ready) {
+      if (bytes > MAX_RESULT_BYTES) break;
+      bytes += bytesOf(outcome);
+      count++;
+    }
+    this.#reply?.settle(bytes);
+    return this.#ready.splice(0, count);
+  }
+
+  /** Cancels the running calls, since the caller has left. */
+  cancel(): void {
+    if (this.#running > 0) this.#canceled.abort(new HedgerowError("canceled", "the caller left"));
+  }
+
+  /** Ends a call with an error. Only the first outcome of a call counts. */
+  fail(call: RunningCall, thrown: unknown): void {
+    if (call.isOver) return;
+    const error = handlerError(thrown, call.method, this.kind.logger);
+    const value = {
+      status: ERROR_CODES[error.code].connect,
+      message: error.message.slice(0, MAX_ERROR_CHARS),
+      detail: errorDetailOf(error),
+    };
+    this.#end(call, { case: "error", value }, error.code);
+  }
+
+  async #run(call: RunningCall, request: Uint8Array): Promise<void> {
+    const route = this.kind.routes.get(call.method);
+    if (route === undefined) return this.#end(call, SEND_ALONE, "send_alone");
+    const { input, output } = route.method;
+    this.kind.deadlines.add(call);
+    try {
+      const response = await route.handle(decode(input, request), call);
+      if (call.isOver) return;
+      const value = response === null ? null : encode(output, response as never);
+      if (value === null || !this.#fits(value.length)) this.#end(call, SEND_ALONE, "send_alone");
+      else this.#end(call, { case: "response", value }, "ok");
+    } catch (error) {
+      this.fail(call, error);
+    }
+  }
+
+  /** Whether a response may be sent. Reserves its memory once the batch is no longer small. */
+  #fits(bytes: number): boolean {
+    const total = this.#bytes + bytes;
+    if (!this.kind.isReadOnly || total < SMALL_BYTES) return true;
+    return total <= MAX_RESULT_BYTES && (this.#reply?.tryReserve(bytes) ?? true);
+  }
+
+  #end(call: RunningCall, outcome: Outcome, code: string): void {
+    const { clock, deadlines, logger, routes } = this.kind;
+    call.isOver = true;
+    deadlines.delete(call);
+    // Logs no name that the caller made up, and no message, since it contains users' values.
+    const method = routes.has(call.method) ? call.method : "";
+    logger.debug("batched call", { method, code, ms: Math.round(clock.now() - call.startedAt) });
+    this.#bytes += bytesOf(outcome);
+    const isFirst = this.#ready.push({ index: call.index, outcome }) === 1;
+    if (--this.#running === 0) this.#wake?.();
+    else if (isFirst && this.#wake !== null) this.#wakeAfterTurn();
+  }
+
+  #wakeAfterTurn(): void {
+    const wake = this.#wake;
+    this.kind.clock.schedule(0, () => wake?.());
+  }
+}
+
+/** A call in a batch. It ends at its deadline, even if the handler hangs. */
+class RunningCall implements ServedCall, Expiring {
+  readonly deadline: number;
+  isOver = false;
+
+  /** `signal`: the signal of the batch. */
+  constructor(
+    private readonly batch: Batch,
+    readonly index: number,
+    readonly method: string,
+    readonly startedAt: number,
+    readonly timeoutMs: number,
+    public signal: AbortSignal,
+  ) {
+    this.deadline = startedAt + timeoutMs + LATE_MS;
+  }
+
+  /** Replaces the signal by an aborted one. A handler reads it after a grant, and releases a grant that is late. */
+  expire(): void {
+    const error = lateError(this.timeoutMs);
+    this.signal = AbortSignal.abort(error);
+    this.batch.fail(this, error);
+  }
+}
+
+/** Approximate bytes of a result. */
+function bytesOf(outcome: Outcome): number {
+  if (outcome.case === "response") return outcome.value.length;
+  if (outcome.case !== "error") return 0;
+  const { message = "", detail } = outcome.value;
+  return message.length + (detail?.key?.length ?? 0);
+}

@@ -6,9 +6,17 @@ import { Readable } from "node:stream";
 import { $ } from "bun";
 import { installPythonClient } from "../test/kit/python.ts";
 import { RELEASE_57A2479A } from "../test/kit/released.ts";
+import { hedgerowBinary } from "./binary.ts";
 import type { Job } from "./contenders/client-work.ts";
 import { NotHere, type Running, type Sample } from "./harness.ts";
-import { endProcess, removeFolder, repository, requireProgram, track } from "./processes.ts";
+import {
+  killProcess,
+  peakMemoryMb,
+  removeFolder,
+  repository,
+  requireProgram,
+  track,
+} from "./processes.ts";
 
 /** Builds a driver with the client of the source tree at `root`. Returns its command. */
 export type BuildDriver = (root: string) => Promise<readonly string[]>;
@@ -28,6 +36,9 @@ function cached<T>(build: (root: string) => Promise<T>): (root: string) => Promi
     return result;
   };
 }
+
+/** Builds today's binary if it is stale. All cases of a run then measure the same one. */
+export const buildBinary = cached(hedgerowBinary);
 
 /** Extracts and builds 57a2479a, unless an earlier run has. Returns its source tree, with the binary `dist/hedgerow`. */
 export async function buildRelease(): Promise<string> {
@@ -105,8 +116,8 @@ export async function startDriver(command: readonly string[], job: Job): Promise
   return {
     async measure(seconds) {
       await child.stdin.write(`${seconds}\n`);
-      return nextSample(seconds);
+      return { ...(await nextSample(seconds)), clientMb: await peakMemoryMb(child) };
     },
-    [Symbol.asyncDispose]: () => endProcess(child),
+    [Symbol.asyncDispose]: () => killProcess(child),
   };
 }

@@ -1,7 +1,9 @@
 import { join } from "node:path";
+import type { Subprocess } from "bun";
 import { RELEASE_57A2479A } from "../test/kit/released.ts";
 import {
   type BuildDriver,
+  buildBinary,
   buildEtcd,
   buildGoDriver,
   buildNodeDriver,
@@ -16,7 +18,8 @@ import { etcdMembers, hedgerowMembers } from "./failover/members.ts";
 import type { Benchmark, Case, Contender, Metric, Running, Target } from "./harness.ts";
 import { THROUGHPUT } from "./pair.ts";
 import {
-  endProcess,
+  killProcess,
+  peakMemoryMb,
   removeFolder,
   repository,
   scratchFolder,
@@ -39,10 +42,15 @@ interface Language {
 
 const OURS = "ours";
 const OURS_WITH_64 = "ours, 64 callers";
+const UNSHARED = "ours, no shared requests";
 const ETCD = "etcd";
 const RELEASED = RELEASE_57A2479A.name;
 const GENERATED = "generated";
 const CPU: Metric = { key: "cpuUs", title: "client CPU µs", digits: 0 };
+const MEMORY: readonly Metric[] = [
+  { key: "clientMb", title: "client peak MB", digits: 0, isPeak: true },
+  { key: "followerMb", title: "follower peak MB", digits: 0, isPeak: true },
+];
 
 const CALLS: readonly WorkName[] = [
   "put",
@@ -52,8 +60,12 @@ const CALLS: readonly WorkName[] = [
   "new lock",
   "used lock",
 ];
+/** Small calls beside slow ones. These are compared with the same client without shared requests. */
+const MIXED_CALLS: readonly WorkName[] = ["beside waits", "beside 2 MiB"];
 const CALL_LOADS: readonly Load[] = [
-  ...CALLS.flatMap((work) => [1, 64].map((callers) => ({ work, callers, watchers: 0 }))),
+  ...[...CALLS, ...MIXED_CALLS].flatMap((work) =>
+    [1, 64].map((callers) => ({ work, callers, watchers: 0 })),
+  ),
   { work: "put", callers: 640, watchers: 0 },
 ];
 const ALL_LOADS: readonly Load[] = [
@@ -120,6 +132,7 @@ function titleOf({ work, callers, watchers }: Load): string {
 
 function targetsOf({ ofEtcd }: Language, load: Load): Target[] {
   const { work, callers } = load;
+  if (MIXED_CALLS.includes(work)) return [atLeastOf(OURS, 1, UNSHARED)];
   const targets: Target[] = [];
   const share = ofEtcd?.[titleOf(load)];
   if (share !== undefined) targets.push(atLeastOf(OURS, share, ETCD));
@@ -133,6 +146,11 @@ function targetsOf({ ofEtcd }: Language, load: Load): Target[] {
     targets.push(...["p50Ms", "cpuUs"].map((key) => atMostTimes(OURS, 1.2, GENERATED, key)));
   }
   return targets;
+}
+
+function baselineOf({ ofEtcd }: Language, { work }: Load): string {
+  if (MIXED_CALLS.includes(work)) return UNSHARED;
+  return ofEtcd ? ETCD : RELEASED;
 }
 
 /** Returns the number of the member that all know as their leader. */
@@ -149,21 +167,23 @@ async function startAtFollower(
 ): Promise<Running> {
   await using stack = new AsyncDisposableStack();
   const members = await newMembers(stack);
-  const start = async (member: Member): Promise<unknown> =>
-    stack.adopt(await startProgram(member.command, member), endProcess);
-  await Promise.all(members.map(start));
+  const start = async (member: Member): Promise<Subprocess> =>
+    stack.adopt(await startProgram(member.command, member), killProcess);
+  const processes = await Promise.all(members.map(start));
   let leader: number | null = null;
   await waitUntil("a leader", 30_000, async () => {
     leader = await leaderOf(members);
     return leader !== null;
   });
-  const { url } = members[leader === 0 ? 1 : 0] as Member;
+  const follower = leader === 0 ? 1 : 0;
+  const { url } = members[follower] as Member;
   const driver = stack.use(await startDriver(command, { ...job, url }));
   const running = stack.move();
   return {
     async measure(seconds) {
       const sample = await driver.measure(seconds);
-      if ((await leaderOf(members)) === leader) return sample;
+      const followerMb = await peakMemoryMb(processes[follower] as Subprocess);
+      if ((await leaderOf(members)) === leader) return { ...sample, followerMb };
       throw new Error(`the leader of ${job.client} changed: repeat the run on an idle machine`);
     },
     [Symbol.asyncDispose]: () => running.disposeAsync(),
@@ -175,7 +195,7 @@ function contendersOf(language: Language, load: Load, startStore: StartStore): C
     startAtFollower(
       await language.build(repository),
       { ...load, client: "hedgerow", ...changes },
-      async (stack) => hedgerowMembers(await startStore(stack)),
+      async (stack) => hedgerowMembers(await startStore(stack), await buildBinary(repository)),
     );
   const startReleased = async (): Promise<Running> => {
     const root = await buildRelease();
@@ -194,6 +214,10 @@ function contendersOf(language: Language, load: Load, startStore: StartStore): C
     );
   };
   const contenders: Contender[] = [{ name: OURS, role: "ours", start: () => startOurs({}) }];
+  if (MIXED_CALLS.includes(load.work)) {
+    const start = (): Promise<Running> => startOurs({ client: "unshared" });
+    return [...contenders, { name: UNSHARED, role: "peer", start }];
+  }
   if (load.callers === 640) {
     contenders.push({ name: OURS_WITH_64, role: "ours", start: () => startOurs({ callers: 64 }) });
   }
@@ -210,9 +234,10 @@ export function clientBenchmark(startStore: StartStore): Benchmark {
   const caseOf = (language: Language, load: Load): Case => ({
     title: `${language.name}, ${titleOf(load)}`,
     // The holder's pause sets the rate of hand-overs.
-    metrics: [...THROUGHPUT.slice(load.work === "hand-over" ? 1 : 0), CPU],
+    metrics: [...THROUGHPUT.slice(load.work === "hand-over" ? 1 : 0), CPU, ...MEMORY],
     warmUpSeconds: language.warmUpSeconds,
-    baseline: language.ofEtcd ? ETCD : RELEASED,
+    startsTogether: true,
+    baseline: baselineOf(language, load),
     contenders: contendersOf(language, load, startStore),
     targets: targetsOf(language, load),
   });

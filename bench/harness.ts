@@ -5,6 +5,8 @@ export interface Metric {
   readonly key: string;
   readonly title: string;
   readonly digits: number;
+  /** Whether the table shows the maximum of all rounds instead of their median. Not for the first metric. */
+  readonly isPeak?: boolean;
 }
 
 /** A measured program or library. */
@@ -42,6 +44,8 @@ export interface Case {
   readonly baseline?: string;
   /** Duration of a run before the first round, which does not count. Default 0.5 s; 0 for none. */
   readonly warmUpSeconds?: number;
+  /** Whether the contenders start at the same time. Saves time if a start mostly waits. */
+  readonly startsTogether?: boolean;
 }
 
 export interface Benchmark {
@@ -86,15 +90,28 @@ export interface RunOptions {
   readonly seconds: number;
 }
 
+interface Entry {
+  readonly contender: Contender;
+  /** A string is the reason why the contender cannot run. */
+  readonly running: Running | string;
+  readonly samples: Sample[];
+}
+
 /** Starts all contenders of a case, measures them in turn for several rounds, and stops them. */
 export async function runCase(subject: Case, options: RunOptions): Promise<CaseResult> {
   await using stack = new AsyncDisposableStack();
-  const entries: { contender: Contender; running: Running | string; samples: Sample[] }[] = [];
-  for (const contender of subject.contenders) {
+  const start = async (contender: Contender): Promise<Entry> => {
     const running = await startOrReason(contender);
     if (typeof running !== "string") stack.use(running);
-    entries.push({ contender, running, samples: [] });
+    return { contender, running, samples: [] };
+  };
+  const starts: Promise<Entry>[] = [];
+  for (const contender of subject.contenders) {
+    if (!subject.startsTogether) await starts.at(-1);
+    starts.push(start(contender));
   }
+  await Promise.allSettled(starts); // after a failure, the stack must still get the other contenders
+  const entries = await Promise.all(starts);
   const warmUpSeconds = subject.warmUpSeconds ?? 0.5;
   for (let round = warmUpSeconds > 0 ? -1 : 0; round < options.rounds; round++) {
     for (const { running, samples } of entries) {

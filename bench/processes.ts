@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import type { Subprocess } from "bun";
@@ -66,6 +66,19 @@ export async function endProcess(child: Subprocess): Promise<void> {
   const timer = setTimeout(() => child.kill("SIGKILL"), STOP_DEADLINE_MS);
   await child.exited;
   clearTimeout(timer);
+}
+
+/** Sends SIGKILL. A graceful stop of a cluster's last members takes seconds. */
+export async function killProcess(child: Subprocess): Promise<void> {
+  child.kill("SIGKILL");
+  await child.exited;
+}
+
+/** Maximum resident memory of a process since its start, in MB. NaN on other systems than Linux. */
+export async function peakMemoryMb({ pid }: Subprocess): Promise<number> {
+  if (process.platform !== "linux") return Number.NaN;
+  const status = await readFile(`/proc/${pid}/status`, "utf8");
+  return (Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1]) * 1_024) / 1e6;
 }
 
 /** Polls until the condition is true. */

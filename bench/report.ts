@@ -40,7 +40,9 @@ export function table(result: CaseResult): string {
     const spread = row.spread[first.key];
     if (spread === undefined) return null;
     const figures = [spread.median, spread.min, spread.max].map((value) => show(value, first));
-    const rest = others.map((metric) => show(row.spread[metric.key]?.median ?? Number.NaN, metric));
+    const rest = others.map((metric) =>
+      show(row.spread[metric.key]?.[metric.isPeak ? "max" : "median"] ?? Number.NaN, metric),
+    );
     return [...figures, ...rest, row.ratio?.toFixed(row.ratio < 0.1 ? 3 : 2) ?? ""];
   });
   const widths = header.map((title, column) =>

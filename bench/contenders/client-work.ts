@@ -4,12 +4,21 @@ import type { Sample } from "../harness.ts";
 import { Histogram } from "../histogram.ts";
 
 export type WorkName =
-  "put" | "get" | "new key" | "transaction" | "new lock" | "used lock" | "watch" | "hand-over";
+  | "put"
+  | "get"
+  | "new key"
+  | "transaction"
+  | "new lock"
+  | "used lock"
+  | "watch"
+  | "hand-over"
+  | "beside waits"
+  | "beside 2 MiB";
 
 /** The one argument of each language's driver, as JSON. */
 export interface Job {
-  /** `generated` puts through the language's generated client. */
-  readonly client: "hedgerow" | "generated" | "etcd";
+  /** `generated` puts through the language's generated client. `unshared` turns shared requests off. */
+  readonly client: "hedgerow" | "unshared" | "generated" | "etcd";
   readonly url: string;
   readonly work: WorkName;
   readonly callers: number;
@@ -51,6 +60,8 @@ interface Work {
   readonly call: Step;
   /** Runs after a round for each caller's last call, unless each call checks itself. */
   readonly verify?: Step;
+  /** Runs at the start of a round and then each BESIDE_MS, and is not measured. */
+  readonly beside?: () => Promise<unknown>;
 }
 
 const KEYS = 2_560;
@@ -58,6 +69,12 @@ const USED_NAMES = 256;
 const FILLERS = 64;
 /** Time for a waiter to join the lock's queue. */
 const HOLD_MS = 20;
+/** A fixed pace gives all contenders the same load beside their calls. */
+const BESIDE_MS = 250;
+const WAIT_MS = 5_000;
+const LARGE_VALUE_LENGTH = 2 ** 21;
+/** No call puts this value. */
+const FIRST_VALUE = "v".repeat(64);
 
 const valueAt = (n: number): string => String(n).padStart(64, "v");
 
@@ -98,12 +115,38 @@ function lockWork(job: Job, client: Client, other: Client, names: number): Work 
   };
 }
 
+/** Waits for a lock, which `holder` keeps for WAIT_MS. */
+async function waitForHolder(waiter: Client, holder: Client, name: string): Promise<void> {
+  const release = await holder.lock(name);
+  const waiting = waiter.lock(name);
+  const early = await Promise.race([waiting, sleep(WAIT_MS, null, { ref: false })]);
+  check(early === null, "a lock has two holders");
+  await release();
+  await (
+    await waiting
+  )();
+}
+
+async function runBeside({ beside }: Work, seconds: number): Promise<void> {
+  if (beside === undefined) return;
+  const started = performance.now();
+  let dueAt = started;
+  do {
+    await sleep(Math.max(0, dueAt - performance.now()));
+    await beside();
+    dueAt += BESIDE_MS;
+  } while (Math.max(dueAt, performance.now()) < started + seconds * 1_000);
+}
+
 /** Each one prepares its work. `other` is a second client of the same node. */
 const WORKS: Record<WorkName, (job: Job, client: Client, other: Client) => Promise<Work>> = {
-  put: async (job, client, other) => ({
-    call: (caller, n) => client.put(ownName(job, KEYS, caller, n), valueAt(n)),
-    verify: (caller, n) => read(other, ownName(job, KEYS, caller, n), n),
-  }),
+  async put(job, client, other) {
+    await fill(KEYS, (i) => client.put(`name/${i}`, FIRST_VALUE));
+    return {
+      call: (caller, n) => client.put(ownName(job, KEYS, caller, n), valueAt(n)),
+      verify: (caller, n) => read(other, ownName(job, KEYS, caller, n), n),
+    };
+  },
   async get(job, client) {
     await fill(KEYS, (i) => client.put(`name/${i}`, valueAt(i)));
     return {
@@ -177,6 +220,27 @@ const WORKS: Record<WorkName, (job: Job, client: Client, other: Client) => Promi
       },
     };
   },
+  async "beside waits"(job, client, other) {
+    let waits = 0;
+    return {
+      ...lockWork(job, client, other, Infinity),
+      async beside() {
+        // A failure is an unhandled rejection, which ends the driver.
+        void waitForHolder(client, other, `held/${waits++}`);
+      },
+    };
+  },
+  async "beside 2 MiB"(job, client, other) {
+    let n = 0;
+    return {
+      ...(await WORKS.transaction(job, client, other)),
+      async beside() {
+        const value = String(n++).padStart(LARGE_VALUE_LENGTH, "v");
+        await client.put("large", value);
+        check((await client.get("large"))?.value === value, "a key lacks its large value");
+      },
+    };
+  },
 };
 
 /** Prepares the job's work. Returns a function that measures one round, in a closed loop, and verifies it. */
@@ -191,7 +255,7 @@ export async function prepareWork(
     const latencies = new Histogram();
     const [started, cpuBefore] = [performance.now(), process.cpuUsage()];
     let calls = 0;
-    await inParallel(job.callers, async (caller) => {
+    const calling = inParallel(job.callers, async (caller) => {
       let n = counts[caller] ?? 0;
       do {
         if (work.before !== undefined) await work.before(caller, n);
@@ -201,8 +265,8 @@ export async function prepareWork(
         calls++;
       } while (performance.now() < started + seconds * 1_000);
       counts[caller] = n;
-    });
-    const [elapsedMs, cpu] = [performance.now() - started, process.cpuUsage(cpuBefore)];
+    }).then(() => [performance.now() - started, process.cpuUsage(cpuBefore)] as const);
+    const [[elapsedMs, cpu]] = await Promise.all([calling, runBeside(work, seconds)]);
     await Promise.all(counts.map((count, caller) => work.verify?.(caller, count - 1)));
     return {
       perSecond: calls / (elapsedMs / 1_000),

@@ -8,8 +8,8 @@ import { type Client, type Job, prepareWork, type Release } from "./client-work.
 
 const TTL_SECONDS = 3_600;
 
-async function connectHedgerow(url: string): Promise<Client> {
-  const cluster = connect(url);
+async function connectHedgerow(url: string, options: object = {}): Promise<Client> {
+  const cluster = connect(url, options);
   const releaseOf =
     (held: { release(): Promise<unknown> }): Release =>
     () =>
@@ -113,9 +113,12 @@ async function connectEtcd(hosts: string): Promise<Client> {
 }
 
 const job: Job = JSON.parse(process.argv[2] ?? "");
-const open = { hedgerow: connectHedgerow, generated: connectGenerated, etcd: connectEtcd }[
-  job.client
-];
+const open = {
+  hedgerow: connectHedgerow,
+  unshared: (url: string) => connectHedgerow(url, { shareRequests: false }),
+  generated: connectGenerated,
+  etcd: connectEtcd,
+}[job.client];
 const measure = await prepareWork(job, await open(job.url), await open(job.url));
 console.log("{}");
 for await (const seconds of createInterface({ input: process.stdin })) {

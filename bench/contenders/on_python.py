@@ -5,12 +5,13 @@ threads they call the blocking client, so they never suspend.
 """
 
 import asyncio
+import itertools
 import json
 import sys
 import time
 from collections.abc import Awaitable, Callable, Coroutine
-from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from concurrent.futures import Future, ThreadPoolExecutor
+from dataclasses import dataclass, replace
 from typing import Any
 
 import hedgerow
@@ -23,6 +24,11 @@ NEW_NAMES = sys.maxsize
 FILLERS = 64
 HOLD_SECONDS = 0.02
 TTL_SECONDS = 3_600
+BESIDE_SECONDS = 0.25
+WAIT_SECONDS = 5
+LARGE_VALUE_LENGTH = 2**21
+FIRST_VALUE = "v" * 64
+BACKGROUND_THREADS = 64
 
 Step = Callable[[int, int], Awaitable[object]]
 Release = Callable[[], Awaitable[object]]
@@ -37,6 +43,11 @@ class Job:
     callers: int
     watchers: int
 
+    @property
+    def options(self) -> dict[str, Any]:
+        """An older release's client lacks the option."""
+        return {"share_requests": False} if self.client == "unshared" else {}
+
     def own_name(self, count: int, caller: int, n: int) -> str:
         """Returns one of `count` names, which no other caller uses."""
         return f"name/{(n * self.callers + caller) % count}"
@@ -47,11 +58,12 @@ class Work:
     call: Step
     verify: Step | None = None
     before: Step | None = None
+    beside: Callable[[], Awaitable[object]] | None = None
 
 
 class AsyncioClient:
     def __init__(self, job: Job) -> None:
-        self.cluster = hedgerow.connect_async(job.url)
+        self.cluster = hedgerow.connect_async(job.url, **job.options)
         self.generated = HedgerowServiceClient(job.url, send_compression=None) if job.client == "generated" else None
 
     async def put(self, key: str, value: str) -> object:
@@ -76,13 +88,23 @@ class AsyncioClient:
     async def in_parallel(self, count: int, run: Caller) -> None:
         await asyncio.gather(*map(run, range(count)))
 
+    def start(self, coroutine: Coroutine[Any, Any, None]) -> asyncio.Future[None]:
+        return asyncio.create_task(coroutine)
+
+    async def join(self, started: Any) -> None:
+        await started
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
 
 class ThreadsClient:
     def __init__(self, job: Job) -> None:
-        self.cluster = hedgerow.connect(job.url)
+        self.cluster = hedgerow.connect(job.url, **job.options)
         is_generated = job.client == "generated"
         self.generated = HedgerowServiceClientSync(job.url, send_compression=None) if is_generated else None
         self.pool = ThreadPoolExecutor(max(job.callers, FILLERS))
+        self.background = ThreadPoolExecutor(BACKGROUND_THREADS)
 
     async def put(self, key: str, value: str) -> object:
         if self.generated:
@@ -109,6 +131,15 @@ class ThreadsClient:
 
     async def in_parallel(self, count: int, run: Caller) -> None:
         list(self.pool.map(run_without_loop, map(run, range(count))))
+
+    def start(self, coroutine: Coroutine[Any, Any, None]) -> Future[None]:
+        return self.background.submit(run_without_loop, coroutine)
+
+    async def join(self, started: Any) -> None:
+        started.result()
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
 
 
 Client = AsyncioClient | ThreadsClient
@@ -155,6 +186,7 @@ async def fill(client: Client, count: int, write: Callable[[int], Awaitable[obje
 
 
 async def put_work(job: Job, client: Client, other: Client) -> Work:
+    await fill(client, KEYS, lambda i: client.put(f"name/{i}", FIRST_VALUE))
     return Work(
         lambda caller, n: client.put(job.own_name(KEYS, caller, n), value_at(n)),
         lambda caller, n: read(other, job.own_name(KEYS, caller, n), n),
@@ -260,6 +292,44 @@ async def hand_over_work(job: Job, client: Client, other: Client) -> Work:
     return Work(call, before=before)
 
 
+async def wait_for_holder(waiter: Client, holder: Client, name: str) -> None:
+    """Waits for a lock, which `holder` keeps for WAIT_SECONDS."""
+
+    async def wait() -> None:
+        await (await waiter.lock(name))()
+
+    release = await holder.lock(name)
+    waiting = waiter.start(wait())
+    await holder.sleep(WAIT_SECONDS)
+    check(not waiting.done(), "a lock has two holders")
+    await release()
+    await waiter.join(waiting)
+
+
+async def beside_waits_work(job: Job, client: Client, other: Client) -> Work:
+    waits = list[asyncio.Future[None] | Future[None]]()
+
+    async def beside() -> None:
+        for wait in waits:
+            if wait.done():
+                wait.result()  # raises if the wait has failed
+        waits.append(client.start(wait_for_holder(client, other, f"held/{len(waits)}")))
+
+    return replace(await lock_work(job, client, other), beside=beside)
+
+
+async def beside_large_values_work(job: Job, client: Client, other: Client) -> Work:
+    numbers = itertools.count()
+
+    async def beside() -> None:
+        value = str(next(numbers)).rjust(LARGE_VALUE_LENGTH, "v")
+        await client.put("large", value)
+        entry = await client.get("large")
+        check(entry is not None and entry.value == value, "a key lacks its large value")
+
+    return replace(await transaction_work(job, client, other), beside=beside)
+
+
 WORKS: dict[str, Callable[[Job, Client, Client], Awaitable[Work]]] = {
     "put": put_work,
     "get": get_work,
@@ -269,6 +339,8 @@ WORKS: dict[str, Callable[[Job, Client, Client], Awaitable[Work]]] = {
     "used lock": lock_work,
     "watch": watch_work,
     "hand-over": hand_over_work,
+    "beside waits": beside_waits_work,
+    "beside 2 MiB": beside_large_values_work,
 }
 
 
@@ -291,9 +363,18 @@ async def measure(client: Client, work: Work, counts: list[int], seconds: float)
         if work.verify:
             await work.verify(caller, counts[caller] - 1)
 
+    async def run_beside() -> None:
+        due = began
+        while work.beside and max(due, time.perf_counter()) < began + seconds:
+            await client.sleep(max(0, due - time.perf_counter()))
+            await work.beside()
+            due += BESIDE_SECONDS
+
     began, cpu_before = time.perf_counter(), time.process_time()
+    beside = client.start(run_beside())
     await client.in_parallel(len(counts), run)
     elapsed, cpu, calls = time.perf_counter() - began, time.process_time() - cpu_before, len(latencies)
+    await client.join(beside)
     await client.in_parallel(len(counts), verify)
     latencies.sort()
     p50, p99 = (latencies[int(calls * share)] * 1e3 for share in (0.5, 0.99))

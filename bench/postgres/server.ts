@@ -1,12 +1,19 @@
+import { statfsSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { findPostgres, PostgresServer } from "../../test/kit/postgres/server.ts";
 import type { NodeStore } from "../contenders/node.ts";
 import { NotHere } from "../harness.ts";
 import type { Server } from "../pair.ts";
 
+/** Linux' number for a file system in memory. */
+const TMPFS = 0x01021994;
+
 /** Starts a new PostgreSQL server that syncs each commit to the disk. */
 export async function startPostgres(): Promise<PostgresServer> {
   if (findPostgres() === null)
     throw new NotHere("there is no PostgreSQL: apt-get install postgresql");
+  if (statfsSync(tmpdir()).type === TMPFS)
+    throw new NotHere(`${tmpdir()} is in memory, so commits are free: set TMPDIR to a disk`);
   return PostgresServer.start({ fsync: "on", full_page_writes: "on", shared_buffers: "'256MB'" });
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"reflect"
 	"sync"
 	"time"
 
@@ -38,6 +39,12 @@ type client interface {
 
 var clients = map[string]func(url string) client{
 	"hedgerow": connectHedgerow,
+	"unshared": func(url string) client {
+		config := hedgerow.Config{Addresses: []string{url}}
+		// The driver must also compile with an older release's client, which lacks this field.
+		reflect.ValueOf(&config).Elem().FieldByName("DisableSharedRequests").SetBool(true)
+		return hedgerowClient{must(hedgerow.Connect(config))}
+	},
 	"generated": func(url string) client {
 		// The default transport keeps only two connections.
 		transport := &http.Transport{MaxIdleConnsPerHost: 1024}
@@ -158,7 +165,7 @@ func (c etcdClient) tryLock(name string) func() {
 
 func (c etcdClient) watch(prefix string, onValue func(string)) {
 	responses := c.Watch(ctx, prefix, etcd.WithPrefix(), etcd.WithCreatedNotify())
-	<-responses
+	check((<-responses).Created, "a watch has not begun")
 	go func() {
 		for response := range responses {
 			exitOn(response.Err())

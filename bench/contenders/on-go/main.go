@@ -20,6 +20,14 @@ type job struct {
 func measure(w work, counts []int, seconds float64) map[string]float64 {
 	latencies := make([][]time.Duration, len(counts))
 	started, cpuBefore := time.Now(), cpuTime()
+	besideDone := make(chan struct{})
+	go func() {
+		defer close(besideDone)
+		for due := time.Duration(0); w.beside != nil && max(due, time.Since(started)).Seconds() < seconds; due += besidePace {
+			time.Sleep(due - time.Since(started))
+			w.beside()
+		}
+	}()
 	inParallel(len(counts), func(caller int) {
 		for more := true; more; more = time.Since(started).Seconds() < seconds {
 			if w.before != nil {
@@ -32,6 +40,7 @@ func measure(w work, counts []int, seconds float64) map[string]float64 {
 		}
 	})
 	elapsed, cpu := time.Since(started), cpuTime()-cpuBefore
+	<-besideDone
 	if w.verify != nil {
 		inParallel(len(counts), func(caller int) { w.verify(caller, counts[caller]-1) })
 	}

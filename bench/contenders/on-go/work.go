@@ -12,14 +12,18 @@ import (
 // work is as in ../client-work.ts, which explains it. Only call is required.
 type work struct {
 	before, call, verify func(caller, n int)
+	beside               func()
 }
 
 const (
-	keys      = 2_560
-	usedNames = 256
-	newNames  = math.MaxInt
-	fillers   = 64
-	hold      = 20 * time.Millisecond
+	keys             = 2_560
+	usedNames        = 256
+	newNames         = math.MaxInt
+	fillers          = 64
+	hold             = 20 * time.Millisecond
+	besidePace       = 250 * time.Millisecond
+	waitTime         = 5 * time.Second
+	largeValueLength = 2 << 20
 )
 
 var padding = strings.Repeat("v", 64)
@@ -67,8 +71,33 @@ func lockWork(j job, c, other client, names int) work {
 	}
 }
 
+func transactionWork(j job, c, other client) work {
+	fill(2*j.Callers, func(i int) { c.put(nameAt(i), valueAt(0)) })
+	readBoth := func(by client, caller, n int) (a, b stored) {
+		return read(by, nameAt(2*caller), n), read(by, nameAt(2*caller+1), n)
+	}
+	return work{
+		call: func(caller, n int) {
+			a, b := readBoth(c, caller, n)
+			c.transact(a, b, valueAt(n+1))
+		},
+		verify: func(caller, n int) { readBoth(other, caller, n+1) },
+	}
+}
+
+// waitForHolder waits for a lock, which holder keeps for waitTime.
+func waitForHolder(waiter, holder client, name string) {
+	release, granted := holder.lock(name), make(chan func(), 1)
+	go func() { granted <- waiter.lock(name) }()
+	time.Sleep(waitTime)
+	check(len(granted) == 0, "a lock has two holders")
+	release()
+	(<-granted)()
+}
+
 var works = map[string]func(j job, c, other client) work{
 	"put": func(j job, c, other client) work {
+		fill(keys, func(i int) { c.put(nameAt(i), padding) })
 		return work{
 			call:   func(caller, n int) { c.put(j.ownName(keys, caller, n), valueAt(n)) },
 			verify: func(caller, n int) { read(other, j.ownName(keys, caller, n), n) },
@@ -93,20 +122,8 @@ var works = map[string]func(j job, c, other client) work{
 			},
 		}
 	},
-	"transaction": func(j job, c, other client) work {
-		fill(2*j.Callers, func(i int) { c.put(nameAt(i), valueAt(0)) })
-		readBoth := func(by client, caller, n int) (a, b stored) {
-			return read(by, nameAt(2*caller), n), read(by, nameAt(2*caller+1), n)
-		}
-		return work{
-			call: func(caller, n int) {
-				a, b := readBoth(c, caller, n)
-				c.transact(a, b, valueAt(n+1))
-			},
-			verify: func(caller, n int) { readBoth(other, caller, n+1) },
-		}
-	},
-	"new lock": func(j job, c, other client) work { return lockWork(j, c, other, newNames) },
+	"transaction": transactionWork,
+	"new lock":    func(j job, c, other client) work { return lockWork(j, c, other, newNames) },
 	"used lock": func(j job, c, other client) work {
 		fill(usedNames, func(i int) { c.lock(nameAt(i))() })
 		return lockWork(j, c, other, usedNames)
@@ -146,5 +163,23 @@ var works = map[string]func(j job, c, other client) work{
 				release = <-granted
 			},
 		}
+	},
+	"beside waits": func(j job, c, other client) work {
+		w, waits := lockWork(j, c, other, newNames), 0
+		w.beside = func() {
+			waits++
+			go waitForHolder(c, other, "held/"+strconv.Itoa(waits))
+		}
+		return w
+	},
+	"beside 2 MiB": func(j job, c, other client) work {
+		w, n := transactionWork(j, c, other), 0
+		w.beside = func() {
+			n++
+			value := strings.Repeat("v", largeValueLength-len(padding)) + valueAt(n)
+			c.put("large", value)
+			check(c.get("large").value == value, "a key lacks its large value")
+		}
+		return w
 	},
 }

@@ -76,6 +76,12 @@ test.each<[WorkName, string, Fault]>([
   ["used lock", "a lock has two holders", () => ({ tryLock: async () => doNothing })],
   ["watch", "a watcher got a wrong value", ({ put }) => ({ put: (key) => put(key, "") })],
   ["hand-over", "a lock has two holders", () => ({ lock: async () => doNothing })],
+  ["beside waits", "a lock has two holders", () => ({ tryLock: async () => doNothing })],
+  [
+    "beside 2 MiB",
+    "a key lacks its large value",
+    ({ put }) => ({ put: (key, value) => put(key, value.slice(0, 2 ** 20)) }),
+  ],
 ])("the work %s is measured on a correct store, and fails if %s", async (work, problem, fault) => {
   expect(await measureTwice(work, memoryClient())).toBeGreaterThan(0);
   const right = memoryClient();

@@ -115,3 +115,20 @@ test("a closed loop keeps the number of concurrent callers constant", async () =
   expect(load.calls).toBeGreaterThanOrEqual(8);
   expect(load.latencies.reduce((sum, count) => sum + count, 0)).toBe(load.calls);
 });
+
+test("if contenders start together and one fails, a contender that starts later is stopped", async () => {
+  const limit = scripted("limit", "limit", []);
+  const slow: Contender = { ...limit, start: () => Bun.sleep(5).then(limit.start) };
+  const broken: Contender = { ...absent, start: () => Promise.reject(new Error("broken")) };
+  const contenders = [broken, slow];
+  const subject = { title: "t", metrics, contenders, targets: [], startsTogether: true };
+  await expect(runCase(subject, { rounds: 1, seconds: 1 })).rejects.toThrow("broken");
+  expect(limit.stopped).toBe(true);
+});
+
+test("for a peak the table shows the maximum of all rounds", async () => {
+  const peak = { key: "perSecond", title: "peak", digits: 0, isPeak: true };
+  const contenders = [scripted("ours", "ours", [0, 50, 70, 60])];
+  const subject = { title: "t", metrics: [...metrics, peak], contenders, targets: [] };
+  expect(table(await runCase(subject, { rounds: 3, seconds: 1 }))).toMatch(/ 60 +50 +70 +70$/);
+});

@@ -1,9 +1,14 @@
 """The client against a node of 104a0bd9. test/process/releases/python.test.ts builds that node, and runs this file."""
 
+import asyncio
 import os
 from pathlib import Path
+from unittest.mock import patch
 
-from nodes import LEASE, PERMIT_LEASE_FLAGS, Node, connect, raises
+from nodes import LEASE, LONG, PERMIT_LEASE_FLAGS, Node, connect, raises
+from recording_proxy import recording_proxy
+
+import hedgerow
 
 
 def test_what_the_node_has_works_and_the_rest_is_not_supported(tmp_path: Path) -> None:
@@ -44,3 +49,32 @@ def test_what_the_node_has_works_and_the_rest_is_not_supported(tmp_path: Path) -
             cluster.put("replaced", "2", no_append=True, if_version=replaced.version)
         assert [(each.value, each.version) for each in cluster.history("replaced")] == [("1", replaced.version)]
         assert replaced.version == f"-@{int(replaced.timestamp.timestamp())}{replaced.timestamp.microsecond:06}"
+
+
+def test_concurrent_calls_go_singly_after_one_refused_batch_of_each_kind(tmp_path: Path) -> None:
+    async def lock(cluster: hedgerow.AsyncCluster, name: str) -> None:
+        async with cluster.lock(name, lease=LONG):
+            pass
+
+    async def main(url: str) -> None:
+        keys = [str(i) for i in range(10)]
+        async with (
+            hedgerow.connect_async(url, token=writer, timeout=LONG) as cluster,
+            hedgerow.connect_async(url, token=reader, timeout=LONG) as reading,
+        ):
+            for _ in range(2):
+                await asyncio.gather(*(cluster.put(key, key, no_append=True) for key in keys))
+                await asyncio.gather(*(lock(cluster, key) for key in keys))
+                assert [entry and entry.value for entry in await asyncio.gather(*map(reading.get, keys))] == keys
+
+    writer, reader, tokens = "w" * 32, "r" * 32, tmp_path / "tokens"
+    tokens.write_text(f"rw {writer}\nro {reader}\n")
+    binary = Path(os.environ["TEST_RELEASED_BINARY"])
+    with (
+        Node(tmp_path, "--client-token-file", str(tokens), binary=binary) as node,
+        recording_proxy(node) as proxy,
+        patch("hedgerow._call_queue.LATE_AFTER", LONG),
+        patch("hedgerow._call_queue._MAX_IN_FLIGHT", 1),
+    ):
+        asyncio.run(main(proxy.url))
+        assert [batch.method for batch in proxy.batches] == ["BatchWrites", "BatchClaims", "BatchReads"]

@@ -14,5 +14,5 @@ test("at a node of 104a0bd9 the Python client has that node's calls, and the oth
   await writeFile(binary, `#!/bin/sh\nexec ${program} "$@"\n`, { mode: 0o755 });
   const env = { ...process.env, TEST_RELEASED_BINARY: binary };
   const pytest = Bun.$`${PYTHON_TOOL} pytest -q -n0 tests/released_node.py`.env(env).nothrow();
-  expect(await pytest.text()).toContain("\n1 passed");
+  expect(await pytest.text()).toContain("\n2 passed");
 }, 180_000);

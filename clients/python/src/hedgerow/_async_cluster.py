@@ -48,6 +48,7 @@ def connect_async(
     cert_file: File | None = None,
     key_file: File | None = None,
     on_ephemeral_lost: Callable[[], object] | None = None,
+    share_requests: bool = True,
 ) -> "AsyncCluster":
     """Returns a client for one event loop. The options are those of `connect`.
 
@@ -60,7 +61,8 @@ def connect_async(
         raise ValueError('addresses is empty: pass a URL such as "http://127.0.0.1:9090"')
     if on_ephemeral_lost is not None:
         check_callable(on_ephemeral_lost=on_ephemeral_lost)
-    connections = [Connection(url, token, ca_file, cert_file, key_file) for url in urls]
+    check_type(bool, share_requests=share_requests)
+    connections = [Connection(url, token, ca_file, cert_file, key_file, share_requests) for url in urls]
     return AsyncCluster(Calls(connections, timeout), on_ephemeral_lost)
 
 

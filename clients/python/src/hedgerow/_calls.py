@@ -95,6 +95,10 @@ class Calls:
                 raise unsupported from None
             raise
 
+    def withdraw(self, wait_id: str) -> bool:
+        """Whether the acquisition is in a queue or batch, where CancelWait cannot reach it. It is sent no further."""
+        return any(connection.withdraw(wait_id) for connection in self._connections)
+
     async def resume(
         self,
         method: Method[Request, AsyncIterator[Response]],

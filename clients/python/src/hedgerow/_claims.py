@@ -175,9 +175,15 @@ class Claims:
     async def _await_grant(self, what: str, request_grant: _RequestGrant, wait: float, waited: float) -> Grant:
         """After a cancellation the node ends the wait, and a grant that was already sent is released."""
 
-        async def release_late_grant() -> None:
+        async def await_batched_grant() -> Grant:
+            with suppress(HedgerowError):  # the client closes
+                async with interrupted_by(self._stopped):
+                    await asyncio.wait([request])
+            return await asyncio.wait_for(request, CANCELED_OPEN)
+
+        async def release_late_grant(is_batched: bool) -> None:
             with suppress(TimeoutError, HedgerowError):  # no grant, or one that ends with its lease
-                grant = await cancel_wait(self._calls, wait_id, request)
+                grant = await (await_batched_grant() if is_batched else cancel_wait(self._calls, wait_id, request))
                 await grant.release(_RESPONSE_TIMEOUT)
 
         wait_id = str(uuid.uuid4())
@@ -185,7 +191,7 @@ class Claims:
         try:
             await asyncio.wait([request])
         except asyncio.CancelledError:
-            self._clean_up(release_late_grant())
+            self._clean_up(release_late_grant(self._calls.withdraw(wait_id)))
             self._canceled.append(what)
             asyncio.get_running_loop().call_later(_CANCELED_QUEUED, self._canceled.remove, what)
             raise

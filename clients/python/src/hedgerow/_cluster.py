@@ -35,6 +35,7 @@ def connect(
     cert_file: File | None = None,
     key_file: File | None = None,
     on_ephemeral_lost: Callable[[], object] | None = None,
+    share_requests: bool = True,
 ) -> "Cluster":
     """Returns a client that all threads of the process can share. The first call makes the connection.
 
@@ -44,11 +45,13 @@ def connect(
 
     Args:
         addresses: URLs of the nodes' HTTP listeners. When one fails, the client uses the next.
-        token: A token of the nodes' `--client-token-file`, or a quick function that returns it for each request.
+        token: A token of the nodes' `--client-token-file`, or a quick function that returns it for each attempt.
         timeout: Default timeout of a call with all its attempts.
         ca_file: PEM file of the authority of the nodes' certificates. Default: the system's authorities.
         cert_file: PEM certificate for a proxy that asks for one, with its `key_file`.
         on_ephemeral_lost: Called when the client's ephemeral keys are lost: put them again.
+        share_requests: Whether concurrent reads, writes, acquisitions and releases share HTTP requests. Each call keeps
+            its own timeout and result. With False, a proxy sees each call as its own method.
     """
     if on_ephemeral_lost is not None:
         check_blocking(on_ephemeral_lost=on_ephemeral_lost)
@@ -62,6 +65,7 @@ def connect(
             cert_file=cert_file,
             key_file=key_file,
             on_ephemeral_lost=on_ephemeral_lost,
+            share_requests=share_requests,
         )
     )
 

@@ -15,8 +15,10 @@ import pyqwest
 from ._arguments import check_type
 from ._errors import HedgerowError
 from ._fork import check_process
-from ._loop_thread import is_eager
+from ._loop_thread import client_loop, is_eager
+from ._queued_call import grace_of
 from ._service import Request, Response, Service
+from ._shared_requests import SharedRequests
 from ._signal import Signal, interrupted_by
 from ._wire_errors import connection_error, stream_errors
 
@@ -26,8 +28,6 @@ _Result_co = TypeVar("_Result_co", covariant=True)
 File = str | os.PathLike[str]
 Token = str | Callable[[], str | None] | None
 
-_TIMEOUT_GRACE = 0.25
-"""Seconds to wait beyond a timeout for the node's own error, which is more specific."""
 _STREAM_IDLE_TIMEOUT = 12
 """Seconds without a message after which a stream counts as broken. Heartbeats come every 8."""
 
@@ -44,7 +44,13 @@ class Connection:
     """The calls to one address. It uses HTTP/1.1, so a renewal never queues behind waits and watches."""
 
     def __init__(
-        self, address: str, token: Token, ca_file: File | None, cert_file: File | None, key_file: File | None
+        self,
+        address: str,
+        token: Token,
+        ca_file: File | None,
+        cert_file: File | None,
+        key_file: File | None,
+        share_requests: bool,
     ) -> None:
         host = _host_of(address)
         if (cert_file is None) != (key_file is None):
@@ -53,8 +59,9 @@ class Connection:
             raise ValueError(f"{address} has no TLS: use https, or omit ca_file and cert_file")
         self.address = address.rstrip("/")
         self._token = token
-        if not callable(token):
-            _headers_of(token)  # validates the token
+        self._fixed_headers = {} if callable(token) else _headers_of(token)
+        self._shares_requests = share_requests
+        self._shared: SharedRequests | None = None
         ca = _pem_of("ca_file", ca_file, "CERTIFICATE")
         self._options: dict[str, Any] = {
             "tls_ca_cert": ca,
@@ -76,15 +83,30 @@ class Connection:
         self, method: Method[Request, Awaitable[Response]], request: Request, timeout: float, closed: Signal
     ) -> Response:
         service, headers = self._open(), self._headers()
-        headers["connect-timeout-ms"] = str(math.ceil(timeout * 1000))
-        timeout += min(_TIMEOUT_GRACE, timeout / 8)
-        if is_eager():
-            return await method(service, request, headers=headers, timeout_ms=math.ceil(timeout * 1000))
-        try:
-            async with interrupted_by(closed, timeout):
-                return await method(service, request, headers=headers, timeout_ms=None)
-        except TimeoutError as error:
-            raise connection_error(self.address, error) from None
+
+        async def send_alone(timeout: float) -> Response:
+            timed = {**headers, "connect-timeout-ms": str(math.ceil(timeout * 1000))}
+            timeout += grace_of(timeout)
+            if is_eager():
+                return await method(service, request, headers=timed, timeout_ms=math.ceil(timeout * 1000))
+            try:
+                async with interrupted_by(closed, timeout):
+                    return await method(service, request, headers=timed, timeout_ms=None)
+            except TimeoutError as error:
+                raise connection_error(self.address, error) from None
+
+        if not self._shares_requests:
+            return await send_alone(timeout)
+        loop = client_loop()
+        if self._shared is None or (self._shared.loop is not loop and self._shared.loop.is_closed()):
+            self._shared = SharedRequests(service, loop)
+        if self._shared.loop is not loop:
+            return await send_alone(timeout)
+        response: Response = await self._shared.call(request, headers, timeout, send_alone)
+        return response
+
+    def withdraw(self, wait_id: str) -> bool:
+        return self._shared is not None and self._shared.withdraw(wait_id)
 
     async def stream(
         self, method: Method[Request, AsyncIterator[Response]], request: Request, first_timeout: float | None
@@ -102,6 +124,9 @@ class Connection:
         raise HedgerowError("outcome_unknown", f"{self.address} ended the stream")
 
     async def close(self) -> None:
+        self._shares_requests = False
+        if self._shared is not None and self._shared.loop is client_loop():
+            await self._shared.close()
         if self._service is not None:
             await self._service.close()
 
@@ -112,9 +137,9 @@ class Connection:
             self._service = Service(self.address, self._options)
         return self._service
 
-    def _headers(self) -> dict[str, str]:
+    def _headers(self) -> Mapping[str, str]:
         if not callable(self._token):
-            return _headers_of(self._token)
+            return self._fixed_headers
         try:
             return _headers_of(self._token())
         except Exception as error:  # renewals and background work retry only after a HedgerowError

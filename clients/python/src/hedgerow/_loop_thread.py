@@ -18,7 +18,8 @@ Result = TypeVar("Result")
 
 
 class _ThreadState(threading.local):
-    is_eager = False
+    loop: asyncio.AbstractEventLoop | None = None
+    """While the thread runs an eager coroutine: the loop of its client."""
 
 
 _thread = _ThreadState()
@@ -26,12 +27,17 @@ _thread = _ThreadState()
 
 def is_eager() -> bool:
     """Whether the current coroutine runs in `LoopThread.run_eagerly`. It may then block, and must not use asyncio."""
-    return _thread.is_eager
+    return _thread.loop is not None
+
+
+def client_loop() -> asyncio.AbstractEventLoop:
+    """The loop on which the current coroutine runs, or would run after `enter_loop`."""
+    return _thread.loop or asyncio.get_running_loop()
 
 
 async def enter_loop() -> None:
     """Moves an eager coroutine to the event loop."""
-    if _thread.is_eager:
+    if is_eager():
         await asyncio.sleep(0)
 
 
@@ -76,15 +82,15 @@ class LoopThread:
     def run_eagerly(self, call: Coroutine[Any, Any, Result]) -> Result:
         """Runs the call on this thread until it awaits `enter_loop`. A thread switch is costly."""
         # An eager call would block all greenlets.
-        if not self.has_started or is_forked() or self._is_own_thread() or has_greenlets():
+        if self._loop is None or is_forked() or self._is_own_thread() or has_greenlets():
             return self.run(call)
-        was_eager, _thread.is_eager = _thread.is_eager, True
+        outer, _thread.loop = _thread.loop, self._loop  # a signal handler or token function may call a client
         try:
             call.send(None)
         except StopIteration as ended:
             return cast(Result, ended.value)
         finally:
-            _thread.is_eager = was_eager
+            _thread.loop = outer
         return self.run(call)
 
     @contextmanager

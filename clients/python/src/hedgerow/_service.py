@@ -1,6 +1,7 @@
 """The generated client, with a fast path for unary calls."""
 
 from collections.abc import Mapping
+from contextlib import AbstractAsyncContextManager
 from typing import Any, TypeVar, cast
 
 import pyqwest
@@ -15,8 +16,11 @@ from ._wire_errors import ENCODING_ERRORS, connection_error, encoding_error, res
 Request = TypeVar("Request")
 Response = TypeVar("Response")
 
+STREAM_TYPE = "application/connect+proto"
+
 _PROTO = "application/proto"
 _UNARY_HEADERS = {"content-type": _PROTO, "connect-protocol-version": "1", "accept-encoding": "identity"}
+_STREAM_HEADERS = {**_UNARY_HEADERS, "content-type": STREAM_TYPE}
 
 
 class Service(HedgerowServiceClient):
@@ -41,10 +45,7 @@ class Service(HedgerowServiceClient):
     ) -> Response:
         """`timeout_ms` limits only a call that blocks. The caller times other calls out by cancellation."""
         url, headers = f"{self.address}/{method.service_name}/{method.name}", {**_UNARY_HEADERS, **(headers or {})}
-        try:
-            content = cast("Message[Any]", request).to_binary()
-        except ENCODING_ERRORS as error:
-            raise encoding_error(error) from None
+        content = encode(cast("Message[Any]", request))
         try:
             if is_eager():
                 response = self._blocking_http.post(url, headers, content, timeout=timeout_ms and timeout_ms / 1000)
@@ -56,6 +57,20 @@ class Service(HedgerowServiceClient):
             raise connection_error(self.address, error) from None
         raise response_error(self.address, response)
 
+    def post_stream(
+        self, method: str, headers: Mapping[str, str], content: bytes
+    ) -> AbstractAsyncContextManager[pyqwest.Response]:
+        """Opens a server stream, whose envelopes the caller writes and reads."""
+        url = f"{self.address}/hedgerow.v1.HedgerowService/{method}"
+        return self._http.stream("POST", url, {**_STREAM_HEADERS, **headers}, content)
+
     async def close(self) -> None:
         self._blocking_transport.close()
         await self._transport.aclose()
+
+
+def encode(request: "Message[Any]") -> bytes:
+    try:
+        return request.to_binary()
+    except ENCODING_ERRORS as error:
+        raise encoding_error(error) from None

@@ -7,6 +7,7 @@ import math
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
+from typing import Any
 
 import pyqwest
 from connectrpc.client import ResponseMetadata
@@ -18,6 +19,7 @@ from ._older import missing_call_error
 
 ENCODING_ERRORS = (TypeError, ValueError, OverflowError)
 
+_FORMAT_ERRORS = (ValueError, TypeError, KeyError, AttributeError)
 _NODES_FIX = "check that the nodes behind the proxy are running"
 _ADDRESS_FIX = "check that the address is a node's HTTP listener, with https if that has TLS"
 _PROXY_ERRORS = {
@@ -38,15 +40,27 @@ _NOT_SENT = re.compile(rb"connection (failure|timeout)|overflow|refused")
 
 def response_error(address: str, response: pyqwest.FullResponse) -> HedgerowError:
     """The error of a unary call whose response has no result."""
-    message, detail = "", None
-    with suppress(ValueError, TypeError, KeyError, AttributeError):  # a proxy's body has another form
-        body = json.loads(response.content)
-        message = str(body["message"])
-        for each in body.get("details", ()):
-            if each["type"] == "hedgerow.v1.ErrorDetail":
-                detail = pb.ErrorDetail.from_binary(base64.b64decode(each["value"] + "=="))
-    node_error = _node_error(address, message, detail)
+    node_error = None
+    with suppress(*_FORMAT_ERRORS):  # a proxy's body has another form
+        node_error = _node_error_of_json(address, json.loads(response.content))
     return node_error or _proxy_error(address, response.status, response.headers, response.content)
+
+
+def end_of_stream_error(address: str, message: bytes) -> HedgerowError:
+    """The error of the calls that have no result at a batch's last message."""
+    cause = "the response has no result"
+    with suppress(*_FORMAT_ERRORS):  # the message has no error
+        error = json.loads(message)["error"]
+        cause = f"{error['code']}: {error.get('message', '')}"
+        if node_error := _node_error_of_json(address, error):
+            return node_error
+        if code := {"unimplemented": "not_supported", "permission_denied": "forbidden"}.get(error["code"]):
+            return HedgerowError(code, f"{address} has refused the request ({cause}): see the proxy's log")
+    return interrupted_error(address, cause)
+
+
+def batched_error(address: str, error: pb.BatchedError) -> HedgerowError:
+    return _node_error(address, error.message, error.detail) or interrupted_error(address, error.message)
 
 
 @contextmanager
@@ -83,8 +97,20 @@ def connection_error(address: str, cause: BaseException) -> HedgerowError:
         if "certificate" in str(cause):
             fix = "pass its authority as ca_file, and use a host name of its certificate"
         return HedgerowError("unavailable", f"cannot connect to {address} ({cause}): {fix}")
+    return interrupted_error(address, cause)
+
+
+def interrupted_error(address: str, cause: BaseException | str) -> HedgerowError:
     message = f"the call to {address} was interrupted ({cause}): if it happens again, {_ADDRESS_FIX}"
     return HedgerowError("outcome_unknown", message)
+
+
+def _node_error_of_json(address: str, error: Any) -> HedgerowError | None:
+    detail = None
+    for each in error.get("details", ()):
+        if each["type"] == "hedgerow.v1.ErrorDetail":
+            detail = pb.ErrorDetail.from_binary(base64.b64decode(each["value"] + "=="))
+    return _node_error(address, str(error.get("message", "")), detail)
 
 
 def _node_error(address: str, message: str, detail: pb.ErrorDetail | None) -> HedgerowError | None:

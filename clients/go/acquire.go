@@ -122,7 +122,7 @@ func (c *Client) awaitGrant(ctx context.Context, what string, request func(conte
 		err   error
 	}
 	responses, abandoned := make(chan response), make(chan struct{})
-	requestCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	requestCtx, cancel := context.WithCancel(context.WithValue(context.WithoutCancel(ctx), abandonedKey{}, abandoned))
 	waitID := rand.Text()
 	go func() {
 		defer c.waits.leave()
@@ -154,6 +154,14 @@ func (c *Client) awaitGrant(ctx context.Context, what string, request func(conte
 	c.canceled.Store(what, abandoned)
 	time.AfterFunc(canceledQueuedTime, func() { c.canceled.CompareAndDelete(what, abandoned) })
 	return grant{}, contextError(ctx, what, nil)
+}
+
+type abandonedKey struct{}
+
+// abandonedOf returns the channel that closes when awaitGrant no longer waits for the request with this context.
+func abandonedOf(ctx context.Context) <-chan struct{} {
+	abandoned, _ := ctx.Value(abandonedKey{}).(chan struct{})
+	return abandoned
 }
 
 // cancelWait asks the node to respond at once to the waiting request, whose context is ctx. After a failure, as at a

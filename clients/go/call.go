@@ -75,6 +75,13 @@ func call[Request, Response any](
 		node := c.current.Load()
 		attemptCtx, cancel := context.WithTimeout(ctx, c.attemptTime(p, time.Until(deadline)))
 		response, err = method(node.api, attemptCtx, request)
+		if err == errNotSent {
+			if hasEnded(ctx) {
+				cancel()
+				break
+			}
+			err = newError(ErrOverloaded, nil, "%s: not sent in time, since other calls are in progress: allow more time", p.what)
+		}
 		if err != nil {
 			last = replaceOlderConflict(node.failure(attemptCtx, err), p.conditions, node.url)
 		}

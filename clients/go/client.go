@@ -18,7 +18,7 @@ import (
 
 const (
 	defaultTimeout = 10 * time.Second
-	// Maximum concurrent calls for keys. Each takes a connection, and further calls queue.
+	// Maximum concurrent calls for keys. Each may take a connection, and further calls queue.
 	maxKeyCalls = 256
 	// Maximum times that Close waits for work under a lock or permit, and for calls in progress.
 	closeWorkTimeout  = 5 * time.Second
@@ -31,12 +31,15 @@ type Config struct {
 	Addresses []string
 	// A token that the nodes' --client-token-file lists.
 	Token string
-	// Returns the token for each request. Excludes Token.
+	// Returns the token for each attempt of a call, from the call's context. Excludes Token.
 	TokenFunc func(context.Context) (string, error)
 	// Authorities and certificates for https addresses. Excludes Transport.
 	TLS *tls.Config
-	// Sends all requests, for example with traces.
+	// Sends all requests, for example with traces. Each call then has a request of its own.
 	Transport http.RoundTripper
+	// Sends each call in a request of its own. By default, concurrent calls for keys, locks and permits share requests,
+	// which is faster. Each call keeps its own deadline, retries and error.
+	DisableSharedRequests bool
 	// Timeout of a call with all its attempts, if its context has no deadline. Default: 10 seconds.
 	Timeout time.Duration
 	// Logs the failures of tasks, jobs, mirrors and releases. Default: slog.Default().
@@ -93,6 +96,9 @@ func Connect(config Config) (*Client, error) {
 		node, err := newNode(address, config)
 		if err != nil {
 			return nil, err
+		}
+		if c.transport != nil && !config.DisableSharedRequests {
+			node.api = newSharingAPI(c, node)
 		}
 		c.nodes = append(c.nodes, node)
 	}

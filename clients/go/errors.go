@@ -62,6 +62,8 @@ type Error struct {
 	cause error
 	// For ErrConflict: a condition failed. Otherwise the write's id exists already.
 	hasCurrent bool
+	// HTTP status of a response that no node has sent. Else 0.
+	proxyStatus int
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("hedgerow: %s (%s)", e.Message, e.Code) }
@@ -118,6 +120,10 @@ func newError(code Code, cause error, format string, args ...any) *Error {
 
 func usageError(format string, args ...any) *Error {
 	return newError(ErrInvalidArgument, nil, format, args...)
+}
+
+func encodingError() *Error {
+	return usageError("a key, value or name is not UTF-8: encode binary data, for example as base64")
 }
 
 func closedError() *Error { return newError(ErrStopped, nil, "the client is closed") }

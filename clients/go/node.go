@@ -39,7 +39,8 @@ type node struct {
 	url       string
 	api       pb.HedgerowServiceClient
 	transport http.RoundTripper
-	token     func(context.Context) (string, error)
+	token     string
+	tokenFunc func(context.Context) (string, error)
 }
 
 // newTransport speaks HTTP/1.1 with http addresses, which every proxy understands. No call queues behind another.
@@ -69,10 +70,7 @@ func newNode(address string, config Config) (*node, error) {
 	if config.TLS != nil && parsed.Scheme != "https" {
 		return nil, usageError("Config.TLS has no effect on %s: use https", address)
 	}
-	n := &node{url: strings.TrimRight(address, "/"), transport: config.Transport, token: config.TokenFunc}
-	if n.token == nil {
-		n.token = func(context.Context) (string, error) { return config.Token, nil }
-	}
+	n := &node{url: strings.TrimRight(address, "/"), transport: config.Transport, token: config.Token, tokenFunc: config.TokenFunc}
 	n.api = pb.NewHedgerowServiceClient(n, n.url,
 		connect.WithAcceptCompression("gzip", nil, nil), connect.WithReadMaxBytes(maxResponse))
 	return n, nil
@@ -85,13 +83,31 @@ func checkToken(token string) error {
 	return nil
 }
 
+type tokenKey struct{}
+
+// withToken returns the context of a request whose token is known.
+func withToken(ctx context.Context, token string) context.Context {
+	return context.WithValue(ctx, tokenKey{}, token)
+}
+
+func (n *node) tokenFor(ctx context.Context) (string, error) {
+	if n.tokenFunc == nil {
+		return n.token, nil
+	}
+	if token, isKnown := ctx.Value(tokenKey{}).(string); isKnown {
+		return token, nil
+	}
+	token, err := n.tokenFunc(ctx)
+	if err != nil {
+		return "", newError(ErrUnauthenticated, err, "Config.TokenFunc failed: %v", err)
+	}
+	return token, checkToken(token)
+}
+
 // Do sends a request of the generated client. It returns only a node's successful responses.
 func (n *node) Do(request *http.Request) (*http.Response, error) {
-	token, err := n.token(request.Context())
+	token, err := n.tokenFor(request.Context())
 	if err != nil {
-		return nil, newError(ErrUnauthenticated, err, "Config.TokenFunc failed: %v", err)
-	}
-	if err := checkToken(token); err != nil {
 		return nil, err
 	}
 	if token != "" {
@@ -154,7 +170,7 @@ func (n *node) failure(ctx context.Context, err error) *Error {
 			}
 		}
 		if strings.HasPrefix(wire.Message(), "marshal message") {
-			return usageError("a key, value or name is not UTF-8: encode binary data, for example as base64")
+			return encodingError()
 		}
 		if wire.Code() == connect.CodeUnimplemented {
 			return newError(ErrNotSupported, nil, "%s does not know this call: update the node", n.url)
@@ -241,6 +257,7 @@ func (n *node) statusError(response *http.Response, body []byte) *Error {
 		meaning.code = ErrOutcomeUnknown
 	}
 	failure := newError(meaning.code, nil, "HTTP status %d from %s, not from a node: %s", status, n.url, meaning.fix)
+	failure.proxyStatus = status
 	if seconds, err := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 20); err == nil {
 		failure.RetryDelay = time.Duration(seconds) * time.Second
 	} else if status == http.StatusTooManyRequests {

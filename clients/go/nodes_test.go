@@ -25,9 +25,10 @@ import (
 )
 
 const (
-	token       = "a-token-for-the-tests-0123456789"
-	callbackKey = "a-key-for-the-tests-0123456789"
-	patience    = 60 * time.Second
+	token         = "a-token-for-the-tests-0123456789"
+	readOnlyToken = "a-token-for-readers-0123456789"
+	callbackKey   = "a-key-for-the-tests-0123456789"
+	patience      = 60 * time.Second
 )
 
 // addresses are those of two nodes that all tests share. Their handler for sends is serveCallback.
@@ -68,7 +69,7 @@ func startNodes(command []string, count int, flags ...string) (urls []string, st
 		}
 		os.RemoveAll(folder)
 	}
-	for name, text := range map[string]string{"tokens": "rw " + token, "keys": callbackKey} {
+	for name, text := range map[string]string{"tokens": "rw " + token + "\nro " + readOnlyToken, "keys": callbackKey} {
 		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
 			return nil, stop, err
 		}

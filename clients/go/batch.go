@@ -1,0 +1,190 @@
+package hedgerow
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"math"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"connectrpc.com/connect"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// Limits of one batch.
+const (
+	maxBatchCalls = 256
+	maxBatchBytes = 256 << 10
+	// Upper bound of a call's bytes besides its request.
+	batchedCallOverhead = 40
+)
+
+// sendBatch calls a batch method, and yields the results of each response. An error is the last item.
+type sendBatch func(context.Context, []*pb.BatchedCall) iter.Seq2[[]*pb.BatchedResult, error]
+
+func batchMethod[Request, Response any, Pointer interface {
+	*Response
+	GetResults() []*pb.BatchedResult
+}](
+	open func(context.Context, Request) (*connect.ServerStreamForClient[Response], error), requestOf func([]*pb.BatchedCall) Request,
+) sendBatch {
+	return func(ctx context.Context, calls []*pb.BatchedCall) iter.Seq2[[]*pb.BatchedResult, error] {
+		return func(yield func([]*pb.BatchedResult, error) bool) {
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			stream, err := open(ctx, requestOf(calls))
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			defer stream.Close()
+			for stream.Receive() {
+				if !yield(Pointer(stream.Msg()).GetResults(), nil) {
+					cancel() // Close would read the rest of the stream
+					return
+				}
+			}
+			if err := stream.Err(); err != nil {
+				yield(nil, err)
+			}
+		}
+	}
+}
+
+// batch is one request with several calls.
+type batch struct {
+	queue *callQueue
+	slot  takenSlot
+	// The calls by their index. nil after the call's result.
+	calls  []*queuedCall
+	ctx    context.Context
+	cancel context.CancelFunc
+	// Numbers of calls whose caller still waits, and of calls without a result.
+	callers, pending atomic.Int32
+}
+
+// newBatch takes the first calls that fit and have the same token, and returns the others.
+func newBatch(q *callQueue, calls []*queuedCall, slot takenSlot) (b *batch, rest []*queuedCall) {
+	b = &batch{queue: q, slot: slot, calls: make([]*queuedCall, 0, min(len(calls), maxBatchCalls))}
+	var deadline time.Time
+	token, bytes := calls[0].token, 0
+	for _, call := range calls {
+		size := len(call.wire.Request) + batchedCallOverhead
+		if len(b.calls) == maxBatchCalls || bytes+size > maxBatchBytes || call.token != token {
+			rest = append(rest, call)
+			continue
+		}
+		call.batch, b.calls, bytes = b, append(b.calls, call), bytes+size
+		if own, _ := call.ctx.Deadline(); own.After(deadline) { // each attempt has one
+			deadline = own
+		}
+	}
+	b.ctx, b.cancel = context.WithDeadline(withToken(q.client.closed, token), deadline)
+	b.callers.Store(int32(len(b.calls)))
+	b.pending.Store(int32(len(b.calls)))
+	return b, rest
+}
+
+// leave aborts the request when its last caller has gone. A complete stream is read to its end, which keeps the
+// connection.
+func (b *batch) leave() {
+	if b.callers.Add(-1) == 0 && b.pending.Load() > 0 {
+		b.cancel()
+	}
+}
+
+// run sends the request, and gives each call one result.
+func (b *batch) run() {
+	defer b.cancel()
+	defer b.queue.free(b.slot)
+	err := b.receive()
+	if b.pending.Load() == 0 {
+		return
+	}
+	failure := b.queue.node.failure(b.ctx, err)
+	isRefused := false
+	switch {
+	case int(b.pending.Load()) < len(b.calls): // the node has started the calls
+		if !failure.isOutcomeUnknown() {
+			failure = newError(ErrOutcomeUnknown, nil, "%s has interrupted the call: %s", b.queue.node.url, failure.Message)
+		}
+	case failure.refusesBatch():
+		isRefused = true
+	}
+	// A proxy that answers an unknown path with a web page would fail each later batch too.
+	if isRefused || failure.proxyStatus == http.StatusOK || failure.proxyStatus == http.StatusInternalServerError {
+		b.queue.stopBatches()
+	}
+	for index, call := range b.calls {
+		if call != nil && isRefused {
+			b.deliver(index, callResult{sendAlone: true})
+		} else if call != nil {
+			own := *failure
+			b.deliver(index, callResult{err: &own})
+		}
+	}
+}
+
+// receive delivers the results of the stream, and returns the reason of its end.
+func (b *batch) receive() error {
+	now, wire := time.Now(), make([]*pb.BatchedCall, len(b.calls))
+	for i, call := range b.calls {
+		deadline, _ := call.ctx.Deadline()
+		call.wire.TimeoutMs = uint32(min(max(deadline.Sub(now).Milliseconds(), 1), math.MaxInt32))
+		wire[i] = &call.wire
+	}
+	for results, err := range b.queue.send(b.ctx, wire) {
+		if err != nil {
+			return err
+		}
+		for _, result := range results {
+			if result.Index >= uint32(len(b.calls)) || b.calls[result.Index] == nil {
+				return errors.New("a result belongs to no call")
+			}
+			b.deliver(int(result.Index), b.resultOf(result))
+		}
+	}
+	return errors.New("the response has ended before the call's result")
+}
+
+func (b *batch) deliver(index int, result callResult) {
+	call := b.calls[index]
+	b.calls[index] = nil
+	if b.pending.Add(-1) == 0 {
+		b.queue.free(b.slot)
+	}
+	call.result <- result
+}
+
+func (b *batch) resultOf(wire *pb.BatchedResult) callResult {
+	switch outcome := wire.Outcome.(type) {
+	case *pb.BatchedResult_Response:
+		return callResult{response: outcome.Response}
+	case *pb.BatchedResult_SendAlone:
+		if outcome.SendAlone {
+			return callResult{sendAlone: true}
+		}
+	case *pb.BatchedResult_Error:
+		if detail := outcome.Error.GetDetail(); detail != nil {
+			return callResult{err: nodeError(outcome.Error.Message, detail)}
+		}
+	}
+	return callResult{err: newError(ErrOutcomeUnknown, nil, "%s has sent a result that this client cannot read: %s", b.queue.node.url, addressFix)}
+}
+
+// refusesBatch reports whether a request was refused whose calls may succeed as their own methods.
+func (e *Error) refusesBatch() bool {
+	switch e.proxyStatus {
+	case 0:
+		return e.needsCorrection() && e.Code != ErrUnauthenticated
+	case http.StatusRequestTimeout, http.StatusTooManyRequests, statusClientClosedRequest:
+		return false
+	}
+	return (e.proxyStatus >= 300 && e.proxyStatus < 500) || e.proxyStatus == http.StatusNotImplemented
+}
+
+// The status with which some proxies report an interrupted request.
+const statusClientClosedRequest = 499

@@ -1,0 +1,34 @@
+package hedgerow
+
+import "time"
+
+func (c *Client) eachQueue(visit func(*callQueue)) {
+	for _, node := range c.nodes {
+		sharing := node.api.(*sharingAPI)
+		for _, q := range []*callQueue{sharing.reads, sharing.writes, sharing.claims} {
+			q.mu.Lock()
+			visit(q)
+			q.mu.Unlock()
+		}
+	}
+}
+
+// TakeSlots makes calls queue as behind requests that become late after this time. With 0 the queues leave.
+func (c *Client) TakeSlots(late time.Duration) {
+	c.eachQueue(func(q *callQueue) {
+		for i := range q.slots {
+			q.slots[i] = time.Now().Add(late)
+		}
+		q.flush()
+	})
+}
+
+func (c *Client) QueuedCalls() (count int) {
+	c.eachQueue(func(q *callQueue) { count += len(q.calls) })
+	return count
+}
+
+// AgeRefusals lets the time without batches pass.
+func (c *Client) AgeRefusals() {
+	c.eachQueue(func(q *callQueue) { q.refusedUntil = q.refusedUntil.Add(-refusalTime) })
+}

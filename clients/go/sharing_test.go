@@ -1,0 +1,494 @@
+package hedgerow_test
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"hedgerow"
+)
+
+// proxy stands before a real node, and counts the requests of each method.
+type proxy struct {
+	url  string
+	node http.Handler
+	// Serves the batch methods instead of the node, unless it is nil.
+	serveBatch atomic.Pointer[http.HandlerFunc]
+
+	mu     sync.Mutex
+	counts map[string]int
+}
+
+// beginWithProxy starts a test whose client calls through a proxy, and knows the log's time.
+func beginWithProxy(t *testing.T) (context.Context, *hedgerow.Client, *proxy) {
+	t.Parallel()
+	return beginSerially(t)
+}
+
+// beginSerially is beginWithProxy for a test whose load would delay the renewals of other tests.
+func beginSerially(t *testing.T) (context.Context, *hedgerow.Client, *proxy) {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	t.Cleanup(cancel)
+	p := startProxy(t, addresses[0])
+	client := connect(t, hedgerow.Config{Addresses: []string{p.url}, Timeout: patience})
+	must(client.Put(ctx, t.Name(), "v"))
+	p.requests()
+	return ctx, client, p
+}
+
+func startProxy(t *testing.T, address string) *proxy {
+	node := httputil.NewSingleHostReverseProxy(must(url.Parse(address)))
+	node.ErrorLog = log.New(io.Discard, "", 0)
+	p := &proxy{node: node, counts: map[string]int{}}
+	server := httptest.NewServer(p)
+	t.Cleanup(server.Close)
+	p.url = server.URL
+	return p
+}
+
+func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	method := path.Base(r.URL.Path)
+	p.mu.Lock()
+	p.counts[method]++
+	p.mu.Unlock()
+	if serve := p.serveBatch.Load(); serve != nil && strings.HasPrefix(method, "Batch") {
+		(*serve)(w, r)
+		return
+	}
+	p.node.ServeHTTP(w, r)
+}
+
+// onNextBatch serves one batch instead of the node.
+func (p *proxy) onNextBatch(serve http.HandlerFunc) {
+	once := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		p.serveBatch.Store(nil)
+		serve(w, r)
+	})
+	p.serveBatch.Store(&once)
+}
+
+// holdNextResponse lets the node serve the next batch, and keeps its response until resume is called.
+func (p *proxy) holdNextResponse(t *testing.T) (served <-chan struct{}, resume func()) {
+	isServed, resumed := make(chan struct{}), make(chan struct{})
+	p.onNextBatch(func(w http.ResponseWriter, r *http.Request) {
+		response := httptest.NewRecorder()
+		p.node.ServeHTTP(response, r)
+		close(isServed)
+		<-resumed
+		respondWithStream(w, response.Body.Bytes())
+	})
+	resume = sync.OnceFunc(func() { close(resumed) })
+	t.Cleanup(resume)
+	return isServed, resume
+}
+
+// requests returns the counts since its last call.
+func (p *proxy) requests() map[string]int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	counts := p.counts
+	p.counts = map[string]int{}
+	return counts
+}
+
+func respondWithStream(w http.ResponseWriter, body []byte) {
+	w.Header().Set("Content-Type", "application/connect+proto")
+	w.Write(body)
+}
+
+func envelope(flags byte, message string) []byte {
+	return append(binary.BigEndian.AppendUint32([]byte{flags}, uint32(len(message))), message...)
+}
+
+// queue starts calls, and returns when all are queued. results waits for their errors.
+func queue(t *testing.T, client *hedgerow.Client, count int, call func(i int) error) (results func() []error) {
+	t.Helper()
+	client.TakeSlots(time.Hour)
+	before := client.QueuedCalls()
+	results = start(count, call)
+	until(t, "all calls are queued", func() bool { return client.QueuedCalls() == before+count })
+	return results
+}
+
+func start(count int, call func(i int) error) (results func() []error) {
+	errs := make([]error, count)
+	var calls sync.WaitGroup
+	calls.Add(count)
+	for i := range count {
+		go func() {
+			defer calls.Done()
+			errs[i] = call(i)
+		}()
+	}
+	return func() []error {
+		calls.Wait()
+		return errs
+	}
+}
+
+// together makes calls that leave their queue at once.
+func together(t *testing.T, client *hedgerow.Client, count int, call func(i int) error) []error {
+	t.Helper()
+	results := queue(t, client, count, call)
+	client.TakeSlots(0)
+	return results()
+}
+
+func expectNoErrors(t *testing.T, errs []error) {
+	t.Helper()
+	expect(t, errors.Join(errs...), nil)
+}
+
+func nameOf(t *testing.T, i int) string { return fmt.Sprint(t.Name(), "/", i) }
+
+func expectValue(ctx context.Context, client *hedgerow.Client, key, want string) error {
+	entry, _, err := client.Get(ctx, key)
+	if err == nil && entry.Value != want {
+		return fmt.Errorf("%s has the value %.20q, want %.20q", key, entry.Value, want)
+	}
+	return err
+}
+
+func TestQueuedCallsShareOneRequestOfTheirKind(t *testing.T) {
+	ctx, client, p := beginWithProxy(t)
+	expectNoErrors(t, together(t, client, 20, func(i int) error {
+		switch key := nameOf(t, i); i {
+		case 0:
+			return errOf(client.Delete(ctx, key))
+		case 1:
+			return errOf(client.Purge(ctx, key))
+		case 2:
+			return errOf(client.Put(ctx, key, key, hedgerow.TTL(time.Hour)))
+		default:
+			return errOf(client.Put(ctx, key, key))
+		}
+	}))
+	expectNoErrors(t, together(t, client, 18, func(i int) error { return expectValue(ctx, client, nameOf(t, i+2), nameOf(t, i+2)) }))
+	expect(t, p.requests(), "map[BatchReads:1 BatchWrites:1]")
+
+	releases := make([]func(), 20)
+	expectNoErrors(t, together(t, client, 20, func(i int) error {
+		if i%2 == 0 {
+			held, err := client.TryLock(ctx, nameOf(t, i))
+			releases[i] = held.Release
+			return err
+		}
+		permit, err := client.Semaphore(nameOf(t, i), 1).TryAcquire(ctx)
+		releases[i] = permit.Release
+		return err
+	}))
+	other := connect(t, hedgerow.Config{})
+	expectError(t, errOf(other.TryLock(ctx, nameOf(t, 0))), hedgerow.ErrTaken, "")
+	together(t, client, 20, func(i int) error { releases[i](); return nil })
+	must(other.TryLock(ctx, nameOf(t, 0)))
+	must(other.Semaphore(nameOf(t, 1), 1).TryAcquire(ctx))
+	requests := p.requests()
+	expect(t, []int{requests["BatchClaims"], requests["ReleaseLock"], requests["ReleaseSemaphore"]}, "[2 0 0]")
+}
+
+func TestConcurrentCallersShareRequestsUnlessDisabled(t *testing.T) {
+	ctx, _, p := beginSerially(t)
+	const callers = 640
+	putAll := func(config hedgerow.Config) map[string]int {
+		config.Addresses = []string{p.url}
+		client := connect(t, config)
+		must(client.Put(ctx, t.Name(), "v"))
+		p.requests()
+		expectNoErrors(t, start(callers, func(i int) error { return errOf(client.Put(ctx, nameOf(t, i), "v")) })())
+		return p.requests()
+	}
+	shared := putAll(hedgerow.Config{})
+	expect(t, []bool{shared["BatchWrites"] > 0, shared["Put"]+shared["BatchWrites"] < callers}, "[true true]")
+	for _, config := range []hedgerow.Config{{DisableSharedRequests: true}, {Transport: http.DefaultTransport}} {
+		single := putAll(config)
+		expect(t, []bool{len(single) == 1, single["Put"] >= callers}, "[true true]")
+	}
+}
+
+func TestOneCallerAndQueueOfOneUseOwnMethods(t *testing.T) {
+	ctx, client, p := beginWithProxy(t)
+	must(client.Put(ctx, t.Name(), "v"))
+	must(client.Lock(ctx, t.Name(), hedgerow.Lease(time.Hour))).Release()
+	must(client.Lock(ctx, t.Name(), hedgerow.Lease(time.Hour))).Release()
+	client.TakeSlots(50 * time.Millisecond) // the call leaves when these requests are late
+	expect(t, expectValue(ctx, client, t.Name(), "v"), nil)
+	expect(t, p.requests(), "map[AcquireLock:2 Get:1 Put:1 ReleaseLock:2]")
+}
+
+func TestRenewalsLargeCallsHistoriesAndPrefixesNeverQueue(t *testing.T) {
+	ctx, client, p := beginWithProxy(t)
+	must(client.Lock(ctx, t.Name(), hedgerow.Lease(8*time.Second)))
+	must(client.Semaphore(t.Name(), 1).Acquire(ctx))
+	p.requests()
+	client.TakeSlots(time.Hour)
+	defer client.TakeSlots(0)
+	must(client.Put(ctx, t.Name(), strings.Repeat("v", 65<<10)))
+	expect(t, firstError(client.History(ctx, t.Name())), nil)
+	must(client.DeletePrefix(ctx, t.Name()))
+	must(client.PurgePrefix(ctx, t.Name()))
+	for _, renewal := range []string{"AcquireLock", "AcquireSemaphore"} {
+		until(t, renewal+" renews", func() bool { return p.requests()[renewal] > 0 })
+	}
+}
+
+func TestLongQueueLeavesInSeveralBatches(t *testing.T) {
+	ctx, client, p := beginSerially(t)
+	value := strings.Repeat("v", 60<<10)
+	expectNoErrors(t, together(t, client, 12, func(i int) error { return errOf(client.Put(ctx, nameOf(t, i), value)) }))
+	expect(t, p.requests(), "map[BatchWrites:3]")
+	expectNoErrors(t, together(t, client, 300, func(i int) error {
+		return errOf(client.TryLock(ctx, nameOf(t, i), hedgerow.Lease(time.Hour)))
+	}))
+	expect(t, p.requests(), "map[BatchClaims:2]")
+}
+
+func TestLargeValuesOfBatchedGetsArrive(t *testing.T) {
+	ctx, client, _ := beginSerially(t)
+	value := strings.Repeat("v", 1<<20)
+	must(client.Put(ctx, t.Name(), value))
+	expectNoErrors(t, together(t, client, 8, func(int) error { return expectValue(ctx, client, t.Name(), value) }))
+}
+
+func TestBadCallInBatchFailsNoOther(t *testing.T) {
+	ctx, client, p := beginWithProxy(t)
+	current := must(client.Put(ctx, t.Name(), "v"))
+	p.requests()
+	results := queue(t, client, 4, func(i int) error {
+		key := []string{t.Name(), "", nameOf(t, 2), nameOf(t, 3)}[i]
+		if i == 2 {
+			return errOf(client.Put(ctx, key, "v", hedgerow.Fence(hedgerow.Held{Name: key, Token: "1"})))
+		}
+		return errOf(client.Put(ctx, key, "v", hedgerow.IfVersion("")))
+	})
+	expectError(t, errOf(client.Put(ctx, "k", "\xff")), hedgerow.ErrInvalidArgument, "not UTF-8")
+	client.TakeSlots(0)
+	errs := results()
+	var conflict *hedgerow.Error
+	expect(t, errors.As(errs[0], &conflict), true)
+	expect(t, []any{conflict.Code, conflict.Current}, []any{hedgerow.ErrConflict, current.Version})
+	expectError(t, errs[1], hedgerow.ErrInvalidArgument, "key")
+	expectError(t, errs[2], hedgerow.ErrFenced, "token")
+	expect(t, []any{errs[3], p.requests()}, "[<nil> map[BatchWrites:1]]")
+}
+
+func TestBatchWithoutResultsIsOneAttemptOfEachCall(t *testing.T) {
+	t.Parallel()
+	// An ErrorDetail with the code "forbidden".
+	const forbidden = `{"error":{"code":"permission_denied","details":[{"type":"hedgerow.v1.ErrorDetail","value":"Cglmb3JiaWRkZW4"}]}}`
+	const secondAlone = "\x0a\x04\x08\x01\x20\x01"
+	for name, respond := range map[string]func(http.ResponseWriter){
+		"broken": func(http.ResponseWriter) { panic(http.ErrAbortHandler) },
+		"short":  func(w http.ResponseWriter) { respondWithStream(w, envelope(2, "{}")) },
+		"refusal after a result": func(w http.ResponseWriter) {
+			respondWithStream(w, append(envelope(0, secondAlone), envelope(2, forbidden)...))
+		},
+		"unknown index": func(w http.ResponseWriter) { respondWithStream(w, envelope(0, "\x0a\x02\x08\x63")) },
+		"bad gateway":   func(w http.ResponseWriter) { w.WriteHeader(http.StatusBadGateway) },
+		"web page":      func(w http.ResponseWriter) { io.WriteString(w, "<html>") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, client, p := beginWithProxy(t)
+			p.onNextBatch(func(w http.ResponseWriter, r *http.Request) {
+				p.node.ServeHTTP(httptest.NewRecorder(), r)
+				respond(w)
+			})
+			atMostOnce := queue(t, client, 1, func(int) error { return errOf(client.Put(ctx, nameOf(t, 7), "v", hedgerow.NoAppend())) })
+			expectNoErrors(t, together(t, client, 7, func(i int) error {
+				return errOf(client.Put(ctx, nameOf(t, i), "v", hedgerow.IfVersion("")))
+			}))
+			expectError(t, atMostOnce()[0], hedgerow.ErrOutcomeUnknown, "")
+			for i := range 8 {
+				expect(t, values(client.History(ctx, nameOf(t, i))), "[v]")
+			}
+		})
+	}
+}
+
+func TestCallsOfBatchThatCannotConnectContinueAtNextAddress(t *testing.T) {
+	ctx, _ := begin(t)
+	client := connect(t, hedgerow.Config{Addresses: []string{"http://" + freeAddress(), addresses[0]}})
+	expectNoErrors(t, together(t, client, 8, func(i int) error { return expectValue(ctx, client, nameOf(t, i), "") }))
+}
+
+func TestAfterRefusedBatchCallsGoAloneForSomeTime(t *testing.T) {
+	t.Parallel()
+	for _, status := range []int{302, 400, 403, 404, 405, 413, 415, 501} {
+		t.Run(fmt.Sprint(status), func(t *testing.T) {
+			ctx, client, p := beginWithProxy(t)
+			p.onNextBatch(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
+			// These puts are never repeated after an unknown outcome.
+			put := func(i int) error { return errOf(client.Put(ctx, nameOf(t, i), "v", hedgerow.NoAppend())) }
+			expectNoErrors(t, together(t, client, 4, put))
+			expect(t, p.requests(), "map[BatchWrites:1 Put:4]")
+			client.TakeSlots(time.Hour)
+			expectNoErrors(t, start(4, put)())
+			expect(t, p.requests(), "map[Put:4]")
+			client.AgeRefusals()
+			expectNoErrors(t, together(t, client, 4, put))
+			expect(t, p.requests(), "map[BatchWrites:1]")
+		})
+	}
+}
+
+func TestOlderNodeServesQueuedCallsAlone(t *testing.T) {
+	if os.Getenv("TEST_RELEASED") == "" {
+		t.Skip("needs TEST_RELEASED: run bun scripts/interop.ts test/interop/go-client.test.ts")
+	}
+	ctx, _ := begin(t)
+	urls, stop, err := startNodes(strings.Split(os.Getenv("TEST_RELEASED"), "\n"), 1)
+	t.Cleanup(stop)
+	p := startProxy(t, must(urls, err)[0])
+	client := connect(t, hedgerow.Config{Addresses: []string{p.url}})
+	must(client.Put(ctx, "k", "v"))
+	expectNoErrors(t, together(t, client, 4, func(i int) error { return errOf(client.TryLock(ctx, nameOf(t, i))) }))
+	reader := connect(t, hedgerow.Config{Addresses: []string{p.url}, Token: readOnlyToken})
+	get := func(int) error { return expectValue(ctx, reader, "k", "v") }
+	expectNoErrors(t, together(t, reader, 4, get))
+	reader.TakeSlots(time.Hour) // after the refusal no call queues
+	expectNoErrors(t, start(4, get)())
+	requests := p.requests()
+	expect(t, []int{requests["BatchClaims"], requests["BatchReads"], requests["Get"]}, "[1 1 8]")
+}
+
+func TestCallsShareRequestOnlyWithTheSameToken(t *testing.T) {
+	ctx, _, p := beginWithProxy(t)
+	type key struct{}
+	client := must(hedgerow.Connect(hedgerow.Config{
+		Addresses: []string{p.url},
+		TokenFunc: func(ctx context.Context) (string, error) { return ctx.Value(key{}).(string), nil },
+	}))
+	defer client.Close()
+	as := func(i int) context.Context {
+		return context.WithValue(ctx, key{}, []string{token, readOnlyToken, "wrong"}[i%3])
+	}
+	for i, err := range together(t, client, 6, func(i int) error { return expectValue(as(i), client, t.Name(), "v") }) {
+		expect(t, errors.Is(err, []error{nil, nil, hedgerow.ErrUnauthenticated}[i%3]), true)
+	}
+	expect(t, p.requests(), "map[BatchReads:3]")
+	must(client.Put(as(0), t.Name(), "v"))
+	for i, err := range together(t, client, 6, func(i int) error { return errOf(client.Put(as(i), nameOf(t, i), "v")) }) {
+		expect(t, errors.Is(err, []error{nil, hedgerow.ErrForbidden, hedgerow.ErrUnauthenticated}[i%3]), true)
+	}
+}
+
+func TestCallThatEndsWhileQueuedIsNeverSent(t *testing.T) {
+	ctx, client, p := beginWithProxy(t)
+	work, lose := context.WithCancelCause(ctx)
+	results := queue(t, client, 2, func(i int) error {
+		if i == 0 {
+			return errOf(client.Lock(work, t.Name()))
+		}
+		return errOf(client.Put(work, t.Name(), "late"))
+	})
+	lose(&hedgerow.Error{Code: hedgerow.ErrClaimLost, Message: "the lock is lost"})
+	for _, err := range results() {
+		expectError(t, err, hedgerow.ErrClaimLost, "the lock is lost") // not an unknown outcome
+	}
+	short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+	defer cancel()
+	expectError(t, errOf(client.Put(short, t.Name(), "late")), hedgerow.ErrTimeout, "not done before the deadline: allow more time")
+	until(t, "the queues are empty", func() bool { return client.QueuedCalls() == 0 })
+	client.TakeSlots(0)
+	client.Close()
+	requests := p.requests()
+	delete(requests, "CancelWait")
+	expect(t, requests, "map[]")
+}
+
+func TestCallThatIsCanceledInBatchEndsAloneWithUnknownOutcome(t *testing.T) {
+	ctx, client, p := beginWithProxy(t)
+	served, resume := p.holdNextResponse(t)
+	work, lose := context.WithCancelCause(ctx)
+	canceled := queue(t, client, 1, func(int) error { return errOf(client.Put(work, t.Name(), "v")) })
+	others := queue(t, client, 3, func(i int) error { return errOf(client.Put(ctx, nameOf(t, i), "v")) })
+	client.TakeSlots(0)
+	receive(t, served)
+	lose(&hedgerow.Error{Code: hedgerow.ErrClaimLost, Message: "the lock is lost"})
+	expectError(t, canceled()[0], hedgerow.ErrOutcomeUnknown, "the lock is lost")
+	resume()
+	expectNoErrors(t, others())
+	expect(t, p.requests(), "map[BatchWrites:1]")
+}
+
+func TestBatchIsAbortedWhenAllItsCallersHaveGone(t *testing.T) {
+	ctx, client, p := beginWithProxy(t)
+	ctx, cancel := context.WithCancel(ctx)
+	aborted := make(chan struct{})
+	p.onNextBatch(func(_ http.ResponseWriter, r *http.Request) {
+		must(io.ReadAll(r.Body))
+		cancel()
+		select {
+		case <-r.Context().Done():
+			close(aborted)
+		case <-time.After(patience / 2): // before the calls' deadline
+		}
+	})
+	for _, err := range together(t, client, 3, func(int) error { return expectValue(ctx, client, t.Name(), "v") }) {
+		expectError(t, err, hedgerow.ErrCanceled, "Get")
+	}
+	receive(t, aborted)
+}
+
+func TestGrantOfCanceledAcquisitionInBatchIsReleased(t *testing.T) {
+	t.Parallel()
+	for name, finish := range map[string]func(client *hedgerow.Client, resume func()){
+		"late response": func(_ *hedgerow.Client, resume func()) { time.AfterFunc(1500*time.Millisecond, resume) },
+		"closed client": func(client *hedgerow.Client, resume func()) { go resume(); client.Close() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, client, p := beginWithProxy(t)
+			served, resume := p.holdNextResponse(t)
+			waiting, cancel := context.WithCancel(ctx)
+			lease := hedgerow.Lease(time.Hour)
+			results := queue(t, client, 2, func(i int) error { return errOf(client.TryLock(waiting, nameOf(t, i), lease)) })
+			client.TakeSlots(0)
+			receive(t, served)
+			other := connect(t, hedgerow.Config{})
+			expectError(t, errOf(other.TryLock(ctx, nameOf(t, 0), lease)), hedgerow.ErrTaken, "")
+			cancel()
+			for _, err := range results() {
+				expectError(t, err, hedgerow.ErrCanceled, "lock")
+			}
+			finish(client, resume)
+			for i := range 2 {
+				until(t, "the lock is free", func() bool { return errOf(other.TryLock(ctx, nameOf(t, i), lease)) == nil })
+			}
+		})
+	}
+}
+
+func TestBatchedAcquisitionsThatMustWaitDoSoAloneAndDelayNoCall(t *testing.T) {
+	ctx, client, p := beginWithProxy(t)
+	other, lease := connect(t, hedgerow.Config{}), hedgerow.Lease(time.Hour)
+	var taken []hedgerow.Held
+	for i := range 4 {
+		taken = append(taken, must(other.Lock(ctx, nameOf(t, i), lease)))
+	}
+	results := queue(t, client, len(taken), func(i int) error { return errOf(client.Lock(ctx, nameOf(t, i), lease)) })
+	client.TakeSlots(0)
+	alone := 0
+	until(t, "each waits alone", func() bool {
+		alone += p.requests()["AcquireLock"]
+		return alone >= len(taken)
+	})
+	must(client.TryLock(ctx, t.Name(), lease))
+	expect(t, p.requests()["BatchClaims"], 0)
+	for _, held := range taken {
+		held.Release()
+	}
+	expectNoErrors(t, results())
+}

@@ -547,10 +547,11 @@ export class Hedgerow implements api.HedgerowNode {
 
   async metrics(options: api.MetricsOptions = {}): Promise<string> {
     checkArguments("metrics", {}, options, OPTIONS_OF.metrics);
-    const { edgeMetrics, routeMetrics } = await import("./node/metrics.ts");
+    const { batchMetrics, edgeMetrics, routeMetrics } = await import("./node/metrics.ts");
     const { prometheusText } = await import("./observe/prometheus.ts");
     const edges = edgeMetrics(this.parts.counts, this.parts.inFlight.count);
-    const families = [...(await this.core.metrics()), ...edges, ...routeMetrics(this.parts.route)];
+    const clients = [...batchMetrics(this.core.batchSizes), ...routeMetrics(this.parts.route)];
+    const families = [...(await this.core.metrics()), ...edges, ...clients];
     return prometheusText(families, options.openMetrics);
   }
 

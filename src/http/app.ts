@@ -12,6 +12,7 @@ import type { Clock } from "../runtime/runtime.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import { accessRefusal, type ClientTokens } from "./access/access.ts";
 import { withClientAddress } from "./access/client-address.ts";
+import { connectBatches } from "./batch/connect-batches.ts";
 import { drainBody, readText } from "./body.ts";
 import type { ClientApi } from "./api/client-api.ts";
 import { CONTROL_PATH, isForDashboard, relayControl } from "./dashboard/requests.ts";
@@ -98,6 +99,7 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
   const streams = connectHandlers(api.register, shared);
   const { routes, timeoutMs } = api;
   const unary = unaryRoutes({ ...shared, routes, timeoutMs, next: streams });
+  const batches = connectBatches(api.batches, shared);
   let tools: Promise<WireHandler> | null = null;
   const loadTools = async (): Promise<WireHandler> => {
     const { createTools } = await import("./grpc/tools.ts");
@@ -178,6 +180,7 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
   app.all(`/${api.service.typeName}/*`, async (c) => {
     const request = c.req.raw;
     const response = await (unary(request, c.env) ??
+      batches(request, c.env) ??
       streams(request, c.env) ??
       noSuchMethod(request));
     // `streams` rejects a content type without a body.

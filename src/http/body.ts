@@ -7,15 +7,15 @@ import type { Clock } from "../runtime/runtime.ts";
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * Reads the body as text. Throws `too_large`, `timeout` if the body does not arrive within the default timeout of a
- * call, `stopped` if the listener stops first, and `invalid_argument` if the body is not UTF-8.
+ * Reads the body. Throws `too_large`, `timeout` if the body does not arrive within the default timeout of a call, and
+ * `stopped` if the listener stops first.
  */
-export async function readText(
+export async function readBytes(
   request: Request,
   clock: Clock,
   maxBytes: number,
   shutdown?: AbortSignal,
-): Promise<string> {
+): Promise<Uint8Array> {
   using operation = new Operation(
     clock,
     "reading the body",
@@ -23,10 +23,15 @@ export async function readText(
     DEFAULT_TIMEOUT_MS,
     shutdown,
   );
-  const bytes = await operation.race(readBody(request, "request", maxBytes)).catch((cause) => {
+  return await operation.race(readBody(request, "request", maxBytes)).catch((cause) => {
     if (cause instanceof HedgerowError) throw cause;
     throw new HedgerowError("canceled", "the caller left", { cause }); // the server has not failed
   });
+}
+
+/** Like `readBytes`. Also throws `invalid_argument` if the body is not UTF-8. */
+export async function readText(...args: Parameters<typeof readBytes>): Promise<string> {
+  const bytes = await readBytes(...args);
   try {
     return strictUtf8.decode(bytes);
   } catch (cause) {

@@ -41,6 +41,7 @@ import { ClientWaits } from "../claim-admin/client-waits.ts";
 import { ClusterClaims } from "../claim-admin/cluster-claims.ts";
 import { HoldDirectory } from "../claim-admin/older-hold-directory.ts";
 import { SeedJoiner, type ResolveAddress } from "../members/seed-joiner.ts";
+import { BatchSizes } from "./batch-sizes.ts";
 import type { GoNodes } from "./go-nodes.ts";
 import { memberInfo, newRecord, peerState, stateName } from "./member-info.ts";
 import { MemberSharder } from "./member-sharder.ts";
@@ -86,6 +87,7 @@ const LOG_FEATURES: Readonly<Record<string, string>> = {
 /** The parts that the client API uses beside the library's methods. */
 export interface ClientParts extends Pick<
   Core,
+  | "batchSizes"
   | "claims"
   | "handover"
   | "holds"
@@ -128,6 +130,7 @@ export class Core {
   readonly waits: ClientWaits;
   readonly reporter: ClusterReporter;
   readonly joining: SeedJoiner;
+  readonly batchSizes = new BatchSizes();
   readonly #parts: NodePart[] = [];
   readonly #owners: Owners | null;
   readonly #gossip: Gossip;

@@ -17,6 +17,7 @@ import type { NodeTasks } from "./node-tasks.ts";
 import type { ScheduleReport } from "../schedules/schedule-admin.ts";
 import { OUTCOMES } from "../schedules/schedule-state.ts";
 import type { Schedules } from "../schedules/schedules.ts";
+import type { BatchSizes } from "./batch-sizes.ts";
 import type { NodeCounts } from "./counts.ts";
 import { memberInfo } from "./member-info.ts";
 import type { NodeRoute } from "./node-route.ts";
@@ -223,6 +224,12 @@ export function edgeMetrics(
       histogram hedgerow_store_call_duration_seconds ${durations(store)} How long calls to the database took.`,
     ...trafficMetrics(traffic),
   ];
+}
+
+export function batchMetrics(sizes: BatchSizes): Family[] {
+  const samples = Object.entries(sizes).map(([kind, value]) => ({ labels: { kind }, value }));
+  return metrics`
+    histogram hedgerow_batch_size ${samples} How many calls of clients shared a request: reads, writes or claims.`;
 }
 
 export function routeMetrics(route: NodeRoute | undefined): Family[] {

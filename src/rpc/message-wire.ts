@@ -54,3 +54,59 @@ export class WireWriter {
     this.at += content.length;
   }
 }
+
+/** Reads numbers and fields. After anything malformed or unusual it returns empty values, and reaches no position. */
+export class FieldReader {
+  at = 0;
+  readonly #bytes: Buffer;
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = Buffer.isBuffer(bytes)
+      ? bytes
+      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  }
+
+  /** Whether everything up to `end` was read, and was valid. */
+  hasReached(end: number): boolean {
+    return this.at === end && end <= this.#bytes.length;
+  }
+
+  /** Reads a number below 2^32. */
+  number(): number {
+    let value = 0;
+    for (let factor = 1; factor < 2 ** 32 && this.at < this.#bytes.length; factor *= 0x80) {
+      const byte = this.#bytes[this.at++] as number;
+      value += (byte & 0x7f) * factor;
+      if (byte < 0x80 && value < 2 ** 32) return value;
+    }
+    return this.#fail(0);
+  }
+
+  /** Reads the length of a field, and returns the position after its content. */
+  endOfField(): number {
+    const length = this.number();
+    return this.at + length;
+  }
+
+  /** Returns a view of a field's content. */
+  field(): Uint8Array {
+    const end = this.endOfField();
+    const content = this.#bytes.subarray(this.at, end);
+    this.at = end;
+    return content;
+  }
+
+  text(): string {
+    const end = this.endOfField();
+    if (end > this.#bytes.length) return this.#fail("");
+    const text = this.#bytes.toString("utf8", this.at, end);
+    this.at = end;
+    // This character stands for invalid bytes, which protobuf's own codec rejects.
+    return text.includes("\ufffd") ? this.#fail("") : text;
+  }
+
+  #fail<T>(empty: T): T {
+    this.at = Infinity;
+    return empty;
+  }
+}

@@ -1,14 +1,14 @@
-import { create } from "@bufbuild/protobuf";
-import { type Timestamp, TimestampSchema } from "@bufbuild/protobuf/wkt";
+import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import { HedgerowError } from "../errors.ts";
 
 /** Converts microseconds since the epoch. */
 export function timestampOf(micros: number): Timestamp {
   const seconds = Math.floor(micros / 1e6);
-  return create(TimestampSchema, {
+  return {
+    $typeName: "google.protobuf.Timestamp",
     seconds: BigInt(seconds),
     nanos: (micros - seconds * 1e6) * 1000,
-  });
+  };
 }
 
 /** Limits of a protobuf time in seconds since the epoch: the beginning of the year 1, and the end of 9999. */

@@ -139,11 +139,15 @@ export function createClientApi(
     return { ...route, handle };
   });
   const routes = gated.map(withReservation);
-  const batches = batchKinds([...gated, ...batchedClaimRoutes(node.address, parts)], {
-    clock,
-    logger: parts.logger,
-    timeoutMs: defaultTimeoutMs,
-  });
+  const batches = batchKinds(
+    [...gated, ...batchedClaimRoutes(node.address, parts)],
+    parts.batchSizes,
+    {
+      clock,
+      logger: parts.logger,
+      timeoutMs: defaultTimeoutMs,
+    },
+  );
   const streams = {
     streamToLeader: (requests, context) => streamToLeader(node, requests, context),
     streamBroadcast: (requests, context) => streamBroadcast(node, requests, context),

@@ -1,16 +1,15 @@
-import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { LogEntry } from "../../api/keys.ts";
 import { HedgerowError } from "../../errors.ts";
-import {
-  type Entry,
-  EntrySchema,
-  type GetRequest,
-  type GetResponseSchema,
-  type KeysRequest,
-  type KeysResponseSchema,
-  type ListRequest,
-  type ListResponseSchema,
+import type {
+  Entry,
+  GetRequest,
+  GetResponseSchema,
+  KeysRequest,
+  KeysResponseSchema,
+  ListRequest,
+  ListResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import type { ServedCall } from "../../rpc/port.ts";
@@ -80,7 +79,12 @@ export async function listEntries(
   return { entries: entries.map(entryToWire), cursor, nextPageToken: nextPageToken ?? "" };
 }
 
-export function entryToWire({ timestamp, ttlMs, ...fields }: LogEntry): Entry {
-  const ttl = ttlMs === undefined ? undefined : durationFromMs(ttlMs);
-  return create(EntrySchema, { ...fields, timestamp: timestampOf(timestamp), ttl });
+/** Builds the message by hand, since `create` takes several times as long. */
+export function entryToWire(entry: LogEntry): Entry {
+  const { key, value, id, leader, version, ttlMs, deleted = false, ephemeral = false } = entry;
+  const timestamp = timestampOf(entry.timestamp);
+  const $typeName = "hedgerow.v1.Entry";
+  const wire: Entry = { $typeName, key, value, timestamp, id, leader, version, deleted, ephemeral };
+  if (ttlMs !== undefined) wire.ttl = durationFromMs(ttlMs);
+  return wire;
 }

@@ -3,58 +3,78 @@ import type { HandlerContext } from "@connectrpc/connect";
 import { Deadlines } from "../../concurrency/deadlines.ts";
 import { HedgerowError } from "../../errors.ts";
 import { type GetRequest, HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { BatchSizes } from "../../node/batch-sizes.ts";
 import type { PeerRoute } from "../../rpc/port.ts";
 import { replyReservationOf } from "../../rpc/unsent-replies.ts";
 import type { CallContext } from "../connect/call-context.ts";
-import { Batch, type BatchKind, type CallInBatch, type ResultInBatch } from "./batch.ts";
+import {
+  Batch,
+  type BatchKind,
+  type CallInBatch,
+  type CarriedMethod,
+  type ResultInBatch,
+} from "./batch.ts";
+import { SmallMessageCodec } from "./small-message-codec.ts";
 
 const { method: methods } = HedgerowService;
 
-/** The methods that each batch method carries. `access.ts` must require the same permission for them. */
-export const CARRIED: ReadonlyMap<DescMethod, readonly DescMethod[]> = new Map<
-  DescMethod,
-  readonly DescMethod[]
->([
-  [methods.batchReads, [methods.get]],
-  [methods.batchWrites, [methods.put, methods.transact, methods.delete, methods.purge]],
-  [
-    methods.batchClaims,
-    [methods.acquireLock, methods.releaseLock, methods.acquireSemaphore, methods.releaseSemaphore],
-  ],
-]);
+/** The batch methods, and the methods that each carries. `access.ts` must require the same permission for them. */
+export const BATCH_METHODS = [
+  { name: "reads", method: methods.batchReads, carries: [methods.get] },
+  {
+    name: "writes",
+    method: methods.batchWrites,
+    carries: [methods.put, methods.transact, methods.delete, methods.purge],
+  },
+  {
+    name: "claims",
+    method: methods.batchClaims,
+    carries: [
+      methods.acquireLock,
+      methods.releaseLock,
+      methods.acquireSemaphore,
+      methods.releaseSemaphore,
+    ],
+  },
+] as const;
 
 /** Whether the method carries calls. Its stream is short, and has the limits of a unary call. */
-export function isBatchMethod(method: DescMethod): boolean {
-  return CARRIED.has(method);
+export function isBatchMethod(given: DescMethod): boolean {
+  return BATCH_METHODS.some(({ method }) => method === given);
 }
 
-/** The batch methods. Of two routes for a method, the later one counts. No route may wait for a lock or permit. */
+/** Of two routes for a method, the later one counts. It must not wait for a lock or permit. */
 export function batchKinds(
-  all: readonly PeerRoute[],
+  routes: readonly PeerRoute[],
+  sizes: BatchSizes,
   options: Pick<BatchKind, "clock" | "logger" | "timeoutMs">,
 ): ReadonlyMap<DescMethod, BatchKind> {
   const deadlines = new Deadlines(options.clock);
-  const kinds = new Map<DescMethod, BatchKind>();
-  for (const [method, carried] of CARRIED) {
-    const routes = new Map<string, PeerRoute>();
-    for (const route of all.filter(({ method }) => carried.includes(method))) {
-      routes.set(route.method.name, route.method === methods.get ? withoutHistory(route) : route);
-    }
-    kinds.set(method, { ...options, routes, deadlines, isReadOnly: method === methods.batchReads });
-  }
-  return kinds;
+  const carry = (method: DescMethod): [string, CarriedMethod] => {
+    const { handle } = routes.findLast((route) => route.method === method) as PeerRoute;
+    const input = new SmallMessageCodec(method.input);
+    const output = new SmallMessageCodec(method.output);
+    return [
+      method.name,
+      { handle: method === methods.get ? withoutHistory(handle) : handle, input, output },
+    ];
+  };
+  return new Map(
+    BATCH_METHODS.map(({ name, method, carries }) => {
+      const carried = new Map(carries.map(carry));
+      return [
+        method,
+        { ...options, carried, deadlines, sizes: sizes[name], isReadOnly: name === "reads" },
+      ];
+    }),
+  );
 }
 
 /** A Get of several versions must reserve memory before it starts, which only its own method does. */
-function withoutHistory({ method, handle }: PeerRoute): PeerRoute {
-  return {
-    method,
-    handle(request, call) {
-      const { limit, pageToken } = request as GetRequest;
-      return limit > 1n || limit === -1n || pageToken
-        ? Promise.resolve(null)
-        : handle(request, call);
-    },
+function withoutHistory(handle: PeerRoute["handle"]): PeerRoute["handle"] {
+  return (request, call) => {
+    const { limit, pageToken } = request as GetRequest;
+    return limit > 1n || limit === -1n || pageToken ? Promise.resolve(null) : handle(request, call);
   };
 }
 

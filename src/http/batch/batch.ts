@@ -2,15 +2,16 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Deadlines, Expiring } from "../../concurrency/deadlines.ts";
 import { ERROR_CODES, HedgerowError } from "../../errors.ts";
 import type { BatchedCall, BatchedResultSchema } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Histogram } from "../../observe/call-counts.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { traceHeaders, withRemoteParent } from "../../observe/trace-context.ts";
-import { decode, encode } from "../../rpc/codec.ts";
 import { errorDetailOf, handlerError } from "../../rpc/errors.ts";
 import { MAX_TIMEOUT_MS } from "../../rpc/limits.ts";
 import type { PeerRoute, ServedCall } from "../../rpc/port.ts";
 import { LATE_MS, lateError } from "../../rpc/server.ts";
 import { type ReplyReservation, SMALL_BYTES } from "../../rpc/unsent-replies.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import type { SmallMessageCodec } from "./small-message-codec.ts";
 
 export const MAX_BATCH_CALLS = 256;
 /** Maximum bytes of the responses in one batch of reads, and of the results in one message. */
@@ -26,10 +27,20 @@ export interface ResultInBatch {
   readonly outcome: Outcome;
 }
 
+/** A method that a batch carries. */
+export interface CarriedMethod {
+  /** Returns null if the call had no effect, and must be sent alone. */
+  readonly handle: PeerRoute["handle"];
+  readonly input: SmallMessageCodec;
+  readonly output: SmallMessageCodec;
+}
+
 /** One of the three batch methods. */
 export interface BatchKind {
-  /** The methods that it carries, by name. A handler returns null if its call had no effect, and must be sent alone. */
-  readonly routes: ReadonlyMap<string, PeerRoute>;
+  /** The methods that it carries, by name. */
+  readonly carried: ReadonlyMap<string, CarriedMethod>;
+  /** Counts the calls of each batch. */
+  readonly sizes: Histogram;
   /** Whether the calls have no effect. Only then the batch may drop a response, and answer `send_alone`. */
   readonly isReadOnly: boolean;
   /** Timeout of a call without its own. */
@@ -72,6 +83,7 @@ export class Batch {
     if (calls.length > MAX_BATCH_CALLS) {
       throw new HedgerowError("too_large", `the batch has over ${MAX_BATCH_CALLS} calls: split it`);
     }
+    kind.sizes.observe(calls.length);
     this.#reply = reply;
     this.#running = calls.length;
     const now = kind.clock.now();
@@ -133,14 +145,14 @@ export class Batch {
   }
 
   async #run(call: RunningCall, request: Uint8Array): Promise<void> {
-    const route = this.kind.routes.get(call.method);
-    if (route === undefined) return this.#end(call, SEND_ALONE, "send_alone");
-    const { input, output } = route.method;
+    const carried = this.kind.carried.get(call.method);
+    if (carried === undefined) return this.#end(call, SEND_ALONE, "send_alone");
+    const { handle, input, output } = carried;
     this.kind.deadlines.add(call);
     try {
-      const response = await route.handle(decode(input, request), call);
+      const response = await handle(input.decode(request), call);
       if (call.isOver) return;
-      const value = response === null ? null : encode(output, response as never);
+      const value = response === null ? null : output.encode(response);
       if (value === null || !this.#fits(value.length)) this.#end(call, SEND_ALONE, "send_alone");
       else this.#end(call, { case: "response", value }, "ok");
     } catch (error) {
@@ -156,11 +168,11 @@ export class Batch {
   }
 
   #end(call: RunningCall, outcome: Outcome, code: string): void {
-    const { clock, deadlines, logger, routes } = this.kind;
+    const { clock, deadlines, logger, carried } = this.kind;
     call.isOver = true;
     deadlines.delete(call);
     // Logs no name that the caller made up, and no message, since it contains users' values.
-    const method = routes.has(call.method) ? call.method : "";
+    const method = carried.has(call.method) ? call.method : "";
     logger.debug("batched call", { method, code, ms: Math.round(clock.now() - call.startedAt) });
     this.#bytes += bytesOf(outcome);
     const isFirst = this.#ready.push({ index: call.index, outcome }) === 1;

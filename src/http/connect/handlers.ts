@@ -139,7 +139,7 @@ async function answer(
 }
 
 /** The last envelope of a response. */
-function endOf(
+export function endOf(
   protocol: MediaType["protocol"],
   trailer: Headers,
   error: HedgerowError | undefined,

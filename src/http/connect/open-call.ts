@@ -124,7 +124,10 @@ export function openCall(request: ClientRequest, options: ClientCallOptions) {
   };
 }
 
-function checkEncoding({ protocol, headers }: ClientRequest): void {
+type RequestHead = Pick<ClientRequest, "protocol" | "headers">;
+
+/** Throws `not_supported` for a compressed request. */
+export function checkEncoding({ protocol, headers }: RequestHead): void {
   const prefix = protocol === "connect" ? "connect-content" : "grpc";
   const encoding = headers.get(`${prefix}-encoding`) ?? "identity";
   if (encoding === "identity") return;
@@ -135,7 +138,7 @@ function checkEncoding({ protocol, headers }: ClientRequest): void {
 const UNIT_MS = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 } as const;
 
 /** The caller's timeout. Some clients send years instead of none, which is longer than a timer can run. */
-function timeoutOf({ protocol, headers }: ClientRequest): number | undefined {
+export function timeoutOf({ protocol, headers }: RequestHead): number | undefined {
   const [kind, header, valid] =
     protocol === "connect"
       ? ["connect", "connect-timeout-ms", /^(\d+)$/]

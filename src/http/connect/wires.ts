@@ -15,6 +15,8 @@ import {
   numberSize,
   WireWriter,
 } from "../../rpc/message-wire.ts";
+import { BATCH_METHODS } from "../batch/batch-methods.ts";
+import { readCalls, RESULTS_WRITER } from "../batch/batch-wires.ts";
 import { lastEncoded } from "./last-encoded.ts";
 
 // test/unit/http/wires.test.ts compares these functions with protobuf's own codec.
@@ -95,6 +97,10 @@ export const CLIENT_WIRES: MessageWires = {
     [SpillReadResponseSchema, spilled],
     [WatchLogResponseSchema, watchedVersion],
     [WatchPrefixResponseSchema, watchedBatch],
+    ...BATCH_METHODS.map(({ method }) => [method.output, RESULTS_WRITER] as const),
   ]),
-  readers: new Map<DescMessage, MessageReader>([[StreamToLeaderRequestSchema, readToLeader]]),
+  readers: new Map<DescMessage, MessageReader>([
+    [StreamToLeaderRequestSchema, readToLeader],
+    ...BATCH_METHODS.map(({ method }) => [method.input, readCalls] as const),
+  ]),
 };

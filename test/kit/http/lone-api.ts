@@ -1,6 +1,7 @@
 import type { ClientLimits } from "../../../src/http/access/client-address.ts";
 import { type ClientApi, createClientApi } from "../../../src/http/api/client-api.ts";
 import type { HedgerowNode } from "../../../src/api/node.ts";
+import { BatchSizes } from "../../../src/node/batch-sizes.ts";
 import { missingPart } from "../../../src/node/no-store.ts";
 import type { ClientParts } from "../../../src/node/core.ts";
 import { ClientWaits } from "../../../src/claim-admin/client-waits.ts";
@@ -17,6 +18,7 @@ export function loneHolds(clock: Clock): HoldDirectory {
 /** The parts of a node that knows no other node, and has no store. */
 export function loneParts(clock: Clock): ClientParts {
   return {
+    batchSizes: new BatchSizes(),
     holds: loneHolds(clock),
     waits: new ClientWaits({} as Peers, () => []),
     claims: missingPart("a list of locks"),

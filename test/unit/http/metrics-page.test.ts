@@ -27,7 +27,7 @@ function rowOf([name, { labels, help }]: [string, Exposed]): string[] {
 /** Type of a metric by the rule in docs/reference/metrics.md. */
 function typeOf(name: string): string {
   if (name.endsWith("_total")) return "counter";
-  return name.endsWith("_duration_seconds") ? "histogram" : "gauge";
+  return /_(duration_seconds|size)$/.test(name) ? "histogram" : "gauge";
 }
 
 async function documented(): Promise<string[][]> {

@@ -10,7 +10,7 @@ import { fakeNode } from "../../../kit/http/fake-node.ts";
 import { loneApi } from "../../../kit/http/lone-api.ts";
 import { until } from "../../../kit/wait.ts";
 import { ClientListeners, PROTOCOLS } from "../client-listeners.ts";
-import { callOf, codeOf, methods, outcomesOf, responseOf } from "./batch-kit.ts";
+import { callOf, codeOf, methods, outcomesOf, responseOf } from "../../../kit/http/batches.ts";
 
 const RESULT: PutResult = { id: "1", version: "1", timestamp: 1 };
 const put = (key: string, fields = {}) => callOf(methods.put, { key, value: "v" }, fields);

@@ -1,0 +1,138 @@
+import type { DescMethod } from "@bufbuild/protobuf";
+import { HedgerowError } from "../../errors.ts";
+import { pathOfUrl } from "../../rpc/base-route.ts";
+import { decode } from "../../rpc/codec.ts";
+import {
+  END_OF_STREAM_FLAG,
+  EnvelopeReader,
+  envelope,
+  HEADER_BYTES,
+  writeHeader,
+} from "../../rpc/envelopes.ts";
+import { handlerError } from "../../rpc/errors.ts";
+import {
+  type IdleControl,
+  LONG_CALL_MS,
+  pathOf,
+  stoppedError,
+  type WireHandler,
+} from "../../rpc/server.ts";
+import { type ReplyReservation, SMALL_BYTES } from "../../rpc/unsent-replies.ts";
+import { readBytes } from "../body.ts";
+import { DirectResponse } from "../connect/direct-response.ts";
+import { endOf } from "../connect/handlers.ts";
+import { checkEncoding, timeoutOf } from "../connect/open-call.ts";
+import { refuse } from "../error-responses.ts";
+import { Batch, type BatchKind, type CallInBatch, type ResultInBatch } from "./batch.ts";
+import { readCalls, RESULTS_WRITER } from "./batch-wires.ts";
+
+export interface ConnectBatchOptions {
+  /** Maximum bytes of a request's message. */
+  readonly maxBytes: number;
+  /** Fails incomplete and later requests with `stopped`. */
+  readonly shutdown: AbortSignal;
+  readonly reservationOf: (request: Request, server: IdleControl) => ReplyReservation;
+}
+
+const CONTENT_TYPE = "application/connect+proto";
+const WHOLE: ResponseInit = { headers: { "content-type": CONTENT_TYPE } };
+/** Asks proxies such as nginx not to buffer the results. */
+const STREAMED: ResponseInit = {
+  headers: { "content-type": CONTENT_TYPE, "x-accel-buffering": "no" },
+};
+const SUCCESS = envelope(Buffer.from("{}"), END_OF_STREAM_FLAG);
+
+/**
+ * Serves batches in Connect with protobuf, which the clients use. Reads the request whole, and sends a whole response if
+ * all results are ready in one turn. Returns undefined for other requests.
+ */
+export function connectBatches(
+  kinds: ReadonlyMap<DescMethod, BatchKind>,
+  options: ConnectBatchOptions,
+): WireHandler {
+  const byPath = new Map(kinds.keys().map((method) => [pathOf(method), method]));
+  return (request, server) => {
+    const method = byPath.get(pathOfUrl(request.url));
+    if (method === undefined || request.method !== "POST") return undefined;
+    if (request.headers.get("content-type") !== CONTENT_TYPE) return undefined;
+    return serve(method, kinds.get(method) as BatchKind, request, server, options);
+  };
+}
+
+async function serve(
+  method: DescMethod,
+  kind: BatchKind,
+  request: Request,
+  server: IdleControl,
+  { maxBytes, shutdown, reservationOf }: ConnectBatchOptions,
+): Promise<Response> {
+  const { headers, signal } = request;
+  const reply = reservationOf(request, server);
+  let batch: Batch;
+  try {
+    if (shutdown.aborted) throw stoppedError();
+    checkEncoding({ protocol: "connect", headers });
+    const timeoutMs = timeoutOf({ protocol: "connect", headers });
+    const body = await readBytes(request, kind.clock, HEADER_BYTES + maxBytes, shutdown);
+    if (signal.aborted) throw new HedgerowError("canceled", "the caller left");
+    batch = new Batch(kind, { calls: callsOf(method, body, maxBytes), timeoutMs, reply });
+  } catch (error) {
+    return refuse(request, handlerError(error, method.name, kind.logger)); // no call has started
+  }
+  const leave = () => {
+    batch.cancel();
+    reply.release();
+  };
+  signal.addEventListener("abort", leave);
+  if (batch.timeoutMs > LONG_CALL_MS) server.timeout(request, 0);
+  const nextBytes = async () => {
+    try {
+      const results = await batch.next();
+      return { bytes: messageOf(results, batch.isDone), isLast: batch.isDone };
+    } catch (thrown) {
+      const error = handlerError(thrown, method.name, kind.logger);
+      batch.cancel();
+      return { bytes: endOf("connect", new Headers(), error), isLast: true };
+    }
+  };
+  const first = await nextBytes();
+  if (first.isLast && first.bytes.length < SMALL_BYTES) {
+    reply.release();
+    return new Response(first.bytes as Uint8Array<ArrayBuffer>, WHOLE);
+  }
+  const direct = new DirectResponse(leave);
+  void direct.opened.then(async () => {
+    for (let next = first; ; next = await nextBytes()) {
+      await direct.write(next.bytes);
+      if (next.isLast) break;
+    }
+    reply.release();
+    direct.close();
+  });
+  return new Response(direct.body, STREAMED);
+}
+
+/** Throws `invalid_argument` unless the body is one plain message. */
+function callsOf(method: DescMethod, body: Uint8Array, maxBytes: number): readonly CallInBatch[] {
+  const reader = new EnvelopeReader(maxBytes);
+  reader.push(body);
+  const message = reader.next();
+  if (message === null || message.flags !== 0 || !reader.empty) {
+    const fix = "send exactly one uncompressed message";
+    throw new HedgerowError("invalid_argument", `the request is malformed: ${fix}`);
+  }
+  const { data } = message;
+  return (readCalls(data) ?? (decode(method.input, data) as never)).calls;
+}
+
+/** The envelope of the results, and after the last ones the end of the stream. */
+function messageOf(results: readonly ResultInBatch[], isLast: boolean): Uint8Array {
+  if (results.length === 0) return SUCCESS; // a batch without calls
+  const size = RESULTS_WRITER.sizeOf({ results });
+  const end = HEADER_BYTES + size;
+  const bytes = Buffer.allocUnsafe(end + (isLast ? SUCCESS.length : 0));
+  writeHeader(bytes, 0, size);
+  RESULTS_WRITER.write({ results }, bytes, HEADER_BYTES);
+  if (isLast) bytes.set(SUCCESS, end);
+  return bytes;
+}

@@ -16,7 +16,7 @@ const TIMEOUT_MS = 12_000;
 /** Maximum pause between attempts while no leader responds, in milliseconds. A change of leader ends a pause. */
 const PAUSE_MS = 2_000;
 /** Minimum milliseconds between requests. Commits in between are reported together. */
-const GAP_MS = 2;
+const GAP_MS = 1;
 /** Milliseconds between scans under a leader of a release that reports no prefixes. */
 const OLD_LEADER_SCAN_MS = 1_000;
 /**
@@ -24,6 +24,8 @@ const OLD_LEADER_SCAN_MS = 1_000;
  * rows since the previous read, so a change of a quiet prefix would otherwise wait for a long scan.
  */
 const CATCH_UP_KEYS = 5_000n;
+/** Without a reason, each `abort` would create an exception with a stack trace. */
+const POLL_ENDED = "the poll has ended";
 
 /**
  * Notifies this node's watch targets when they were written. One request to the leader covers all targets, and the
@@ -87,8 +89,8 @@ export class CommitFeed {
       this.#polling = polling;
       try {
         this.#receive(await this.#poll(polling.signal));
-        const gapMs = GAP_MS - (clock.now() - askedAt);
-        if (gapMs > 0) await sleep(clock, gapMs);
+        // Waits for minimum a turn of the event loop, so the watchers' reads leave before the next request.
+        await sleep(clock, Math.max(0, GAP_MS - (clock.now() - askedAt)));
       } catch (error) {
         if (!polling.signal.aborted) {
           const message = "the leader does not report its commits: polling the store";
@@ -97,7 +99,7 @@ export class CommitFeed {
           await this.#pause(polling);
         }
       }
-      polling.abort(); // ends a request that may still wait at a previous leader
+      polling.abort(POLL_ENDED); // ends a request that may still wait at a previous leader
     }
     this.#silence?.cancel();
     this.#isBroken = false;

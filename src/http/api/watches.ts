@@ -49,18 +49,18 @@ export function watchPrefix(
   let last: MessageInitShape<typeof WatchPrefixResponseSchema> & { cursor: string } = {
     cursor: from,
   };
-  async function* batches() {
+  async function* batches(): AsyncGenerator<typeof last> {
     const watch = node.watch({ prefix, cursor: from === "" ? undefined : from, signal });
     for await (const { entries, cursor, synced, error } of watch) {
       let rest = entries;
-      for (;;) {
+      while (rest.length > 1) {
         const { taken, more } = fillPage(rest, entryBytes, { ...PAGE_SIZE, count: Infinity });
         if (!more) break;
         yield { entries: watchedToWire(taken), cursor: last.cursor, partial: true };
         rest = rest.slice(taken.length);
       }
       last = { cursor, synced, outage: error && { code: error.code, message: error.message } };
-      yield { ...last, entries: watchedToWire(rest) };
+      yield { cursor, synced, outage: last.outage, entries: watchedToWire(rest) };
     }
     throwIfEnded(signal);
   }
@@ -121,43 +121,62 @@ export function memberToWire(member: MemberInfo) {
   };
 }
 
-/** Yields the messages, and a `heartbeat()` after each `intervalMs` without a message. */
-export async function* withHeartbeats<T>(
+/**
+ * Yields the messages, and a `heartbeat()` after each `intervalMs` without a message. The reader awaits each `next`
+ * before the following one. A generator would cost three more promises for each message of each watcher.
+ */
+export function withHeartbeats<T>(
   clock: Clock,
   messages: AsyncIterable<T>,
   heartbeat: () => T,
   intervalMs = HEARTBEAT_MS,
-): AsyncGenerator<T, void, undefined> {
+): AsyncIterableIterator<T> {
   const source = messages[Symbol.asyncIterator]();
+  /** The source's next message, until the reader gets it. Heartbeats may overtake it. */
+  let coming: Promise<IteratorResult<T>> | null = null;
+  let isAwaited = false;
+  let reader: PromiseWithResolvers<IteratorResult<T>> | null = null;
   // A message only moves `dueAt`. The timer finds that out when it fires.
   let dueAt = 0;
-  let timer = null as Timer | null;
-  let wake = (_: undefined) => {};
-  const wakeIfDue = () => {
-    const leftMs = dueAt - clock.now();
-    timer = leftMs >= 1 ? clock.schedule(leftMs, wakeIfDue) : null;
-    if (timer === null) wake(undefined);
+  let timer: Timer | null = null;
+  const respond = (result: IteratorResult<T>) => {
+    reader?.resolve(result);
+    reader = null;
   };
-  try {
-    for (let coming = source.next(); ;) {
-      dueAt = clock.now() + intervalMs;
-      timer ??= clock.schedule(intervalMs, wakeIfDue);
-      const next = await new Promise<IteratorResult<T> | undefined>((resolve, reject) => {
-        wake = resolve;
-        coming.then(resolve, reject);
-      });
-      if (next === undefined) {
-        yield heartbeat();
-      } else if (next.done === true) {
-        return;
-      } else {
-        yield next.value;
-        coming = source.next();
-      }
-    }
-  } finally {
+  const beatIfDue = () => {
+    const leftMs = dueAt - clock.now();
+    timer = leftMs >= 1 ? clock.schedule(leftMs, beatIfDue) : null;
+    if (timer === null && reader !== null) respond({ value: heartbeat() });
+  };
+  const onMessage = (result: IteratorResult<T>) => {
+    isAwaited = false;
+    if (result.done === true) timer?.cancel();
+    if (reader !== null) coming = null;
+    respond(result);
+  };
+  const onError = (error: unknown) => {
+    isAwaited = false;
     timer?.cancel();
-    // Not awaited, since the source may wait for a message that never comes. The end of the call ends the source.
-    void source.return?.().catch(() => {});
-  }
+    reader?.reject(error);
+  };
+  return {
+    [Symbol.asyncIterator]() {
+      return this;
+    },
+    next() {
+      reader = Promise.withResolvers();
+      dueAt = clock.now() + intervalMs;
+      timer ??= clock.schedule(intervalMs, beatIfDue);
+      coming ??= source.next();
+      if (!isAwaited) coming.then(onMessage, onError);
+      isAwaited = true;
+      return reader.promise;
+    },
+    async return() {
+      timer?.cancel();
+      // Not awaited, since the source may wait for a message that never comes. The end of the call ends the source.
+      void source.return?.().catch(() => {});
+      return { done: true, value: undefined };
+    },
+  };
 }

@@ -119,11 +119,21 @@ async function* oneReply(work: () => Promise<Reply>) {
   yield await work();
 }
 
-async function* repliesToOne(
+/** Runs the handler once its request has arrived. `yield*` would cost three more promises for each reply. */
+function repliesToOne(
   impl: (request: never, context: HandlerContext) => AsyncIterable<Reply>,
   call: RunningCall,
-) {
-  yield* impl(await onlyRequest(call), call.context);
+): AsyncIterable<Reply> {
+  let replies: AsyncIterator<Reply> | null = null;
+  const first = onlyRequest(call).then((request) => {
+    replies = impl(request, call.context)[Symbol.asyncIterator]();
+    return replies.next();
+  });
+  const iterator: AsyncIterator<Reply> = {
+    next: () => replies?.next() ?? first,
+    return: () => first.then(() => replies?.return?.() ?? { done: true, value: undefined }),
+  };
+  return { [Symbol.asyncIterator]: () => iterator };
 }
 
 /**

@@ -1,7 +1,13 @@
 import { usageError } from "../../errors.ts";
 import { type Operation, sleep } from "../../runtime/operation.ts";
 import type { ChangePage, LogStore, StoredEntry } from "../../store/ports.ts";
-import { type Cursor, cursorExpiredError, formatCursor, parseCursor } from "../read/cursor.ts";
+import {
+  type Cursor,
+  cursorExpiredError,
+  formatCursor,
+  parseCursor,
+  type SnapshotCursor,
+} from "../read/cursor.ts";
 import { entryOf } from "../entry.ts";
 import {
   checkAboveFloor,
@@ -82,10 +88,11 @@ export class PrefixWatch {
         step = await readDespiteOutages(runtime, operation, read);
       }
       position = step.cursor;
-      const now = { cursor: formatCursor(position, prefix), synced: step.changed !== null };
-      const hasChanged = now.cursor !== reported.cursor || now.synced !== reported.synced;
-      reported = now;
-      if (hasChanged) yield { entries: step.rows.map(entryOf), ...now };
+      const cursor = formatCursor(position, prefix);
+      const synced = step.changed !== null;
+      const hasChanged = cursor !== reported.cursor || synced !== reported.synced;
+      reported = { cursor, synced };
+      if (hasChanged) yield { entries: step.rows.map(entryOf), cursor, synced };
       // Yields to the event loop, since a store without I/O would block it during a long history.
       if (step.changed === null) await sleep(runtime.clock, 0, operation.signal);
       else await operation.race(step.changed());
@@ -100,9 +107,12 @@ export class PrefixWatch {
     throw usageError(`watch: cursor ${shown} is invalid: use the cursor of a batch or of a list`);
   }
 
+  #readAfter(from: Cursor | null): Promise<Step> {
+    return from?.snapshot === null ? this.#readChanges(from.at) : this.#readSnapshot(from);
+  }
+
   /** The snapshot's last part comes with the first changes, so a small prefix is synced in one batch. */
-  async #readAfter(from: Cursor | null): Promise<Step> {
-    if (from?.snapshot === null) return this.#readChanges(from.at);
+  async #readSnapshot(from: SnapshotCursor | null): Promise<Step> {
     const read = { what: "watch", prefix: this.prefix, limit: PAGE_SIZE.count, from } as const;
     const { rows, cursor } = await readSnapshot(this.options, read, READ_LIMITS);
     if (cursor.snapshot !== null) return { rows, cursor, changed: null };

@@ -10,6 +10,9 @@ import { KeyWatch } from "./key-watch.ts";
 import { PrefixWatch } from "./prefix-watch.ts";
 import { WatchTargets } from "./watch-targets.ts";
 
+/** Opens a watch. `uses` is disposed when the watch ends. */
+type OpenWatch<T> = (operation: Operation, uses: DisposableStack) => AsyncIterable<T>;
+
 /**
  * All watchers on this node. Each is a `KeyWatch` or a `PrefixWatch`, which reads from the store at its own pace and
  * delays no other. Those of one key or prefix share one of the `WatchTargets`. The `CommitFeed` notifies the targets of
@@ -40,21 +43,18 @@ export class Watchers {
 
   watchKey(key: string, { fromId, signal }: WatchOptions): AsyncIterableIterator<LogEntry> {
     const { options } = this;
-    const targets = this.#targets;
-    return this.#start(signal, async function* (operation) {
+    return this.#start(signal, (operation, uses) => {
       checkUserKey(key, entryLimitsOf(options));
-      using use = targets.useKey(key);
-      yield* new KeyWatch(key, use.target, operation, options).versions(fromId);
+      const { target } = uses.use(this.#targets.useKey(key));
+      return new KeyWatch(key, target, operation, options).versions(fromId);
     });
   }
 
   watchPrefix({ prefix, cursor, signal }: PrefixWatchOptions): AsyncIterableIterator<WatchBatch> {
-    const { options } = this;
-    const targets = this.#targets;
-    return this.#start(signal, async function* (operation) {
+    return this.#start(signal, (operation, uses) => {
       checkPrefix(prefix);
-      using use = targets.usePrefix(prefix);
-      yield* new PrefixWatch(prefix, use.target, operation, options).batches(cursor);
+      const { target } = uses.use(this.#targets.usePrefix(prefix));
+      return new PrefixWatch(prefix, target, operation, this.options).batches(cursor);
     });
   }
 
@@ -64,10 +64,7 @@ export class Watchers {
   }
 
   /** An iterator that ends without an error when the signal aborts or its caller leaves, even during a wait. */
-  #start<T>(
-    signal: AbortSignal | undefined,
-    watch: (operation: Operation) => AsyncIterable<T>,
-  ): AsyncIterableIterator<T> {
+  #start<T>(signal: AbortSignal | undefined, watch: OpenWatch<T>): AsyncIterableIterator<T> {
     const left = new AbortController();
     const items = this.#run(signal, left, watch);
     const end = items.return.bind(items);
@@ -83,7 +80,7 @@ export class Watchers {
   async *#run<T>(
     caller: AbortSignal | undefined,
     left: AbortController,
-    watch: (operation: Operation) => AsyncIterable<T>,
+    watch: OpenWatch<T>,
   ): AsyncGenerator<T, void, undefined> {
     const { signal } = left;
     if (caller?.aborted || signal.aborted) return;
@@ -93,7 +90,8 @@ export class Watchers {
     this.#size++;
     try {
       operation.check();
-      for await (const item of watch(operation)) {
+      using uses = new DisposableStack();
+      for await (const item of watch(operation, uses)) {
         yield item;
         if (signal.aborted) return;
       }

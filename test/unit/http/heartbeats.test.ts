@@ -69,5 +69,34 @@ test("the time that a slow reader takes does not count as quiet", async () => {
     clock.pass(1);
     expect((await next).value).toBe("heartbeat");
   }
-  await stream.return();
+  await stream.return?.();
 });
+
+test.each(["message", "error", "end"])(
+  "the source's %s comes while the reader has a heartbeat: the reader gets it next, and no timer stays",
+  async (kind) => {
+    const clock = new ManualClock();
+    const { promise: isDue, resolve: release } = Promise.withResolvers<void>();
+    async function* messages() {
+      await isDue;
+      if (kind === "error") throw new Error("error");
+      if (kind === "message") yield "message";
+    }
+    const stream = withHeartbeats(clock, messages(), () => "heartbeat");
+    for (let beats = 0; beats < 2; beats++) {
+      const next = stream.next();
+      clock.pass(HEARTBEAT_MS);
+      expect((await next).value).toBe("heartbeat");
+    }
+    release();
+    await Bun.sleep(0);
+    const read = () =>
+      stream.next().then(
+        ({ done, value }) => (done ? "end" : value),
+        (error: Error) => error.message,
+      );
+    expect(await read()).toBe(kind);
+    if (kind === "message") expect(await read()).toBe("end");
+    expect(clock.timers.size).toBe(0);
+  },
+);

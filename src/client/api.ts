@@ -1,7 +1,8 @@
 import type { Client } from "@connectrpc/connect";
 import type { HedgerowService } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 
-type Methods = Client<typeof HedgerowService>;
+/** The client calls the batch methods by itself. */
+type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites" | "batchClaims">;
 
 /** The client API. Each method takes (request, options) and returns a promise, or an async iterable of messages. */
 export type HedgerowClient = Methods & MethodExamples;

@@ -2,7 +2,7 @@ import type { Interceptor } from "@connectrpc/connect";
 import { HedgerowError, messageOf, usageError } from "../errors.ts";
 import { isLoopbackUrl } from "../runtime/hosts.ts";
 import { settingText, shownUrl } from "../runtime/text.ts";
-import { type Fetch, fetchClient } from "./transport/http-client.ts";
+import { type Fetch, fetchClient, headersWith } from "./transport/http-client.ts";
 
 export interface ClientOptions {
   /**
@@ -33,6 +33,11 @@ export interface ClientOptions {
   readonly tls?: { readonly ca?: string; readonly rejectUnauthorized?: boolean } | undefined;
   /** Default: the platform's fetch, which bypasses the environment's proxy for this machine's own addresses. */
   readonly fetch?: Fetch | undefined;
+  /**
+   * Whether concurrent reads, writes and calls of locks may share a request, which is faster. Default true. Never with
+   * `interceptors` or `fetch`, which see each call.
+   */
+  readonly shareRequests?: boolean | undefined;
 }
 
 export type CheckedClientOptions = Readonly<ReturnType<typeof checkClientOptions>>;
@@ -45,6 +50,7 @@ export function checkClientOptions(options: ClientOptions) {
     throw usageError("addresses is empty: give the URL of a node's HTTP listener");
   if (!(timeoutMs > 0)) throw usageError(`timeoutMs ${timeoutMs}: give milliseconds above 0`);
   if (retries !== null && !(retries >= 0)) throw usageError(`retries ${retries}: give 0 or more`);
+  const { interceptors = [], shareRequests = true } = options;
   const ownFetch: Fetch = (url, init) => platformFetch(url, { ...init, ...(tls && { tls }) });
   return {
     urls,
@@ -53,10 +59,13 @@ export function checkClientOptions(options: ClientOptions) {
     retries,
     onRetry: options.onRetry ?? (() => {}),
     graceMs,
-    interceptors: options.interceptors ?? [],
+    interceptors,
+    shareRequests: shareRequests && interceptors.length === 0 && options.fetch === undefined,
     http: fetchClient(options.fetch ?? ownFetch),
     /** Headers of each request. */
-    headers: () => headersOf(token),
+    headers: async () => headersWith(await authorizationOf(token)),
+    /** The value of the header with the current token. */
+    authorization: () => authorizationOf(token),
   };
 }
 
@@ -65,12 +74,12 @@ function platformFetch(url: string, init: RequestInit & { proxy?: false }): Prom
   return fetch(url, isLoopbackUrl(url) ? { ...init, proxy: false } : init);
 }
 
-/** The headers with the token. Throws `unauthenticated` if there is no token or an invalid one. */
-async function headersOf(token: ClientOptions["token"]): Promise<Headers> {
+/** The value of the header with the token. Throws `unauthenticated` if there is no token or an invalid one. */
+async function authorizationOf(token: ClientOptions["token"]): Promise<string | undefined> {
   const given = await tokenOf(token);
-  if (given === undefined) return new Headers();
+  if (given === undefined) return undefined;
   const shown = settingText(given);
-  if (TOKEN.test(shown)) return new Headers({ authorization: `Bearer ${shown}` });
+  if (TOKEN.test(shown)) return `Bearer ${shown}`;
   // The message omits the invalid token, which Node's own error would show.
   throw new HedgerowError("unauthenticated", "the token is invalid: give one line without spaces");
 }

@@ -8,6 +8,7 @@ import { webRuntime } from "../runtime/web.ts";
 import type { HedgerowClient } from "./api.ts";
 import { Calls } from "./transport/calls.ts";
 import { reopenedWhenRefused } from "./transport/resumed-stream.ts";
+import { BATCH_METHODS } from "./transport/sharing/call-kinds.ts";
 import { watchLog } from "./transport/watch-log.ts";
 import { watchPrefix } from "./transport/watch-prefix.ts";
 import { checkClientOptions, type ClientOptions } from "./client-options.ts";
@@ -32,7 +33,9 @@ export function createClient(options: ClientOptions): HedgerowClient {
 
 export function clientOf(calls: Calls, clock: Clock, checker: RequestChecker): HedgerowClient {
   const functions = (method: DescMethod) =>
-    checked(checker, method, functionOf(calls, clock, method));
+    BATCH_METHODS.includes(method)
+      ? null
+      : checked(checker, method, functionOf(calls, clock, method));
   return makeAnyClient(HedgerowService, functions) as HedgerowClient;
 }
 

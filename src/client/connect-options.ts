@@ -6,7 +6,10 @@ import { isBytes, isObject, kindOf } from "../runtime/value-kinds.ts";
 import type { Fetch, HttpClient } from "./transport/http-client.ts";
 import type { ClientOptions } from "./client-options.ts";
 
-export interface ConnectOptions extends Pick<ClientOptions, "addresses" | "token"> {
+export interface ConnectOptions extends Pick<
+  ClientOptions,
+  "addresses" | "token" | "shareRequests"
+> {
   /** TLS settings for `https` addresses, on Node and Bun. Default: the platform's certificate authorities. */
   readonly tls?: ConnectTls | undefined;
   /** Default timeout of a call in milliseconds, including all its attempts. Default 10,000. */
@@ -57,6 +60,7 @@ type Rule = readonly [fix: string, is: (given: unknown) => boolean];
 const isText = (given: unknown) => typeof given === "string";
 const isFunction = (given: unknown) => typeof given === "function";
 const isArrayOf = (is: Rule[1], given: unknown) => Array.isArray(given) && given.every(is);
+const BOOLEAN: Rule = ["true or false", (given) => typeof given === "boolean"];
 const PEM: Rule = [
   'the text of a PEM file, such as readFileSync(path, "utf8")',
   (given) => (isText(given) || isBytes(given)) && `${given}`.includes("-----BEGIN "),
@@ -80,13 +84,14 @@ const OPTIONS: Readonly<Record<keyof ConnectOptions, Rule>> = {
   onEphemeralLost: ["a function", isFunction],
   interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
   fetch: ["a function", isFunction],
+  shareRequests: BOOLEAN,
 };
 
 const TLS_OPTIONS: Readonly<Record<keyof ConnectTls, Rule>> = {
   ca: PEM,
   cert: PEM,
   key: PEM,
-  rejectUnauthorized: ["true or false", (given) => typeof given === "boolean"],
+  rejectUnauthorized: BOOLEAN,
 };
 
 /** Joins the arguments of `connect`, and checks the kinds of their values. Throws `invalid_argument`. */

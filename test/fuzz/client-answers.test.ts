@@ -1,6 +1,7 @@
 import { expect } from "bun:test";
 import { create, type DescMethod } from "@bufbuild/protobuf";
 import { createClient } from "../../src/client/index.ts";
+import { BATCH_METHODS } from "../../src/client/transport/sharing/call-kinds.ts";
 import { ErrorDetailSchema, HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { END_OF_STREAM_FLAG, envelope } from "../../src/rpc/envelopes.ts";
 import type { Prng } from "../simulation/world/prng.ts";
@@ -74,6 +75,7 @@ test("every call ends in time, with the response's content or a typed error", as
   const outcomes = new Set<string>();
   await rounds(30, async (prng) => {
     for (const method of HedgerowService.methods) {
+      if (BATCH_METHODS.includes(method)) continue; // the client has no such functions
       const client = createClient({
         addresses: ["http://127.0.0.1:1", "http://127.0.0.1:2"].slice(prng.int(2)),
         retries: prng.pick([0, 0, 0, 5]),

@@ -26,7 +26,14 @@ import { interruptedError } from "../../rpc/refusals.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
 import { webRuntime } from "../../runtime/web.ts";
-import { connectionTo, failureOf, plainCall } from "./connection.ts";
+import {
+  type ConnectionOptions,
+  codecOf,
+  connectionTo,
+  failureOf,
+  type PlainResponse,
+  plainCall,
+} from "./connection.ts";
 import { attemptError, fillVersions } from "./older-releases.ts";
 import { withIdleTimeout } from "./idle-timeout.ts";
 import { LogTime } from "./log-time.ts";
@@ -42,6 +49,9 @@ import {
   lacksId,
   mayRepeat,
 } from "./retry-rules.ts";
+import { type AcquisitionOptions, batchMethodOf } from "./sharing/call-kinds.ts";
+import { NotSent } from "./sharing/shared-call.ts";
+import { SharedRequests } from "./sharing/shared-requests.ts";
 
 /** Pauses between attempts, in milliseconds: doubled from the first to the longest. */
 const PAUSE = { first: 50, longest: 1_000 };
@@ -107,6 +117,7 @@ export class Calls {
     addresses = new Addresses(options.urls),
     // The clock of leases may jump ahead with the time of day.
     private readonly logTime = new LogTime(webRuntime().clock),
+    private readonly shared = new SharedRequests(runtime.clock, shutdown),
   ) {
     this.#addresses = addresses;
     const { signal } = new AbortController(); // a queued call notices the shutdown in its turn
@@ -132,6 +143,7 @@ export class Calls {
       this.shutdown,
       addresses,
       this.logTime,
+      this.shared,
     );
   }
 
@@ -274,7 +286,7 @@ export class Calls {
     const call = async (connection: Transport, timeoutMs: number, url: string) => {
       const ms = wireMs(timeoutMs);
       const response = await (isPlain
-        ? this.#plainCall(url, method, request, ms, operation)
+        ? this.#plainCall(url, method, request, ms, options, operation)
         : connection.unary(method, operation.signal, ms, options.headers, request));
       // The node is about to stop: a call that comes too late would fail, and perhaps not be safe to repeat.
       if (response.header.get("connection") === "close") this.#addresses.leave(url);
@@ -297,10 +309,26 @@ export class Calls {
     method: DescMethodUnary<I, O>,
     request: MessageShape<I>,
     timeoutMs: number,
+    options: AcquisitionOptions,
     { what, callerSignal: signal }: Operation,
-  ): Promise<{ header: Headers; message: MessageShape<O>; trailer?: Headers }> {
+  ): Promise<PlainResponse<MessageShape<O>> & { trailer?: Headers }> {
     using attempt = new Operation(this.runtime.clock, what, { signal }, timeoutMs, this.shutdown);
-    return await plainCall({ ...this.options, url }, method, request, attempt);
+    const { http, headers, graceMs, shareRequests } = this.options;
+    const connection: ConnectionOptions = { url, http, headers, graceMs };
+    const encoded = codecOf(method).request.serialize(request);
+    const carrier = shareRequests && !options.onHeader && batchMethodOf(method, request, options);
+    const response = carrier
+      ? await this.shared.call(carrier, {
+          connection,
+          method,
+          request: encoded,
+          // Read here, since a token's function may depend on the caller's context.
+          authorization: await this.options.authorization(),
+          attempt,
+          acquisition: options.acquisition,
+        })
+      : await plainCall(connection, method, encoded, attempt);
+    return response as PlainResponse<MessageShape<O>>;
   }
 
   async #attempts<T>(
@@ -323,7 +351,11 @@ export class Calls {
             : operation.remainingMs();
         return await call(this.#connections.get(url) as Transport, timeoutMs, url);
       } catch (thrown) {
-        const error = operation.ended ?? attemptError(failureOf(thrown), request, url);
+        if (thrown instanceof NotSent) isSent = false;
+        const error =
+          thrown instanceof NotSent
+            ? thrown.reason
+            : (operation.ended ?? attemptError(failureOf(thrown), request, url));
         const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
         if (operation.deadline === Infinity && isRecovered) attempt = 0;
         const pauseMs = this.#pauseMs(attempt, error);

@@ -1,13 +1,20 @@
-import type { DescMessage, DescMethodUnary, MessageShape } from "@bufbuild/protobuf";
+import type { DescMethod, DescMethodUnary, Message } from "@bufbuild/protobuf";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import {
   createAsyncIterable,
   createMethodSerializationLookup,
+  encodeEnvelope,
   readAllBytes,
+  type Serialization,
+  transformSplitEnvelope,
   type UniversalClientRequest,
   type UniversalClientResponse,
 } from "@connectrpc/connect/protocol";
-import { createTransport } from "@connectrpc/connect/protocol-connect";
+import {
+  createTransport,
+  endStreamFlag,
+  endStreamFromJson,
+} from "@connectrpc/connect/protocol-connect";
 import { HedgerowError, isError } from "../../errors.ts";
 import {
   isCertificateRejected,
@@ -21,7 +28,7 @@ import { shownUrl } from "../../runtime/text.ts";
 import { bytesOf } from "./http-client.ts";
 import type { CheckedClientOptions } from "../client-options.ts";
 
-interface ConnectionOptions
+export interface ConnectionOptions
   extends
     Pick<CheckedClientOptions, "http" | "headers">,
     Partial<Pick<CheckedClientOptions, "interceptors" | "graceMs">> {
@@ -55,37 +62,96 @@ export function connectionTo(options: ConnectionOptions): Transport {
   };
 }
 
+/** Encodes a method's requests and decodes its responses, with Connect's errors. */
+interface Codec {
+  readonly request: Serialization<Message>;
+  readonly response: Serialization<Message>;
+}
+
+const codecs = new WeakMap<DescMethod, Codec>();
+
+export function codecOf(method: DescMethod): Codec {
+  let codec = codecs.get(method);
+  if (codec === undefined) {
+    const lookup = createMethodSerializationLookup(method, undefined, undefined, LIMITS);
+    codec = { request: lookup.getI(true), response: lookup.getO(true) };
+    codecs.set(method, codec);
+  }
+  return codec;
+}
+
+export interface PlainResponse<T = Message> {
+  readonly header: Headers;
+  readonly message: T;
+}
+
 /**
  * Makes a unary call without interceptors, headers and trailers. It skips Connect's transport, whose signals and pipes
- * are slow on Node. `attempt` has a timeout of whole milliseconds.
+ * are slow on Node. `request` is encoded.
  */
-export async function plainCall<I extends DescMessage, O extends DescMessage>(
+export async function plainCall(
   options: ConnectionOptions,
-  method: DescMethodUnary<I, O>,
-  request: MessageShape<I>,
+  method: DescMethodUnary,
+  request: Uint8Array,
   attempt: Operation,
-): Promise<{ readonly header: Headers; readonly message: MessageShape<O> }> {
-  const codec = createMethodSerializationLookup(method, undefined, undefined, LIMITS);
+): Promise<PlainResponse> {
   const header = new Headers();
   header.set("content-type", "application/proto");
-  header.set("connect-protocol-version", "1");
-  header.set("connect-timeout-ms", `${attempt.timeoutMs}`);
-  const url = `${options.url}/${method.parent.typeName}/${method.name}`;
-  const body = createAsyncIterable([codec.getI(true).serialize(request)]);
+  header.set("connect-timeout-ms", `${Math.max(1, Math.ceil(attempt.remainingMs()))}`);
   try {
-    const { signal } = attempt;
-    const response = await sendRequest(
-      options,
-      { url, method: "POST", header, body, signal },
-      false,
-    );
+    const response = await post(options, method, header, request, attempt.signal);
     const bytes = await readAllBytes(response.body, MAX_BYTES);
-    return { header: response.header, message: codec.getO(true).parse(bytes) };
+    return { header: response.header, message: codecOf(method).response.parse(bytes) };
   } catch (error) {
     const { ended } = attempt;
     attempt.abandon(); // ends a response that is not read to its end
     throw ended ?? error;
   }
+}
+
+/** Like `plainCall`, for a stream of responses. The caller must abort `signal` unless it reads the stream to its end. */
+export async function plainStream(
+  options: ConnectionOptions,
+  method: DescMethod,
+  request: Message,
+  signal: AbortSignal,
+): Promise<PlainResponse<AsyncIterable<Message>>> {
+  const codec = codecOf(method);
+  const header = new Headers();
+  header.set("content-type", "application/connect+proto");
+  const body = encodeEnvelope(0, codec.request.serialize(request));
+  const response = await post(options, method, header, body, signal);
+  return { header: response.header, message: messagesOf(response.body, codec) };
+}
+
+async function* messagesOf(body: AsyncIterable<Uint8Array>, codec: Codec): AsyncGenerator<Message> {
+  let hasEnded = false;
+  for await (const { flags, data } of transformSplitEnvelope(MAX_BYTES)(body)) {
+    if (hasEnded || (flags !== 0 && flags !== endStreamFlag))
+      throw new ConnectError("protocol error: unexpected message", Code.Internal);
+    if (flags === 0) {
+      yield codec.response.parse(data);
+      continue;
+    }
+    const { error } = endStreamFromJson(data);
+    if (error !== undefined) throw error;
+    hasEnded = true;
+  }
+  if (!hasEnded)
+    throw new ConnectError("protocol error: missing EndStreamResponse", Code.InvalidArgument);
+}
+
+function post(
+  options: ConnectionOptions,
+  { parent, name }: DescMethod,
+  header: Headers,
+  bytes: Uint8Array,
+  signal: AbortSignal,
+): Promise<UniversalClientResponse> {
+  header.set("connect-protocol-version", "1");
+  const url = `${options.url}/${parent.typeName}/${name}`;
+  const body = createAsyncIterable([bytes]);
+  return sendRequest(options, { url, method: "POST", header, body, signal }, false);
 }
 
 /** The `cause` of a call's error if its connection failed. The call's code is `unavailable` if nothing was sent. */

@@ -40,6 +40,11 @@ export function fetchClient(fetch: Fetch): HttpClient {
   };
 }
 
+/** The headers of a request with this token, or without one. */
+export function headersWith(authorization: string | undefined): Headers {
+  return authorization === undefined ? new Headers() : new Headers({ authorization });
+}
+
 /** Removes the headers of a compressed body. `fetch` decompresses the body, but keeps these headers. */
 function decodedHeader(header: Headers): Headers {
   const decoded = new Headers(header);

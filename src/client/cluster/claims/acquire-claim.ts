@@ -2,8 +2,15 @@ import { HedgerowError } from "../../../errors.ts";
 import { NEVER_MS } from "../../../rpc/proxy-error.ts";
 import { sleep } from "../../../runtime/operation.ts";
 import { isOutcomeUnknownToClient, mayRepeat } from "../../transport/retry-rules.ts";
+import type { Acquisition } from "../../transport/sharing/call-kinds.ts";
 import { CancelableWait } from "./cancelable-wait.ts";
-import { RESPONSE_MS, type ClaimCalls, type ClaimClients, durationOf } from "./claim-calls.ts";
+import {
+  RESPONSE_MS,
+  type ClaimCalls,
+  type ClaimClients,
+  durationOf,
+  grantIdOf,
+} from "./claim-calls.ts";
 import { ClientClaim, type Grant } from "./client-claim.ts";
 import { grantByStream, OLDER_RELEASE_REFUSALS } from "./older-releases.ts";
 
@@ -77,6 +84,7 @@ async function awaitGrant(
     connectTimeoutMs = Infinity,
     waitsForOwner = false,
     signal,
+    onUnreleased,
   }: AcquireClaimOptions,
   since: number,
 ): Promise<Grant> {
@@ -92,7 +100,7 @@ async function awaitGrant(
     let isLastWait = nextMs === totalMs;
     const wait = { waitMs: nextMs, waitedMs: waitedMs + clock.now() - since, signal };
     try {
-      return await grantByCall(clients, calls, wait).catch((error) => {
+      return await grantByCall(clients, calls, wait, onUnreleased).catch((error) => {
         if (signal.aborted || !HedgerowError.is(error, ...OLDER_RELEASE_REFUSALS)) throw error;
         isLastWait = true;
         return grantByStream(clients, calls, totalMs, signal);
@@ -142,13 +150,23 @@ async function grantByCall(
   { runtime, acquiring, holding }: ClaimClients,
   calls: ClaimCalls,
   { waitMs, waitedMs, signal }: { waitMs: number; waitedMs: number; signal: AbortSignal },
+  onUnreleased: AcquireClaimOptions["onUnreleased"],
 ): Promise<Grant> {
   const hold = runtime.random.id();
   const request = { hold, wait: durationOf(waitMs), waited: durationOf(waitedMs), waitId: hold };
   const sentAt = runtime.clock.now();
   const timeoutMs = waitMs + RESPONSE_MS;
   using wait = new CancelableWait(runtime.clock, holding, hold, signal);
-  const { id, lease } = await calls.acquire(acquiring, request, { timeoutMs, signal: wait.signal });
+  const limits = { timeoutMs, signal: wait.signal };
+  const acquisition: Acquisition = {
+    mayWait: waitMs > 0,
+    canceled: signal,
+    onLateGrant(response) {
+      const claim = { id: grantIdOf(response), hold };
+      calls.release(holding, claim, { timeoutMs: RESPONSE_MS }).catch(onUnreleased);
+    },
+  };
+  const { id, lease } = await calls.acquire(acquiring, request, { ...limits, acquisition });
   return {
     ...{ id, lease, sentAt },
     renew: (call) => calls.renew(holding, { id, hold }, call),

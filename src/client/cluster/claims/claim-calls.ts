@@ -1,8 +1,14 @@
+import type { Message } from "@bufbuild/protobuf";
 import { type Duration, durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { CallOptions } from "@connectrpc/connect";
 import { HedgerowError } from "../../../errors.ts";
+import type {
+  AcquireLockResponse,
+  AcquireSemaphoreResponse,
+} from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Runtime } from "../../../runtime/runtime.ts";
 import type { HedgerowClient } from "../../api.ts";
+import type { AcquisitionOptions } from "../../transport/sharing/call-kinds.ts";
 
 /** Request for a lock or permit. */
 export interface ClaimRequest {
@@ -31,7 +37,11 @@ export interface ClaimId {
 
 /** The calls for a kind of claim: a lock or a permit. */
 export interface ClaimCalls {
-  acquire(client: HedgerowClient, request: ClaimRequest, call: CallOptions): Promise<GrantResponse>;
+  acquire(
+    client: HedgerowClient,
+    request: ClaimRequest,
+    call: AcquisitionOptions,
+  ): Promise<GrantResponse>;
   /** Returns the duration of the claim, counted from when the call was sent. */
   renew(client: HedgerowClient, claim: ClaimId, call: CallOptions): Promise<Duration | undefined>;
   release(client: HedgerowClient, claim: ClaimId, call: CallOptions): Promise<unknown>;
@@ -82,6 +92,12 @@ export function permitCalls(permit: { name: string; limit: number; owner: string
         yield { id: owner, lease };
     },
   };
+}
+
+/** The `id` of the grant in a response of AcquireLock or AcquireSemaphore. */
+export function grantIdOf(response: Message): string {
+  const grant = response as AcquireLockResponse | AcquireSemaphoreResponse;
+  return "token" in grant ? grant.token : grant.owner;
 }
 
 /** The clients with which a process acquires and holds claims. */

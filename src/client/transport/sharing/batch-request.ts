@@ -1,0 +1,130 @@
+import { create } from "@bufbuild/protobuf";
+import { ConnectError } from "@connectrpc/connect";
+import { HedgerowError } from "../../../errors.ts";
+import type { BatchReadsResponse } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { Operation } from "../../../runtime/operation.ts";
+import type { Clock } from "../../../runtime/runtime.ts";
+import { failureOf, plainStream } from "../connection.ts";
+import type { HttpClient } from "../http-client.ts";
+import { isOutcomeUnknownToClient } from "../retry-rules.ts";
+import type { BatchMethod } from "./call-kinds.ts";
+import { type SharedCall, withAuthorization } from "./shared-call.ts";
+
+/** HTTP statuses with which a proxy or an older node refuses a batch, and may accept its calls singly. */
+const REFUSING_STATUSES: ReadonlySet<number> = new Set([
+  400, 403, 404, 405, 406, 410, 411, 413, 414, 415, 417, 422, 431, 501,
+]);
+/** The same as errors of a stream. */
+const REFUSALS = [
+  "not_supported",
+  "not_found",
+  "forbidden",
+  "too_large",
+  "invalid_argument",
+] as const;
+
+export interface BatchRequestOptions {
+  readonly clock: Clock;
+  readonly method: BatchMethod;
+  readonly shutdown: AbortSignal | undefined;
+  /** Called once, when no call waits for the request any more. */
+  onEnd(): void;
+  /** Called if the address has started none of the calls, which then go singly. */
+  onRefused(): void;
+}
+
+/** One request with many calls. It passes each result to its call, and ends when no call waits for one. */
+export class BatchRequest {
+  /** The calls without a result, by their position in the request. */
+  readonly #open: Map<number, SharedCall>;
+  readonly #operation: Operation;
+  /** HTTP status of the response; 0 before it arrives. */
+  #status = 0;
+  #hasResults = false;
+
+  /** `calls`: minimum one, all for one address and token. */
+  constructor(
+    private readonly options: BatchRequestOptions,
+    private readonly calls: readonly SharedCall[],
+  ) {
+    const { clock, method, shutdown } = options;
+    const deadline = Math.max(...calls.map(({ options }) => options.attempt.deadline));
+    this.#open = new Map(calls.entries());
+    this.#operation = new Operation(clock, method.name, {}, deadline - clock.now(), shutdown);
+  }
+
+  /** Never rejects: each call gets its own error. */
+  async send(): Promise<void> {
+    using operation = this.#operation;
+    try {
+      await this.#readResults();
+      if (this.#open.size > 0) throw shortStreamError();
+    } catch (thrown) {
+      this.#fail(operation.ended ?? thrown);
+      operation.abandon(); // ends a response that is not read to its end
+    }
+  }
+
+  async #readResults(): Promise<void> {
+    const { method } = this.options;
+    const { connection, authorization } = (this.calls[0] as SharedCall).options;
+    const http: HttpClient = async (...request) => {
+      const response = await connection.http(...request);
+      this.#status = response.status;
+      return response;
+    };
+    const calls = this.calls.map((call, index) => call.joinBatch(() => this.#leave(index)));
+    const { header, message: responses } = await plainStream(
+      { ...withAuthorization(connection, authorization), http },
+      method,
+      create(method.input, { calls }),
+      this.#operation.signal,
+    );
+    for await (const response of responses) {
+      for (const result of (response as BatchReadsResponse).results) {
+        this.#hasResults = true;
+        this.#take(result.index)?.settle(result, header);
+      }
+    }
+  }
+
+  #leave(index: number): void {
+    if (this.#take(index) !== undefined && this.#open.size === 0) this.#operation.abandon();
+  }
+
+  #take(index: number): SharedCall | undefined {
+    const call = this.#open.get(index);
+    if (this.#open.delete(index) && this.#open.size === 0) this.options.onEnd();
+    return call;
+  }
+
+  #fail(thrown: unknown): void {
+    if (this.#open.size === 0) return;
+    const error = failureOf(thrown);
+    // A node's own error has a detail. Before the first result it says whether any call has started.
+    const hasDetail = thrown instanceof ConnectError && thrown.details.length > 0;
+    const mayHaveStarted = this.#status === 200 && (this.#hasResults || !hasDetail);
+    const isRefused =
+      this.#status === 200
+        ? !mayHaveStarted && HedgerowError.is(error, ...REFUSALS)
+        : REFUSING_STATUSES.has(this.#status);
+    const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
+    if (isRefused) this.options.onRefused();
+    for (const [index, call] of this.#open) {
+      if (isRefused) void call.sendAlone();
+      else call.fail(failure);
+      this.#take(index);
+    }
+  }
+}
+
+function shortStreamError(): HedgerowError {
+  return new HedgerowError("outcome_unknown", "the response is incomplete: a call has no result");
+}
+
+function unknownOutcomeError(cause: HedgerowError): HedgerowError {
+  if (isOutcomeUnknownToClient(cause)) return cause;
+  return new HedgerowError("outcome_unknown", `the response broke off: ${cause.message}`, {
+    cause,
+  });
+}

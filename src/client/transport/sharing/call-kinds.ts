@@ -1,0 +1,59 @@
+import type { DescMethod, DescMethodServerStreaming, Message } from "@bufbuild/protobuf";
+import type { CallOptions } from "@connectrpc/connect";
+import { type GetRequest, HedgerowService } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
+
+const { method: METHODS } = HedgerowService;
+
+/** The methods that carry many calls each. The client API of `createClient` omits them. */
+export const BATCH_METHODS: readonly DescMethod[] = [
+  METHODS.batchReads,
+  METHODS.batchWrites,
+  METHODS.batchClaims,
+];
+
+/** One of `BATCH_METHODS`. */
+export type BatchMethod = (typeof METHODS)["batchReads" | "batchWrites" | "batchClaims"] &
+  DescMethodServerStreaming;
+
+/** Marks a call that acquires a new lock or permit. By its request alone, a permit's renewal would look the same. */
+export interface Acquisition {
+  /** Whether a node may keep the call waiting. */
+  readonly mayWait: boolean;
+  /** A call that is not at a node when this signal aborts is never sent. */
+  readonly canceled: AbortSignal;
+  /** Called with a grant that arrives in a batch after the call's signal has ended the call. */
+  onLateGrant(response: Message): void;
+}
+
+export interface AcquisitionOptions extends CallOptions {
+  readonly acquisition?: Acquisition;
+}
+
+/** The method that can carry this call; null if the call always needs a request of its own. */
+export function batchMethodOf(
+  method: DescMethod,
+  request: Message,
+  { acquisition }: AcquisitionOptions,
+): BatchMethod | null {
+  switch (method) {
+    case METHODS.get: {
+      const { limit, pageToken } = request as GetRequest;
+      const isNewest = Number(limit) === 0 || Number(limit) === 1;
+      return isNewest && !pageToken ? METHODS.batchReads : null;
+    }
+    case METHODS.put:
+    case METHODS.transact:
+      return METHODS.batchWrites;
+    case METHODS.delete:
+    case METHODS.purge:
+      return (request as { prefix?: string }).prefix ? null : METHODS.batchWrites;
+    case METHODS.acquireLock:
+    case METHODS.acquireSemaphore:
+      return acquisition === undefined ? null : METHODS.batchClaims;
+    case METHODS.releaseLock:
+    case METHODS.releaseSemaphore:
+      return METHODS.batchClaims;
+    default:
+      return null;
+  }
+}

@@ -1,0 +1,106 @@
+import type { Clock, Timer } from "../../../runtime/runtime.ts";
+import { BatchRequest } from "./batch-request.ts";
+import type { BatchMethod } from "./call-kinds.ts";
+import type { SharedCall } from "./shared-call.ts";
+
+/** Calls queue while this many requests are in flight. */
+const MAX_IN_FLIGHT = 2;
+/** Milliseconds after which a request no longer counts as in flight. */
+const LATE_MS = 20;
+/** Maximum bytes of a call's request that may queue. */
+const MAX_CALL_BYTES = 64 * 1024;
+const MAX_BATCH_CALLS = 256;
+const MAX_BATCH_BYTES = 256 * 1024;
+/** Maximum bytes that a call adds to a batch, beside its request. */
+const CALL_OVERHEAD_BYTES = 32;
+/** Milliseconds without batches after the address has refused one. */
+const REFUSED_MS = 60_000;
+
+/** A request that counts as in flight. */
+interface Flight {
+  readonly lateAt: number;
+  /** Whether it is an acquisition that a node may keep waiting. */
+  readonly mayWait: boolean;
+}
+
+/** Sends the calls of one kind to one address. Calls that come while requests are in flight share the next request. */
+export class CallQueue {
+  #queued: SharedCall[] = [];
+  /** Oldest first. */
+  #flights: Flight[] = [];
+  /** Runs while calls are queued, until the next request is late. */
+  #timer: Timer | null = null;
+  #refusedUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly method: BatchMethod,
+    private readonly shutdown: AbortSignal | undefined,
+  ) {}
+
+  add(call: SharedCall): void {
+    if (call.options.request.length > MAX_CALL_BYTES || this.#isRefused)
+      return void call.sendAlone();
+    this.#queued.push(call);
+    if (this.#timer === null) this.#sendIfFree();
+  }
+
+  get #isRefused(): boolean {
+    return this.clock.now() < this.#refusedUntil;
+  }
+
+  #sendIfFree(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    if (this.#queued.length === 0) return;
+    const now = this.clock.now();
+    this.#flights = this.#flights.filter(({ lateAt }) => lateAt > now);
+    const blocking = this.#flights.at(-MAX_IN_FLIGHT);
+    if (blocking !== undefined) {
+      this.#timer = this.clock.schedule(blocking.lateAt - now, () => this.#sendIfFree());
+      return;
+    }
+    const calls = this.#queued.filter((call) => call.confirmWanted());
+    this.#queued = [];
+    if (this.#isRefused) for (const call of calls) void call.sendAlone();
+    else for (const batch of batchesOf(calls)) this.#send(batch, now);
+  }
+
+  #send(calls: readonly SharedCall[], now: number): void {
+    const first = calls[0] as SharedCall;
+    const mayWait = first.options.acquisition?.mayWait === true;
+    // Two waiting acquisitions would hold back all other calls. In a batch, an acquisition does not wait.
+    const isAlone = calls.length === 1 && !(mayWait && this.#flights.some((each) => each.mayWait));
+    const flight = { lateAt: now + LATE_MS, mayWait: isAlone && mayWait };
+    this.#flights.push(flight);
+    const onEnd = () => {
+      this.#flights = this.#flights.filter((each) => each !== flight);
+      this.#sendIfFree();
+    };
+    if (isAlone) return void first.sendAlone().then(onEnd);
+    const { clock, method, shutdown } = this;
+    const onRefused = () => {
+      this.#refusedUntil = clock.now() + REFUSED_MS;
+    };
+    void new BatchRequest({ clock, method, shutdown, onEnd, onRefused }, calls).send();
+  }
+}
+
+/** Splits calls into batches within the limits. A request has one token, so only calls with the same token share it. */
+function batchesOf(calls: readonly SharedCall[]): SharedCall[][] {
+  const batches: SharedCall[][] = [];
+  const newest = new Map<string | undefined, { readonly calls: SharedCall[]; bytes: number }>();
+  for (const call of calls) {
+    const { request, authorization } = call.options;
+    const bytes = request.length + CALL_OVERHEAD_BYTES;
+    let batch = newest.get(authorization);
+    if (!batch || batch.calls.length === MAX_BATCH_CALLS || batch.bytes + bytes > MAX_BATCH_BYTES) {
+      batch = { calls: [], bytes: 0 };
+      newest.set(authorization, batch);
+      batches.push(batch.calls);
+    }
+    batch.calls.push(call);
+    batch.bytes += bytes;
+  }
+  return batches;
+}

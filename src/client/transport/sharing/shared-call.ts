@@ -1,0 +1,144 @@
+import type { DescMethodUnary, Message } from "@bufbuild/protobuf";
+import { type Code, ConnectError } from "@connectrpc/connect";
+import { HedgerowError } from "../../../errors.ts";
+import {
+  type BatchedError,
+  type BatchedResult,
+  ErrorDetailSchema,
+} from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { fromConnectError } from "../../../rpc/errors.ts";
+import type { Operation } from "../../../runtime/operation.ts";
+import { type ConnectionOptions, codecOf, type PlainResponse, plainCall } from "../connection.ts";
+import { headersWith } from "../http-client.ts";
+import type { Acquisition } from "./call-kinds.ts";
+
+/** Thrown for an attempt that ended while no node had it. */
+export class NotSent {
+  constructor(readonly reason: HedgerowError) {}
+}
+
+export interface SharedCallOptions {
+  readonly connection: ConnectionOptions;
+  readonly method: DescMethodUnary;
+  /** The encoded request. */
+  readonly request: Uint8Array;
+  /** The attempt's header with the token, if it has one. */
+  readonly authorization: string | undefined;
+  readonly attempt: Operation;
+  readonly acquisition: Acquisition | undefined;
+}
+
+/** One attempt of a unary call, which travels in a batch or as its own method. */
+export class SharedCall {
+  readonly #response = Promise.withResolvers<PlainResponse>();
+  /** The response of the call's own request, once that is sent. */
+  #alone: Promise<PlainResponse> | null = null;
+  #isInBatch = false;
+  #hasEnded = false;
+  /** Called when the call's batch has no reader for its result any more. */
+  #onLeave: (() => void) | null = null;
+
+  constructor(readonly options: SharedCallOptions) {}
+
+  /** Waits for the response until the attempt ends. Throws `NotSent`, or the attempt's error. */
+  async response(): Promise<PlainResponse> {
+    try {
+      return await this.options.attempt.race(this.#response.promise);
+    } catch (error) {
+      this.#hasEnded = true;
+      if (this.#alone !== null) return await this.#alone; // it ends with the attempt, and has the better error
+      if (!this.#isInBatch) throw new NotSent(this.#notSentError(error as HedgerowError));
+      if (!this.#isAbandonedAcquisition) this.#onLeave?.();
+      throw error;
+    }
+  }
+
+  /** Whether the caller still wants the call sent. If not, the attempt ends. */
+  confirmWanted(): boolean {
+    if (this.#hasEnded) return false;
+    const { attempt, acquisition } = this.options;
+    const reason = acquisition?.canceled.aborted ? canceledError(attempt) : attempt.ended;
+    if (reason !== null) this.#response.reject(reason);
+    return reason === null;
+  }
+
+  /** Sends the call as its own method. Resolves when that request has ended, and never rejects. */
+  async sendAlone(): Promise<void> {
+    this.#isInBatch = false;
+    this.#onLeave = null;
+    if (!this.confirmWanted()) return;
+    const { connection, method, request, authorization, attempt } = this.options;
+    this.#alone = plainCall(withAuthorization(connection, authorization), method, request, attempt);
+    await this.#alone.then(this.#response.resolve, this.#response.reject);
+  }
+
+  /** Marks the call as sent. Returns its fields in the batch. */
+  joinBatch(onLeave: () => void) {
+    const { connection, method, request, attempt } = this.options;
+    this.#isInBatch = true;
+    this.#onLeave = onLeave;
+    const timeoutMs = Math.max(1, Math.ceil(attempt.remainingMs() - (connection.graceMs ?? 0)));
+    return { method: method.name, request, timeoutMs };
+  }
+
+  /** Ends the attempt with its result in a batch. `header`: that of the batch's response. */
+  settle({ outcome }: BatchedResult, header: Headers): void {
+    this.#onLeave = null;
+    if (outcome.case === "response") this.#respond(outcome.value, header);
+    else if (outcome.case === "error") this.fail(errorOf(outcome.value));
+    else if (outcome.case === "sendAlone" && outcome.value) void this.sendAlone();
+    else this.fail(new HedgerowError("outcome_unknown", "the result is empty: update the client"));
+  }
+
+  fail(error: unknown): void {
+    this.#response.reject(this.options.attempt.ended ?? error);
+  }
+
+  #respond(bytes: Uint8Array, header: Headers): void {
+    let message: Message;
+    try {
+      message = codecOf(this.options.method).response.parse(bytes);
+    } catch (error) {
+      this.fail(error);
+      return;
+    }
+    if (this.#isAbandonedAcquisition) this.#abandonGrant(message);
+    else this.#response.resolve({ header, message });
+  }
+
+  #abandonGrant(grant: Message): void {
+    this.options.acquisition?.onLateGrant(grant);
+    this.fail(canceledError(this.options.attempt));
+  }
+
+  /** A timeout does not count: the next attempt asks for the same permit, which a release would end. */
+  get #isAbandonedAcquisition(): boolean {
+    const { acquisition, attempt } = this.options;
+    return acquisition !== undefined && attempt.callerSignal?.aborted === true;
+  }
+
+  /** Replaces `timeout`, which would mean an unknown outcome. */
+  #notSentError(reason: HedgerowError): HedgerowError {
+    const { what, timeoutMs, callerSignal } = this.options.attempt;
+    if (reason.code !== "timeout" || callerSignal?.aborted) return reason;
+    const message = `${what}: not started within ${timeoutMs} ms: raise timeoutMs, or make fewer calls at once`;
+    return new HedgerowError("overloaded", message);
+  }
+}
+
+/** The connection with a token that is already known. */
+export function withAuthorization(
+  connection: ConnectionOptions,
+  authorization: string | undefined,
+): ConnectionOptions {
+  return { ...connection, headers: async () => headersWith(authorization) };
+}
+
+function errorOf({ status, message, detail }: BatchedError): HedgerowError {
+  const details = detail === undefined ? [] : [{ desc: ErrorDetailSchema, value: detail }];
+  return fromConnectError(new ConnectError(message, status as Code, undefined, details));
+}
+
+function canceledError({ what }: Operation): HedgerowError {
+  return new HedgerowError("canceled", `${what}: canceled by the caller`);
+}

@@ -1,0 +1,33 @@
+import type { Clock } from "../../../runtime/runtime.ts";
+import type { PlainResponse } from "../connection.ts";
+import type { BatchMethod } from "./call-kinds.ts";
+import { CallQueue } from "./call-queue.ts";
+import { SharedCall, type SharedCallOptions } from "./shared-call.ts";
+
+/** The queues of a client: one for each address and kind of call. */
+export class SharedRequests {
+  readonly #queues = new Map<BatchMethod, Map<string, CallQueue>>();
+
+  /** `shutdown` ends all batches. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly shutdown: AbortSignal | undefined,
+  ) {}
+
+  /** Makes one attempt of a call that `carrier` can carry. Throws `NotSent`, or the attempt's error. */
+  call(carrier: BatchMethod, options: SharedCallOptions): Promise<PlainResponse> {
+    const call = new SharedCall(options);
+    this.#queueOf(carrier, options.connection.url).add(call);
+    return call.response();
+  }
+
+  #queueOf(carrier: BatchMethod, url: string): CallQueue {
+    const byUrl = this.#queues.get(carrier) ?? new Map<string, CallQueue>();
+    let queue = byUrl.get(url);
+    if (queue === undefined) {
+      queue = new CallQueue(this.clock, carrier, this.shutdown);
+      this.#queues.set(carrier, byUrl.set(url, queue));
+    }
+    return queue;
+  }
+}

@@ -1,0 +1,219 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { expect, test } from "bun:test";
+import type { Interceptor } from "@connectrpc/connect";
+import { createClient } from "../../../../src/client/index.ts";
+import { until } from "../../../kit/wait.ts";
+import { failureOf } from "../client-kit.ts";
+import { atOnce, CALLS, outcomeOf, sharingScenes, startAll, untilQueued } from "./sharing-kit.ts";
+
+const scene = sharingScenes();
+
+test("concurrent calls of each kind share requests, and each gets its own result", async () => {
+  const { cluster, proxy, key } = await scene();
+  const puts = await atOnce((i) => cluster.put(key(i), `${i}`));
+  const entries = await atOnce((i) => cluster.get(key(i)));
+  expect(entries.map(([entry]) => [entry?.value, entry?.version])).toEqual(
+    puts.map(({ version }, i) => [`${i}`, version]),
+  );
+  await atOnce((i) => cluster.transaction({ put: [{ key: key(i), value: "" }] }));
+  await atOnce((i) => cluster.delete(key(i)));
+  await atOnce((i) => cluster.purge(key(i)));
+  const locks = await atOnce((i) => cluster.lock(key(i)).acquire());
+  const permits = await atOnce((i) => cluster.semaphore(key(i), 1).tryAcquire({ owner: "me" }));
+  await Promise.all(locks.map((held, i) => cluster.put(key(i), "", { fence: held })));
+  await Promise.all(locks.map((held) => held.release()));
+  await Promise.all(permits.map((held) => held.release()));
+  expect(await atOnce((i) => outcomeOf(cluster.semaphore(key(i), 1).tryAcquire()))).not.toContain(
+    "taken",
+  );
+  const methods = ["Put", "Get", "Transact", "Delete", "Purge"];
+  methods.push("AcquireLock", "ReleaseLock", "AcquireSemaphore", "ReleaseSemaphore");
+  expect(methods.filter((method) => proxy.batched(method) === 0)).toEqual([]);
+  expect(proxy.alone("Get") + proxy.batched("Get")).toBe(CALLS);
+});
+
+test("one caller's calls go as their own methods", async () => {
+  const { cluster, proxy, key } = await scene();
+  for (let i = 0; i < 5; i++) {
+    await cluster.put(key(i), "");
+    await cluster.get(key(i));
+    await cluster.withLock(key(i), () => {});
+  }
+  expect(proxy.batches).toEqual([]);
+});
+
+test("histories, deletions by prefix, large requests and renewals go as their own methods", async () => {
+  const { cluster, proxy, key } = await scene();
+  await atOnce((i) => cluster.get(key(i), { limit: 2 }));
+  await atOnce((i) => cluster.delete({ prefix: key(i) }));
+  await atOnce((i) => cluster.put(key(i), "v".repeat(65 * 1024)));
+  expect(proxy.batches).toEqual([]);
+  await atOnce((i) => cluster.lock(key(i), { leaseMs: 2_000 }).acquire());
+  proxy.requests = [];
+  await until("the locks are renewed", () => proxy.alone("AcquireLock") >= 2 * CALLS);
+  expect(proxy.batches).toEqual([]);
+});
+
+test("640 calls at once go in batches of at most 256 calls and 256 KiB", async () => {
+  const { cluster, proxy, key } = await scene({ timeoutMs: 60_000 });
+  await atOnce((i) => cluster.get(key(i)), 640);
+  await atOnce((i) => cluster.put(key(i), "v".repeat(20_000)), 64);
+  expect(proxy.batched("Get") + proxy.alone("Get")).toBe(640);
+  expect(proxy.batched("Put") + proxy.alone("Put")).toBe(64);
+  expect(Math.min(proxy.batched("Get") / 640, proxy.batched("Put") / 64)).toBeGreaterThan(0.5);
+  for (const { calls, body } of proxy.batches) {
+    expect(calls.length).toBeLessThanOrEqual(256);
+    expect(body.length).toBeLessThanOrEqual(256 * 1024);
+  }
+});
+
+test("a bad call in a batch has the error of a lone call, and fails no other", async () => {
+  const { cluster, proxy, key } = await scene();
+  await cluster.put(key("used"), "");
+  const conflict = () => failureOf(cluster.put(key("used"), "", { ifVersion: "" }));
+  const invalid = () => failureOf(cluster.put("", ""));
+  const fieldsOf = (errors: Error[]) => errors.map((error) => [error.message, { ...error }]);
+  const alone = [await conflict(), await invalid()];
+  const good = atOnce((i) => cluster.put(key(i), ""));
+  expect(fieldsOf(await Promise.all([conflict(), invalid()]))).toEqual(fieldsOf(alone));
+  await good;
+  expect(alone.map(({ code }) => code)).toEqual(["conflict", "invalid_argument"]);
+  expect(proxy.batches.some(({ body }) => body.includes(key("used")))).toBe(true);
+});
+
+test("acquisitions that wait hold back no other call", async () => {
+  const { node, cluster, proxy, key } = await scene();
+  const taken = await atOnce((i) => node.lock(key(i)).acquire());
+  const waits = startAll((i) => cluster.lock(key(i)).acquire());
+  await atOnce((i) => cluster.withLock(key(`free ${i}`), () => {}));
+  await until("each waits alone", () => proxy.alone("AcquireLock") >= CALLS);
+  await cluster.withLock(key("free"), () => {});
+  expect(await Promise.race([...waits, "all wait"])).toBe("all wait");
+  await Promise.all(taken.map((held) => held.release()));
+  expect((await Promise.all(waits)).map(({ signal }) => signal.aborted)).not.toContain(true);
+});
+
+test("of two acquisitions that may wait, the second leaves in a batch", async () => {
+  const { cluster, proxy, key } = await scene();
+  await atOnce((i) => cluster.lock(key(i)).tryAcquire(), 2);
+  expect(proxy.batches).toEqual([]);
+  await atOnce((i) => cluster.lock(key(2 + i)).acquire(), 2);
+  expect(proxy.batches.map(({ calls }) => calls)).toEqual([["AcquireLock"]]);
+});
+
+test("requests without a response hold back no later call", async () => {
+  const { cluster, proxy, key } = await scene();
+  const { promise: released, resolve: release } = Promise.withResolvers<undefined>();
+  proxy.fault = ({ body }) => (body.includes(key("slow")) ? released : undefined);
+  const slow = atOnce(() => cluster.get(key("slow")));
+  await until(() => proxy.alone("Get") + proxy.batched("Get") === CALLS);
+  await atOnce((i) => cluster.get(key(i)));
+  release(undefined);
+  await slow;
+});
+
+test("a value of 2 MiB is read alone, and holds back no other get of its batch", async () => {
+  const { cluster, proxy, key } = await scene();
+  const value = "v".repeat(2 * 1024 * 1024);
+  await cluster.put(key("large"), value);
+  const { promise: released, resolve: release } = Promise.withResolvers<undefined>();
+  proxy.fault = ({ method, body }) =>
+    method === "Get" && body.includes(key("large")) ? released : undefined;
+  const gets = startAll((i) => cluster.get(key(i === 10 ? "large" : i)));
+  await Promise.all(gets.toSpliced(10, 1));
+  release(undefined);
+  expect((await gets[10])?.[0]?.value === value).toBe(true);
+  expect(proxy.batches.some(({ body }) => body.includes(key("large")))).toBe(true);
+});
+
+test("a write that is canceled in the queue is never sent, and keeps its signal's reason", async () => {
+  const { node, cluster, proxy, key } = await scene();
+  const held = await cluster.lock(key("lock")).acquire();
+  const others = atOnce((i) => cluster.put(key(i), ""));
+  const put = outcomeOf(cluster.put(key("canceled"), "", { signal: held.signal }));
+  await untilQueued();
+  (held as unknown as { lose(why: string): void }).lose("a test");
+  expect(await put).toBe("claim_lost");
+  await others;
+  await held.release();
+  expect(proxy.saw(key("canceled"))).toBe(false);
+  expect(await node.get(key("canceled"))).toEqual([]);
+});
+
+test("a write that times out in the queue is never sent, and fails with overloaded", async () => {
+  const { proxy, key } = await scene();
+  const client = createClient({ addresses: proxy.url });
+  await client.put({ key: key("first") });
+  await Bun.sleep(1); // a new turn, in which no call waits for the event loop
+  const others = atOnce((i) => client.put({ key: key(i) }), 3);
+  const put = outcomeOf(client.put({ key: key("late") }, { timeoutMs: 300 }));
+  await untilQueued();
+  Bun.sleepSync(300);
+  expect(await put).toBe("overloaded");
+  await others;
+  expect(proxy.saw(key("late"))).toBe(false);
+});
+
+test("an acquisition that is canceled in the queue is never sent", async () => {
+  const { cluster, proxy, key } = await scene();
+  const cancel = new AbortController();
+  const others = atOnce((i) => cluster.lock(key(i)).acquire());
+  const wait = outcomeOf(cluster.lock(key("canceled")).acquire({ signal: cancel.signal }));
+  await untilQueued();
+  cancel.abort();
+  expect(await wait).toBe("canceled");
+  await others;
+  await cluster.close();
+  expect(proxy.saw(key("canceled"))).toBe(false);
+});
+
+test("only calls with the same token share a request", async () => {
+  const tenant = new AsyncLocalStorage<string>();
+  const { cluster, proxy, key } = await scene({ token: () => tenant.getStore() });
+  const tenants = ["red", "blue"];
+  const get = (name: string) => tenant.run(name, () => cluster.get(key(name)));
+  await atOnce((i) => get(tenants[i % 2] as string));
+  expect(proxy.batches.length).toBeGreaterThan(0);
+  for (const { headers, body } of proxy.requests) {
+    const owners = tenants.filter((name) => body.includes(key(name)));
+    expect([headers.get("authorization")]).toEqual(owners.map((name) => `Bearer ${name}`));
+  }
+});
+
+test("interceptors and a user's fetch see each call, and shareRequests turns sharing off", async () => {
+  const seen: string[] = [];
+  const interceptor: Interceptor = (next) => (request) => {
+    seen.push(request.url);
+    return next(request);
+  };
+  const ownFetch = (url: string, init: RequestInit) => {
+    seen.push(url);
+    return fetch(url, init);
+  };
+  for (const options of [
+    { interceptors: [interceptor] },
+    { fetch: ownFetch },
+    { shareRequests: false },
+  ]) {
+    const { cluster, proxy, key } = await scene(options);
+    await atOnce((i) => cluster.get(key(i)));
+    expect(proxy.alone("Get")).toBe(CALLS);
+  }
+  expect(seen.filter((url) => url.endsWith("/Get"))).toHaveLength(2 * CALLS);
+});
+
+test("createClient shares by fetch, except for acquisitions and calls that use headers", async () => {
+  const { proxy, key } = await scene();
+  const client = createClient({ addresses: proxy.url });
+  expect(Object.keys(client).filter((name) => name.startsWith("batch"))).toEqual([]);
+  for (const options of [{ headers: { a: "b" } }, { onHeader() {} }, { onTrailer() {} }])
+    await atOnce((i) => client.get({ key: key(i) }, options));
+  await atOnce((i) => client.acquireLock({ name: key(i) }));
+  expect(proxy.batches).toEqual([]);
+  await atOnce((i) => client.put({ key: key(i), value: `${i}` }));
+  const responses = await atOnce((i) => client.get({ key: key(i) }));
+  expect(responses.map(({ entries }) => Number(entries[0]?.value))).toEqual([
+    ...Array(CALLS).keys(),
+  ]);
+  expect(Math.min(proxy.batched("Put"), proxy.batched("Get"))).toBeGreaterThan(0);
+});

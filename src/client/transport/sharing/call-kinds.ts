@@ -2,7 +2,7 @@ import type { DescMethod, DescMethodServerStreaming, Message } from "@bufbuild/p
 import type { CallOptions } from "@connectrpc/connect";
 import { type GetRequest, HedgerowService } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 
-const { method: METHODS } = HedgerowService;
+const METHODS = HedgerowService.method;
 
 /** The methods that carry many calls each. The client API of `createClient` omits them. */
 export const BATCH_METHODS: readonly DescMethod[] = [

@@ -68,7 +68,10 @@ async function expireAll(node: HedgerowNode, prefix: string): Promise<Sample> {
 }
 
 /** The benchmark on the store of this leader. A round takes about 45 s. */
-export function expiryBenchmark(startLeader: () => Promise<Server>): Benchmark {
+export function expiryBenchmark(
+  startLeader: () => Promise<Server>,
+  limits: Readonly<Partial<Record<"latest" | "p99Ms", number>>>,
+): Benchmark {
   const start = async () => {
     await using stack = new AsyncDisposableStack();
     const { info } = stack.use(await startLeader());
@@ -92,11 +95,14 @@ export function expiryBenchmark(startLeader: () => Promise<Server>): Benchmark {
           { key: "p99Ms", title: "their p99 ms", digits: 1 },
         ],
         contenders: [{ name: OURS, role: "ours", start }],
-        targets: [alwaysAtMost(OURS, 10, "latest"), atLeast(OURS, 0, "earliest")],
+        targets: [
+          ...Object.entries(limits).map(([key, limit]) => alwaysAtMost(OURS, limit, key)),
+          atLeast(OURS, 0, "earliest"),
+        ],
         warmUpSeconds: 0,
       },
     ],
   };
 }
 
-export const benchmark = expiryBenchmark(() => startNodes(1));
+export const benchmark = expiryBenchmark(() => startNodes(1), { latest: 10 });

@@ -44,6 +44,11 @@ export class LogFormat {
     return isWithheld ? "one" : versionsPerKey;
   }
 
+  /** See LogAbilities. */
+  get backgroundRowsPerCommit(): number {
+    return this.#abilities.backgroundRowsPerCommit ?? Infinity;
+  }
+
   /** The format that this node writes. If the store does not respond in time, the last known one. */
   async current(): Promise<number> {
     if (!this.#allowsMarks) await this.#refresh({ timeoutMs: CURRENT_TIMEOUT_MS }).catch(() => {});

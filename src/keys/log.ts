@@ -117,7 +117,11 @@ function openParts(options: StoredLogOptions): LogParts {
   const format = new LogFormat(options);
   const logClock = new LogClock(clock, () => directory.newest?.token ?? 0);
   const reader = new LogReader(options);
-  const expiry = new Expiry({ ...options, write: (write) => fenced.write(write) });
+  const expiry = new Expiry({
+    ...options,
+    write: (write) => fenced.write(write),
+    writeInBackground: (write) => fenced.writeInBackground(write),
+  });
   const warner = new RateLimitedWarner(clock, options.logger);
   const shared: CommitterOptions = {
     ...options,

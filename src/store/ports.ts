@@ -257,6 +257,11 @@ export interface LogAbilities {
   readonly versionsPerKey: "one" | "rising-ids" | "any";
   /** Whether `changes` reads all versions under its prefix, however few are new. Default: false. */
   readonly scansForChanges?: boolean;
+  /**
+   * Rows that add a few milliseconds to a commit. They are the share of expiry in a fast commit. Default: no limit, for a
+   * store whose round trips cost more than its rows.
+   */
+  readonly backgroundRowsPerCommit?: number;
 }
 
 export interface ScanOptions extends CallOptions {

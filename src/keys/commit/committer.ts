@@ -32,6 +32,10 @@ import type { LogClock } from "./log-clock.ts";
 const BATCH = { items: MAX_BATCH_ENTRIES, bytes: 4 * 1024 * 1024 } as const;
 /** Maximum writes of one key in a batch if the store commits them one by one. Other keys then take turns with it. */
 const WRITES_PER_KEY = 16;
+/** Minimum rate of background writes. If commits are slow, as with a distant replica, each takes more of them. */
+const BACKGROUND_ROWS_PER_MS = 10;
+/** Batches whose shortest duration counts as the store's speed. So a short stall enlarges no commit. */
+const TIMED_BATCHES = 8;
 
 /** Pause after a commit with an unknown outcome, and between many refused commits, in milliseconds. */
 const PAUSE_MS = 50;
@@ -71,7 +75,7 @@ export type CommitListener = (
 
 export interface CommitterOptions {
   readonly store: Pick<LogStore, "commit" | "lookUp">;
-  readonly format: Pick<LogFormat, "versionsPerKey" | "forgetOrder">;
+  readonly format: Pick<LogFormat, "versionsPerKey" | "backgroundRowsPerCommit" | "forgetOrder">;
   /** null: the committer writes without the leader's fence. */
   readonly leadership: Leadership | null;
   readonly clock: Clock;
@@ -90,12 +94,14 @@ export interface CommitterOptions {
 /**
  * Writes to the store in batches. One commit is in flight at a time, and the next one takes the writes that arrived
  * meanwhile. `judge` turns a batch into a commit, and is asked again with a snapshot if the store refuses that commit.
- * Versions of a key are committed in their order of arrival.
+ * Versions of a key are committed in their order of arrival, except those of background writes.
  */
 export class Committer {
   #queue: QueuedWrite[] = [];
   #inFlight: readonly QueuedWrite[] = [];
   #isFlushing = false;
+  /** Durations of the last batches, newest first. */
+  readonly #lastBatchesMs: number[] = [0];
   readonly #deadlines: Deadlines<QueuedWrite>;
 
   constructor(private readonly options: CommitterOptions) {
@@ -114,10 +120,23 @@ export class Committer {
    * `fenced` (by the write's own fence), and the store's errors.
    */
   write(write: Write, limits: WriteLimits = this.#defaultLimits()): Promise<number> {
+    return this.#submit(write, limits, false);
+  }
+
+  /**
+   * Like `write`, for a write that no caller waits for. It gets only a share of each commit, and later writes may
+   * overtake it, so it needs a condition on each of its keys.
+   */
+  writeInBackground(write: Write): Promise<number> {
+    return this.#submit(write, this.#defaultLimits(), true);
+  }
+
+  #submit(write: Write, limits: WriteLimits, isBackground: boolean): Promise<number> {
     if (this.#authority() === null) return Promise.reject(this.#inactiveError(write));
     const { self, random } = this.options;
     return new Promise((resolve, reject) => {
       const queued = new QueuedWrite(write, rowsOf(write, self, random), limits, resolve, reject);
+      queued.isBackground = isBackground;
       this.#deadlines.add(queued);
       this.#enqueue(queued);
     });
@@ -146,11 +165,15 @@ export class Committer {
   }
 
   async #flush(): Promise<void> {
+    const { clock } = this.options;
     while (this.#queue.length > 0) {
+      const startedAt = clock.now();
       const batch = this.#takeBatch();
       // The commit is part of the trace of each write. Otherwise only the first write's context would apply.
       const parents = batch.flatMap((queued) => queued.parents ?? []);
       await withParents(parents, () => this.#settle(batch));
+      if (this.#lastBatchesMs.unshift(clock.now() - startedAt) > TIMED_BATCHES)
+        this.#lastBatchesMs.pop();
     }
     this.#isFlushing = false;
   }
@@ -160,15 +183,17 @@ export class Committer {
       this.options.format.versionsPerKey === "any" ? null : new Map<string, number>();
     const batch: QueuedWrite[] = [];
     const skipped: QueuedWrite[] = [];
+    let backgroundRows = this.#backgroundShare();
     let items = 0;
     let bytes = 0;
     for (const queued of this.#queue) {
       const key = queued.rows[0]?.key ?? "";
       const taken = takenOfKey?.get(key) ?? 0;
-      if (taken === WRITES_PER_KEY) {
+      if (taken === WRITES_PER_KEY || (queued.isBackground && backgroundRows <= 0)) {
         skipped.push(queued);
         continue;
       }
+      if (queued.isBackground) backgroundRows -= queued.rows.length;
       items += queued.rows.length + queued.write.conditions.length;
       bytes += queued.bytes;
       if (batch.length > 0 && (items > BATCH.items || bytes > BATCH.bytes)) break;
@@ -177,6 +202,14 @@ export class Committer {
     }
     this.#queue = skipped.concat(this.#queue.slice(batch.length + skipped.length));
     return batch;
+  }
+
+  /** Rows of background writes for the next commit. They exceed the other rows, so expiry outpaces the puts. */
+  #backgroundShare(): number {
+    const forRate = BACKGROUND_ROWS_PER_MS * Math.min(...this.#lastBatchesMs);
+    let rows = Math.max(this.options.format.backgroundRowsPerCommit, forRate);
+    for (const queued of this.#queue) if (!queued.isBackground) rows += queued.rows.length;
+    return rows;
   }
 
   /** Ends each write of the batch, or returns it to the queue. */
@@ -407,6 +440,7 @@ class QueuedWrite implements Candidate, Expiring {
   hadUnknownOutcome = false;
   /** Whether the judge must not assume anything about this write. */
   needsSnapshot = false;
+  isBackground = false;
   isOver = false;
 
   constructor(

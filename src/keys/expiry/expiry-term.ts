@@ -21,6 +21,8 @@ const HOUR_MS = 3_600_000;
 export interface ExpiryOptions extends StoredLogOptions {
   /** Commits a write with the leader's token. Throws `conflict` if a condition does not hold. */
   readonly write: (write: Write) => Promise<number>;
+  /** Like `write`, but yields to other writes. */
+  readonly writeInBackground: (write: Write) => Promise<number>;
 }
 
 /** Events since the node's start. */
@@ -92,7 +94,8 @@ export class ExpiryTerm {
     versions: readonly Version[],
     newest: ReadonlyMap<string, VersionHead>,
   ): Promise<ExpiryFailure<Version>[]> {
-    const id = this.options.runtime.random.id();
+    const { runtime, writeInBackground } = this.options;
+    const id = runtime.random.id();
     const replaced: Version[] = [];
     const failures: ExpiryFailure<Version>[] = [];
     const expire = async (version: Version) => {
@@ -100,7 +103,7 @@ export class ExpiryTerm {
       const head = newest.get(key);
       if (head === undefined || !isSameVersion(version, head)) return void replaced.push(version);
       try {
-        if (!(await this.purgeVersion(kind, head, id))) replaced.push(version);
+        if (!(await this.#purge(kind, head, id, writeInBackground))) replaced.push(version);
       } catch (error) {
         failures.push({ version, error });
       }
@@ -110,15 +113,20 @@ export class ExpiryTerm {
     return failures;
   }
 
-  /** Purges a key whose lifetime has ended. Resolves to false if it has a newer version. */
-  async purgeVersion(
+  /** Purges a key whose lifetime has ended, for a waiting call. Resolves to false if the key has a newer version. */
+  purgeVersion(kind: "ttl" | "ephemeral", head: VersionHead): Promise<boolean> {
+    return this.#purge(kind, head, this.options.runtime.random.id(), this.options.write);
+  }
+
+  async #purge(
     kind: "ttl" | "ephemeral",
     head: VersionHead,
-    id: string = this.options.runtime.random.id(),
+    id: string,
+    commit: ExpiryOptions["write"],
   ): Promise<boolean> {
     const changes = [{ key: head.key, value: "", mark: "purged" as const }];
     const conditions = [{ key: head.key, version: versionOf(head) }];
-    const isPurged = await this.#writeIf({ id, changes, conditions });
+    const isPurged = await this.#writeIf({ id, changes, conditions }, commit);
     if (isPurged) this.counts.expiredKeys[kind]++;
     return isPurged;
   }
@@ -163,8 +171,11 @@ export class ExpiryTerm {
   }
 
   /** Resolves to false if a condition does not hold. */
-  async #writeIf(write: Omit<Write, "fence">): Promise<boolean> {
-    const attempt = () => this.options.write({ ...write, fence: null });
+  async #writeIf(
+    write: Omit<Write, "fence">,
+    commit: ExpiryOptions["write"] = this.options.write,
+  ): Promise<boolean> {
+    const attempt = () => commit({ ...write, fence: null });
     try {
       // `expired` only shows a stale estimate of the log's time, which that attempt has corrected.
       await attempt().catch((error: unknown) => {

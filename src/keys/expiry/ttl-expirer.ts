@@ -7,8 +7,8 @@ import { TtlSchedule, type TtlVersion } from "./ttl-schedule.ts";
 /** Memory for the schedule: about 110,000 short keys. */
 const SCHEDULE_BYTES = 32 * 1024 * 1024;
 /**
- * Maximum keys of a batch, and batches in flight. A batch and some puts fill one commit. The next batch is looked up
- * and queued meanwhile, so the database does not wait for the leader.
+ * Maximum keys of a batch, and batches in flight. The committer divides a batch among its commits. The next batch is
+ * looked up and queued meanwhile, so the database does not wait for the leader.
  */
 const BATCH = { keys: 300, inFlight: 2 } as const;
 /** Maximum due keys that one step sorts and expires. A commit of neighbouring keys writes few pages of the index. */

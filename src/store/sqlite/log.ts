@@ -15,7 +15,11 @@ import type { Connection } from "./connection.ts";
 import { changeReads, keyListReads, keyReads } from "./log-reads.ts";
 import { HAS_VALID_TIME, type LogRows } from "./log-rows.ts";
 
-const ABILITIES: LogAbilities = { hasTableOrder: true, versionsPerKey: "any" };
+const ABILITIES: LogAbilities = {
+  hasTableOrder: true,
+  versionsPerKey: "any",
+  backgroundRowsPerCommit: 192,
+};
 const REFUSED: CommitOutcome = { kind: "refused" };
 
 export function sqliteLog(connection: Connection, rows: LogRows, tables: TableNames): LogStore {

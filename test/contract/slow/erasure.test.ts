@@ -40,7 +40,7 @@ async function expectNoRows(store: Store, keysOfRows: () => Promise<string[]>): 
   const committer = new Committer({
     ...shared,
     store: log,
-    format: { versionsPerKey: "one", forgetOrder: () => false },
+    format: { versionsPerKey: "one", backgroundRowsPerCommit: Infinity, forgetOrder: () => false },
     clock,
     random: runtime.random,
     logClock: new LogClock(clock, () => fence.token),
@@ -76,6 +76,7 @@ async function expectNoRows(store: Store, keysOfRows: () => Promise<string[]>): 
     retention: { keepVersions: 10, keepAgeMs: null },
     otherLocks: async () => [],
     write: committer.write.bind(committer),
+    writeInBackground: committer.writeInBackground.bind(committer),
   };
   new Expiry(options as ExpiryOptions);
   await until("three keys remain", async () => new Set(await keysOfRows()).size === 3, 20_000);

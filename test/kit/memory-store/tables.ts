@@ -16,7 +16,11 @@ export class MemoryTables {
   /** All rows in the order of their insertion, including those that were removed or replaced. */
   readonly #inserted: StoredEntry[] = [];
   observer: LogObserver | null = null;
-  abilities: LogAbilities = { hasTableOrder: true, versionsPerKey: "any" };
+  abilities: LogAbilities = {
+    hasTableOrder: true,
+    versionsPerKey: "any",
+    backgroundRowsPerCommit: 192,
+  };
 
   constructor(
     readonly clock: Clock,

@@ -27,7 +27,7 @@ function start(versionsPerKey: LogAbilities["versionsPerKey"] = "any") {
   };
   const committer = new Committer({
     store,
-    format: { versionsPerKey, forgetOrder: () => false },
+    format: { versionsPerKey, backgroundRowsPerCommit: 2, forgetOrder: () => false },
     leadership: { heldLease: () => ({ token: 1, fence: null }), invalidate() {} },
     clock,
     random: { id: () => "due" },
@@ -49,6 +49,10 @@ function start(versionsPerKey: LogAbilities["versionsPerKey"] = "any") {
       (error: unknown) => (outcomes[value] = HedgerowError.from(error).code),
     );
   };
+  const putInBackground = (value: string) => {
+    const changes = [{ key: value, value, mark: "" as const }];
+    void committer.writeInBackground({ id: value, changes, conditions: [], fence: null });
+  };
   const pass = async (ms: number) => {
     clock.pass(ms);
     await Bun.sleep(0);
@@ -57,7 +61,7 @@ function start(versionsPerKey: LogAbilities["versionsPerKey"] = "any") {
     respond({ kind: "committed", timestamps: batches.at(-1)?.map(() => 7) ?? [], time: 7 });
     await Bun.sleep(0);
   };
-  return { clock, committer, shutdown, batches, outcomes, put, pass, answer };
+  return { clock, committer, shutdown, batches, outcomes, put, putInBackground, pass, answer };
 }
 
 test("puts end at their own deadlines while the store is silent, and a queued one is never written", async () => {
@@ -133,4 +137,24 @@ test("a commit has at most 4 MiB", async () => {
   await pass(0);
   await answer();
   expect(batches.map(({ length }) => length)).toEqual([2, 1]);
+});
+
+test("background writes are queued first: a later put overtakes those beyond their share", async () => {
+  const { batches, put, putInBackground, pass, answer } = start();
+  for (const value of "abcdefgh") putInBackground(value);
+  await pass(0);
+  put("put");
+  for (let i = 0; i < 4; i++) await answer();
+  expect(batches).toEqual([["a", "b"], ["c", "d", "e", "put"], ["f", "g"], ["h"]]);
+});
+
+test("eight commits in a row are slow: the next takes more background writes", async () => {
+  const { batches, putInBackground, pass, answer } = start();
+  for (let i = 0; i < 200; i++) putInBackground(`${i}`);
+  await pass(0);
+  for (const commitMs of [100, 100, 100, 5, 100, 100, 100, 100]) {
+    await pass(commitMs);
+    await answer();
+  }
+  expect(batches.map(({ length }) => length)).toEqual([2, 2, 2, 2, 2, 2, 2, 2, 50]);
 });

@@ -10,7 +10,11 @@ import { logTime, MICROS, quoteText } from "../sql.ts";
 import type { Tables } from "./tables.ts";
 
 const WHAT = "look for the table's order";
-const ORDERED: LogAbilities = { hasTableOrder: true, versionsPerKey: "any" };
+const ORDERED: LogAbilities = {
+  hasTableOrder: true,
+  versionsPerKey: "any",
+  backgroundRowsPerCommit: 64,
+};
 const UNORDERED: LogAbilities = { hasTableOrder: false, versionsPerKey: "one" };
 
 /** The fix for tables that this user cannot migrate. */

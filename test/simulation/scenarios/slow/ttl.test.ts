@@ -209,7 +209,7 @@ test("more keys than the leader keeps in memory expire on time, and none early",
   }
 });
 
-test("a lookup fails amid 3,000 due keys: all are purged, and in few commits", () => {
+test("a lookup fails amid 3,000 due keys: all are purged, and in few commits unless the store limits them", () => {
   const calls = { lookUp: 0, commit: 0 };
   const countCalls = (log: LogStore): LogStore => ({
     ...log,
@@ -224,11 +224,34 @@ test("a lookup fails amid 3,000 due keys: all are purged, and in few commits", (
   });
   const store = (store: Store) => ({ ...store, log: store.log && countCalls(store.log) });
   story = new LifetimeStory({}, { nodes: 1, leaseMs: LONG_LEASE_MS, store });
+  story.cluster.database.setAbilities({ hasTableOrder: true, versionsPerKey: "any" });
   story.putMany(story.settledLeader(), 3_000, () => ttl);
   story.pass(TTL_MS + 3_000);
   expect(story.marked("purged")).toBe(3_000);
   expect(story.warnings).toEqual(["cannot expire keys: retrying"]);
   expect(calls.commit).toBeLessThanOrEqual(14);
+});
+
+test("1,000 keys are due at once: no commit exceeds the store's rows for background writes", () => {
+  let mostRows = 0;
+  const countRows = (log: LogStore): LogStore => ({
+    ...log,
+    commit(commit, ...rest) {
+      if (commit.expected.length > 0) mostRows = Math.max(mostRows, commit.rows.length);
+      return log.commit(commit, ...rest);
+    },
+  });
+  const store = (store: Store) => ({ ...store, log: store.log && countRows(store.log) });
+  story = new LifetimeStory({}, { nodes: 1, leaseMs: LONG_LEASE_MS, store });
+  story.cluster.database.setAbilities({
+    hasTableOrder: true,
+    versionsPerKey: "any",
+    backgroundRowsPerCommit: 100,
+  });
+  story.putMany(story.settledLeader(), 1_000, () => ttl);
+  story.pass(TTL_MS + 3_000);
+  expect(story.marked("purged")).toBe(1_000);
+  expect(mostRows).toBe(100);
 });
 
 const MANY = process.env.HEDGEROW_LONG === undefined ? 5_000 : 100_000;

@@ -218,7 +218,11 @@ describeWithPostgres("the objects of the table's order", () => {
   test("new tables have them, and the format 2 unless the lock table is older", async () => {
     const server = await sharedPostgres();
     const { log, settings } = await openTables("fresh", server);
-    expect(await log.abilities()).toEqual({ hasTableOrder: true, versionsPerKey: "any" });
+    expect(await log.abilities()).toEqual({
+      hasTableOrder: true,
+      versionsPerKey: "any",
+      backgroundRowsPerCommit: 64,
+    });
     expect((await readFormatSetting(settings, {})).format).toBe(2);
 
     const database = await ReleasedDatabase.create(server);

@@ -1,5 +1,5 @@
 // Runs the process tests in their full length: `bun scripts/accept.ts [PART [-t PATTERN]]`. PATTERN selects tests by name.
-// All parts take about 70 minutes on two cores. Tests of network partitions and full disks need root, and are skipped
+// All parts take about 85 minutes on two cores. Tests of network partitions and full disks need root, and are skipped
 // without.
 import { findTests, root, runBun } from "./bun.ts";
 
@@ -29,6 +29,10 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   ],
   alerts: ["test/process/alerts.test.ts"],
   calls: ["test/process/many-calls.test.ts", "test/unit/cli/spare-descriptors.test.ts"],
+  cleaning: [
+    "test/process/measured/expiring-keys.test.ts",
+    "test/process/measured/lock-names.test.ts",
+  ],
   clients: ["test/interop/client-trial.test.ts"],
   expiry: ["test/simulation/scenarios/slow/ttl.test.ts"],
   faults: ["test/process/faults"],

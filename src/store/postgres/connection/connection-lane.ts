@@ -1,4 +1,6 @@
+import { Deadlines, type Expiring } from "../../../concurrency/deadlines.ts";
 import { HedgerowError } from "../../../errors.ts";
+import { onAbort } from "../../../runtime/abort.ts";
 import { Operation, sleep } from "../../../runtime/operation.ts";
 import { backoffMs, type CallOptions, type Runtime } from "../../../runtime/runtime.ts";
 import {
@@ -52,12 +54,14 @@ export class ConnectionLane {
   readonly name: string;
   /** Maximum number of pending statements. */
   readonly size: number;
+  readonly #deadlines: Deadlines;
 
   constructor(
     private readonly pool: ConnectionPool,
     private readonly laneName: LaneName,
   ) {
     this.runtime = pool.connector.runtime;
+    this.#deadlines = new Deadlines(this.runtime.clock);
     this.name = pool.connector.name;
     this.size = pool.limits.of(laneName);
   }
@@ -108,26 +112,42 @@ export class ConnectionLane {
     return this.#run(what, options, "write", [], (connection) => connection.runLong(statement));
   }
 
-  /** Waits for a statement that other calls share. `join` adds this call to the next one. */
-  async share<Result>(
+  /** Waits for a statement that other calls share. `join` adds this call to the next one. All calls share one timer. */
+  share<Result>(
     kind: "read" | "write",
     what: string,
     options: CallOptions,
     join: (call: SharedCall<Result>) => void,
   ): Promise<Result> {
-    this.#checkStart(what, options);
-    using operation = new Operation(this.runtime.clock, what, options, DEFAULT_TIMEOUT_MS);
-    const { promise, resolve, reject } = Promise.withResolvers<Result>();
-    join({ deadline: operation.deadline, resolve, reject });
-    try {
-      return await operation.race(promise);
-    } catch (error) {
-      const { ended } = operation;
-      if (ended === null || error !== ended) throw error;
-      throw kind === "read"
-        ? this.#endError(what, ended, error)
-        : unknownOutcomeError(what, this.name);
-    }
+    return new Promise((resolve, reject) => {
+      this.#checkStart(what, options);
+      const operation = new Operation(this.runtime.clock, what, options, DEFAULT_TIMEOUT_MS);
+      const leave = () => {
+        this.#deadlines.delete(call);
+        unfollow?.();
+      };
+      const call: SharedCall<Result> & Expiring = {
+        deadline: operation.deadline,
+        resolve(result) {
+          leave();
+          resolve(result);
+        },
+        reject(error) {
+          leave();
+          reject(error as Error);
+        },
+        expire: () => {
+          const ended = operation.ended as HedgerowError;
+          const isRead = kind === "read";
+          call.reject(
+            isRead ? this.#endError(what, ended, ended) : unknownOutcomeError(what, this.name),
+          );
+        },
+      };
+      const unfollow = options.signal && onAbort(options.signal, call.expire);
+      this.#deadlines.add(call);
+      join(call);
+    });
   }
 
   /** Closes the whole pool, and so the connections of all lanes. */

@@ -2,6 +2,7 @@ import type { Entry, KeyHistory, ReadLimit, StoredEntry } from "../api/keys.ts";
 import type { HedgerowError } from "../errors.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { ShardStore } from "./shard-ports.ts";
+import type { ReadOptions } from "./small-values.ts";
 
 export {
   type Entry,
@@ -352,7 +353,7 @@ export interface LogStore {
     options?: ScanOptions,
   ): Promise<SnapshotPage>;
   /** Versions of a key in the order (timestamp, id), newest first. Skips rows without a timestamp. */
-  read(key: string, limit: ReadLimit, options?: CallOptions): Promise<StoredEntry[]>;
+  read(key: string, limit: ReadLimit, options?: ReadOptions): Promise<StoredEntry[]>;
   /** The last versions of a key before a position (null: the newest), as many as fit into a page, but at least one. */
   readPage(
     key: string,

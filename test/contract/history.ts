@@ -8,6 +8,7 @@ import {
   type PageSize,
   type StoredEntry,
 } from "../../src/store/ports.ts";
+import { OMITTED_VALUE, SMALL_VALUE_BYTES } from "../../src/store/small-values.ts";
 import { append } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";
 import { entry, LATER, limitsOf, type MakeWorld, readWhile, useWorld } from "./world.ts";
@@ -24,6 +25,20 @@ export function historyContract(makeWorld: MakeWorld): void {
     const idsAfter = async (key: string, after: LogCursor | null, limit = 100) =>
       (await other().log.readAfter(key, after, limit)).map(({ id }) => id);
     const ids = async (key: string) => (await other().log.read(key, -1)).map(({ id }) => id);
+
+    test("a read that omits a large value returns the rest of the newest version", async () => {
+      const fitting = "ü".repeat(SMALL_VALUE_BYTES / 2);
+      const readSmall = () => other().log.read("k", 0, { omitsLargeValue: true });
+      expect(await readSmall()).toEqual([]);
+      for (const [id, value] of ["", "a\0b", fitting, `${fitting}v`].entries()) {
+        await append(store().log, [entry("k", `${id}`, value)]);
+        const [small, [whole]] = await Promise.all([readSmall(), other().log.read("k", 0)]);
+        expect(whole?.value).toBe(value);
+        expect(small).toEqual([
+          { ...(whole as StoredEntry), value: id < 3 ? value : OMITTED_VALUE },
+        ]);
+      }
+    });
 
     describe("readAfter", () => {
       test("returns the versions after a position, oldest first, as stored", async () => {

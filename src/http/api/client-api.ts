@@ -12,6 +12,7 @@ import {
   type BroadcastRequest,
   type BroadcastResponseSchema,
   type ClusterReportSchema,
+  type GetRequest,
   type NodeSettings,
   HedgerowService,
   type OwnerResponseSchema,
@@ -41,7 +42,7 @@ import { batchedClaimRoutes, claimRoutes } from "./claims.ts";
 import { holdLock, holdSemaphore, keepHoldRoute } from "./older-holds.ts";
 import { checkReadiness } from "../health.ts";
 import { apiBytesFor } from "../limits.ts";
-import { getVersions, listEntries, listKeys } from "./log-reads.ts";
+import { getSmallVersion, getVersions, listEntries, listKeys } from "./log-reads.ts";
 import { loadOf, writeRoutes } from "./log-writes.ts";
 import { operatorRoutes } from "./operator.ts";
 import { withReservation } from "../reply-reservations.ts";
@@ -99,6 +100,12 @@ export function createClientApi(
   const streamGate = new StreamGate(limits.maxStreams);
   const maxBytes = apiBytesFor(limits.maxMessage ?? MAX_MESSAGE_BYTES);
   const defaultTimeoutMs = leaderCallTimeoutMs(node.status().leaseMs);
+  const gate = (route: PeerRoute): PeerRoute => {
+    if (!GATED.has(route.method)) return route;
+    const handle: PeerRoute["handle"] = (request, call) =>
+      calls.run(() => route.handle(request, call), loadOf(route.method, request));
+    return { ...route, handle };
+  };
   const gated = [
     serve(status, async ({ askMembers, askLogTime, askReadiness }) => {
       const problem = askReadiness
@@ -132,22 +139,18 @@ export function createClientApi(
     ...operatorRoutes(parts, (call) => callerOf(call, limits)),
     ...claimRoutes(node.address, parts),
     ...scheduleRoutes(parts.schedules, parts.waits, (call) => callerOf(call, limits)),
-  ].map((route) => {
-    if (!GATED.has(route.method)) return route;
-    const handle: PeerRoute["handle"] = (request, call) =>
-      calls.run(() => route.handle(request, call), loadOf(route.method, request));
-    return { ...route, handle };
-  });
+  ].map(gate);
   const routes = gated.map(withReservation);
-  const batches = batchKinds(
-    [...gated, ...batchedClaimRoutes(node.address, parts)],
-    parts.batchSizes,
-    {
-      clock,
-      logger: parts.logger,
-      timeoutMs: defaultTimeoutMs,
-    },
-  );
+  const batched = [
+    ...gated,
+    gate({
+      method: get,
+      handle: (request, call) => getSmallVersion(node, request as GetRequest, call),
+    }),
+    ...batchedClaimRoutes(node.address, parts),
+  ];
+  const batchOptions = { clock, logger: parts.logger, timeoutMs: defaultTimeoutMs };
+  const batches = batchKinds(batched, parts.batchSizes, batchOptions);
   const streams = {
     streamToLeader: (requests, context) => streamToLeader(node, requests, context),
     streamBroadcast: (requests, context) => streamBroadcast(node, requests, context),

@@ -12,8 +12,10 @@ import type {
   ListResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { HedgerowNode } from "../../api/node.ts";
+import { OMITS_LARGE_VALUE } from "../../keys/read/page.ts";
 import type { ServedCall } from "../../rpc/port.ts";
 import type { Clock } from "../../runtime/runtime.ts";
+import { OMITTED_VALUE } from "../../store/small-values.ts";
 import { entryBytes } from "../../store/store-rules.ts";
 import { timestampOf } from "../../rpc/timestamp.ts";
 
@@ -45,6 +47,20 @@ export async function getVersions(
     if (page.nextPageToken === null) return { entries: entries.map(entryToWire) };
     next = page.nextPageToken;
   }
+}
+
+/** Handles Get in a batch. Returns null for a history or a large value, for which only a single Get reserves memory. */
+export async function getSmallVersion(
+  node: HedgerowNode,
+  { key, limit, pageToken }: GetRequest,
+  { timeoutMs, signal }: ServedCall,
+): Promise<MessageInitShape<typeof GetResponseSchema> | null> {
+  if ((limit !== 0n && limit !== 1n) || pageToken) return null;
+  const options = { limit: Number(limit), timeoutMs, signal, [OMITS_LARGE_VALUE]: true };
+  const found = await node.get(key, options);
+  if (found[0]?.value === OMITTED_VALUE) return null;
+  const entries = found.map(entryToWire);
+  return pageToken === undefined ? { entries } : { entries, nextPageToken: "" };
 }
 
 /** Handles Keys. */

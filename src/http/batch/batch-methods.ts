@@ -2,7 +2,7 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
 import { Deadlines } from "../../concurrency/deadlines.ts";
 import { HedgerowError } from "../../errors.ts";
-import { type GetRequest, HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { BatchSizes } from "../../node/batch-sizes.ts";
 import type { PeerRoute } from "../../rpc/port.ts";
 import { replyReservationOf } from "../../rpc/unsent-replies.ts";
@@ -54,10 +54,7 @@ export function batchKinds(
     const { handle } = routes.findLast((route) => route.method === method) as PeerRoute;
     const input = new SmallMessageCodec(method.input);
     const output = new SmallMessageCodec(method.output);
-    return [
-      method.name,
-      { handle: method === methods.get ? withoutHistory(handle) : handle, input, output },
-    ];
+    return [method.name, { handle, input, output }];
   };
   return new Map(
     BATCH_METHODS.map(({ name, method, carries }) => {
@@ -68,14 +65,6 @@ export function batchKinds(
       ];
     }),
   );
-}
-
-/** A Get of several versions must reserve memory before it starts, which only its own method does. */
-function withoutHistory(handle: PeerRoute["handle"]): PeerRoute["handle"] {
-  return (request, call) => {
-    const { limit, pageToken } = request as GetRequest;
-    return limit > 1n || limit === -1n || pageToken ? Promise.resolve(null) : handle(request, call);
-  };
 }
 
 /** Handles a batch method in any protocol. */

@@ -18,7 +18,7 @@ import type {
 import { readKeyPage } from "./key-page.ts";
 import { type MirrorSource, openMirror } from "../../portable/mirror.ts";
 import { entryLimitsOf, type StoredLogOptions } from "../options.ts";
-import { readPage, readVersions } from "./page.ts";
+import { OMITS_LARGE_VALUE, readPage, readVersions, type ValueLimit } from "./page.ts";
 import { readListPage } from "./snapshot.ts";
 import type {
   Mirror,
@@ -71,14 +71,14 @@ export class LogReader {
   }
 
   /** Reads versions, newest first. See ReadLimit. */
-  async get(key: string, options: GetOptions = {}): Promise<LogEntry[]> {
+  async get(key: string, options: GetOptions & ValueLimit = {}): Promise<LogEntry[]> {
     checkUserKey(key, entryLimitsOf(this.options));
-    const { limit = 0 } = options;
+    const { limit = 0, [OMITS_LARGE_VALUE]: omitsLargeValue } = options;
     if (!Number.isSafeInteger(limit)) {
       throw usageError(`get: limit ${limit}: give a whole number`);
     }
     return this.#read("get", options, key.length, (timeoutMs) =>
-      readVersions(this.options, key, limit, { timeoutMs }),
+      readVersions(this.options, key, limit, { timeoutMs, omitsLargeValue }),
     );
   }
 

@@ -1,15 +1,22 @@
 import type { LogEntry, PageOptions, VersionPage } from "../../api/keys.ts";
 import { usageError } from "../../errors.ts";
-import type { CallOptions } from "../../runtime/runtime.ts";
 import { readRange } from "../../store/store-rules.ts";
 import { checkVersionId } from "../../store/argument-checks.ts";
 import type { LogCursor, PageSize, ReadLimit, StoredEntry } from "../../store/ports.ts";
+import type { ReadOptions } from "../../store/small-values.ts";
 import { entryOf, isDeleted } from "../entry.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { isPurge, readPurgeTombstones, withoutPurged } from "./hidden-versions.ts";
 
 /** Limits of a page. As JSON a page takes at most six times as many bytes, which fits into a response. */
 export const PAGE_SIZE: PageSize = { count: 1_000, bytes: 1024 * 1024 };
+
+/** Marks the options of a `get` of the newest version: see `ReadOptions.omitsLargeValue`. */
+export const OMITS_LARGE_VALUE = Symbol("omitsLargeValue");
+
+export interface ValueLimit {
+  readonly [OMITS_LARGE_VALUE]?: boolean;
+}
 
 type VersionSource = Pick<StoredLogOptions, "store" | "purgeDue">;
 
@@ -18,7 +25,7 @@ export async function readVersions(
   source: VersionSource,
   key: string,
   limit: ReadLimit,
-  call: CallOptions,
+  call: ReadOptions,
 ): Promise<LogEntry[]> {
   const { store, purgeDue } = source;
   const rows = await store.read(key, limit, call);

@@ -11,6 +11,7 @@ import {
 } from "../argument-checks.ts";
 import { checkKey, SPANNER_LIMITS } from "../../limits.ts";
 import type { LogAbilities, LogCursor, LogStore, ScanOptions, StoredEntry } from "../ports.ts";
+import { OMITTED_VALUE, SMALL_VALUE_BYTES } from "../small-values.ts";
 import { fillPage, type ReadRange, readRange } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
 import { checkFence, commitRows } from "./log-writes.ts";
@@ -73,6 +74,17 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
     return rows.map(entryOf);
   }
 
+  async function readSmallNewest(snapshot: SnapshotReader, key: string): Promise<StoredEntry[]> {
+    const small = `IF(BYTE_LENGTH(value) > ${SMALL_VALUE_BYTES}, NULL, IFNULL(value, ''))`;
+    const columns = ENTRY_COLUMNS.map((column) => (column === "value" ? small : column));
+    const rows = await snapshot.query(
+      versions(columns.join(", "), key, readRange(0), null),
+      "small",
+    );
+    const at = ENTRY_COLUMNS.indexOf("value");
+    return rows.map((row) => ({ ...entryOf(row), value: row[at] ?? OMITTED_VALUE }));
+  }
+
   /** Runs reads that may scan many rows. */
   function scan<T>(
     what: string,
@@ -128,7 +140,9 @@ export function spannerLog(connection: Connection, tables: TableNames): LogStore
     async read(key, limit, options = {}) {
       checkKey(key, SPANNER_LIMITS);
       return connection.readOnly("read", options, (snapshot) =>
-        readVersions(snapshot, key, readRange(limit), null),
+        options.omitsLargeValue
+          ? readSmallNewest(snapshot, key)
+          : readVersions(snapshot, key, readRange(limit), null),
       );
     },
 

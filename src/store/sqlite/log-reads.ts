@@ -12,6 +12,7 @@ import {
   type StoredEntry,
   type VersionHead,
 } from "../ports.ts";
+import { OMITTED_VALUE, SMALL_VALUE_BYTES } from "../small-values.ts";
 import { entryBytes, fillPage, LAST_MICROS, pageOf, readRange } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
 import { endQuery, HAS_VALID_TIME } from "./log-rows.ts";
@@ -50,6 +51,10 @@ export function keyReads(
   const versionsBefore = connection.prepareRead<StoredEntry, [string, number, number]>(
     `${columns} WHERE key = +? AND timestamp >= 1 AND timestamp < ? ORDER BY timestamp DESC LIMIT +?`,
   );
+  const smallNewest = connection.prepareRead<VersionHead & { value: string | null }, [string]>(
+    `SELECT key, id, iif(length(CAST(value AS BLOB)) <= ${SMALL_VALUE_BYTES}, value, NULL) AS value, leader, timestamp
+     FROM "${logTable}" WHERE key = +? AND ${HAS_VALID_TIME} ORDER BY timestamp DESC LIMIT 1`,
+  );
   // Only one lower bound: with two, SQLite would seek by either, and then scan the key's history.
   const versionsAfter = connection.prepareRead<StoredEntry, [string, number, number]>(
     `${columns} WHERE key = +? AND timestamp > ? AND timestamp <= ${LAST_MICROS}
@@ -73,6 +78,10 @@ export function keyReads(
 
     async read(key, limit, options = {}) {
       checkKey(key);
+      if (options.omitsLargeValue) {
+        const row = await connection.read("read", options, () => smallNewest.get(key));
+        return row === null ? [] : [{ ...row, value: row.value ?? OMITTED_VALUE }];
+      }
       const { oldestFirst, count } = readRange(limit);
       const limited = Math.min(count, Number.MAX_SAFE_INTEGER);
       return connection.read("read", options, () =>

@@ -8,6 +8,7 @@ import {
   firstKeyFrom,
 } from "../../../src/store/argument-checks.ts";
 import { checkKey } from "../../../src/limits.ts";
+import { OMITTED_VALUE, SMALL_VALUE_BYTES } from "../../../src/store/small-values.ts";
 import { matchesPrefix } from "../../../src/store/reserved-names.ts";
 import {
   type ChangePage,
@@ -82,7 +83,14 @@ export function memoryLog(run: Run): LogStore {
         const versions = tables.versions(key);
         const { oldestFirst, count } = readRange(limit);
         if (oldestFirst) return versions.slice(0, count);
-        return versions.slice(Math.max(0, versions.length - count)).reverse();
+        return versions
+          .slice(Math.max(0, versions.length - count))
+          .reverse()
+          .map((row) => {
+            const isOmitted =
+              options.omitsLargeValue && Buffer.byteLength(row.value) > SMALL_VALUE_BYTES;
+            return isOmitted ? { ...row, value: OMITTED_VALUE } : row;
+          });
       }),
     readPage: (key, before, size, options = {}) =>
       run("read a page", options, (tables) => {

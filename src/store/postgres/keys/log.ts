@@ -46,6 +46,7 @@ export function postgresLog(
 ): LogStore {
   const { clock } = writes.runtime;
   const newestReader = new NewestReader(reads, tables);
+  const smallReader = new NewestReader(reads, tables, true);
   const commits = new CommitWriter(writes, tables, order);
   const prefixReader = new PrefixReader(reads, tables);
 
@@ -88,7 +89,8 @@ export function postgresLog(
       checkKey(key);
       const { oldestFirst, count } = readRange(limit);
       if (count === 1 && !oldestFirst) {
-        const row = await newestReader.read(keyHash(key), options);
+        const reader = options.omitsLargeValue ? smallReader : newestReader;
+        const row = await reader.read(keyHash(key), options);
         return row === null ? [] : [entryOf(row)];
       }
       const text = selectVersions(tables, oldestFirst ? "ASC" : "DESC");

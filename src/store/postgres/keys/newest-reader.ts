@@ -1,5 +1,6 @@
 import type { CallOptions } from "../../../runtime/runtime.ts";
 import type { StoredEntry } from "../../ports.ts";
+import { OMITTED_VALUE, SMALL_VALUE_BYTES } from "../../small-values.ts";
 import type { ConnectionLane, SharedCall } from "../connection/connection-lane.ts";
 import { selectNewest } from "../sql.ts";
 import type { Tables } from "../schema/tables.ts";
@@ -10,7 +11,9 @@ const MIN_BATCH = 32;
 const MAX_BATCH = 64;
 
 /** A row of the log table. */
-export interface Version extends Omit<StoredEntry, "timestamp"> {
+export interface Version extends Omit<StoredEntry, "timestamp" | "value"> {
+  /** null: the statement has left it out. */
+  readonly value: string | null;
   readonly timestamp: string;
   /** Only in the newest versions of several keys. */
   readonly hash?: string;
@@ -19,7 +22,7 @@ export interface Version extends Omit<StoredEntry, "timestamp"> {
 }
 
 export function entryOf({ key, id, value, leader, timestamp }: Version): StoredEntry {
-  return { key, id, value, leader, timestamp: Number(timestamp) };
+  return { key, id, value: value ?? OMITTED_VALUE, leader, timestamp: Number(timestamp) };
 }
 
 type Call = SharedCall<Version | null>;
@@ -35,9 +38,12 @@ export class NewestReader {
   constructor(
     private readonly lane: ConnectionLane,
     tables: Tables,
+    omitsLargeValues = false,
   ) {
-    this.#statement = `SELECT v.hash, key, id, value, leader, timestamp FROM unnest($1::uuid[]) AS asked (hash),
-      LATERAL (${selectNewest(tables, "asked.hash")}) AS v`;
+    // `octet_length` does not read a large value.
+    const small = `CASE WHEN octet_length(value) <= ${SMALL_VALUE_BYTES} THEN value END AS value`;
+    this.#statement = `SELECT v.hash, key, id, ${omitsLargeValues ? small : "value"}, leader, timestamp
+      FROM unnest($1::uuid[]) AS asked (hash), LATERAL (${selectNewest(tables, "asked.hash")}) AS v`;
   }
 
   /** null for a key without versions. */

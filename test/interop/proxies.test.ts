@@ -1,7 +1,13 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
+import { createClient } from "@connectrpc/connect";
+import { createConnectTransport } from "@connectrpc/connect-node";
 import { credentials, loadPackageDefinition } from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
+import { HedgerowService as Service } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { callOf, codeOf, methods, outcomesOf } from "../kit/http/batches.ts";
+import { fakeNode } from "../kit/http/fake-node.ts";
+import { ClientListeners } from "../unit/http/client-listeners.ts";
 import { atEnd } from "../kit/at-end.ts";
 import { HoldCommand } from "../process/hold-command.ts";
 import { BINARY, Cluster, freePlaces, LONG, type Node } from "../process/processes.ts";
@@ -157,4 +163,34 @@ test.each(PROXIES)(
     client.close();
   },
   LONG ? 200_000 : 60_000,
+);
+
+test.each(PROXIES)(
+  "behind %s, a batch delivers its first result while another call waits",
+  async (name) => {
+    const slow = Promise.withResolvers<void>();
+    const node = fakeNode({
+      async put(key) {
+        if (key === "slow") await slow.promise;
+        return { id: key, version: key, timestamp: 1 };
+      },
+    });
+    await using listeners = await ClientListeners.open(node);
+    const { http, grpc } = listeners;
+    await using proxy = await RealProxy.start(name, { http: [http.address], grpc: [grpc.address] });
+    const transport = createConnectTransport({ baseUrl: proxy.url, httpVersion: "1.1" });
+    const client = createClient(Service, transport);
+    const calls = ["slow", "fast"].map((key) => callOf(methods.put, { key }));
+    const order: number[][] = [];
+    for await (const { results } of client.batchWrites({ calls })) {
+      order.push(results.map(({ index }) => index));
+      slow.resolve();
+    }
+    expect(order).toEqual([[1], [0]]);
+    // The largest request of a client, with a whole response.
+    const full = Array(256).fill(callOf(methods.put, { key: "fast", value: "v".repeat(1_000) }));
+    const codes = (await outcomesOf(client, "batchWrites", full)).map(codeOf);
+    expect(new Set(codes)).toEqual(new Set(["response"]));
+  },
+  60_000,
 );

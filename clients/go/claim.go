@@ -57,6 +57,10 @@ type claim struct {
 	deadline time.Time
 	// Time of the next renewal. It stays in the past until one succeeds.
 	renewAt time.Time
+	// No renewal is sent before this time.
+	retryAt time.Time
+	// Calls keepAlive.
+	timer *time.Timer
 }
 
 // confirm returns when a grant's lease is known to be valid. If the grant is lost or ctx ends before that, it
@@ -70,8 +74,7 @@ func (c *Client) confirm(ctx context.Context, what string, g grant) (*claim, err
 	if !hasPassed(g.sentAt.Add(g.lease / 8)) {
 		cl.extend(g.sentAt, g.lease)
 	}
-	cl.renewals.Add(1)
-	go cl.keepAlive()
+	cl.keepAlive()
 	select {
 	case <-cl.confirmed:
 	case <-cl.ctx.Done():
@@ -86,30 +89,40 @@ func (c *Client) confirm(ctx context.Context, what string, g grant) (*claim, err
 		return nil, err
 	}
 	c.claims.Store(cl, nil)
-	context.AfterFunc(cl.ctx, func() {
-		if errors.Is(context.Cause(cl.ctx), ErrClaimLost) {
-			c.claims.Delete(cl)
-		}
-	})
+	cl.forgetIfLost()
 	return cl, nil
 }
 
 // keepAlive sends a renewal when one is due, and more until one succeeds. Renewals overlap, since a proxy may delay one
-// for a dead node.
+// for a dead node. It sets the timer for its next call.
 func (cl *claim) keepAlive() {
-	defer cl.renewals.Done()
-	var retryAt time.Time
-	for cl.err() == nil {
-		cl.mu.Lock()
-		lease, untilRenewal, remaining := cl.lease, time.Until(cl.renewAt), time.Until(cl.deadline)
-		cl.mu.Unlock()
-		if untilRenewal <= 0 && !time.Now().Before(retryAt) {
-			retryAt = time.Now().Add(max(minRenewalInterval, lease/32))
-			cl.renewals.Add(1)
-			go cl.renew(max(minRenewalInterval, lease/4))
-		}
-		sleep(cl.ctx, min(remaining, max(untilRenewal, time.Until(retryAt)), maxCheckInterval))
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	if cl.errLocked() != nil {
+		return
 	}
+	now := time.Now()
+	if !now.Before(cl.renewAt) && !now.Before(cl.retryAt) {
+		cl.retryAt = now.Add(max(minRenewalInterval, cl.lease/32))
+		cl.renewals.Add(1)
+		go cl.renew(max(minRenewalInterval, cl.lease/4))
+	}
+	pause := min(cl.deadline.Sub(now), max(cl.renewAt.Sub(now), cl.retryAt.Sub(now)), maxCheckInterval)
+	if cl.timer == nil {
+		cl.timer = time.AfterFunc(pause, cl.keepAlive)
+	} else {
+		cl.timer.Reset(pause)
+	}
+}
+
+// stopRenewals waits for the renewals in progress. The claim's context must have ended.
+func (cl *claim) stopRenewals() {
+	cl.mu.Lock()
+	if cl.timer != nil {
+		cl.timer.Stop()
+	}
+	cl.mu.Unlock()
+	cl.renewals.Wait()
 }
 
 func (cl *claim) renew(timeout time.Duration) {
@@ -122,6 +135,7 @@ func (cl *claim) renew(timeout time.Duration) {
 		cl.extend(sentAt, lease)
 	} else if errors.Is(err, ErrClaimLost) {
 		cl.cancel(err)
+		cl.forgetIfLost()
 	}
 }
 
@@ -146,6 +160,10 @@ func (cl *claim) extend(sentAt time.Time, lease time.Duration) {
 func (cl *claim) err() error {
 	cl.mu.Lock()
 	defer cl.mu.Unlock()
+	return cl.errLocked()
+}
+
+func (cl *claim) errLocked() error {
 	if cl.ctx.Err() == nil && hasPassed(cl.deadline) {
 		cl.lose("not renewed in time")
 	}
@@ -184,9 +202,17 @@ func (c *Client) endWork() {
 
 func (cl *claim) lose(reason string) {
 	cl.cancel(newError(ErrClaimLost, nil, "%s is lost: %s", cl.what, reason))
+	cl.forgetIfLost()
 }
 
-func (cl *claim) release() { cl.end(newError(ErrCanceled, nil, "%s is released", cl.what)) }
+// forgetIfLost removes a lost claim from the client, since the program need not release it.
+func (cl *claim) forgetIfLost() {
+	if errors.Is(context.Cause(cl.ctx), ErrClaimLost) {
+		cl.client.claims.Delete(cl)
+	}
+}
+
+func (cl *claim) release() { cl.end(&Error{Code: ErrCanceled, Message: cl.what + " is released"}) }
 
 // end ends the claim's contexts with this reason, then releases it at a node.
 func (cl *claim) end(reason error) {
@@ -194,7 +220,7 @@ func (cl *claim) end(reason error) {
 		defer cl.client.claims.Delete(cl)
 		wasHeld := cl.err() == nil
 		cl.cancel(reason)
-		cl.renewals.Wait() // a later renewal would acquire a permit again
+		cl.stopRenewals() // a later renewal would acquire a permit again
 		cl.client.releaseGrant(cl.what, cl.grant, wasHeld)
 	})
 }

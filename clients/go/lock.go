@@ -3,9 +3,9 @@ package hedgerow
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -135,7 +135,7 @@ func isInterruption(ctx context.Context, err error) bool {
 }
 
 func (c *Client) lock(ctx context.Context, name string, waits bool, options []LockOption) (Held, error) {
-	what := fmt.Sprintf("lock %q", name)
+	what := "lock " + strconv.Quote(name)
 	settings := lockOptions{lease: 10 * time.Second, label: c.worker}
 	for _, option := range options {
 		option(&settings)

@@ -1,6 +1,7 @@
 package hedgerow
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/base64"
@@ -29,6 +30,8 @@ const (
 	watchIdleTimeout = 12 * time.Second
 	maxResponse      = 64 << 20
 	maxErrorBody     = 1 << 20
+	// A batch of 64 small writes fits.
+	writeBufferSize = 16 << 10
 
 	addressFix = "check that the address is a node's HTTP listener, with https if that has TLS"
 )
@@ -55,6 +58,7 @@ func newTransport(config *tls.Config) *http.Transport {
 		MaxIdleConnsPerHost: maxKeyCalls,
 		IdleConnTimeout:     idleConnectionTimeout,
 		DisableCompression:  true,
+		WriteBufferSize:     writeBufferSize,
 	}
 }
 
@@ -113,6 +117,9 @@ func (n *node) Do(request *http.Request) (*http.Response, error) {
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
+	if err := bufferBody(request); err != nil {
+		return nil, n.connectionError(err)
+	}
 	send := n.transport.RoundTrip
 	if strings.HasPrefix(request.URL.Path[strings.LastIndexByte(request.URL.Path, '/'):], "/Watch") {
 		send = n.openWatch
@@ -130,6 +137,19 @@ func (n *node) Do(request *http.Request) (*http.Response, error) {
 		return nil, refusal
 	}
 	return nil, n.statusError(response, body)
+}
+
+// bufferBody lets net/http send a small request in one write. It sends the headers ahead of a body of Connect's own type,
+// which wakes the node twice.
+func bufferBody(request *http.Request) error {
+	if request.ContentLength <= 0 || request.ContentLength > writeBufferSize {
+		return nil
+	}
+	defer request.Body.Close()
+	body := make([]byte, request.ContentLength)
+	_, err := io.ReadFull(request.Body, body)
+	request.Body = io.NopCloser(bytes.NewReader(body))
+	return err
 }
 
 // openWatch sends a request that ends when the node is silent for watchIdleTimeout.

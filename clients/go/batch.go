@@ -88,18 +88,22 @@ func newBatch(q *callQueue, calls []*queuedCall, slot takenSlot) (b *batch, rest
 	return b, rest
 }
 
-// leave aborts the request when its last caller has gone. A complete stream is read to its end, which keeps the
+// leave is called by each call when it no longer waits. The last one frees the slot, so the next calls of the others
+// can still join the queue. It also aborts an incomplete stream. A complete one is read to its end, which keeps the
 // connection.
 func (b *batch) leave() {
-	if b.callers.Add(-1) == 0 && b.pending.Load() > 0 {
+	if b.callers.Add(-1) > 0 {
+		return
+	}
+	if b.pending.Load() > 0 {
 		b.cancel()
 	}
+	b.queue.free(b.slot)
 }
 
 // run sends the request, and gives each call one result.
 func (b *batch) run() {
 	defer b.cancel()
-	defer b.queue.free(b.slot)
 	err := b.receive()
 	if b.pending.Load() == 0 {
 		return
@@ -153,9 +157,7 @@ func (b *batch) receive() error {
 func (b *batch) deliver(index int, result callResult) {
 	call := b.calls[index]
 	b.calls[index] = nil
-	if b.pending.Add(-1) == 0 {
-		b.queue.free(b.slot)
-	}
+	b.pending.Add(-1)
 	call.result <- result
 }
 

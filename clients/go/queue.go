@@ -120,7 +120,7 @@ func take(slot *time.Time, now time.Time) takenSlot {
 	return takenSlot{slot, *slot}
 }
 
-// free ends a request. It is idempotent.
+// free ends a request.
 func (q *callQueue) free(taken takenSlot) {
 	if taken.slot == nil {
 		return

@@ -20,6 +20,7 @@ import { postgresSettings } from "./settings.ts";
 import { lostGuarantees, ServerReader } from "./connection/server-reader.ts";
 import { serverHistory } from "./connection/server-history.ts";
 import { postgresShards } from "./shards.ts";
+import { TIMELINE } from "./sql.ts";
 import { TableOrder } from "./schema/table-order.ts";
 import { qualifyTables, type Tables } from "./schema/tables.ts";
 
@@ -73,6 +74,9 @@ export async function openPostgres(options: PostgresOptions): Promise<Store> {
      */
     async identity(call = {}) {
       const id = await databaseId(settings, options.runtime.random, call);
+      // A connection from before the tables' creation lacks their oids. This statement replaces it.
+      if (connector.servers.current.tables === null)
+        await own.read("check the server", call, `SELECT ${TIMELINE}`);
       const server = connector.servers.current;
       await adoptRows(own, tables, server, connector.logger, call);
       return `postgres/${server.system}/${server.database}/${id}`;

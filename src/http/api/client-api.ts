@@ -36,7 +36,7 @@ import {
   clientOf,
   StreamGate,
 } from "../access/client-address.ts";
-import type { BatchKind } from "../batch/batch.ts";
+import type { BatchKind } from "../batch/call-batch.ts";
 import { batchKinds, batchResults } from "../batch/batch-methods.ts";
 import { batchedClaimRoutes, claimRoutes } from "./claims.ts";
 import { holdLock, holdSemaphore, keepHoldRoute } from "./older-holds.ts";

@@ -8,12 +8,12 @@ import type { PeerRoute } from "../../rpc/port.ts";
 import { replyReservationOf } from "../../rpc/unsent-replies.ts";
 import type { CallContext } from "../connect/call-context.ts";
 import {
-  Batch,
+  CallBatch,
   type BatchKind,
   type CallInBatch,
   type CarriedMethod,
   type ResultInBatch,
-} from "./batch.ts";
+} from "./call-batch.ts";
 import { SmallMessageCodec } from "./small-message-codec.ts";
 
 const { method: methods } = HedgerowService;
@@ -76,7 +76,7 @@ export async function* batchResults(
   // `CallRunner` reports the signal's reason if the node's stop or the deadline has aborted it.
   if (context.signal.aborted) throw new HedgerowError("canceled", "the caller left");
   const reply = replyReservationOf(context);
-  const batch = new Batch(kind, { calls, timeoutMs: context.timeoutMs(), reply });
+  const batch = new CallBatch(kind, { calls, timeoutMs: context.timeoutMs(), reply });
   // The context's signal would also cancel the calls when the node stops. `openCall` creates all contexts.
   (context as CallContext).onEnd = () => batch.cancel();
   while (!batch.isDone) yield { results: await batch.next() };

@@ -8,7 +8,7 @@ import {
   FieldReader,
   WireWriter,
 } from "../../rpc/message-wire.ts";
-import { type CallInBatch, MAX_BATCH_CALLS, type ResultInBatch } from "./batch.ts";
+import { type CallInBatch, MAX_BATCH_CALLS, type ResultInBatch } from "./call-batch.ts";
 
 // test/fuzz/batches.test.ts compares these functions with protobuf's own codec.
 
@@ -26,7 +26,7 @@ const SEND_ALONE = (4 << 3) | 0;
 
 const EMPTY = new Uint8Array();
 
-/** Reads the request of a batch method. Stops after the first call too many, for which `Batch` refuses the request. */
+/** Reads the request of a batch method. Stops after the first call too many, for which `CallBatch` refuses the request. */
 export const readCalls: MessageReader<{ calls: CallInBatch[] }> = (bytes) => {
   const reader = new FieldReader(bytes);
   const calls: CallInBatch[] = [];

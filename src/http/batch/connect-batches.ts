@@ -23,7 +23,7 @@ import { DirectResponse } from "../connect/direct-response.ts";
 import { endOf } from "../connect/handlers.ts";
 import { checkEncoding, timeoutOf } from "../connect/open-call.ts";
 import { refuse } from "../error-responses.ts";
-import { Batch, type BatchKind, type CallInBatch, type ResultInBatch } from "./batch.ts";
+import { CallBatch, type BatchKind, type CallInBatch, type ResultInBatch } from "./call-batch.ts";
 import { readCalls, RESULTS_WRITER } from "./batch-wires.ts";
 
 export interface ConnectBatchOptions {
@@ -68,14 +68,14 @@ async function serve(
 ): Promise<Response> {
   const { headers, signal } = request;
   const reply = reservationOf(request, server);
-  let batch: Batch;
+  let batch: CallBatch;
   try {
     if (shutdown.aborted) throw stoppedError();
     checkEncoding({ protocol: "connect", headers });
     const timeoutMs = timeoutOf({ protocol: "connect", headers });
     const body = await readBytes(request, kind.clock, HEADER_BYTES + maxBytes, shutdown);
     if (signal.aborted) throw new HedgerowError("canceled", "the caller left");
-    batch = new Batch(kind, { calls: callsOf(method, body, maxBytes), timeoutMs, reply });
+    batch = new CallBatch(kind, { calls: callsOf(method, body, maxBytes), timeoutMs, reply });
   } catch (error) {
     return refuse(request, handlerError(error, method.name, kind.logger)); // no call has started
   }

@@ -1,7 +1,7 @@
 import type { DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
 import type { CallOptions, Client } from "@connectrpc/connect";
 import { type BatchedResult, HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import type { CallInBatch } from "../../../src/http/batch/batch.ts";
+import type { CallInBatch } from "../../../src/http/batch/call-batch.ts";
 import { decode, encode } from "../../../src/rpc/codec.ts";
 
 export const { method: methods } = HedgerowService;

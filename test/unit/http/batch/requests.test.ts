@@ -3,7 +3,7 @@ import { connect } from "node:http2";
 import { HedgerowError } from "../../../../src/errors.ts";
 import type { ClientTokens } from "../../../../src/http/access/access.ts";
 import { tokensOf } from "../../../../src/http/access/tokens.ts";
-import type { CallInBatch } from "../../../../src/http/batch/batch.ts";
+import type { CallInBatch } from "../../../../src/http/batch/call-batch.ts";
 import { encode } from "../../../../src/rpc/codec.ts";
 import { envelope } from "../../../../src/rpc/envelopes.ts";
 import { pathOf } from "../../../../src/rpc/server.ts";

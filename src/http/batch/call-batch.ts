@@ -51,7 +51,7 @@ export interface BatchKind {
 }
 
 /** The request that carries a batch. */
-export interface BatchRequest {
+interface BatchRequest {
   readonly calls: readonly CallInBatch[];
   /** Shortens the timeouts of the calls. undefined: the request has no timeout. */
   readonly timeoutMs: number | undefined;
@@ -64,7 +64,7 @@ const SEND_ALONE: Outcome = { case: "sendAlone", value: true };
  * Runs the calls of one request concurrently, and collects their results. Only the caller's leaving cancels them. No
  * error of a call reaches the request, since the client would take it for an error of all calls.
  */
-export class Batch {
+export class CallBatch {
   /** The longest timeout of a call, in milliseconds. */
   readonly timeoutMs: number = 0;
   readonly #canceled = new AbortController();
@@ -193,7 +193,7 @@ class RunningCall implements ServedCall, Expiring {
 
   /** `signal`: the signal of the batch. */
   constructor(
-    private readonly batch: Batch,
+    private readonly batch: CallBatch,
     readonly index: number,
     readonly method: string,
     readonly startedAt: number,

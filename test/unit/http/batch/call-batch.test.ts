@@ -1,6 +1,10 @@
 import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../../src/errors.ts";
-import { Batch, type BatchKind, type CallInBatch } from "../../../../src/http/batch/batch.ts";
+import {
+  CallBatch,
+  type BatchKind,
+  type CallInBatch,
+} from "../../../../src/http/batch/call-batch.ts";
 import { BATCH_METHODS, batchKinds } from "../../../../src/http/batch/batch-methods.ts";
 import { BatchSizes } from "../../../../src/node/batch-sizes.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
@@ -8,13 +12,13 @@ import type { PeerRoute, ServedCall } from "../../../../src/rpc/port.ts";
 import { systemClock } from "../../../../src/runtime/system.ts";
 import { callOf, methods } from "../../../kit/http/batches.ts";
 
-function startClaims(calls: CallInBatch[], handle: PeerRoute["handle"]): Batch {
+function startClaims(calls: CallInBatch[], handle: PeerRoute["handle"]): CallBatch {
   const routes = BATCH_METHODS.flatMap(({ carries }) =>
     carries.map((method) => ({ method, handle })),
   );
   const options = { clock: systemClock(), logger: silentLogger, timeoutMs: 10_000 };
   const kind = batchKinds(routes, new BatchSizes(), options).get(methods.batchClaims) as BatchKind;
-  return new Batch(kind, { calls, timeoutMs: undefined, reply: undefined });
+  return new CallBatch(kind, { calls, timeoutMs: undefined, reply: undefined });
 }
 
 test("a late call has an aborted signal and no second result, and the others go on", async () => {

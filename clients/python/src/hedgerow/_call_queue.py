@@ -44,6 +44,8 @@ class CallQueue:
         """The last request that the node may hold."""
         self._batches: set[BatchRequest] = set()
         self._timer: asyncio.TimerHandle | None = None
+        self._is_flush_requested = False
+        """One thread wakes the loop for all, since each wake-up releases the GIL."""
         self._unsupported_until = -math.inf
         self._is_closed = False
 
@@ -109,12 +111,18 @@ class CallQueue:
     def _flush_soon(self) -> None:
         if not is_eager():
             self._flush()
-            return
-        with suppress(RuntimeError):  # the loop has closed; the waiters notice `_is_closed`
-            self._loop.call_soon_threadsafe(self._flush)
+        elif not self._is_flush_requested:
+            try:
+                self._is_flush_requested = True
+                with suppress(RuntimeError):  # the loop has closed; the waiters notice `_is_closed`
+                    self._loop.call_soon_threadsafe(self._flush)
+            except BaseException:  # as from Ctrl-C
+                self._is_flush_requested = False
+                raise
 
     def _flush(self) -> None:
         """Sends all queued calls, or sets the timer for that."""
+        self._is_flush_requested = False
         if not self._queued:
             return
         if not self._is_closed and (delay := self._busy_seconds()) > 0:

@@ -13,7 +13,8 @@ def is_forked() -> bool:
 def check_process() -> None:
     """Raises in a forked child, which would hang or read a stale mirror. Call it before each use of a client."""
     global _first_caller
-    if is_forked():
+    if _first_caller is None:
+        _first_caller = os.getpid()
+    elif _first_caller != os.getpid():
         fix = 'make the first call after the fork, or use the start method "spawn" of multiprocessing'
         raise RuntimeError(f"this process was forked after its parent had called a cluster: {fix}")
-    _first_caller = _first_caller or os.getpid()

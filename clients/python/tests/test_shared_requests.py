@@ -458,6 +458,17 @@ def test_a_client_shares_requests_on_each_of_its_successive_loops(node: Node) ->
         assert [len(batch.calls) for batch in proxy.batches] == [8, 8]
 
 
+def test_calls_share_requests_under_a_task_factory_that_takes_no_context(node: Node) -> None:
+    async def main() -> None:
+        asyncio.get_running_loop().set_task_factory(lambda loop, call: asyncio.Task(call, loop=loop))
+        async with hedgerow.connect_async(proxy.url, timeout=LONG) as own:
+            assert await asyncio.gather(*(own.get("absent") for _ in range(10))) == [None] * 10
+
+    with recording_proxy(node) as proxy:
+        asyncio.run(main())
+        assert len(proxy.batches) == 1
+
+
 def test_64_threads_lose_no_update_and_no_call(node: Node, name: str) -> None:
     def count(caller: int) -> None:
         key = f"{name}/{caller}"

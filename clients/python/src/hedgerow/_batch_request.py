@@ -41,8 +41,8 @@ class BatchRequest:
         """Whether a response proves that the node has started the calls."""
         self._timer: asyncio.TimerHandle | None = None
         # In an empty context, the request joins no caller's trace.
-        self.task = asyncio.create_task(self._run(), context=contextvars.Context())
-        self.task.add_done_callback(lambda _: self._finish_all(closed_error()))
+        self.task = contextvars.Context().run(asyncio.create_task, self._run())
+        self.task.add_done_callback(self._on_done)
 
     def abandon(self, call: QueuedCall) -> None:
         """Forgets a call whose caller has gone. The request ends with its last caller."""
@@ -129,9 +129,13 @@ class BatchRequest:
         self._on_unsupported()
         self._finish_all(None)
 
-    def _finish_all(self, outcome: Outcome) -> None:
+    def _on_done(self, _: object) -> None:
         if self._timer is not None:
             self._timer.cancel()
+        if self._pending:  # the task was canceled
+            self._finish_all(closed_error())
+
+    def _finish_all(self, outcome: Outcome) -> None:
         for call in self._calls:
             if call in self._pending:
                 call.finish(outcome)

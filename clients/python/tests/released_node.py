@@ -1,4 +1,4 @@
-"""The client against a node of 104a0bd9. test/process/releases/python.test.ts builds that node, and runs this file."""
+"""The client against nodes of older releases. test/process/releases/python.test.ts runs each test with its nodes."""
 
 import asyncio
 import os
@@ -52,8 +52,8 @@ def test_what_the_node_has_works_and_the_rest_is_not_supported(tmp_path: Path) -
 
 
 def test_concurrent_calls_go_singly_after_one_refused_batch_of_each_kind(tmp_path: Path) -> None:
-    async def lock(cluster: hedgerow.AsyncCluster, name: str) -> None:
-        async with cluster.lock(name, lease=LONG):
+    async def acquire(cluster: hedgerow.AsyncCluster, name: str) -> None:
+        async with cluster.semaphore(name, 1):  # 3ca1cb9 has no AcquireLock
             pass
 
     async def main(url: str) -> None:
@@ -64,14 +64,14 @@ def test_concurrent_calls_go_singly_after_one_refused_batch_of_each_kind(tmp_pat
         ):
             for _ in range(2):
                 await asyncio.gather(*(cluster.put(key, key, no_append=True) for key in keys))
-                await asyncio.gather(*(lock(cluster, key) for key in keys))
+                await asyncio.gather(*(acquire(cluster, key) for key in keys))
                 assert [entry and entry.value for entry in await asyncio.gather(*map(reading.get, keys))] == keys
 
     writer, reader, tokens = "w" * 32, "r" * 32, tmp_path / "tokens"
     tokens.write_text(f"rw {writer}\nro {reader}\n")
     binary = Path(os.environ["TEST_RELEASED_BINARY"])
     with (
-        Node(tmp_path, "--client-token-file", str(tokens), binary=binary) as node,
+        Node(tmp_path, "--client-token-file", str(tokens), *PERMIT_LEASE_FLAGS, binary=binary) as node,
         recording_proxy(node) as proxy,
         patch("hedgerow._call_queue.LATE_AFTER", LONG),
         patch("hedgerow._call_queue._MAX_IN_FLIGHT", 1),

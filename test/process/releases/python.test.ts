@@ -4,15 +4,26 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { atEnd } from "../../kit/at-end.ts";
 import { PYTHON_TOOL } from "../../kit/python.ts";
-import { RELEASE_104A0BD9 } from "../../kit/released.ts";
+import { RELEASE_104A0BD9, RELEASES, type Release } from "../../kit/released.ts";
 
-test("at a node of 104a0bd9 the Python client has that node's calls, and the others fail with not_supported", async () => {
+/** Runs the test of released_node.py whose name contains `part`. */
+async function expectPytestToPass(release: Release, part: string): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), "hedgerow-python-"));
   atEnd(() => rm(folder, { recursive: true }));
   const binary = join(folder, "hedgerow");
-  const program = `"${process.execPath}" "${await RELEASE_104A0BD9.extract(folder)}"`;
+  const program = `"${process.execPath}" "${await release.extract(folder)}"`;
   await writeFile(binary, `#!/bin/sh\nexec ${program} "$@"\n`, { mode: 0o755 });
   const env = { ...process.env, TEST_RELEASED_BINARY: binary };
-  const pytest = Bun.$`${PYTHON_TOOL} pytest -q -n0 tests/released_node.py`.env(env).nothrow();
-  expect(await pytest.text()).toContain("\n2 passed");
+  const pytest = Bun.$`${PYTHON_TOOL} pytest -q -n0 tests/released_node.py -k ${part}`;
+  expect(await pytest.env(env).nothrow().text()).toContain("\n1 passed");
+}
+
+test("at a node of 104a0bd9 the Python client has that node's calls, and the others fail with not_supported", async () => {
+  await expectPytestToPass(RELEASE_104A0BD9, "not_supported");
 }, 180_000);
+
+for (const release of RELEASES) {
+  test(`at a node of ${release.name} the Python client's concurrent calls go singly, also with a read-only token`, async () => {
+    await expectPytestToPass(release, "go_singly");
+  }, 180_000);
+}

@@ -80,10 +80,16 @@ const watchedVersion: MessageWriter<MessageInitShape<typeof WatchLogResponseSche
 const batchBytes = lastEncoded(WatchPrefixResponseSchema);
 const elapsedBytes = lastEncoded(WatchPrefixResponseSchema);
 
-/** Each watcher has its own `elapsed`, the last field, so that is encoded apart. */
+/** Each watcher of a `timed` stream has its own `elapsed`, the last field, so that is encoded apart. */
 const watchedBatch: MessageWriter<MessageInitShape<typeof WatchPrefixResponseSchema>> = {
-  sizeOf: ({ elapsed, ...batch }) => batchBytes(batch).length + elapsedBytes({ elapsed }).length,
-  write({ elapsed, ...batch }, into, at) {
+  sizeOf(message) {
+    if (message.elapsed === undefined) return batchBytes(message).length;
+    const { elapsed, ...batch } = message;
+    return batchBytes(batch).length + elapsedBytes({ elapsed }).length;
+  },
+  write(message, into, at) {
+    if (message.elapsed === undefined) return into.set(batchBytes(message), at);
+    const { elapsed, ...batch } = message;
     const bytes = batchBytes(batch);
     into.set(bytes, at);
     into.set(elapsedBytes({ elapsed }), at + bytes.length);

@@ -20,6 +20,7 @@ import {
   type KeyStart,
   NO_APPEND_ID,
   type PermitChange,
+  type Contender,
   type TakeOver,
   type Trim,
 } from "./ports.ts";
@@ -59,13 +60,15 @@ export function checkTableNames({ lockTable, logTable }: TableNames, rules: Tabl
   }
 }
 
+export function checkContender({ name, writer, leaseMs }: Contender): void {
+  checkLockRow(name);
+  checkName(writer, "writer");
+  if (!(leaseMs > 0)) throw usageError("leaseMs must be more than 0 milliseconds");
+}
+
 export function checkTakeOver(takeOver: TakeOver): void {
-  checkLockRow(takeOver.name);
-  checkName(takeOver.writer, "writer");
+  checkContender(takeOver);
   if (takeOver.expectedToken !== null) checkToken(takeOver.expectedToken);
-  if (!(takeOver.leaseMs > 0)) {
-    throw usageError("leaseMs must be more than 0 milliseconds");
-  }
   if (!(takeOver.minAgeMs >= 0)) {
     throw usageError("minAgeMs must be 0 or more milliseconds");
   }

@@ -53,9 +53,15 @@ export type StoreTracker = Pick<StoreCounts, "track">;
 /** Wraps a store: counts and times its calls. */
 export function countedStore(store: Store, counts: StoreTracker): Store {
   const { log, semaphores, servers } = store;
+  const { acquireFree } = store.lock;
   return {
     settings: countedCalls(store.settings, CALLS.settings, counts),
-    lock: countedCalls(store.lock, CALLS.lock, counts),
+    lock: {
+      ...countedCalls(store.lock, CALLS.lock, counts),
+      acquireFree:
+        acquireFree &&
+        ((...given) => counts.track(CALLS.lock.acquire, () => acquireFree(...given))),
+    },
     log: log && countedCalls(log, CALLS.log, counts),
     semaphores: semaphores && {
       hasOtherWriters: semaphores.hasOtherWriters,

@@ -90,12 +90,15 @@ export interface LockRow {
   readonly isGoTerm?: boolean;
 }
 
-export interface TakeOver {
+export interface Contender {
   readonly name: string;
   /** Address of the contender, as `host:port`. */
   readonly writer: string;
   /** The contender's lease in milliseconds, for other nodes to read. */
   readonly leaseMs: number;
+}
+
+export interface TakeOver extends Contender {
   /** Token of the row that the contender read; null: no row. The take-over fails if the row has another token now. */
   readonly expectedToken: number | null;
   /** Minimum age of the heartbeat in milliseconds. */
@@ -136,6 +139,13 @@ export interface LockStore {
    * is greater than all earlier ones of this lock, even if the row was deleted meanwhile.
    */
   acquire(takeOver: TakeOver, options?: CallOptions): Promise<TakeOverResult>;
+  /**
+   * Takes over a user's lock if it has no row or is released, and returns the new token, as `acquire` does. Concurrent
+   * calls may share a transaction. Returns null if nothing was written, which may also happen to a free lock whose row
+   * is in use. Absent if a take-over needs a read first, as beside Go's hedge.
+   */
+  readonly acquireFree?:
+    ((contender: Contender, options?: CallOptions) => Promise<number | null>) | undefined;
   /** Sets the heartbeat to now if the row has this token and is not released. Never changes token or writer. */
   renew(name: string, token: number, options?: RenewOptions): Promise<"renewed" | "lost">;
   /** Releases the lock if the row has this token. Any contender may then take it over at once. */

@@ -252,6 +252,41 @@ export function lockContract(makeWorld: MakeWorld): void {
       expect(await acquire(lock, first("z"))).toBeGreaterThan(Math.max(...tokens));
     });
 
+    test("free locks are taken without a read, once each, and with greater tokens", async () => {
+      const { lock } = store();
+      const [take, takeElsewhere] = [lock.acquireFree, other().lock.acquireFree];
+      if (take === undefined || takeElsewhere === undefined) return; // optional
+      const names = ["new", 'released "{,}\\\0', "deleted"];
+      const before = [0];
+      for (const name of names.slice(1)) {
+        before.push(await acquire(lock, { ...first(name), leaseMs: LEASE_MS }));
+        await lock.release(name, before.at(-1) as number);
+      }
+      const expired = await acquire(lock, first("expired"));
+      await passLease();
+      await passLease();
+      expect(await lock.remove([{ name: "deleted", token: before[2] as number }])).toBe(1);
+      const contenders = [...names, "expired"].map((name, i) => ({
+        name,
+        writer: `w:${i}`,
+        leaseMs: 3_000 + i,
+      }));
+      const tokens = await Promise.all([...contenders, ...contenders].map((each) => take(each)));
+      expect(tokens.slice(names.length)).toEqual(Array(5).fill(null));
+      for (const [i, name] of names.entries()) {
+        const token = tokens[i] as number;
+        expect(token).toBeGreaterThan(before[i] as number);
+        expect(await other().lock.read(name)).toMatchObject({
+          token,
+          writer: `w:${i}`,
+          leaseMs: 3_000 + i,
+        });
+        expect(await takeElsewhere(first(name))).toBeNull();
+        expect(await lock.renew(name, token)).toBe("renewed");
+      }
+      expect(await lock.renew("expired", expired)).toBe("renewed");
+    });
+
     test("held locks of users are listed by name up to a limit, with their leases", async () => {
       const { lock } = store();
       for (const name of ["d", "b", "hedge/spindle/named/job/1", "a", "hedge/spindle/lockname/c"]) {

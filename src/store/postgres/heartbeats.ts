@@ -19,6 +19,7 @@ type Heartbeat = Fence & SharedCall<boolean> & { readonly releases: boolean };
 export class HeartbeatWriter {
   #waiting: Heartbeat[] = [];
   #pending = 0;
+  #isDue = false;
   /**
    * Values: names, tokens, 1 for a release and 0 for a renewal. A released lock is not renewed. Releases alone do not
    * wait for the disk: the next holder's write does, and a server that forgets a release keeps the lock for a lease.
@@ -44,6 +45,17 @@ export class HeartbeatWriter {
   write(what: string, lock: Fence, releases: boolean, options: CallOptions): Promise<boolean> {
     return this.writer.lane.share<boolean>("write", what, options, (call) => {
       this.#waiting.push({ ...lock, ...call, releases });
+      if (releases) this.#writeSoon();
+      else void this.#writeWaiting();
+    });
+  }
+
+  /** Lets the releases of one turn of the event loop share a statement. */
+  #writeSoon(): void {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    this.writer.runtime.clock.schedule(0, () => {
+      this.#isDue = false;
       void this.#writeWaiting();
     });
   }
@@ -60,7 +72,8 @@ export class HeartbeatWriter {
         batch.set(heartbeat.name, heartbeat);
         return false;
       });
-      await this.#write([...batch.values()]);
+      // Statements of all nodes lock their rows in one order, so none deadlock.
+      await this.#write([...batch.values()].sort((a, b) => (a.name < b.name ? -1 : 1)));
     }
     this.#pending--;
   }

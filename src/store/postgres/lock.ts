@@ -1,12 +1,14 @@
 import { OWN_ROW_PREFIX } from "../../api/checks/locks.ts";
 import { timeLeft } from "../calls.ts";
-import { checkClaim, checkTakeOver } from "../argument-checks.ts";
+import { checkClaim, checkContender, checkTakeOver } from "../argument-checks.ts";
 import { checkLockRow, ESCAPED_ROW_PREFIX, isUsersRow } from "../reserved-names.ts";
 import type { LockRow, LockStore, TakeOver } from "../ports.ts";
 import { validLease, validToken } from "../store-rules.ts";
 import type { Value } from "./connection/connection.ts";
 import { type GuardedWriter, writeGuard } from "./connection/guarded-writer.ts";
+import { FreeLockWriter } from "./free-lock-writer.ts";
 import { HeartbeatAges, HeartbeatWriter } from "./heartbeats.ts";
+import { LockReader } from "./lock-reader.ts";
 import { MICROS, pastPrefix, TIMELINE } from "./sql.ts";
 import type { Tables } from "./schema/tables.ts";
 
@@ -36,6 +38,11 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
   const ages = new HeartbeatAges(own.runtime.clock);
   const ownHeartbeats = new HeartbeatWriter(own, tables);
   const usersHeartbeats = new HeartbeatWriter(users, tables);
+  const freeLocks = new FreeLockWriter(users, tables);
+  const usersRows = new LockReader<Row>(
+    users,
+    `${columns} WHERE name = ANY ($1::text[]) AND token > 0`,
+  );
   const writerOf = (name: string) => (isUsersRow(name) ? users : own);
   const heartbeatsOf = (name: string) => (isUsersRow(name) ? usersHeartbeats : ownHeartbeats);
 
@@ -75,11 +82,10 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
     async read(name, options = {}) {
       checkLockRow(name);
       const text = `${columns} WHERE name = $1 AND token > 0`;
-      // A caller that sees a lock as taken must not get it later by an abandoned write. Readers of the leader's lock
-      // never wait.
-      const [row] = await (isUsersRow(name)
-        ? users.readSettled<Row>("read the lock", options, text, [name])
-        : own.lane.read<Row>("read the lock", options, text, [name]));
+      // Readers of the leader's lock never wait for abandoned writes.
+      const row = isUsersRow(name)
+        ? await usersRows.read(name, options)
+        : (await own.lane.read<Row>("read the lock", options, text, [name]))[0];
       return row === undefined ? null : lockRow(row);
     },
 
@@ -109,6 +115,11 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
       const [taken] = await writer.write("take the lock", options, ...takeOverStatement(takeOver));
       if (taken !== undefined) return { kind: "acquired", token: Number(taken.token) };
       return { kind: "refused", row: await locks.read(takeOver.name, rest()) };
+    },
+
+    async acquireFree(contender, options = {}) {
+      checkContender(contender);
+      return freeLocks.acquire(contender, options);
     },
 
     async renew(name, token, options = {}) {

@@ -12,12 +12,12 @@ const MIN_TIMEOUT_MS = 150;
 const BATCH_TIMEOUT_MS = 50;
 
 interface WaitingHeartbeat {
-  readonly set: () => boolean;
-  readonly resolve: (isSet: boolean) => void;
+  readonly set: () => unknown;
+  readonly resolve: (result: unknown) => void;
   readonly fail: () => void;
 }
 
-/** Writes the heartbeats of many locks in few transactions, since a process may hold thousands. */
+/** Renews, releases and takes many locks in few transactions, since a process may hold thousands. */
 export class HeartbeatWriter {
   readonly #waiting: WaitingHeartbeat[] = [];
   /** Whether a transaction starts in the next turn of the event loop. */
@@ -29,21 +29,16 @@ export class HeartbeatWriter {
    * Runs `set` in a transaction and returns its result. An urgent call waits only for others of the same turn of the
    * event loop.
    */
-  async write(
-    what: string,
-    options: CallOptions,
-    set: () => boolean,
-    urgent: boolean,
-  ): Promise<boolean> {
+  async write<T>(what: string, options: CallOptions, set: () => T, urgent: boolean): Promise<T> {
     checkStart(what, options);
     const rest = timeLeft(this.connection.runtime.clock, options);
     const writeAlone = () => this.connection.write(what, rest(), set, false);
     if ((options.timeoutMs ?? DEFAULT_TIMEOUT_MS) < MIN_TIMEOUT_MS) return writeAlone();
-    return new Promise((resolve) => {
+    return new Promise<unknown>((resolve) => {
       this.#waiting.push({ set, resolve, fail: () => resolve(writeAlone()) });
       if (urgent) this.#writeSoon();
       else if (this.#waiting.length === 1) this.#writeIn(GATHER_MS);
-    });
+    }) as Promise<T>;
   }
 
   /** Starts one transaction per turn of the event loop, since thousands of releases would block it. */
@@ -67,7 +62,7 @@ export class HeartbeatWriter {
     const setAll = () => batch.map(({ set }) => set());
     try {
       const results = await this.connection.write("renew locks", options, setAll, false);
-      for (const [i, { resolve }] of batch.entries()) resolve(results[i] === true);
+      for (const [i, { resolve }] of batch.entries()) resolve(results[i]);
     } catch {
       for (const { fail } of batch) fail(); // each call then runs alone, and reports the error
     }

@@ -1,7 +1,16 @@
 import { OWN_ROW_PREFIX } from "../../api/checks/locks.ts";
-import { checkClaim, checkTakeOver } from "../argument-checks.ts";
+import { checkClaim, checkContender, checkTakeOver } from "../argument-checks.ts";
+import { timeLeft } from "../calls.ts";
 import { checkLockRow, ESCAPED_ROW_PREFIX } from "../reserved-names.ts";
-import type { Fence, ListedLock, LockRow, LockStore, TakeOver, TakeOverResult } from "../ports.ts";
+import type {
+  Contender,
+  Fence,
+  ListedLock,
+  LockRow,
+  LockStore,
+  TakeOver,
+  TakeOverResult,
+} from "../ports.ts";
 import { mayTakeOver, validAge, validLease, validToken } from "../store-rules.ts";
 import type { Connection } from "./connection.ts";
 import { HeartbeatWriter } from "./heartbeats.ts";
@@ -99,6 +108,12 @@ export function sqliteLocks(connection: Connection, lockTable: string): LockStor
     return { kind: "acquired", token };
   }
 
+  /** Returns null if the take-over must be durable. */
+  function acquireFree(contender: Contender, durable: boolean): TakeOverResult | null {
+    const expectedToken = read(contender.name)?.token ?? null;
+    return acquire({ ...contender, expectedToken, minAgeMs: Infinity }, durable);
+  }
+
   return {
     async read(name, options = {}) {
       checkLockRow(name);
@@ -119,6 +134,17 @@ export function sqliteLocks(connection: Connection, lockTable: string): LockStor
     async acquire(takeOver, options = {}) {
       checkTakeOver(takeOver);
       return tokens.write("take the lock", options, (durable) => acquire(takeOver, durable));
+    },
+
+    async acquireFree(contender, options = {}) {
+      checkContender(contender);
+      const what = "take the lock";
+      const rest = timeLeft(clock, options);
+      const work = (durable: boolean) => acquireFree(contender, durable);
+      const result =
+        (await heartbeats.write(what, options, () => work(false), true)) ??
+        (await tokens.write(what, rest(), work));
+      return result.kind === "acquired" ? result.token : null;
     },
 
     async renew(name, token, options = {}) {

@@ -4,6 +4,7 @@ import {
   checkChanges,
   checkClaim,
   checkSetting,
+  checkContender,
   checkTakeOver,
 } from "../../../src/store/argument-checks.ts";
 import { checkLockRow, settingRow } from "../../../src/store/reserved-names.ts";
@@ -82,6 +83,13 @@ function memoryLocks(run: Run): LockStore {
       run("take the lock", options, ({ locks }) => {
         checkTakeOver(takeOver);
         return locks.acquire(takeOver);
+      }),
+    acquireFree: (contender, options = {}) =>
+      run("take the lock", options, ({ locks }) => {
+        checkContender(contender);
+        const expectedToken = locks.read(contender.name)?.token ?? null;
+        const result = locks.acquire({ ...contender, expectedToken, minAgeMs: Infinity });
+        return result.kind === "acquired" ? result.token : null;
       }),
     renew: (name, token, options = {}) =>
       run("renew the lock", options, ({ locks }) => {

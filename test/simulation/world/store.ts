@@ -136,6 +136,7 @@ export class StoreLink {
   /** The database for the process. */
   store(): Store {
     const { lock, settings, log, semaphores } = this.database;
+    const { acquireFree } = lock;
     const { observer, scheduler } = this;
     if (log === null || semaphores === null) throw new Error("the simulated database has a log");
     return {
@@ -157,6 +158,19 @@ export class StoreLink {
                 observer.acquired(result.token, takeOver, scheduler.now);
             },
           ),
+        acquireFree:
+          acquireFree &&
+          ((contender, options) =>
+            this.#write(
+              "users",
+              "acquire",
+              options,
+              () => acquireFree(contender),
+              (token) => {
+                const takeOver = { ...contender, expectedToken: null, minAgeMs: Infinity };
+                if (token !== null) observer.acquired(token, takeOver, scheduler.now);
+              },
+            )),
         renew: (name, token, options) =>
           this.#write(writerOfLock(name), "renew", options, () => lock.renew(name, token)),
         release: (name, token, options) =>

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { SQL } from "bun";
+import type { Store } from "../../../../src/store/ports.ts";
 import { LOCK_ROW_PREFIX } from "../../../../src/store/reserved-names.ts";
 import { takeFence } from "../../../contract/world.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
@@ -7,6 +8,16 @@ import { sharedPostgres } from "../../../kit/postgres/server.ts";
 import { openTables } from "./kit.ts";
 
 const LOCKS = 2_000;
+
+/** Takes the free locks of these names at once. */
+function takeFree(
+  { lock }: Pick<Store, "lock">,
+  ...names: string[]
+): Promise<(number | null | undefined)[]> {
+  return Promise.all(
+    names.map((name) => lock.acquireFree?.({ name, writer: "a:1", leaseMs: 10_000 })),
+  );
+}
 
 describeWithPostgres("locks on PostgreSQL", () => {
   test("a lock that was released before a promotion is not removed, since it may have a holder", async () => {
@@ -19,6 +30,7 @@ describeWithPostgres("locks on PostgreSQL", () => {
     await server.sql("UPDATE released_locks SET timeline = '00000000'");
     expect(await lock.listReleased(null, 10)).toEqual([]);
     expect(await lock.remove([{ name, token }])).toBe(0);
+    expect(await takeFree(store, name)).toEqual([null]);
     expect((await lock.read(name))?.ageMs).toBeLessThan(Infinity);
   });
 
@@ -35,6 +47,54 @@ describeWithPostgres("locks on PostgreSQL", () => {
       await server.sql("SELECT name FROM ahead_locks_last WHERE name IN ('a', 'b', 'c')"),
     ).toHaveLength(0);
     expect((await takeFence(store, "b")).token).toBeGreaterThan(listed[1]?.token as number);
+    const [token] = await takeFree(store, "a");
+    expect(token).toBeGreaterThan(listed[1]?.token as number);
+    await lock.release("a", token as number);
+    expect((await takeFree(store, "a"))[0]).toBeGreaterThan(token as number);
+  });
+
+  test("a free lock whose row another transaction locks is skipped, and the others are taken", async () => {
+    const server = await sharedPostgres();
+    const store = await openTables("busy", server);
+    for (const name of ["a", "b"])
+      await store.lock.release(name, (await takeFence(store, name)).token);
+    await using other = new SQL(server.url, { max: 1, tls: false });
+    const taken = expect.any(Number);
+    await other.begin(async (sql) => {
+      await sql`SELECT FROM busy_locks WHERE name = 'a' FOR KEY SHARE`;
+      expect(await takeFree(store, "a", "b", "c")).toEqual([null, taken, taken]);
+    });
+    expect(await takeFree(store, "a")).toEqual([taken]);
+  });
+
+  test("if another transaction inserts one name, no call of the statement waits for it or writes", async () => {
+    const server = await sharedPostgres();
+    const store = await openTables("inserted", server);
+    await using other = new SQL(server.url, { max: 1, tls: false });
+    await other.begin(async (sql) => {
+      await sql`INSERT INTO inserted_locks_last VALUES ('b', 1)`;
+      expect(await takeFree(store, "a", "b")).toEqual([null, null]);
+      expect(await takeFree(store, "a")).toEqual([expect.any(Number)]);
+    });
+  });
+
+  test("two nodes that take the same names in opposite orders get each lock once", async () => {
+    const server = await sharedPostgres();
+    const [a, b] = [await openTables("crossed", server), await openTables("crossed", server)];
+    const names = Array.from({ length: 50 }, (_, n) => `lock ${n}`);
+    let last = names.map(() => 0);
+    for (let round = 0; round < 10; round++) {
+      const [ofA, ofB] = await Promise.all([
+        takeFree(a, ...names),
+        takeFree(b, ...names.toReversed()),
+      ]);
+      ofB.reverse();
+      expect(names.filter((_, i) => (ofA[i] === null) === (ofB[i] === null))).toEqual([]);
+      const tokens = names.map((_, i) => (ofA[i] ?? ofB[i]) as number);
+      expect(tokens.filter((token, i) => token <= (last[i] as number))).toEqual([]);
+      await Promise.all(names.map((name, i) => a.lock.release(name, tokens[i] as number)));
+      last = tokens;
+    }
   });
 
   test("a removal skips a row that another transaction locks", async () => {
@@ -88,6 +148,7 @@ describeWithPostgres("locks on PostgreSQL", () => {
       const results = locks.map(({ name, token }) => store.lock[call](name, token));
       expect(new Set<string>(await Promise.all(results))).toEqual(new Set([result]));
     }
+    expect(await takeFree(store, ...names)).not.toContain(null);
     expect((await countWrites()) - before).toBeLessThan(20);
   }, 30_000);
 });

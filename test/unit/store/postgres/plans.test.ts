@@ -92,4 +92,19 @@ describeWithPostgres("a page of released locks on PostgreSQL", () => {
     await store.close();
     expect(await countRowsRead(server, "q5_locks")).toBeWithin(PAGE, 10 * PAGE);
   }, 30_000);
+
+  test("is taken without reading the other rows, by a plan for the empty table", async () => {
+    await using server = await PostgresServer.start({ autovacuum: "off" });
+    const store = await openTables("q5", server);
+    const take = (name: string) =>
+      store.lock.acquireFree?.({ name, writer: "a:1", leaseMs: 10_000 });
+    await store.lock.release("job", (await take("job")) as number);
+    await server.sql(`INSERT INTO q5_locks (name, token, heartbeat, timeline, lease_ms, writer)
+      SELECT n, token, heartbeat, timeline, lease_ms, writer
+      FROM q5_locks, generate_series(1, ${KEYS}) AS n WHERE name = 'job'`);
+    const names = Array.from({ length: PAGE }, (_, n) => String(KEYS - PAGE / 2 + n));
+    expect(await Promise.all(names.map(take))).not.toContain(null);
+    await store.close();
+    expect(await countRowsRead(server, "q5_locks")).toBeWithin(PAGE / 2, 10 * PAGE);
+  }, 30_000);
 });

@@ -37,8 +37,7 @@ export class ClientWaits {
   /** Runs `wait` with a signal that `cancel(id)` also aborts. An empty id cannot be canceled. */
   async run<T>(id: string, call: CallOptions, wait: (call: CallOptions) => Promise<T>): Promise<T> {
     if (id === "") return await wait(call);
-    checkId(id);
-    if (this.#canceled.has(id)) throw canceledError();
+    this.check(id);
     const { signal, timeoutMs } = call;
     signal?.throwIfAborted();
     const controller = new AbortController();
@@ -52,6 +51,13 @@ export class ClientWaits {
       calls.delete(controller);
       if (calls.size === 0) this.#waiting.delete(id);
     }
+  }
+
+  /** Throws `invalid_argument` for an invalid id, and `canceled` if its cancellation has arrived. */
+  check(id: string): void {
+    if (id === "") return;
+    checkId(id);
+    if (this.#canceled.has(id)) throw canceledError();
   }
 
   /** Behind a load balancer the call may wait at another node. A node that misses the cancellation continues to wait. */

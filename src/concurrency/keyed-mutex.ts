@@ -19,6 +19,10 @@ export class KeyedMutex {
     return this.#waiting;
   }
 
+  isHeld(name: string): boolean {
+    return this.#held.has(name);
+  }
+
   /** Number of callers that wait for the mutex of `name`. */
   waitingFor(name: string): number {
     return this.#held.get(name)?.size ?? 0;

@@ -123,6 +123,13 @@ export class Lease implements Leadership {
     this.#running ??= this.#run();
   }
 
+  /** Starts as the holder of a take-over that was sent at `sentAt`. Calls `onChange` before it returns. */
+  startHolding(token: number, sentAt: number): void {
+    this.#state = leaseState.acquired(token, sentAt, this.#timing);
+    this.#announceGain(token);
+    this.start();
+  }
+
   /**
    * Reads the row now, because the lock may be free or its holder does not respond. With the released token, tries to
    * take over without a read: the take-over's transaction checks the token.
@@ -325,9 +332,13 @@ export class Lease implements Leadership {
     this.#state = state;
     // A response after the deadline grants a lease that has already expired. nextStep handles that.
     if (this.#stopping || this.#now() >= state.deadline) return;
-    this.#announcedToken = state.token;
+    this.#announceGain(state.token);
+  }
+
+  #announceGain(token: number): void {
+    this.#announcedToken = token;
     this.stats.gains++;
-    this.#announce(true, state.token, "taken over");
+    this.#announce(true, token, "taken over");
   }
 
   #lose(why: string): void {

@@ -7,7 +7,8 @@ import type { LeaderAccess } from "../leader/call-leader.ts";
 import { acquireWithin } from "../portable/held-claim.ts";
 import { namedRowName, parseToken } from "../lease/row-name.ts";
 import { lockTiming, reportedLeaseMs } from "../lease/timing.ts";
-import type { HeldLock } from "./held-lock.ts";
+import type { LockGrant, LockTerms } from "./free-locks.ts";
+import { HeldLock } from "./held-lock.ts";
 
 /** Maximum leases to remember. The node reads others from the store. */
 const MAX_KNOWN = 10_000;
@@ -50,6 +51,18 @@ export interface LocksOptions extends LeaderAccess {
   readonly onReleased?: (fence: Fence) => void;
 }
 
+/** The node's ways to take a lock. A lock that was free comes as a grant, which the node does not renew. */
+export interface LockSource {
+  /** Throws `invalid_argument` or `too_large` for an invalid name, lease or label. */
+  termsOf(name: string, options: LockOptions): LockTerms;
+  acquire(terms: LockTerms, call: AcquireOptions): Promise<LockGrant | HeldLock>;
+  tryAcquire(terms: LockTerms, call: CallOptions): Promise<LockGrant | HeldLock>;
+  /** Resolves to null if the caller would have to queue. */
+  acquireIfFree(terms: LockTerms, call: CallOptions): Promise<LockGrant | null>;
+  /** Informs the waiters of a released lock. */
+  onReleased(name: string, token: number): void;
+}
+
 /**
  * Locks of callers without a stream. Only the lock's row has their state. So a caller can renew and release its lock
  * through any node, by its token.
@@ -60,30 +73,39 @@ export class LockLeases {
   /** The claims that this node has renewed. A client's work may wait for its first renewal. */
   readonly #renewed = new RecentMap<string, true>(MAX_KNOWN);
 
-  /** `onReleased` informs the waiters of a released lock. */
   constructor(
     private readonly options: LocksOptions,
-    private readonly lock: (name: string, options: LockOptions) => NamedLock,
-    private readonly onReleased: (name: string, token: number) => Promise<void>,
+    private readonly source: LockSource,
   ) {}
 
   async acquire(request: LockLeaseRequest, call: CallOptions): Promise<LockLease> {
-    const { name, leaseMs, waitMs, waitedMs } = request;
-    const lock = this.lock(name, request);
-    const held =
-      waitMs !== undefined && waitMs <= 0
-        ? await lock.tryAcquire(call)
-        : await acquireWithin(waitMs, call, (timeoutMs) =>
-            lock.acquire({ ...call, timeoutMs, waitedMs }),
-          );
+    const { name, waitMs, waitedMs } = request;
+    const { source } = this;
+    const terms = source.termsOf(name, request);
+    const taken = isTry(request)
+      ? await source.tryAcquire(terms, call)
+      : await acquireWithin(waitMs, call, (timeoutMs) =>
+          source.acquire(terms, { ...call, timeoutMs, waitedMs }),
+        );
+    if (!(taken instanceof HeldLock)) return this.#leaseOf(request, taken);
     if (call.signal?.aborted === true) {
-      await held.release();
+      await taken.release();
       throw HedgerowError.from(call.signal.reason);
     }
-    const { token, heldForMs } = held;
-    held.lease.invalidate(Number(token)); // this node does not renew the lock
-    this.#leases.set(claimOf(name, token), leaseMs);
-    return { token, heldForMs: reportedLeaseMs(heldForMs) };
+    const token = Number(taken.token);
+    const deadline = this.options.runtime.clock.now() + taken.heldForMs;
+    taken.lease.invalidate(token); // this node does not renew the lock
+    return this.#leaseOf(request, { token, deadline });
+  }
+
+  /** Like `acquire`, but resolves to null if the caller would have to queue. */
+  async acquireIfFree(request: LockLeaseRequest, call: CallOptions): Promise<LockLease | null> {
+    if (isTry(request)) return await this.acquire(request, call);
+    const terms = this.source.termsOf(request.name, request);
+    const grant = await acquireWithin(request.waitMs, call, (timeoutMs) =>
+      this.source.acquireIfFree(terms, { signal: call.signal, timeoutMs }),
+    );
+    return grant && this.#leaseOf(request, grant);
   }
 
   /** Throws `claim_lost` if the lock has another token, or was released. */
@@ -113,9 +135,19 @@ export class LockLeases {
     const released = parseToken("token", token);
     const outcome = await this.options.store.release(namedRowName(name), released, call);
     if (outcome === "lost") return false;
-    void this.onReleased(name, released);
+    this.source.onReleased(name, released);
     return true;
   }
+
+  #leaseOf({ name, leaseMs }: LockLeaseRequest, grant: Omit<LockGrant, "sentAt">): LockLease {
+    const token = String(grant.token);
+    this.#leases.set(claimOf(name, token), leaseMs);
+    return { token, heldForMs: reportedLeaseMs(grant.deadline - this.options.runtime.clock.now()) };
+  }
+}
+
+function isTry({ waitMs }: LockLeaseRequest): boolean {
+  return waitMs !== undefined && waitMs <= 0;
 }
 
 function claimOf(name: string, token: string): string {

@@ -2,6 +2,7 @@ import { HedgerowError, messageOf } from "../errors.ts";
 import {
   type AwaitLockRequest,
   ClaimService,
+  type FindLockQueuesRequest,
   type LeaveLockRequest,
   type LockReleasedRequest,
 } from "../gen/hedgerow/v1/claims_pb.ts";
@@ -20,6 +21,9 @@ const FORGET_MS = 3 * REFRESH_MS;
 const MAX_WAITERS = 100_000;
 /** Milliseconds for the next waiter to take a free lock, before the following waiter is notified too. */
 export const HANDOVER_MS = 500;
+
+/** Maximum locks in one message. */
+export const MAX_LOCKS = 256;
 
 /** The fields of a message. */
 export type RequestFields<Message> = Omit<Message, "$typeName" | "$unknown">;
@@ -61,6 +65,14 @@ export class LockQueueServer {
     return { ahead: queue.enter({ contender, member, since: now - waitedMs }, callersBehind, now) };
   }
 
+  /** Returns the names that have waiters. Throws `not_leader`. */
+  serveFind({ names }: RequestFields<FindLockQueuesRequest>): { names: string[] } {
+    checkLockCount(names);
+    this.#checkTerm();
+    this.#sweep(this.options.runtime.clock.now());
+    return { names: names.filter((name) => (this.#queues.get(name)?.length ?? 0) > 0) };
+  }
+
   /** Removes a waiter: it acquired the lock with `token`, or does not want it any more (0). */
   serveLeave({
     name,
@@ -99,9 +111,13 @@ export class LockQueueServer {
     this.#total = { waiting: 0 };
   }
 
-  /** Checks that this node leads, and drops the queues of an earlier term. */
   #checkLeads(name: string): void {
     namedRowName(name);
+    this.#checkTerm();
+  }
+
+  /** Checks that this node leads, and drops the queues of an earlier term. */
+  #checkTerm(): void {
     const claim = this.options.leadership.heldLease();
     if (claim === null) throw notLeaderError("lock: this node does not lead", this.options);
     if (claim.token !== this.#token) this.close();
@@ -116,6 +132,15 @@ export class LockQueueServer {
       if (queue.length === 0 && queue.seenAt < now - FORGET_MS) this.#queues.delete(name);
     }
   }
+}
+
+/** Throws `too_large` if a message has too many locks. */
+export function checkLockCount({ length }: readonly unknown[]): void {
+  if (length <= MAX_LOCKS) return;
+  throw new HedgerowError(
+    "too_large",
+    `the message has ${length} locks: send at most ${MAX_LOCKS}`,
+  );
 }
 
 /** A waiter for a lock, as the leader knows it. */

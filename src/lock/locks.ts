@@ -4,6 +4,7 @@ import { HedgerowError } from "../errors.ts";
 import {
   ClaimService,
   type LockNextRequest,
+  type LockReleasedRequest,
   type LockTurnRequest,
 } from "../gen/hedgerow/v1/claims_pb.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
@@ -15,8 +16,15 @@ import type { Fence } from "../store/ports.ts";
 import { withReason } from "../portable/held-claim.ts";
 import { Lease } from "../lease/lease.ts";
 import { nameOfRow, namedRowName } from "../lease/row-name.ts";
-import { type LeaseTiming, lockTiming } from "../lease/timing.ts";
-import { Acquisition, type LeaseEvents, LockQueueClient } from "./acquisition.ts";
+import { lockTiming } from "../lease/timing.ts";
+import { Acquisition, type LeaseEvents } from "./acquisition.ts";
+import {
+  type AcceptGrant,
+  FreeLocks,
+  type LockGrant,
+  lockTakenError,
+  type LockTerms,
+} from "./free-locks.ts";
 import { HeldLock } from "./held-lock.ts";
 import { writerOf } from "../lease/lock-holder.ts";
 import {
@@ -25,7 +33,9 @@ import {
   type LocksOptions,
   type NamedLock,
 } from "./lock-leases.ts";
+import { LockQueueClient } from "./lock-queue-client.ts";
 import {
+  checkLockCount,
   LockQueueServer,
   type LockWaiter,
   type RequestFields,
@@ -34,41 +44,33 @@ import {
 import { ReleasedLocks } from "./released-locks.ts";
 import { KeyedMutex } from "../concurrency/keyed-mutex.ts";
 
-const { awaitLock, leaveLock, lockReleased, lockNext, lockTurn } = ClaimService.method;
+const { awaitLock, findLockQueues, leaveLock, lockReleased, locksReleased, lockNext, lockTurn } =
+  ClaimService.method;
 
 const TRY_TIMEOUT_MS = 10_000;
 /** Milliseconds that a stopping node tries to notify waiters that its locks are free. */
 const NOTIFY_AT_STOP_MS = 300;
 /** Limits of concurrent releases. No release is rejected: there are no more of them than held locks. */
-const RELEASE_BOUNDS = { ...CALL_BOUNDS, running: 32, waiting: Infinity };
+const RELEASE_BOUNDS = { ...CALL_BOUNDS, running: 128, waiting: Infinity };
 /** Limits of concurrent first reads of a lock. Each may need several calls to the store, which block the event loop. */
 const FIRST_READ_BOUNDS = { ...CALL_BOUNDS, running: 16 };
-
-/** A contender's lease, and its text in the lock's row. */
-interface LockTerms {
-  readonly timing: LeaseTiming;
-  readonly writer: string;
-}
 
 /**
  * One node's named locks: those that it holds and those that it waits for.
  *
- * Each attempt has a `Lease` on the lock's row, and only that row decides who holds the lock. A caller that waits is an
- * `Acquisition`, which keeps a position in the leader's queue through the `LockQueueClient`. The leader's
- * `LockQueueServer` notifies the next waiter when the lock is free. The result is a `HeldLock`. `LockLeases` serves
- * clients that renew their locks themselves.
+ * Only the lock's row decides who holds a lock. `FreeLocks` takes a lock without holder and waiters. Any other caller is
+ * an `Acquisition`, which has a `Lease` on the row, and keeps a position in the leader's queue through the
+ * `LockQueueClient`. The leader's `LockQueueServer` notifies the next waiter when the lock is free. The result is a
+ * `HeldLock`. `LockLeases` serves clients that renew their locks themselves.
  */
 export class Locks {
   /** Handlers for requests from other nodes. */
   readonly routes: readonly PeerRoute[] = [
     serve(awaitLock, async (request) => this.queues.serveAwait(request)),
     serve(leaveLock, async (request) => this.queues.serveLeave(request)),
-    serve(lockReleased, async (request) => {
-      const response = this.queues.serveReleased(request);
-      this.#sweeper.countRelease();
-      this.options.onReleased?.({ name: namedRowName(request.name), token: Number(request.token) });
-      return response;
-    }),
+    serve(findLockQueues, async (request) => this.queues.serveFind(request)),
+    serve(lockReleased, async (request) => this.#serveReleased([request])),
+    serve(locksReleased, async ({ locks }) => this.#serveReleased(locks)),
     serve(lockNext, async (request) => this.#serveNext(request)),
     serve(lockTurn, async (request) => this.#serveTurn(request)),
   ];
@@ -77,6 +79,7 @@ export class Locks {
   /** Locks of callers without a stream. */
   readonly leases: LockLeases;
   readonly #client: LockQueueClient;
+  readonly #free: FreeLocks;
   readonly #mutexes = new KeyedMutex();
   /** Held locks by name. */
   readonly #held = new Map<string, HeldLock>();
@@ -97,11 +100,15 @@ export class Locks {
     this.#client = new LockQueueClient(options);
     const { clock } = options.runtime;
     this.#warner = new RateLimitedWarner(clock, options.logger);
-    this.leases = new LockLeases(
-      options,
-      (name, given) => this.lock(name, given),
-      (name, token) => this.#client.released(name, token, ""),
-    );
+    this.#free = new FreeLocks(options, this.#client, this.#stopped.signal);
+    const asGrant = (grant: LockGrant) => grant;
+    this.leases = new LockLeases(options, {
+      termsOf: (name, given) => this.#termsOf(name, given),
+      acquire: (terms, call) => this.#acquire(terms, call, asGrant),
+      tryAcquire: (terms, call) => this.#tryAcquire(terms, call, asGrant),
+      acquireIfFree: (terms, call) => this.#acquireIfFree(terms, call),
+      onReleased: (name, token) => void this.#client.released(name, token, ""),
+    });
     options.directory.onChange(() => void this.#sweeper.sweepDuringTerm());
     this.#firstReads = new CallLimiter(clock, this.#stopped.signal, FIRST_READ_BOUNDS);
     // Never aborts, since a stopping node must release its locks.
@@ -133,18 +140,33 @@ export class Locks {
   }
 
   /** Returns the lock of this name. Throws `invalid_argument` or `too_large` for an invalid name, lease or label. */
-  lock(name: string, { leaseMs = DEFAULT_LOCK_LEASE_MS, label }: LockOptions = {}): NamedLock {
-    namedRowName(name);
-    const { protections, self } = this.options;
-    const terms = { timing: lockTiming(leaseMs, protections), writer: writerOf(self, label) };
+  lock(name: string, given: LockOptions = {}): NamedLock {
+    const terms = this.#termsOf(name, given);
+    const hold = (grant: LockGrant) => this.#hold(terms, grant);
     return {
       name,
       acquire: ({ timeoutMs, ...options } = {}) =>
         timeoutMs !== undefined && timeoutMs <= 0
-          ? this.#tryAcquire(name, terms, options) // a single read takes longer than a zero timeout
-          : this.#acquire(name, terms, { ...options, timeoutMs }),
-      tryAcquire: (options = {}) => this.#tryAcquire(name, terms, options),
+          ? this.#tryAcquire(terms, options, hold) // a single read takes longer than a zero timeout
+          : this.#acquire(terms, { ...options, timeoutMs }, hold),
+      tryAcquire: (options = {}) => this.#tryAcquire(terms, options, hold),
     };
+  }
+
+  #termsOf(name: string, { leaseMs = DEFAULT_LOCK_LEASE_MS, label }: LockOptions): LockTerms {
+    namedRowName(name);
+    const { protections, self } = this.options;
+    return { name, timing: lockTiming(leaseMs, protections), writer: writerOf(self, label) };
+  }
+
+  #serveReleased(locks: readonly RequestFields<LockReleasedRequest>[]): Record<string, never> {
+    checkLockCount(locks);
+    for (const lock of locks) {
+      this.queues.serveReleased(lock);
+      this.#sweeper.countRelease();
+      this.options.onReleased?.({ name: namedRowName(lock.name), token: Number(lock.token) });
+    }
+    return {};
   }
 
   /** Handles the leader's message about the first waiter for a lock that this node holds. */
@@ -181,12 +203,17 @@ export class Locks {
     });
     // Callers that fail now end their leases first. One may still acquire its lock, which must then be released.
     await sleep(this.options.runtime.clock, 0);
-    await Promise.all([...releases, ...this.#ending]);
+    await Promise.all([...releases, ...this.#ending, this.#free.stop()]);
     await this.#client.close(NOTIFY_AT_STOP_MS);
     this.queues.close();
   }
 
-  async #acquire(name: string, terms: LockTerms, call: AcquireOptions): Promise<HeldLock> {
+  async #acquire<Held>(
+    terms: LockTerms,
+    call: AcquireOptions,
+    accept: AcceptGrant<Held>,
+  ): Promise<Held | HeldLock> {
+    const { name } = terms;
     const { runtime } = this.options;
     const { clock, random } = runtime;
     const since = clock.now() - (call.waitedMs ?? 0);
@@ -199,6 +226,10 @@ export class Locks {
       turn.catch(report);
     }
     using _ = turn instanceof Promise ? await turn : turn;
+    // A caller that has waited at this node expects other waiters.
+    const free =
+      turn instanceof Promise ? null : await this.#free.acquire(terms, operation, accept);
+    if (free !== null) return free;
     const contender = random.id();
     const acquisition = new Acquisition({
       directory: this.options.directory,
@@ -208,7 +239,7 @@ export class Locks {
       contender,
       since,
       callersBehind: () => this.#mutexes.waitingFor(name),
-      openLease: (contending) => this.#openLease(name, terms, contending),
+      openLease: (contending) => this.#openLease(terms, contending),
     });
     this.#acquisitions.set(name, acquisition);
     try {
@@ -227,16 +258,32 @@ export class Locks {
     }
   }
 
-  async #tryAcquire(name: string, terms: LockTerms, call: CallOptions): Promise<HeldLock> {
+  /** Returns null if the caller would have to queue. */
+  async #acquireIfFree(terms: LockTerms, call: CallOptions): Promise<LockGrant | null> {
+    const { name } = terms;
+    const { clock } = this.options.runtime;
+    using operation = new Operation(clock, quoted(name), call, Infinity, this.#stopped.signal);
+    operation.check();
+    if (this.#mutexes.isHeld(name)) return null;
+    return await this.#free.acquire(terms, operation, (grant) => grant);
+  }
+
+  async #tryAcquire<Held>(
+    terms: LockTerms,
+    call: CallOptions,
+    accept: AcceptGrant<Held>,
+  ): Promise<Held | HeldLock> {
+    const { name } = terms;
     const { clock } = this.options.runtime;
     const stopped = this.#stopped.signal;
     using operation = new Operation(clock, quoted(name), call, TRY_TIMEOUT_MS, stopped);
+    const free = await this.#free.tryAcquire(terms, operation, accept);
+    if (free !== null) return free;
     return await this.#firstReads.run(operation, 0, async () => {
       const { promise, resolve, reject } = Promise.withResolvers<HeldLock>();
-      const problem = `${quoted(name)} is held: wait for it, or try again later`;
-      const lease = this.#openLease(name, terms, {
+      const lease = this.#openLease(terms, {
         onHeld: resolve,
-        onMiss: (error) => reject(error ?? new HedgerowError("taken", problem)),
+        onMiss: (error) => reject(error ?? lockTakenError(name)),
       });
       lease.start();
       try {
@@ -248,7 +295,15 @@ export class Locks {
     });
   }
 
-  #openLease(name: string, terms: LockTerms, events: LeaseEvents): Lease {
+  /** Starts to renew a grant. */
+  #hold(terms: LockTerms, { token, sentAt }: LockGrant): HeldLock {
+    let gained: HeldLock | undefined;
+    const onHeld = (held: HeldLock) => (gained = held);
+    this.#openLease(terms, { onHeld, onMiss: () => {} }).startHolding(token, sentAt);
+    return gained as HeldLock;
+  }
+
+  #openLease({ name, ...terms }: LockTerms, events: LeaseEvents): Lease {
     const { store, runtime, logger, protections } = this.options;
     /** Cleared once the lock is held, since thousands of held locks would keep as many waiters in memory. */
     let contending: LeaseEvents | null = events;

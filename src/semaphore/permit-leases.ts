@@ -56,7 +56,22 @@ export class PermitLeases {
   ) {}
 
   /** Acquires the owner's permit, or renews it. Returns for how many milliseconds from now the owner holds it. */
-  async acquire(request: LeaseRequest, call: CallOptions): Promise<number> {
+  acquire(request: LeaseRequest, call: CallOptions): Promise<number> {
+    return this.#acquire(request, call, true);
+  }
+
+  /** Like `acquire`, but resolves to null if the caller would have to queue. */
+  async acquireIfFree(request: LeaseRequest, call: CallOptions): Promise<number | null> {
+    if ((request.waitMs ?? Infinity) <= 0) return await this.acquire(request, call);
+    try {
+      return await this.#acquire(request, call, false);
+    } catch (error) {
+      if (HedgerowError.is(error, "taken", "other_limit")) return null;
+      throw error;
+    }
+  }
+
+  async #acquire(request: LeaseRequest, call: CallOptions, mayQueue: boolean): Promise<number> {
     const { semaphore, limit, owner, hold = "" } = request;
     const { clock, random } = this.options.runtime;
     checkSemaphore(semaphore, limit);
@@ -79,7 +94,7 @@ export class PermitLeases {
         const held = isKnown ? { ...claim, grant: known } : claim;
         const leaseMs =
           (mayBeHeld ? await this.#renew(held, operation) : null) ??
-          (await this.#take(request, claim, operation));
+          (await this.#take(request, claim, operation, mayQueue));
         if (leaseMs !== null) return leaseMs;
       } catch (error) {
         if (isKnown && isGoLeaderError(error, this.options)) {
@@ -91,6 +106,7 @@ export class PermitLeases {
         if (!isWithdrawn || hold === "" || hold.length > MAX_SUFFIXED_LENGTH) throw error;
         suffix = `/${random.id().slice(-SUFFIX_LENGTH)}`;
       }
+      if (!mayQueue) throw new HedgerowError("taken", "the owner has another call: wait for it");
       const { first, longest } = PAUSE_MS;
       await sleep(clock, backoffMs(random, attempt, first, longest), operation.signal);
     }
@@ -128,9 +144,10 @@ export class PermitLeases {
     { limit, hold = "", waitMs, waitedMs }: LeaseRequest,
     claim: PermitClaim,
     operation: Operation,
+    mayQueue: boolean,
   ): Promise<number | null> {
     const waits = (waitMs ?? Infinity) > 0;
-    const wanted = { ...claim, limit, detached: true, waits, waitedMs };
+    const wanted = { ...claim, limit, detached: true, waits: waits && mayQueue, waitedMs };
     const call = { timeoutMs: operation.remainingMs(), signal: operation.callerSignal };
     try {
       // If the wait times out, the client withdraws the request.

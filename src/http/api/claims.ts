@@ -1,9 +1,15 @@
 import { type Duration, durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import { DEFAULT_LOCK_LEASE_MS } from "../../api/checks/locks.ts";
 import { HedgerowError } from "../../errors.ts";
-import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import {
+  type AcquireLockRequest,
+  type AcquireSemaphoreRequest,
+  HedgerowService,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { LockLease, LockLeaseRequest } from "../../lock/lock-leases.ts";
 import type { ClientParts } from "../../node/core.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
+import type { LeaseRequest } from "../../semaphore/permit-leases.ts";
 
 const { acquireLock, releaseLock, acquireSemaphore, releaseSemaphore, cancelWait } =
   HedgerowService.method;
@@ -11,46 +17,26 @@ const { acquireLock, releaseLock, acquireSemaphore, releaseSemaphore, cancelWait
 const MAX_WAITED_MS = 86_400_000;
 
 /** Handlers that acquire, renew and release clients' locks and permits. `address`: this node's address. */
-export function claimRoutes(
-  address: string,
-  { locks, semaphores, waits }: ClientParts,
-): PeerRoute[] {
+export function claimRoutes(address: string, parts: ClientParts): PeerRoute[] {
+  const { locks, semaphores, waits } = parts;
   return [
-    serve(
-      acquireLock,
-      async ({ name, wait, token, waited, label, waitId = "", ...given }, call) => {
-        const leaseMs = given.leaseMs || DEFAULT_LOCK_LEASE_MS;
-        const times = { leaseMs, waitMs: wait && durationMs(wait), waitedMs: msOf(waited) };
-        const request = { name, label, ...times };
-        const held =
-          token === ""
-            ? await waits.run(waitId, call, (call) => locks.leases.acquire(request, call))
-            : await locks.leases.renew(name, leaseMs, token, call);
-        return { token: held.token, lease: durationFromMs(held.heldForMs) };
-      },
-    ),
-    serve(releaseLock, async ({ name, token }, call) => ({
-      released: await locks.leases.release(name, token, call),
-    })),
-    serve(
-      acquireSemaphore,
-      async ({ name, limit, hold, wait, waited, waitId = "", ...given }, call) => {
-        if (given.owner === "" && hold === "") {
-          const message = "owner is empty: give one; the same owner renews its permit";
-          throw new HedgerowError("invalid_argument", message);
-        }
-        const owner = given.owner || `${address}/${hold}`;
-        const times = { waitMs: wait && durationMs(wait), waitedMs: msOf(waited) };
-        const request = { semaphore: name, limit, owner, hold, ...times };
-        const leaseMs = await waits.run(waitId, call, (call) =>
-          semaphores.leases.acquire(request, call),
-        );
-        return { owner, lease: durationFromMs(leaseMs) };
-      },
-    ),
-    serve(releaseSemaphore, async ({ name, owner, hold }, call) => ({
-      released: await semaphores.leases.release(name, owner, call, hold),
-    })),
+    serve(acquireLock, async (given, call) => {
+      const { token, waitId = "" } = given;
+      const request = lockRequest(given);
+      return lockResponse(
+        token === ""
+          ? await waits.run(waitId, call, (call) => locks.leases.acquire(request, call))
+          : await locks.leases.renew(request.name, request.leaseMs, token, call),
+      );
+    }),
+    serve(acquireSemaphore, async (given, call) => {
+      const request = permitRequest(address, given);
+      const leaseMs = await waits.run(given.waitId ?? "", call, (call) =>
+        semaphores.leases.acquire(request, call),
+      );
+      return { owner: request.owner, lease: durationFromMs(leaseMs) };
+    }),
+    ...releaseRoutes(parts),
     serve(cancelWait, async ({ waitId }) => {
       await waits.cancel(waitId);
       return {};
@@ -63,17 +49,63 @@ export function claimRoutes(
  * an effect, if the caller would have to queue.
  */
 export function batchedClaimRoutes(address: string, parts: ClientParts): PeerRoute[] {
-  return claimRoutes(address, parts)
-    .filter(({ method }) => method !== cancelWait)
-    .map(({ method, handle }) => ({
-      method,
-      handle: async (request, call) => {
-        const { wait } = request as { wait?: Duration };
-        const mayWait = wait === undefined || durationMs(wait) > 0;
-        const acquires = method === acquireLock || method === acquireSemaphore;
-        return acquires && mayWait ? null : await handle(request, call);
-      },
-    }));
+  const { locks, semaphores, waits } = parts;
+  const acquireFreeLock: PeerRoute["handle"] = async (message, call) => {
+    const given = message as AcquireLockRequest;
+    const request = lockRequest(given);
+    if (given.token !== "") {
+      return lockResponse(
+        await locks.leases.renew(request.name, request.leaseMs, given.token, call),
+      );
+    }
+    waits.check(given.waitId ?? "");
+    const held = await locks.leases.acquireIfFree(request, call);
+    return held && lockResponse(held);
+  };
+  const acquireFreePermit: PeerRoute["handle"] = async (message, call) => {
+    const given = message as AcquireSemaphoreRequest;
+    const request = permitRequest(address, given);
+    waits.check(given.waitId ?? "");
+    const leaseMs = await semaphores.leases.acquireIfFree(request, call);
+    return leaseMs === null ? null : { owner: request.owner, lease: durationFromMs(leaseMs) };
+  };
+  return [
+    { method: acquireLock, handle: acquireFreeLock },
+    { method: acquireSemaphore, handle: acquireFreePermit },
+    ...releaseRoutes(parts),
+  ];
+}
+
+function releaseRoutes({ locks, semaphores }: ClientParts): PeerRoute[] {
+  return [
+    serve(releaseLock, async ({ name, token }, call) => ({
+      released: await locks.leases.release(name, token, call),
+    })),
+    serve(releaseSemaphore, async ({ name, owner, hold }, call) => ({
+      released: await semaphores.leases.release(name, owner, call, hold),
+    })),
+  ];
+}
+
+function lockRequest({ name, label, leaseMs, wait, waited }: AcquireLockRequest): LockLeaseRequest {
+  const times = { waitMs: wait && durationMs(wait), waitedMs: msOf(waited) };
+  return { name, label, leaseMs: leaseMs || DEFAULT_LOCK_LEASE_MS, ...times };
+}
+
+function lockResponse({ token, heldForMs }: LockLease): { token: string; lease: Duration } {
+  return { token, lease: durationFromMs(heldForMs) };
+}
+
+function permitRequest(
+  address: string,
+  { name, limit, owner, hold, wait, waited }: AcquireSemaphoreRequest,
+): LeaseRequest {
+  if (owner === "" && hold === "") {
+    const message = "owner is empty: give one; the same owner renews its permit";
+    throw new HedgerowError("invalid_argument", message);
+  }
+  const times = { waitMs: wait && durationMs(wait), waitedMs: msOf(waited) };
+  return { semaphore: name, limit, owner: owner || `${address}/${hold}`, hold, ...times };
 }
 
 /** Milliseconds that the caller has already waited in earlier calls. */

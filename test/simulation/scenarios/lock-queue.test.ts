@@ -1,5 +1,6 @@
 // The order in which waiters get a lock.
 import { afterEach, expect, test } from "bun:test";
+import type { HeldLock } from "../../../src/lock/held-lock.ts";
 import { HANDOVER_MS, REFRESH_MS } from "../../../src/lock/lock-queue-server.ts";
 import { EXPIRY_MS, HAND_OVER_MS, lockOf, LockStory } from "./lock-kit.ts";
 
@@ -9,9 +10,15 @@ afterEach(() => expect(story.wrong).toEqual([]));
 test("a released lock goes to the next waiter within a few round trips, without a read of the row", () => {
   story = new LockStory();
   const [, holder, other] = story.leaderFirst();
-  const held = story.taken(holder);
+  // The leader knows a holder that has waited.
+  const first = story.taken(other);
+  const second = story.waiting(holder);
+  story.pass(100);
+  void first.release();
+  expect(story.untilHeld(second, 100)).toBeLessThan(HAND_OVER_MS);
+  const held = second.claim as HeldLock;
   const next = story.waiting(other);
-  story.pass(1_000);
+  story.pass(1_200); // between two polls
   story.recordTrace();
   void held.release();
   expect(story.untilHeld(next, 100)).toBeLessThan(HAND_OVER_MS);

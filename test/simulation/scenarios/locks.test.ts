@@ -56,7 +56,7 @@ test("a take-over whose response is lost gives no lock: the caller waits for the
   const tokens = () => story.observer.named.get("jobs") ?? [];
   story.recordTrace();
   const waiter = story.waiter(node, "jobs", lockOf(node).acquire());
-  story.until("the row is read", 100, () => story.count(/store read$/) === 1);
+  story.until("the leader is asked", 100, () => story.count(/FindLockQueues$/) === 1);
   storeFaults.lostReply = 1;
   story.until("the take-over is committed", 100, () => tokens().length === 1);
   storeFaults.lostReply = 0;

@@ -56,6 +56,7 @@ describe("with a database", () => {
           const result = await real.acquire(takeOver);
           return result.kind === "acquired" ? { ...result, token: --token } : result;
         },
+        acquireFree: async (contender) => ((await real.acquireFree?.(contender)) ? --token : null),
       }),
     });
     expectFound(violations, /^token \d+ follows/, /^token \d+ of lock \w+ follows/);
@@ -212,6 +213,7 @@ describe("with a database", () => {
     const violations = violationsWith({
       lock: (real) => ({
         acquire: async ({ name }) => ({ kind: "refused", row: await real.read(name) }),
+        acquireFree: async () => null,
       }),
     });
     expectFound(

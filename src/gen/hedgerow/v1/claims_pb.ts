@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/claims.proto.
  */
 export const file_hedgerow_v1_claims: GenFile = /*@__PURE__*/
-  fileDesc("ChhoZWRnZXJvdy92MS9jbGFpbXMucHJvdG8SC2hlZGdlcm93LnYxIj4KC1Blcm1pdENsYWltEhEKCXNlbWFwaG9yZRgBIAEoCRINCgVvd25lchgCIAEoCRINCgVncmFudBgDIAEoCSKmAQoUQWNxdWlyZVBlcm1pdFJlcXVlc3QSJwoFY2xhaW0YASABKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbRINCgVsaW1pdBgCIAEoDRIOCgZob2xkZXIYAyABKAkSEwoLaW5jYXJuYXRpb24YBCABKAQSDAoEd2FpdBgFIAEoCBIRCgl3YWl0ZWRfbXMYBiABKA0SEAoIZGV0YWNoZWQYByABKAgiggIKFUFjcXVpcmVQZXJtaXRSZXNwb25zZRI7CgdvdXRjb21lGAEgASgOMiouaGVkZ2Vyb3cudjEuQWNxdWlyZVBlcm1pdFJlc3BvbnNlLk91dGNvbWUSDQoFbGltaXQYAiABKA0SEAoIbGVhc2VfbXMYAyABKA0iigEKB091dGNvbWUSFwoTT1VUQ09NRV9VTlNQRUNJRklFRBAAEhQKEE9VVENPTUVfQUNRVUlSRUQQARITCg9PVVRDT01FX1dBSVRJTkcQAhIQCgxPVVRDT01FX0ZVTEwQAxIQCgxPVVRDT01FX0hFTEQQBBIXChNPVVRDT01FX09USEVSX0xJTUlUEAUiWwoTQXdhaXRQZXJtaXRzUmVxdWVzdBIOCgZob2xkZXIYASABKAkSEwoLaW5jYXJuYXRpb24YAiABKAQSDgoGZ3JhbnRzGAMgAygJEg8KB3dhaXRfbXMYBCABKA0iSwoUQXdhaXRQZXJtaXRzUmVzcG9uc2USEAoIYWNxdWlyZWQYASADKAkSDwoHdW5rbm93bhgCIAMoCRIQCghsZWFzZV9tcxgDIAEoDSJVChRSZWxlYXNlUGVybWl0UmVxdWVzdBInCgVjbGFpbRgBIAEoCzIYLmhlZGdlcm93LnYxLlBlcm1pdENsYWltEhQKDHdpdGhkcmF3bl9ieRgCIAEoCSIXChVSZWxlYXNlUGVybWl0UmVzcG9uc2UiPwoTUmVuZXdQZXJtaXRzUmVxdWVzdBIoCgZjbGFpbXMYASADKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbSJQChRSZW5ld1Blcm1pdHNSZXNwb25zZRImCgRsb3N0GAEgAygLMhguaGVkZ2Vyb3cudjEuUGVybWl0Q2xhaW0SEAoIbGVhc2VfbXMYAiABKA0iNQoRRmluZFBlcm1pdFJlcXVlc3QSEQoJc2VtYXBob3JlGAEgASgJEg0KBW93bmVyGAIgASgJIjQKEkZpbmRQZXJtaXRSZXNwb25zZRINCgVncmFudBgBIAEoCRIPCgd3YWl0aW5nGAIgASgIIiYKFkZvcndhcmRLZWVwSG9sZFJlcXVlc3QSDAoEaG9sZBgBIAEoCSJDChdGb3J3YXJkS2VlcEhvbGRSZXNwb25zZRIYCgtoZWxkX2Zvcl9tcxgBIAEoDUgAiAEBQg4KDF9oZWxkX2Zvcl9tcyIrChhGb3J3YXJkQ2FuY2VsV2FpdFJlcXVlc3QSDwoHd2FpdF9pZBgBIAEoCSIbChlGb3J3YXJkQ2FuY2VsV2FpdFJlc3BvbnNlIm4KEEF3YWl0TG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIRCgljb250ZW5kZXIYAiABKAkSDgoGbWVtYmVyGAMgASgJEhEKCXdhaXRlZF9tcxgEIAEoDRIWCg5jYWxsZXJzX2JlaGluZBgFIAEoDSIiChFBd2FpdExvY2tSZXNwb25zZRINCgVhaGVhZBgBIAEoDSJSChBMZWF2ZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEQoJY29udGVuZGVyGAIgASgJEg0KBXRva2VuGAMgASgEEg4KBm1lbWJlchgEIAEoCSITChFMZWF2ZUxvY2tSZXNwb25zZSJAChNMb2NrUmVsZWFzZWRSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAQSDAoEdG9sZBgDIAEoCSIWChRMb2NrUmVsZWFzZWRSZXNwb25zZSJRCg9Mb2NrTmV4dFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoBBIRCgljb250ZW5kZXIYAyABKAkSDgoGbWVtYmVyGAQgASgJIhIKEExvY2tOZXh0UmVzcG9uc2UiQQoPTG9ja1R1cm5SZXF1ZXN0EgwKBG5hbWUYASABKAkSEQoJY29udGVuZGVyGAIgASgJEg0KBXRva2VuGAMgASgEIiMKEExvY2tUdXJuUmVzcG9uc2USDwoHd2FpdGluZxgBIAEoCCJkChNBd2FpdENvbW1pdHNSZXF1ZXN0EgwKBGtleXMYASADKAkSDQoFc2luY2UYAiABKAQSDQoFdG9rZW4YAyABKAQSDwoHd2FpdF9tcxgEIAEoDRIQCghwcmVmaXhlcxgFIAMoCSJsChRBd2FpdENvbW1pdHNSZXNwb25zZRIMCgRrZXlzGAEgAygJEg0KBXNpbmNlGAIgASgEEg0KBXRva2VuGAMgASgEEhAKCHByZWZpeGVzGAQgAygJEhYKDmtub3dzX3ByZWZpeGVzGAUgASgIIjUKFFJlcG9ydENvbW1pdHNSZXF1ZXN0EgwKBGtleXMYASADKAkSDwoHYW55X2tleRgCIAEoCCIXChVSZXBvcnRDb21taXRzUmVzcG9uc2UiPgoaRm9yd2FyZFJldm9rZVBlcm1pdFJlcXVlc3QSEQoJc2VtYXBob3JlGAEgASgJEg0KBW93bmVyGAIgASgJIlEKG0ZvcndhcmRSZXZva2VQZXJtaXRSZXNwb25zZRIyCgdyZXZva2VkGAEgASgLMiEuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVzcG9uc2UiIQoRTGlzdENsYWltc1JlcXVlc3QSDAoEbmFtZRgBIAEoCSJBChJMaXN0Q2xhaW1zUmVzcG9uc2USKwoGY2xhaW1zGAEgASgLMhsuaGVkZ2Vyb3cudjEuQ2xhaW1zUmVzcG9uc2UiNAoTV2FrZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg8KB2RlbGV0ZWQYAiABKAgiKAoUV2FrZVNjaGVkdWxlUmVzcG9uc2USEAoIZGVjbGFyZWQYASABKAgyswsKDENsYWltU2VydmljZRJWCg1BY3F1aXJlUGVybWl0EiEuaGVkZ2Vyb3cudjEuQWNxdWlyZVBlcm1pdFJlcXVlc3QaIi5oZWRnZXJvdy52MS5BY3F1aXJlUGVybWl0UmVzcG9uc2USUwoMQXdhaXRQZXJtaXRzEiAuaGVkZ2Vyb3cudjEuQXdhaXRQZXJtaXRzUmVxdWVzdBohLmhlZGdlcm93LnYxLkF3YWl0UGVybWl0c1Jlc3BvbnNlElYKDVJlbGVhc2VQZXJtaXQSIS5oZWRnZXJvdy52MS5SZWxlYXNlUGVybWl0UmVxdWVzdBoiLmhlZGdlcm93LnYxLlJlbGVhc2VQZXJtaXRSZXNwb25zZRJTCgxSZW5ld1Blcm1pdHMSIC5oZWRnZXJvdy52MS5SZW5ld1Blcm1pdHNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmVuZXdQZXJtaXRzUmVzcG9uc2USTQoKRmluZFBlcm1pdBIeLmhlZGdlcm93LnYxLkZpbmRQZXJtaXRSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuRmluZFBlcm1pdFJlc3BvbnNlElwKD0ZvcndhcmRLZWVwSG9sZBIjLmhlZGdlcm93LnYxLkZvcndhcmRLZWVwSG9sZFJlcXVlc3QaJC5oZWRnZXJvdy52MS5Gb3J3YXJkS2VlcEhvbGRSZXNwb25zZRJiChFGb3J3YXJkQ2FuY2VsV2FpdBIlLmhlZGdlcm93LnYxLkZvcndhcmRDYW5jZWxXYWl0UmVxdWVzdBomLmhlZGdlcm93LnYxLkZvcndhcmRDYW5jZWxXYWl0UmVzcG9uc2USSgoJQXdhaXRMb2NrEh0uaGVkZ2Vyb3cudjEuQXdhaXRMb2NrUmVxdWVzdBoeLmhlZGdlcm93LnYxLkF3YWl0TG9ja1Jlc3BvbnNlEkoKCUxlYXZlTG9jaxIdLmhlZGdlcm93LnYxLkxlYXZlTG9ja1JlcXVlc3QaHi5oZWRnZXJvdy52MS5MZWF2ZUxvY2tSZXNwb25zZRJTCgxMb2NrUmVsZWFzZWQSIC5oZWRnZXJvdy52MS5Mb2NrUmVsZWFzZWRSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuTG9ja1JlbGVhc2VkUmVzcG9uc2USRwoITG9ja05leHQSHC5oZWRnZXJvdy52MS5Mb2NrTmV4dFJlcXVlc3QaHS5oZWRnZXJvdy52MS5Mb2NrTmV4dFJlc3BvbnNlEkcKCExvY2tUdXJuEhwuaGVkZ2Vyb3cudjEuTG9ja1R1cm5SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuTG9ja1R1cm5SZXNwb25zZRJTCgxBd2FpdENvbW1pdHMSIC5oZWRnZXJvdy52MS5Bd2FpdENvbW1pdHNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuQXdhaXRDb21taXRzUmVzcG9uc2USVgoNUmVwb3J0Q29tbWl0cxIhLmhlZGdlcm93LnYxLlJlcG9ydENvbW1pdHNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuUmVwb3J0Q29tbWl0c1Jlc3BvbnNlEk0KCkxpc3RDbGFpbXMSHi5oZWRnZXJvdy52MS5MaXN0Q2xhaW1zUmVxdWVzdBofLmhlZGdlcm93LnYxLkxpc3RDbGFpbXNSZXNwb25zZRJoChNGb3J3YXJkUmV2b2tlUGVybWl0EicuaGVkZ2Vyb3cudjEuRm9yd2FyZFJldm9rZVBlcm1pdFJlcXVlc3QaKC5oZWRnZXJvdy52MS5Gb3J3YXJkUmV2b2tlUGVybWl0UmVzcG9uc2USUwoMV2FrZVNjaGVkdWxlEiAuaGVkZ2Vyb3cudjEuV2FrZVNjaGVkdWxlUmVxdWVzdBohLmhlZGdlcm93LnYxLldha2VTY2hlZHVsZVJlc3BvbnNlYgZwcm90bzM", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChhoZWRnZXJvdy92MS9jbGFpbXMucHJvdG8SC2hlZGdlcm93LnYxIj4KC1Blcm1pdENsYWltEhEKCXNlbWFwaG9yZRgBIAEoCRINCgVvd25lchgCIAEoCRINCgVncmFudBgDIAEoCSKmAQoUQWNxdWlyZVBlcm1pdFJlcXVlc3QSJwoFY2xhaW0YASABKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbRINCgVsaW1pdBgCIAEoDRIOCgZob2xkZXIYAyABKAkSEwoLaW5jYXJuYXRpb24YBCABKAQSDAoEd2FpdBgFIAEoCBIRCgl3YWl0ZWRfbXMYBiABKA0SEAoIZGV0YWNoZWQYByABKAgiggIKFUFjcXVpcmVQZXJtaXRSZXNwb25zZRI7CgdvdXRjb21lGAEgASgOMiouaGVkZ2Vyb3cudjEuQWNxdWlyZVBlcm1pdFJlc3BvbnNlLk91dGNvbWUSDQoFbGltaXQYAiABKA0SEAoIbGVhc2VfbXMYAyABKA0iigEKB091dGNvbWUSFwoTT1VUQ09NRV9VTlNQRUNJRklFRBAAEhQKEE9VVENPTUVfQUNRVUlSRUQQARITCg9PVVRDT01FX1dBSVRJTkcQAhIQCgxPVVRDT01FX0ZVTEwQAxIQCgxPVVRDT01FX0hFTEQQBBIXChNPVVRDT01FX09USEVSX0xJTUlUEAUiWwoTQXdhaXRQZXJtaXRzUmVxdWVzdBIOCgZob2xkZXIYASABKAkSEwoLaW5jYXJuYXRpb24YAiABKAQSDgoGZ3JhbnRzGAMgAygJEg8KB3dhaXRfbXMYBCABKA0iSwoUQXdhaXRQZXJtaXRzUmVzcG9uc2USEAoIYWNxdWlyZWQYASADKAkSDwoHdW5rbm93bhgCIAMoCRIQCghsZWFzZV9tcxgDIAEoDSJVChRSZWxlYXNlUGVybWl0UmVxdWVzdBInCgVjbGFpbRgBIAEoCzIYLmhlZGdlcm93LnYxLlBlcm1pdENsYWltEhQKDHdpdGhkcmF3bl9ieRgCIAEoCSIXChVSZWxlYXNlUGVybWl0UmVzcG9uc2UiPwoTUmVuZXdQZXJtaXRzUmVxdWVzdBIoCgZjbGFpbXMYASADKAsyGC5oZWRnZXJvdy52MS5QZXJtaXRDbGFpbSJQChRSZW5ld1Blcm1pdHNSZXNwb25zZRImCgRsb3N0GAEgAygLMhguaGVkZ2Vyb3cudjEuUGVybWl0Q2xhaW0SEAoIbGVhc2VfbXMYAiABKA0iNQoRRmluZFBlcm1pdFJlcXVlc3QSEQoJc2VtYXBob3JlGAEgASgJEg0KBW93bmVyGAIgASgJIjQKEkZpbmRQZXJtaXRSZXNwb25zZRINCgVncmFudBgBIAEoCRIPCgd3YWl0aW5nGAIgASgIIiYKFkZvcndhcmRLZWVwSG9sZFJlcXVlc3QSDAoEaG9sZBgBIAEoCSJDChdGb3J3YXJkS2VlcEhvbGRSZXNwb25zZRIYCgtoZWxkX2Zvcl9tcxgBIAEoDUgAiAEBQg4KDF9oZWxkX2Zvcl9tcyIrChhGb3J3YXJkQ2FuY2VsV2FpdFJlcXVlc3QSDwoHd2FpdF9pZBgBIAEoCSIbChlGb3J3YXJkQ2FuY2VsV2FpdFJlc3BvbnNlIm4KEEF3YWl0TG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIRCgljb250ZW5kZXIYAiABKAkSDgoGbWVtYmVyGAMgASgJEhEKCXdhaXRlZF9tcxgEIAEoDRIWCg5jYWxsZXJzX2JlaGluZBgFIAEoDSIiChFBd2FpdExvY2tSZXNwb25zZRINCgVhaGVhZBgBIAEoDSJSChBMZWF2ZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEQoJY29udGVuZGVyGAIgASgJEg0KBXRva2VuGAMgASgEEg4KBm1lbWJlchgEIAEoCSITChFMZWF2ZUxvY2tSZXNwb25zZSJAChNMb2NrUmVsZWFzZWRSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAQSDAoEdG9sZBgDIAEoCSIWChRMb2NrUmVsZWFzZWRSZXNwb25zZSJHChRMb2Nrc1JlbGVhc2VkUmVxdWVzdBIvCgVsb2NrcxgBIAMoCzIgLmhlZGdlcm93LnYxLkxvY2tSZWxlYXNlZFJlcXVlc3QiFwoVTG9ja3NSZWxlYXNlZFJlc3BvbnNlIiYKFUZpbmRMb2NrUXVldWVzUmVxdWVzdBINCgVuYW1lcxgBIAMoCSInChZGaW5kTG9ja1F1ZXVlc1Jlc3BvbnNlEg0KBW5hbWVzGAEgAygJIlEKD0xvY2tOZXh0UmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgEEhEKCWNvbnRlbmRlchgDIAEoCRIOCgZtZW1iZXIYBCABKAkiEgoQTG9ja05leHRSZXNwb25zZSJBCg9Mb2NrVHVyblJlcXVlc3QSDAoEbmFtZRgBIAEoCRIRCgljb250ZW5kZXIYAiABKAkSDQoFdG9rZW4YAyABKAQiIwoQTG9ja1R1cm5SZXNwb25zZRIPCgd3YWl0aW5nGAEgASgIImQKE0F3YWl0Q29tbWl0c1JlcXVlc3QSDAoEa2V5cxgBIAMoCRINCgVzaW5jZRgCIAEoBBINCgV0b2tlbhgDIAEoBBIPCgd3YWl0X21zGAQgASgNEhAKCHByZWZpeGVzGAUgAygJImwKFEF3YWl0Q29tbWl0c1Jlc3BvbnNlEgwKBGtleXMYASADKAkSDQoFc2luY2UYAiABKAQSDQoFdG9rZW4YAyABKAQSEAoIcHJlZml4ZXMYBCADKAkSFgoOa25vd3NfcHJlZml4ZXMYBSABKAgiNQoUUmVwb3J0Q29tbWl0c1JlcXVlc3QSDAoEa2V5cxgBIAMoCRIPCgdhbnlfa2V5GAIgASgIIhcKFVJlcG9ydENvbW1pdHNSZXNwb25zZSI+ChpGb3J3YXJkUmV2b2tlUGVybWl0UmVxdWVzdBIRCglzZW1hcGhvcmUYASABKAkSDQoFb3duZXIYAiABKAkiUQobRm9yd2FyZFJldm9rZVBlcm1pdFJlc3BvbnNlEjIKB3Jldm9rZWQYASABKAsyIS5oZWRnZXJvdy52MS5SZXZva2VQZXJtaXRSZXNwb25zZSIhChFMaXN0Q2xhaW1zUmVxdWVzdBIMCgRuYW1lGAEgASgJIkEKEkxpc3RDbGFpbXNSZXNwb25zZRIrCgZjbGFpbXMYASABKAsyGy5oZWRnZXJvdy52MS5DbGFpbXNSZXNwb25zZSI0ChNXYWtlU2NoZWR1bGVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDwoHZGVsZXRlZBgCIAEoCCIoChRXYWtlU2NoZWR1bGVSZXNwb25zZRIQCghkZWNsYXJlZBgBIAEoCDLmDAoMQ2xhaW1TZXJ2aWNlElYKDUFjcXVpcmVQZXJtaXQSIS5oZWRnZXJvdy52MS5BY3F1aXJlUGVybWl0UmVxdWVzdBoiLmhlZGdlcm93LnYxLkFjcXVpcmVQZXJtaXRSZXNwb25zZRJTCgxBd2FpdFBlcm1pdHMSIC5oZWRnZXJvdy52MS5Bd2FpdFBlcm1pdHNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuQXdhaXRQZXJtaXRzUmVzcG9uc2USVgoNUmVsZWFzZVBlcm1pdBIhLmhlZGdlcm93LnYxLlJlbGVhc2VQZXJtaXRSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuUmVsZWFzZVBlcm1pdFJlc3BvbnNlElMKDFJlbmV3UGVybWl0cxIgLmhlZGdlcm93LnYxLlJlbmV3UGVybWl0c1JlcXVlc3QaIS5oZWRnZXJvdy52MS5SZW5ld1Blcm1pdHNSZXNwb25zZRJNCgpGaW5kUGVybWl0Eh4uaGVkZ2Vyb3cudjEuRmluZFBlcm1pdFJlcXVlc3QaHy5oZWRnZXJvdy52MS5GaW5kUGVybWl0UmVzcG9uc2USXAoPRm9yd2FyZEtlZXBIb2xkEiMuaGVkZ2Vyb3cudjEuRm9yd2FyZEtlZXBIb2xkUmVxdWVzdBokLmhlZGdlcm93LnYxLkZvcndhcmRLZWVwSG9sZFJlc3BvbnNlEmIKEUZvcndhcmRDYW5jZWxXYWl0EiUuaGVkZ2Vyb3cudjEuRm9yd2FyZENhbmNlbFdhaXRSZXF1ZXN0GiYuaGVkZ2Vyb3cudjEuRm9yd2FyZENhbmNlbFdhaXRSZXNwb25zZRJKCglBd2FpdExvY2sSHS5oZWRnZXJvdy52MS5Bd2FpdExvY2tSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuQXdhaXRMb2NrUmVzcG9uc2USSgoJTGVhdmVMb2NrEh0uaGVkZ2Vyb3cudjEuTGVhdmVMb2NrUmVxdWVzdBoeLmhlZGdlcm93LnYxLkxlYXZlTG9ja1Jlc3BvbnNlElMKDExvY2tSZWxlYXNlZBIgLmhlZGdlcm93LnYxLkxvY2tSZWxlYXNlZFJlcXVlc3QaIS5oZWRnZXJvdy52MS5Mb2NrUmVsZWFzZWRSZXNwb25zZRJWCg1Mb2Nrc1JlbGVhc2VkEiEuaGVkZ2Vyb3cudjEuTG9ja3NSZWxlYXNlZFJlcXVlc3QaIi5oZWRnZXJvdy52MS5Mb2Nrc1JlbGVhc2VkUmVzcG9uc2USWQoORmluZExvY2tRdWV1ZXMSIi5oZWRnZXJvdy52MS5GaW5kTG9ja1F1ZXVlc1JlcXVlc3QaIy5oZWRnZXJvdy52MS5GaW5kTG9ja1F1ZXVlc1Jlc3BvbnNlEkcKCExvY2tOZXh0EhwuaGVkZ2Vyb3cudjEuTG9ja05leHRSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuTG9ja05leHRSZXNwb25zZRJHCghMb2NrVHVybhIcLmhlZGdlcm93LnYxLkxvY2tUdXJuUmVxdWVzdBodLmhlZGdlcm93LnYxLkxvY2tUdXJuUmVzcG9uc2USUwoMQXdhaXRDb21taXRzEiAuaGVkZ2Vyb3cudjEuQXdhaXRDb21taXRzUmVxdWVzdBohLmhlZGdlcm93LnYxLkF3YWl0Q29tbWl0c1Jlc3BvbnNlElYKDVJlcG9ydENvbW1pdHMSIS5oZWRnZXJvdy52MS5SZXBvcnRDb21taXRzUmVxdWVzdBoiLmhlZGdlcm93LnYxLlJlcG9ydENvbW1pdHNSZXNwb25zZRJNCgpMaXN0Q2xhaW1zEh4uaGVkZ2Vyb3cudjEuTGlzdENsYWltc1JlcXVlc3QaHy5oZWRnZXJvdy52MS5MaXN0Q2xhaW1zUmVzcG9uc2USaAoTRm9yd2FyZFJldm9rZVBlcm1pdBInLmhlZGdlcm93LnYxLkZvcndhcmRSZXZva2VQZXJtaXRSZXF1ZXN0GiguaGVkZ2Vyb3cudjEuRm9yd2FyZFJldm9rZVBlcm1pdFJlc3BvbnNlElMKDFdha2VTY2hlZHVsZRIgLmhlZGdlcm93LnYxLldha2VTY2hlZHVsZVJlcXVlc3QaIS5oZWRnZXJvdy52MS5XYWtlU2NoZWR1bGVSZXNwb25zZWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
 
 /**
  * A permit, as its holder identifies it.
@@ -621,6 +621,76 @@ export const LockReleasedResponseSchema: GenMessage<LockReleasedResponse> = /*@_
   messageDesc(file_hedgerow_v1_claims, 20);
 
 /**
+ * @generated from message hedgerow.v1.LocksReleasedRequest
+ */
+export type LocksReleasedRequest = Message<"hedgerow.v1.LocksReleasedRequest"> & {
+  /**
+   * Maximum 256.
+   *
+   * @generated from field: repeated hedgerow.v1.LockReleasedRequest locks = 1;
+   */
+  locks: LockReleasedRequest[];
+};
+
+/**
+ * Describes the message hedgerow.v1.LocksReleasedRequest.
+ * Use `create(LocksReleasedRequestSchema)` to create a new message.
+ */
+export const LocksReleasedRequestSchema: GenMessage<LocksReleasedRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_claims, 21);
+
+/**
+ * @generated from message hedgerow.v1.LocksReleasedResponse
+ */
+export type LocksReleasedResponse = Message<"hedgerow.v1.LocksReleasedResponse"> & {
+};
+
+/**
+ * Describes the message hedgerow.v1.LocksReleasedResponse.
+ * Use `create(LocksReleasedResponseSchema)` to create a new message.
+ */
+export const LocksReleasedResponseSchema: GenMessage<LocksReleasedResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_claims, 22);
+
+/**
+ * @generated from message hedgerow.v1.FindLockQueuesRequest
+ */
+export type FindLockQueuesRequest = Message<"hedgerow.v1.FindLockQueuesRequest"> & {
+  /**
+   * Names of locks, maximum 256.
+   *
+   * @generated from field: repeated string names = 1;
+   */
+  names: string[];
+};
+
+/**
+ * Describes the message hedgerow.v1.FindLockQueuesRequest.
+ * Use `create(FindLockQueuesRequestSchema)` to create a new message.
+ */
+export const FindLockQueuesRequestSchema: GenMessage<FindLockQueuesRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_claims, 23);
+
+/**
+ * @generated from message hedgerow.v1.FindLockQueuesResponse
+ */
+export type FindLockQueuesResponse = Message<"hedgerow.v1.FindLockQueuesResponse"> & {
+  /**
+   * The names of the request whose locks have waiters.
+   *
+   * @generated from field: repeated string names = 1;
+   */
+  names: string[];
+};
+
+/**
+ * Describes the message hedgerow.v1.FindLockQueuesResponse.
+ * Use `create(FindLockQueuesResponseSchema)` to create a new message.
+ */
+export const FindLockQueuesResponseSchema: GenMessage<FindLockQueuesResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_claims, 24);
+
+/**
  * @generated from message hedgerow.v1.LockNextRequest
  */
 export type LockNextRequest = Message<"hedgerow.v1.LockNextRequest"> & {
@@ -656,7 +726,7 @@ export type LockNextRequest = Message<"hedgerow.v1.LockNextRequest"> & {
  * Use `create(LockNextRequestSchema)` to create a new message.
  */
 export const LockNextRequestSchema: GenMessage<LockNextRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 21);
+  messageDesc(file_hedgerow_v1_claims, 25);
 
 /**
  * @generated from message hedgerow.v1.LockNextResponse
@@ -669,7 +739,7 @@ export type LockNextResponse = Message<"hedgerow.v1.LockNextResponse"> & {
  * Use `create(LockNextResponseSchema)` to create a new message.
  */
 export const LockNextResponseSchema: GenMessage<LockNextResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 22);
+  messageDesc(file_hedgerow_v1_claims, 26);
 
 /**
  * @generated from message hedgerow.v1.LockTurnRequest
@@ -698,7 +768,7 @@ export type LockTurnRequest = Message<"hedgerow.v1.LockTurnRequest"> & {
  * Use `create(LockTurnRequestSchema)` to create a new message.
  */
 export const LockTurnRequestSchema: GenMessage<LockTurnRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 23);
+  messageDesc(file_hedgerow_v1_claims, 27);
 
 /**
  * @generated from message hedgerow.v1.LockTurnResponse
@@ -717,7 +787,7 @@ export type LockTurnResponse = Message<"hedgerow.v1.LockTurnResponse"> & {
  * Use `create(LockTurnResponseSchema)` to create a new message.
  */
 export const LockTurnResponseSchema: GenMessage<LockTurnResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 24);
+  messageDesc(file_hedgerow_v1_claims, 28);
 
 /**
  * @generated from message hedgerow.v1.AwaitCommitsRequest
@@ -762,7 +832,7 @@ export type AwaitCommitsRequest = Message<"hedgerow.v1.AwaitCommitsRequest"> & {
  * Use `create(AwaitCommitsRequestSchema)` to create a new message.
  */
 export const AwaitCommitsRequestSchema: GenMessage<AwaitCommitsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 25);
+  messageDesc(file_hedgerow_v1_claims, 29);
 
 /**
  * @generated from message hedgerow.v1.AwaitCommitsResponse
@@ -809,7 +879,7 @@ export type AwaitCommitsResponse = Message<"hedgerow.v1.AwaitCommitsResponse"> &
  * Use `create(AwaitCommitsResponseSchema)` to create a new message.
  */
 export const AwaitCommitsResponseSchema: GenMessage<AwaitCommitsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 26);
+  messageDesc(file_hedgerow_v1_claims, 30);
 
 /**
  * @generated from message hedgerow.v1.ReportCommitsRequest
@@ -833,7 +903,7 @@ export type ReportCommitsRequest = Message<"hedgerow.v1.ReportCommitsRequest"> &
  * Use `create(ReportCommitsRequestSchema)` to create a new message.
  */
 export const ReportCommitsRequestSchema: GenMessage<ReportCommitsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 27);
+  messageDesc(file_hedgerow_v1_claims, 31);
 
 /**
  * @generated from message hedgerow.v1.ReportCommitsResponse
@@ -846,7 +916,7 @@ export type ReportCommitsResponse = Message<"hedgerow.v1.ReportCommitsResponse">
  * Use `create(ReportCommitsResponseSchema)` to create a new message.
  */
 export const ReportCommitsResponseSchema: GenMessage<ReportCommitsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 28);
+  messageDesc(file_hedgerow_v1_claims, 32);
 
 /**
  * @generated from message hedgerow.v1.ForwardRevokePermitRequest
@@ -868,7 +938,7 @@ export type ForwardRevokePermitRequest = Message<"hedgerow.v1.ForwardRevokePermi
  * Use `create(ForwardRevokePermitRequestSchema)` to create a new message.
  */
 export const ForwardRevokePermitRequestSchema: GenMessage<ForwardRevokePermitRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 29);
+  messageDesc(file_hedgerow_v1_claims, 33);
 
 /**
  * @generated from message hedgerow.v1.ForwardRevokePermitResponse
@@ -885,7 +955,7 @@ export type ForwardRevokePermitResponse = Message<"hedgerow.v1.ForwardRevokePerm
  * Use `create(ForwardRevokePermitResponseSchema)` to create a new message.
  */
 export const ForwardRevokePermitResponseSchema: GenMessage<ForwardRevokePermitResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 30);
+  messageDesc(file_hedgerow_v1_claims, 34);
 
 /**
  * @generated from message hedgerow.v1.ListClaimsRequest
@@ -904,7 +974,7 @@ export type ListClaimsRequest = Message<"hedgerow.v1.ListClaimsRequest"> & {
  * Use `create(ListClaimsRequestSchema)` to create a new message.
  */
 export const ListClaimsRequestSchema: GenMessage<ListClaimsRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 31);
+  messageDesc(file_hedgerow_v1_claims, 35);
 
 /**
  * @generated from message hedgerow.v1.ListClaimsResponse
@@ -921,7 +991,7 @@ export type ListClaimsResponse = Message<"hedgerow.v1.ListClaimsResponse"> & {
  * Use `create(ListClaimsResponseSchema)` to create a new message.
  */
 export const ListClaimsResponseSchema: GenMessage<ListClaimsResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 32);
+  messageDesc(file_hedgerow_v1_claims, 36);
 
 /**
  * @generated from message hedgerow.v1.WakeScheduleRequest
@@ -945,7 +1015,7 @@ export type WakeScheduleRequest = Message<"hedgerow.v1.WakeScheduleRequest"> & {
  * Use `create(WakeScheduleRequestSchema)` to create a new message.
  */
 export const WakeScheduleRequestSchema: GenMessage<WakeScheduleRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 33);
+  messageDesc(file_hedgerow_v1_claims, 37);
 
 /**
  * @generated from message hedgerow.v1.WakeScheduleResponse
@@ -964,7 +1034,7 @@ export type WakeScheduleResponse = Message<"hedgerow.v1.WakeScheduleResponse"> &
  * Use `create(WakeScheduleResponseSchema)` to create a new message.
  */
 export const WakeScheduleResponseSchema: GenMessage<WakeScheduleResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_claims, 34);
+  messageDesc(file_hedgerow_v1_claims, 38);
 
 /**
  * The leader answers these calls, unless the comment names another node. Other nodes fail with `not_leader`, and name
@@ -1076,6 +1146,26 @@ export const ClaimService: GenService<{
     methodKind: "unary";
     input: typeof LockReleasedRequestSchema;
     output: typeof LockReleasedResponseSchema;
+  },
+  /**
+   * Like LockReleased, for many locks. Since 0.4.0.
+   *
+   * @generated from rpc hedgerow.v1.ClaimService.LocksReleased
+   */
+  locksReleased: {
+    methodKind: "unary";
+    input: typeof LocksReleasedRequestSchema;
+    output: typeof LocksReleasedResponseSchema;
+  },
+  /**
+   * Returns which of the locks have waiters. A caller may take the others without a position. Since 0.4.0.
+   *
+   * @generated from rpc hedgerow.v1.ClaimService.FindLockQueues
+   */
+  findLockQueues: {
+    methodKind: "unary";
+    input: typeof FindLockQueuesRequestSchema;
+    output: typeof FindLockQueuesResponseSchema;
   },
   /**
    * The leader notifies a lock's holder of the first waiter in the queue.

@@ -112,6 +112,11 @@ export function takeOverReleased(token: number): TakeOverAttempt {
   return { expectedToken: token, minAgeMs: Infinity };
 }
 
+/** Attempt to take over a row that the holder of `token` has given up without a release. Fails for any other token. */
+export function takeOverPassed(token: number): TakeOverAttempt {
+  return { expectedToken: token, minAgeMs: 0 };
+}
+
 /**
  * The state after a committed take-over. `sentAt` is its send time, which is earlier than the heartbeat in the
  * database.

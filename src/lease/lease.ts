@@ -69,6 +69,8 @@ export class Lease implements Leadership {
   #checks = 0;
   /** Token that another node reported as released. */
   #releasedToken: number | null = null;
+  /** Token whose holder passes the lock to this contender, until the attempt starts. */
+  #passed: { readonly token: number; readonly resolve: (isTaken: boolean) => void } | null = null;
   #takeOverDelayMs = 0;
   /** Renewals without a response. */
   readonly #renewals = new Set<Promise<void>>();
@@ -141,6 +143,21 @@ export class Lease implements Leadership {
     this.#wake?.();
   }
 
+  /** Takes over now from a holder that has given up the lock without a release. Resolves to whether that succeeded. */
+  takeOverFrom(token: number): Promise<boolean> {
+    if (this.#state.kind !== "contending" || this.#stopping) return Promise.resolve(false);
+    this.#refusePassed();
+    return new Promise((resolve) => {
+      this.#passed = { token, resolve };
+      this.checkNow();
+    });
+  }
+
+  #refusePassed(): void {
+    this.#passed?.resolve(false);
+    this.#passed = null;
+  }
+
   /** Delay before this contender reads the row of a silent holder. Contenders ahead in the queue go first. */
   set takeOverDelayMs(ms: number) {
     this.#takeOverDelayMs = ms;
@@ -153,6 +170,7 @@ export class Lease implements Leadership {
    */
   async stop(): Promise<number | null> {
     this.#stopping = true;
+    this.#refusePassed();
     this.#wake?.();
     const { clock } = this.options.runtime;
     const giveUp = clock.schedule(STOP_CALL_MS, () => {
@@ -213,18 +231,27 @@ export class Lease implements Leadership {
     const checks = this.#checks;
     const releasedToken = this.#releasedToken;
     this.#releasedToken = null;
+    const passed = this.#passed;
+    this.#passed = null;
     let failure: HedgerowError | null = null;
     try {
-      const attempt =
-        releasedToken === null ? await this.#read() : leaseState.takeOverReleased(releasedToken);
+      const released = releasedToken === null ? null : leaseState.takeOverReleased(releasedToken);
+      const attempt = passed
+        ? leaseState.takeOverPassed(passed.token)
+        : (released ?? (await this.#read()));
       const mayTake = attempt !== null && !this.#stopping && !(await this.#staysOut());
-      if (mayTake && (await this.#takeOver(attempt))) return;
+      if (mayTake && (await this.#takeOver(attempt))) {
+        passed?.resolve(true);
+        this.#refusePassed();
+        return;
+      }
       if (releasedToken !== null) this.#readNow();
     } catch (error) {
       failure = HedgerowError.from(error);
       this.#report("contend", failure);
       this.#postpone();
     }
+    passed?.resolve(false);
     // The lock may have been released during the read, which makes its result stale.
     if (checks !== this.#checks) this.#readNow();
     this.options.onMiss?.(failure);

@@ -82,6 +82,11 @@ export class Acquisition {
     this.#lease.checkNow(freed);
   }
 
+  /** Called when the holder of `token` passes the lock to this waiter. Resolves to whether the waiter has taken it. */
+  takeOverFrom(token: number): Promise<boolean> {
+    return this.#lease.takeOverFrom(token);
+  }
+
   /** Called when the number of callers behind this one has changed. */
   reportCallers(): void {
     if (this.#asked === 0 || this.#left.signal.aborted) return;

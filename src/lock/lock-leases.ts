@@ -9,6 +9,8 @@ import { namedRowName, parseToken } from "../lease/row-name.ts";
 import { lockTiming, reportedLeaseMs } from "../lease/timing.ts";
 import type { LockGrant, LockTerms } from "./free-locks.ts";
 import { HeldLock } from "./held-lock.ts";
+import type { LockWaiter } from "./lock-queue-server.ts";
+import { passLock } from "./pass-lock.ts";
 
 /** Maximum leases to remember. The node reads others from the store. */
 const MAX_KNOWN = 10_000;
@@ -59,8 +61,8 @@ export interface LockSource {
   tryAcquire(terms: LockTerms, call: CallOptions): Promise<LockGrant | HeldLock>;
   /** Resolves to null if the caller would have to queue. */
   acquireIfFree(terms: LockTerms, call: CallOptions): Promise<LockGrant | null>;
-  /** Informs the waiters of a released lock. */
-  onReleased(name: string, token: number): void;
+  /** Informs the leader of a released lock. `notified`: the waiter that needs no notification; "": none. */
+  onReleased(name: string, token: number, notified: string): void;
 }
 
 /**
@@ -72,6 +74,8 @@ export class LockLeases {
   readonly #leases = new RecentMap<string, number>(MAX_KNOWN);
   /** The claims that this node has renewed. A client's work may wait for its first renewal. */
   readonly #renewed = new RecentMap<string, true>(MAX_KNOWN);
+  /** The first waiter by claim, as last reported by the leader. */
+  readonly #next = new RecentMap<string, LockWaiter>(MAX_KNOWN);
 
   constructor(
     private readonly options: LocksOptions,
@@ -133,10 +137,20 @@ export class LockLeases {
   /** Returns false if the lock has another token. */
   async release(name: string, token: string, call: CallOptions): Promise<boolean> {
     const released = parseToken("token", token);
-    const outcome = await this.options.store.release(namedRowName(name), released, call);
+    const claim = claimOf(name, token);
+    const next = this.#next.get(claim);
+    this.#next.delete(claim);
+    const outcome = await (next === undefined
+      ? this.options.store.release(namedRowName(name), released, call)
+      : passLock(this.options, name, released, next, call));
     if (outcome === "lost") return false;
-    this.source.onReleased(name, released);
+    this.source.onReleased(name, released, (outcome === "passed" && next?.contender) || "");
     return true;
+  }
+
+  /** Called with the first waiter for a lock that a caller has acquired through this node. */
+  setNext(name: string, token: string, next: LockWaiter): void {
+    this.#next.set(claimOf(name, token), next);
   }
 
   #leaseOf({ name, leaseMs }: LockLeaseRequest, grant: Omit<LockGrant, "sentAt">): LockLease {

@@ -6,6 +6,7 @@ import {
   type LockNextRequest,
   type LockReleasedRequest,
   type LockTurnRequest,
+  type PassLockRequest,
 } from "../gen/hedgerow/v1/claims_pb.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { CALL_BOUNDS, CallLimiter } from "../concurrency/call-limiter.ts";
@@ -44,8 +45,16 @@ import {
 import { ReleasedLocks } from "./released-locks.ts";
 import { KeyedMutex } from "../concurrency/keyed-mutex.ts";
 
-const { awaitLock, findLockQueues, leaveLock, lockReleased, locksReleased, lockNext, lockTurn } =
-  ClaimService.method;
+const {
+  awaitLock,
+  findLockQueues,
+  leaveLock,
+  lockReleased,
+  locksReleased,
+  lockNext,
+  lockTurn,
+  passLock,
+} = ClaimService.method;
 
 const TRY_TIMEOUT_MS = 10_000;
 /** Milliseconds that a stopping node tries to notify waiters that its locks are free. */
@@ -73,6 +82,7 @@ export class Locks {
     serve(locksReleased, async ({ locks }) => this.#serveReleased(locks)),
     serve(lockNext, async (request) => this.#serveNext(request)),
     serve(lockTurn, async (request) => this.#serveTurn(request)),
+    serve(passLock, (request) => this.#servePass(request)),
   ];
   /** Lock queues that this node serves to others while it leads. */
   readonly queues: LockQueueServer;
@@ -107,7 +117,7 @@ export class Locks {
       acquire: (terms, call) => this.#acquire(terms, call, asGrant),
       tryAcquire: (terms, call) => this.#tryAcquire(terms, call, asGrant),
       acquireIfFree: (terms, call) => this.#acquireIfFree(terms, call),
-      onReleased: (name, token) => void this.#client.released(name, token, ""),
+      onReleased: (name, token, notified) => void this.#client.released(name, token, notified),
     });
     options.directory.onChange(() => void this.#sweeper.sweepDuringTerm());
     this.#firstReads = new CallLimiter(clock, this.#stopped.signal, FIRST_READ_BOUNDS);
@@ -169,7 +179,7 @@ export class Locks {
     return {};
   }
 
-  /** Handles the leader's message about the first waiter for a lock that this node holds. */
+  /** Handles the leader's message about the first waiter for a lock that this node or its client holds. */
   #serveNext({
     name,
     token,
@@ -177,7 +187,9 @@ export class Locks {
     member,
   }: RequestFields<LockNextRequest>): Record<string, never> {
     const held = this.#held.get(name);
-    if (held?.token === String(token)) held.next = { contender, member, since: 0 };
+    const next = { contender, member, since: 0 };
+    if (held?.token === String(token)) held.next = next;
+    else this.leases.setNext(name, String(token), next);
     return {};
   }
 
@@ -187,6 +199,16 @@ export class Locks {
     const waiting = acquisition?.contender === contender;
     if (waiting) acquisition.turn(Number(token));
     return { waiting };
+  }
+
+  async #servePass({
+    name,
+    contender,
+    token,
+  }: RequestFields<PassLockRequest>): Promise<{ taken: boolean }> {
+    const acquisition = this.#acquisitions.get(name);
+    if (acquisition?.contender !== contender) return { taken: false };
+    return { taken: await acquisition.takeOverFrom(Number(token)) };
   }
 
   /** Fails waiting and later callers with `stopped`. */

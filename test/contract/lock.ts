@@ -252,6 +252,18 @@ export function lockContract(makeWorld: MakeWorld): void {
       expect(await acquire(lock, first("z"))).toBeGreaterThan(Math.max(...tokens));
     });
 
+    test("without a minimum age, a held lock is taken over by its token alone", async () => {
+      const passed = await acquire(store().lock, first("demo"));
+      await store().lock.renew("demo", passed);
+      const wrong = await other().lock.acquire(later("demo", passed - 1, { minAgeMs: 0 }));
+      expect(wrong.kind).toBe("refused");
+      await store().lock.renew("demo", passed);
+      expect(await acquire(other().lock, later("demo", passed, { minAgeMs: 0 }))).toBeGreaterThan(
+        passed,
+      );
+      expect(await store().lock.release("demo", passed)).toBe("lost");
+    });
+
     test("free locks are taken without a read, once each, and with greater tokens", async () => {
       const { lock } = store();
       const [take, takeElsewhere] = [lock.acquireFree, other().lock.acquireFree];

@@ -68,14 +68,17 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
     }
     const text = `WITH taken AS (UPDATE ${table} SET token = greatest(token + 1, ${MICROS}), heartbeat = heartbeat + 1,
           timeline = ${TIMELINE}, lease_ms = $2::bigint, writer = $3
-        WHERE name = $1 AND token = $4::bigint AND (${isReleased} OR heartbeat = $6::bigint AND ${TIMELINE} = $5)
-          AND ${writeGuard(tables, 7)} RETURNING name, token)
+        WHERE name = $1 AND token = $4::bigint AND (${isReleased} OR heartbeat = $6::bigint AND ${TIMELINE} = $5
+            OR $7::int = 1 AND timeline = ${TIMELINE})
+          AND ${writeGuard(tables, 8)} RETURNING name, token)
       INSERT INTO ${last} AS m (name, token) SELECT name, token FROM taken
         ON CONFLICT (name) DO UPDATE SET token = excluded.token RETURNING token`;
+    // Any heartbeat has the age 0, but a row of an earlier timeline may lack a later holder.
+    const takesAnyAge = minAgeMs === 0 && watchedHeartbeatId === undefined;
     // The timeline and heartbeat that were unchanged for a lease.
-    const heartbeatId = watchedHeartbeatId ?? ages.olderThan(name, minAgeMs);
+    const heartbeatId = watchedHeartbeatId ?? (takesAnyAge ? null : ages.olderThan(name, minAgeMs));
     const [timeline = "", , heartbeat = "0"] = heartbeatId?.split("/") ?? [];
-    return [text, [...values, expectedToken, timeline, heartbeat]];
+    return [text, [...values, expectedToken, timeline, heartbeat, takesAnyAge ? 1 : 0]];
   }
 
   const locks: LockStore = {

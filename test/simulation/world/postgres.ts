@@ -54,7 +54,9 @@ export class PostgresLocks extends LockTable {
   override acquire(takeOver: TakeOver): TakeOverResult {
     const { name, writer, leaseMs } = takeOver;
     const row = this.read(name);
-    if (!mayTakeOver(row, takeOver)) return { kind: "refused", row };
+    const isOfEarlierTimeline = row !== null && this.token(name) === null;
+    const terms = isOfEarlierTimeline ? { ...takeOver, minAgeMs: Infinity } : takeOver;
+    if (!mayTakeOver(row, terms)) return { kind: "refused", row };
     const token = rising(this.wallClock.wallMicros(), row?.token ?? 0);
     this.#set(name, { token, writer, heartbeat: 1, leaseMs, timeline: this.#timeline });
     return { kind: "acquired", token };
@@ -90,6 +92,7 @@ export function withOwnAges(store: Store, clock: Clock): Store {
     lock: (lock) => ({
       read: async (name) => aged(name, await lock.read(name)),
       acquire: async (takeOver) => {
+        if (takeOver.minAgeMs === 0) return lock.acquire(takeOver);
         const { name, minAgeMs, watchedHeartbeatId = ages.olderThan(name, minAgeMs) } = takeOver;
         const watched = watchedHeartbeatId === null ? {} : { watchedHeartbeatId };
         const result = await lock.acquire({ ...takeOver, ...watched, minAgeMs: Infinity });

@@ -32,6 +32,9 @@ describeWithPostgres("locks on PostgreSQL", () => {
     expect(await lock.remove([{ name, token }])).toBe(0);
     expect(await takeFree(store, name)).toEqual([null]);
     expect((await lock.read(name))?.ageMs).toBeLessThan(Infinity);
+    await expect(takeFence(store, name, { expectedToken: token, minAgeMs: 0 })).rejects.toThrow(
+      "refused",
+    );
   });
 
   test("tokens rise above the greatest removed one, also if the clock is behind it", async () => {

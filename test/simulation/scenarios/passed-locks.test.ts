@@ -1,0 +1,91 @@
+// A client releases its lock at the node that knows the next waiter.
+import { afterEach, beforeEach, expect, test } from "bun:test";
+import type { HeldLock } from "../../../src/lock/held-lock.ts";
+import { HANDOVER_MS } from "../../../src/lock/lock-queue-server.ts";
+import { RELEASE_AFTER_MS } from "../../../src/lock/pass-lock.ts";
+import { revokeLock } from "../../../src/lock/revoke-lock.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { HAND_OVER_MS, LOCK_LEASE_MS, LockStory } from "./lock-kit.ts";
+import type { Waiter } from "./world.ts";
+
+let story: LockStory;
+let holder: SimulatedNode;
+let waiterNode: SimulatedNode;
+let token: string;
+let next: Waiter<HeldLock>;
+let last: Waiter<HeldLock>;
+
+beforeEach(() => {
+  story = new LockStory({ nodes: 4 });
+  const nodes = story.leaderFirst();
+  [, holder, waiterNode] = nodes;
+  const first = story.taken(nodes[0]);
+  const request = { name: "jobs", leaseMs: LOCK_LEASE_MS, waitMs: 60_000, waitedMs: 0 };
+  const acquiring = holder.core.locks.leases.acquire(request, {});
+  story.pass(100);
+  next = story.waiting(waiterNode);
+  story.pass(100);
+  last = story.waiting(nodes[3]);
+  story.pass(100);
+  void first.release();
+  ({ token } = story.value(acquiring));
+  story.pass(2_000);
+});
+afterEach(() => expect(story.wrong).toEqual([]));
+
+const release = () => story.outcome(holder.core.locks.leases.release("jobs", token, {}));
+
+test("the first waiter takes the lock over without a release, and the second follows it", () => {
+  story.recordTrace();
+  expect(release().value).toBe(true);
+  expect(Number(next.claim?.token)).toBeGreaterThan(Number(token));
+  expect([story.count(/store release$/), story.count(/store acquire$/)]).toEqual([0, 1]);
+  expect(release().value).toBe(false);
+  expect(story.count(/LockReleased$/)).toBe(1);
+  void next.claim?.release();
+  story.untilHeld(last, 2 * HAND_OVER_MS);
+});
+
+test("a waiter at a node of an older release gets the lock after a release", () => {
+  const { address, machine, core } = waiterNode;
+  const routes = core.routes.filter(({ method }) => method.name !== "PassLock");
+  story.cluster.network.listen(address, machine, routes, core.streamRoutes);
+  expect(release().value).toBe(true);
+  story.untilHeld(next, HAND_OVER_MS);
+});
+
+test("a paused waiter delays the release briefly, and does not take the lock from the next holder", () => {
+  story.cluster.pause(waiterNode);
+  const { value, tookMs } = release();
+  expect(value).toBe(true);
+  expect(tookMs).toBeLessThan(RELEASE_AFTER_MS + HAND_OVER_MS);
+  story.untilHeld(last, HANDOVER_MS + HAND_OVER_MS);
+  story.cluster.resume(waiterNode);
+  story.pass(1_000);
+  expect(next.claim).toBeNull();
+});
+
+test("a release succeeds if the waiter's take-over is confirmed late", () => {
+  const { storeFaults } = story.cluster;
+  storeFaults.lateMs = (_, what) => (what === "acquire answer" ? 4 * RELEASE_AFTER_MS : 0);
+  expect(release().value).toBe(true);
+  expect(next.claim).not.toBeNull();
+});
+
+test("a release that fails after the waiter was asked has an unknown outcome", () => {
+  story.cluster.pause(waiterNode);
+  story.cluster.storeFaults.down = true;
+  expect(release().error?.code).toBe("outcome_unknown");
+});
+
+test("a revoked lock is not passed", () => {
+  const operator = {
+    store: story.cluster.database.connect().lock,
+    runtime: { clock: holder.machine, random: story.cluster.prng.fork() },
+    shutdown: new AbortController().signal,
+  };
+  story.value(revokeLock(operator, "jobs", {}));
+  expect(release().value).toBe(false);
+  story.pass(LOCK_LEASE_MS / 2);
+  expect([next.claim, last.claim]).toEqual([null, null]);
+});

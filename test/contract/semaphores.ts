@@ -111,6 +111,22 @@ export function semaphoresContract(makeWorld: MakeWorld): void {
       });
     });
 
+    test("a hand-over sees the changes that another node has made since the last one", async () => {
+      const claim = await fence();
+      const handOver = (from: string, to: string) => ({
+        release: [permit(from)],
+        acquire: [permit(to)],
+      });
+      await acquire("s", "a", claim);
+      expect(await change("s", claim, handOver("a", "b"))).toEqual(["acquired"]);
+      await other().semaphores.change(
+        [{ ...nothing, semaphore: "s", ...handOver("b", "c") }],
+        claim,
+      );
+      expect(await change("s", claim, handOver("b", "d"))).toEqual(["full"]);
+      expect(await owners("s")).toEqual(["c"]);
+    });
+
     test("several semaphores change independently in one atomic transaction", async () => {
       const claim = await fence();
       const taking = (semaphore: string, ...owners: string[]) => ({

@@ -1,3 +1,4 @@
+import { RecentMap } from "../../runtime/recent-map.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
 import { fencedError, timeLeft } from "../calls.ts";
 import { checkChanges } from "../argument-checks.ts";
@@ -31,6 +32,8 @@ import type { Tables } from "./schema/tables.ts";
 
 /** Microseconds for which rows of drained semaphores stay. A change that was planned earlier must find them. */
 const DRAINED_MICROS = 3_600_000_000;
+/** Maximum semaphores whose rows a node remembers, and maximum rows of each. */
+const MAX_REMEMBERED = { semaphores: 1_000, rows: 32 };
 
 type StoredRow = Omit<Entry, "leader">;
 
@@ -40,6 +43,8 @@ interface Plan extends PermitWrites {
   readonly key: string;
   /** The semaphore's version when it was read; null if it was never changed. */
   readonly version: string | null;
+  /** All rows of the semaphore before the change, oldest first; null if only some were read. */
+  readonly rows: readonly StoredRow[] | null;
 }
 
 /**
@@ -51,6 +56,36 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
   const isPermit = `starts_with(l.key, '${CALLER_PREFIX}') AND octet_length(l.key) <= ${MAX_CALLER_KEY_BYTES}`;
   const isSemaphore = (text: string) => prefixRange(text, semaphoreKey(""));
   const writer = new GuardedWriter(writes, tables);
+  /** All rows of small semaphores after this node's last change, by key. */
+  const remembered = new RecentMap<
+    string,
+    Pick<Plan, "version"> & { readonly rows: readonly StoredRow[] }
+  >(MAX_REMEMBERED.semaphores);
+
+  /**
+   * Plans a hand-over without a read; null for other changes. Its write checks the version, and it adds no permit on
+   * balance, so outdated rows do no harm.
+   */
+  function planHandOver(change: PermitChange): Plan | null {
+    const { semaphore, acquire, release } = change;
+    const key = semaphoreKey(semaphore);
+    const last = remembered.get(key);
+    if (last === undefined || acquire.length === 0 || acquire.length > release.length) return null;
+    const found = decodeRows(semaphore, last.rows);
+    const grants = new Map(found.permits.map(({ owner, grant }) => [owner, grant]));
+    if (release.some(({ owner, grant }) => grants.get(owner) !== grant)) return null;
+    const planned = planPermitChange(found, change);
+    return planned.outcomes.every((outcome) => outcome === "acquired")
+      ? { ...planned, ...last, key }
+      : null;
+  }
+
+  function remember({ key, rows, remove, insert }: Plan, version: string | undefined): void {
+    if (rows === null || version === undefined) return;
+    const replaced = new Set([...remove, ...insert].map(rowName));
+    const after = [...rows.filter((row) => !replaced.has(rowName(row))), ...insert];
+    if (after.length <= MAX_REMEMBERED.rows) remembered.set(key, { version, rows: after });
+  }
 
   /** Reads only the rows that the changes need. Their number does not depend on other owners' permits. */
   async function plan(
@@ -88,7 +123,8 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
       const stored = own.filter((row) => row.key !== null) as unknown as StoredRow[];
       const found = decodeRows(change.semaphore, stored, Number(head.permits));
       const version = head.version === null ? null : String(head.version);
-      return { ...planPermitChange(found, change), key, version };
+      const isComplete = found.permits.length === found.count;
+      return { ...planPermitChange(found, change), key, version, rows: isComplete ? stored : null };
     });
   }
 
@@ -98,6 +134,7 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
     fence: Fence | null,
     options: CallOptions,
   ): Promise<boolean> {
+    for (const { key } of plans) remembered.delete(key);
     const changed = plans.filter(({ remove, insert }) => remove.length + insert.length > 0);
     if (changed.length === 0) return true;
     const text = `WITH ${fenceTable(tables, fence !== null, writeGuard(tables, 13))},
@@ -116,7 +153,8 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
             WITH ORDINALITY AS a (hash, id, key, value, leader, n)
         ON CONFLICT (id, hash) DO UPDATE SET timestamp = excluded.timestamp, value = excluded.value,
           leader = excluded.leader)
-      SELECT EXISTS (SELECT FROM fence) AS holds, EXISTS (SELECT FROM go) AS done`;
+      SELECT EXISTS (SELECT FROM fence) AS holds, EXISTS (SELECT FROM go) AS done,
+        (SELECT string_agg(hash || '=' || newest, ' ') FROM gate) AS versions`;
     const insert = changed.flatMap((each) => each.insert);
     // Rows that are written again are replaced, not deleted.
     const written = new Set(insert.map(rowName));
@@ -138,7 +176,14 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
     ];
     const [row] = await writer.write("change permits", options, text, values);
     if (row?.holds !== true) throw fencedError(fence?.name ?? "");
-    return row.done === true;
+    if (row.done !== true) return false;
+    const versions = new Map(
+      String(row.versions)
+        .split(" ")
+        .map((pair) => pair.split("=") as [string, string]),
+    );
+    for (const each of changed) remember(each, versions.get(keyHash(each.key)));
+    return true;
   }
 
   return {
@@ -149,6 +194,7 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
       const text = `SELECT l.key, l.id, l.value FROM ${table} AS l
         WHERE l.hash = $1::uuid OR l.id = $2 AND ${isPermit} ORDER BY l.timestamp, l.key`;
       const key = semaphoreKey(name);
+      remembered.delete(key); // the read may show another program's changes
       const values = [keyHash(key), key];
       const rows = await writer.readSettled<StoredRow>("read a semaphore", options, text, values);
       return semaphoreRows(decodeRows(name, rows));
@@ -171,7 +217,9 @@ export function postgresSemaphores({ reads, writes }: LogLanes, tables: Tables):
       if (changes.length === 0) return [];
       const rest = timeLeft(writes.runtime.clock, options);
       for (;;) {
-        const plans = await plan(changes, fence, rest());
+        const handOvers = changes.map(planHandOver).filter((each) => each !== null);
+        const plans =
+          handOvers.length === changes.length ? handOvers : await plan(changes, fence, rest());
         if (await write(plans, fence, rest())) return plans.map(({ outcomes }) => outcomes);
       }
     },

@@ -30,6 +30,8 @@ export class CallQueue {
   #flights: Flight[] = [];
   /** Runs while calls are queued, until the next request is late. */
   #timer: Timer | null = null;
+  /** Until this time a call waits for the microtasks that are already due. */
+  #busyUntil = Number.NEGATIVE_INFINITY;
   #refusedUntil = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -42,7 +44,10 @@ export class CallQueue {
     if (call.options.request.length > MAX_CALL_BYTES || this.#isRefused)
       return void call.sendAlone();
     this.#queued.push(call);
-    if (this.#timer === null) this.#sendIfFree();
+    if (this.#queued.length > 1) return; // the first call has arranged the departure
+    // The callers that a batch has woken make their next calls together. The first would leave alone.
+    if (this.clock.now() < this.#busyUntil) void Promise.resolve().then(() => this.#sendIfFree());
+    else this.#sendIfFree();
   }
 
   get #isRefused(): boolean {
@@ -74,6 +79,7 @@ export class CallQueue {
     const flight = { lateAt: now + LATE_MS, mayWait: isAlone && mayWait };
     this.#flights.push(flight);
     const onEnd = () => {
+      if (calls.length > 1) this.#busyUntil = this.clock.now() + LATE_MS;
       this.#flights = this.#flights.filter((each) => each !== flight);
       this.#sendIfFree();
     };

@@ -36,9 +36,9 @@ const SHIMS = {
   },
   banner: `var disposeSymbol = Symbol.dispose ?? Symbol.for("Symbol.dispose");
 function promiseWithResolvers() {
-  const parts = {};
-  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));
-  return parts;
+  let resolve, reject;
+  const promise = new Promise((res, rej) => { resolve = res; reject = rej; });
+  return { promise, resolve, reject };
 }
 function utf8Length(text) {
   return new TextEncoder().encode(text).length;

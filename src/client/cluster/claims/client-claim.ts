@@ -9,6 +9,8 @@ import { LeaseRenewer } from "./lease-renewer.ts";
 /** Timeouts of a release in milliseconds. The second is for a claim that has ended or was never confirmed. */
 const RELEASE_MS = 5_000;
 const RELEASE_LOST_MS = 500;
+/** A reason that nobody reads. The default one is an exception, whose stack is slow to create. */
+const RENEWALS_ENDED = "the renewals have ended";
 
 /** A lock, permit or attempt of a schedule that a node has granted, with the calls that renew and release it. */
 export interface Grant extends GrantResponse {
@@ -85,7 +87,7 @@ export class ClientClaim extends HeldClaim {
   }
 
   protected override onLost(): void {
-    this.#renewalsEnd.abort();
+    this.#renewalsEnd.abort(RENEWALS_ENDED);
     this.#loss.resolve(unconfirmedError());
     this.#end.resolve();
   }
@@ -108,7 +110,7 @@ export class ClientClaim extends HeldClaim {
 
   async #release(): Promise<void> {
     const wasHeld = this.remainingMs > 0 && !this.#renewalsEnd.signal.aborted;
-    this.#renewalsEnd.abort();
+    this.#renewalsEnd.abort(RENEWALS_ENDED);
     await Promise.allSettled(this.#renewals); // a later renewal would revive a permit
     try {
       await this.#grant.release({ timeoutMs: wasHeld ? RELEASE_MS : RELEASE_LOST_MS });

@@ -163,7 +163,8 @@ export class ClientClaims {
     using operation = new Operation(clock, what, call, Infinity, this.#stopped.signal);
     operation.check();
     // The deadline aborts no request. The node ends the wait itself, so no grant is lost on its way.
-    const { signal, leave } = anySignal(call.signal ?? this.#stopped.signal, this.#stopped.signal);
+    const joint = call.signal && anySignal(call.signal, this.#stopped.signal);
+    const signal = joint?.signal ?? this.#stopped.signal;
     try {
       const turn = await this.#queues.take(queue, operation);
       const acquisition = acquireClaim(this.options, calls, {
@@ -189,7 +190,7 @@ export class ClientClaims {
         error,
       );
     } finally {
-      leave();
+      joint?.leave();
     }
   }
 

@@ -116,14 +116,21 @@ export class ClientKeys {
 
   async *watch(key: string, { fromId, signal }: api.WatchOptions = {}): AsyncGenerator<LogEntry> {
     const responses = this.#client.watchLog({ key, fromId }, callOf({ signal }));
-    for await (const { entry } of untilAborted(responses, signal))
-      if (entry !== undefined) yield entryFromWire(entry);
+    try {
+      for await (const { entry } of responses) if (entry !== undefined) yield entryFromWire(entry);
+    } catch (error) {
+      throwUnlessAborted(error, signal);
+    }
   }
 
   async *watchPrefix(options: PrefixWatchOptions): AsyncGenerator<WatchBatch> {
     const { prefix, cursor = "", signal } = options;
     const responses = this.#client.watchPrefix({ prefix, cursor }, callOf({ signal }));
-    for await (const response of untilAborted(responses, signal)) yield batchFromWire(response);
+    try {
+      for await (const response of responses) yield batchFromWire(response);
+    } catch (error) {
+      throwUnlessAborted(error, signal);
+    }
   }
 
   /**
@@ -144,9 +151,13 @@ export class ClientKeys {
     const hasJumped = jumpDetector(clock);
     const call = { ...callOf({ signal }), onHeader: () => freshness.restart() };
     const responses = client.watchPrefix({ prefix, cursor, timed: true }, call);
-    for await (const response of untilAborted(responses, signal)) {
-      if (hasJumped()) return;
-      yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
+    try {
+      for await (const response of responses) {
+        if (hasJumped()) return;
+        yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
+      }
+    } catch (error) {
+      throwUnlessAborted(error, signal);
     }
   }
 
@@ -187,11 +198,7 @@ function pageRequest(what: string, { prefix = "", limit, pageToken = "" }: KeysO
   return { prefix, limit: limit ?? 0, pageToken };
 }
 
-/** Ends without an error when the signal aborts. */
-async function* untilAborted<T>(responses: AsyncIterable<T>, signal: AbortSignal | undefined) {
-  try {
-    yield* responses;
-  } catch (error) {
-    if (!signal?.aborted) throw withFix(error);
-  }
+/** A watch ends without an error when its signal aborts. */
+function throwUnlessAborted(error: unknown, signal: AbortSignal | undefined): void {
+  if (!signal?.aborted) throw withFix(error);
 }

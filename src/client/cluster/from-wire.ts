@@ -12,8 +12,10 @@ import type { RunInfo, RunOutcome, ScheduleInfo } from "../../api/schedules.ts";
 
 export function entryFromWire(entry: wire.Entry): LogEntry {
   const { key, id, value, leader, version, deleted, ttl, ephemeral } = entry;
+  const plain = { key, id, value, leader, timestamp: microsOf(entry.timestamp), version };
+  if (!deleted && !ttl && !ephemeral) return plain;
   return {
-    ...{ key, id, value, leader, timestamp: microsOf(entry.timestamp), version },
+    ...plain,
     ...(deleted && { deleted }),
     ...(ttl && { ttlMs: durationMs(ttl) }),
     ...(ephemeral && { ephemeral }),

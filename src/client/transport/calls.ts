@@ -33,6 +33,7 @@ import {
   failureOf,
   type PlainResponse,
   plainCall,
+  plainStream,
 } from "./connection.ts";
 import { attemptError, fillVersions } from "./older-releases.ts";
 import { withIdleTimeout } from "./idle-timeout.ts";
@@ -199,15 +200,14 @@ export class Calls {
     let url = "";
     const open = async (shared: Transport, _: number, opened: string) => {
       url = opened;
-      const connection = WITH_HEARTBEATS.has(method)
-        ? this.#connectionWithIdleTimeout(url)
-        : shared;
-      const input = Symbol.asyncIterator in requests ? requests : fromArray(requests);
       const headers = new Headers(options.headers);
       // The node ends the stream by this deadline. Connect gets none: its timer would outlast a stream that is left.
       if (operation.deadline !== Infinity)
         headers.set("connect-timeout-ms", `${wireMs(operation.remainingMs())}`);
-      const response = await connection.stream(method, signal, undefined, headers, input);
+      const input = Symbol.asyncIterator in requests ? requests : fromArray(requests);
+      const response = await (WITH_HEARTBEATS.has(method) && replayable?.[0] !== undefined
+        ? this.#openWatch(url, method, replayable[0], signal, headers, options)
+        : shared.stream(method, signal, undefined, headers, input));
       const messages = response.message[Symbol.asyncIterator]();
       return { ...response, messages, first: await messages.next() };
     };
@@ -218,7 +218,7 @@ export class Calls {
         fillVersions(next.value);
         yield next.value;
       }
-      options.onTrailer?.(opened.trailer);
+      if (opened.trailer) options.onTrailer?.(opened.trailer);
     } catch (error) {
       const failure = operation.ended ?? failureOf(error);
       if (mayRepeat(failure, "none")) this.#addresses.leave(url); // for the stream that continues this one
@@ -231,9 +231,28 @@ export class Calls {
     }
   }
 
-  #connectionWithIdleTimeout(url: string): Transport {
+  /** Opens a stream with heartbeats. Like a unary call, it skips Connect's transport if it can. */
+  async #openWatch<I extends DescMessage, O extends DescMessage>(
+    url: string,
+    method: DescMethodStreaming<I, O>,
+    request: MessageInitShape<I>,
+    signal: AbortSignal,
+    headers: Headers,
+    options: CallOptions,
+  ): Promise<PlainResponse<AsyncIterable<MessageShape<O>>> & { trailer?: Headers }> {
     const http = withIdleTimeout(this.options.http, this.runtime.clock);
-    return connectionTo({ ...this.options, url, http });
+    const connection = { ...this.options, url, http };
+    if (!this.#isPlain(options)) {
+      const input = fromArray([request]);
+      return await connectionTo(connection).stream(method, signal, undefined, headers, input);
+    }
+    const message = create(method.input, request);
+    const response = await plainStream(connection, method, message, signal, headers);
+    return response as PlainResponse<AsyncIterable<MessageShape<O>>>;
+  }
+
+  #isPlain({ headers, onTrailer }: CallOptions): boolean {
+    return this.options.interceptors.length === 0 && !headers && !onTrailer;
   }
 
   /** Sends a write with one last valid time for all its attempts, unless the caller has set one. */
@@ -281,8 +300,7 @@ export class Calls {
     operation: Operation,
   ): Promise<MessageShape<O>> {
     const idempotency = idempotencyOf(method, request);
-    const isPlain =
-      this.options.interceptors.length === 0 && !options.headers && !options.onTrailer;
+    const isPlain = this.#isPlain(options);
     const call = async (connection: Transport, timeoutMs: number, url: string) => {
       const ms = wireMs(timeoutMs);
       const response = await (isPlain

@@ -1,20 +1,14 @@
 import type { DescMethod, DescMethodUnary, Message } from "@bufbuild/protobuf";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import {
-  createAsyncIterable,
   createMethodSerializationLookup,
   encodeEnvelope,
   readAllBytes,
   type Serialization,
-  transformSplitEnvelope,
   type UniversalClientRequest,
   type UniversalClientResponse,
 } from "@connectrpc/connect/protocol";
-import {
-  createTransport,
-  endStreamFlag,
-  endStreamFromJson,
-} from "@connectrpc/connect/protocol-connect";
+import { createTransport } from "@connectrpc/connect/protocol-connect";
 import { HedgerowError, isError } from "../../errors.ts";
 import {
   isCertificateRejected,
@@ -26,6 +20,7 @@ import {
 import type { Operation } from "../../runtime/operation.ts";
 import { shownUrl } from "../../runtime/text.ts";
 import { bytesOf } from "./http-client.ts";
+import { MessageReader } from "./message-reader.ts";
 import type { CheckedClientOptions } from "../client-options.ts";
 
 export interface ConnectionOptions
@@ -115,9 +110,9 @@ export async function plainStream(
   method: DescMethod,
   request: Message,
   signal: AbortSignal,
+  header = new Headers(),
 ): Promise<PlainResponse<AsyncIterable<Message>>> {
   const codec = codecOf(method);
-  const header = new Headers();
   header.set("content-type", "application/connect+proto");
   const body = encodeEnvelope(0, codec.request.serialize(request));
   const response = await post(options, method, header, body, signal);
@@ -125,20 +120,13 @@ export async function plainStream(
 }
 
 async function* messagesOf(body: AsyncIterable<Uint8Array>, codec: Codec): AsyncGenerator<Message> {
-  let hasEnded = false;
-  for await (const { flags, data } of transformSplitEnvelope(MAX_BYTES)(body)) {
-    if (hasEnded || (flags !== 0 && flags !== endStreamFlag))
-      throw new ConnectError("protocol error: unexpected message", Code.Internal);
-    if (flags === 0) {
-      yield codec.response.parse(data);
-      continue;
-    }
-    const { error } = endStreamFromJson(data);
-    if (error !== undefined) throw error;
-    hasEnded = true;
+  const reader = new MessageReader(codec.response, MAX_BYTES);
+  try {
+    for await (const chunk of body) for (const message of reader.read(chunk)) yield message;
+  } catch (error) {
+    throw ConnectError.from(error); // as from Connect's transport
   }
-  if (!hasEnded)
-    throw new ConnectError("protocol error: missing EndStreamResponse", Code.InvalidArgument);
+  reader.end();
 }
 
 function post(
@@ -150,8 +138,12 @@ function post(
 ): Promise<UniversalClientResponse> {
   header.set("connect-protocol-version", "1");
   const url = `${options.url}/${parent.typeName}/${name}`;
-  const body = createAsyncIterable([bytes]);
+  const body = onlyChunk(bytes);
   return sendRequest(options, { url, method: "POST", header, body, signal }, false);
+}
+
+async function* onlyChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes;
 }
 
 /** The `cause` of a call's error if its connection failed. The call's code is `unavailable` if nothing was sent. */

@@ -14,17 +14,17 @@ export function withIdleTimeout(http: HttpClient, clock: Clock): HttpClient {
   function unlessIdle<T>(url: string, arrival: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const timer = clock.schedule(IDLE_TIMEOUT_MS, () => reject(idleError(url)));
-      arrival.finally(() => timer.cancel()).then(resolve, reject);
+      const cancel = () => timer.cancel();
+      arrival.then(cancel, cancel);
+      arrival.then(resolve, reject);
     });
   }
 
-  async function* chunksOf(url: string, body: AsyncIterable<Uint8Array>) {
+  function chunksOf(url: string, body: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
     const chunks = body[Symbol.asyncIterator]();
-    for (;;) {
-      const next = await unlessIdle(url, chunks.next());
-      if (next.done) return;
-      yield next.value;
-    }
+    const next = () => unlessIdle(url, chunks.next());
+    // Connect's transport needs `throw`. The request's signal ends the response.
+    return { [Symbol.asyncIterator]: () => ({ next, throw: (error) => Promise.reject(error) }) };
   }
 
   return async (request, isStreamed) => {

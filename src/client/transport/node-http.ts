@@ -1,5 +1,5 @@
 import { Agent as HttpAgent } from "node:http";
-import { type ClientHttp2Stream, connect, type OutgoingHttpHeaders } from "node:http2";
+import { type ClientHttp2Stream, connect, constants, type OutgoingHttpHeaders } from "node:http2";
 import { Agent as HttpsAgent } from "node:https";
 import { ConnectError } from "@connectrpc/connect";
 import type {
@@ -10,9 +10,11 @@ import type {
 import { createNodeHttpClient, Http2SessionManager } from "@connectrpc/connect-node";
 import { HedgerowError, isError } from "../../errors.ts";
 import { errorFromFetch, toConnectError } from "../../rpc/errors.ts";
+import { onAbort } from "../../runtime/abort.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { ConnectTls, OpenHttp } from "../connect-options.ts";
+import { Http2Exchange } from "./http2-exchange.ts";
 
 /** Maximum calls of one connection. Nodes take 256, and proxies as few as 100. */
 const MAX_STREAMS = 100;
@@ -31,14 +33,17 @@ export class NodeHttp implements OpenHttp {
     private readonly tls: ConnectTls = {},
   ) {}
 
-  readonly send = (request: UniversalClientRequest): Promise<UniversalClientResponse> => {
+  readonly send = (
+    request: UniversalClientRequest,
+    isStreamed: boolean,
+  ): Promise<UniversalClientResponse> => {
     const origin = request.url.slice(0, request.url.indexOf("/", "https://".length));
     let server = this.#servers.get(origin);
     if (server === undefined) {
       server = new ServerConnections(this.clock, new URL(origin).origin, this.tls);
       this.#servers.set(origin, server);
     }
-    return server.send(request);
+    return server.send(request, isStreamed);
   };
 
   close(): void {
@@ -69,9 +74,13 @@ class ServerConnections {
     this.#http2 = createNodeHttpClient({ httpVersion: "2", sessionProvider: () => this.#sessions });
   }
 
-  async send(request: UniversalClientRequest): Promise<UniversalClientResponse> {
+  async send(
+    request: UniversalClientRequest,
+    isStreamed: boolean,
+  ): Promise<UniversalClientResponse> {
     const client = this.#client ?? (await this.#findClient(request.signal));
     try {
+      if (client === this.#http2 && !isStreamed) return await this.#exchange(request);
       const response = await client(request);
       return { ...response, body: this.#wholeBody(response, request.signal) };
     } catch (error) {
@@ -84,6 +93,23 @@ class ServerConnections {
     this.#closed.abort();
     this.#sessions.close();
     this.#agent.destroy();
+  }
+
+  async #exchange(request: UniversalClientRequest): Promise<UniversalClientResponse> {
+    const { url, method, header, body, signal } = request;
+    const bytes = await joined(body);
+    const { pathname, search } = new URL(url);
+    const opening = this.#sessions.request(method, pathname + search, headersOf(header));
+    const stream = await unlessAborted(opening, signal);
+    return await new Http2Exchange(stream, {
+      signal,
+      onChunk: () => this.#sessions.notifyResponseByteRead(stream),
+      bodyError: (reason) => this.#bodyError(reason),
+    }).send(bytes);
+  }
+
+  #bodyError(reason: unknown): ConnectError {
+    return toConnectError(errorFromFetch(reasonOf(reason), this.origin));
   }
 
   async #findClient(signal: AbortSignal | undefined): Promise<UniversalClientFn> {
@@ -129,7 +155,7 @@ class ServerConnections {
       }
       if (missing > 0) throw new Error("the response is incomplete");
     } catch (error) {
-      throw signal?.aborted ? error : toConnectError(errorFromFetch(reasonOf(error), this.origin));
+      throw signal?.aborted ? error : this.#bodyError(error);
     }
   }
 }
@@ -172,6 +198,38 @@ class SessionPool {
     this.#sessions.push(session);
     return session;
   }
+}
+
+async function joined(body: UniversalClientRequest["body"]): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of body ?? []) chunks.push(chunk);
+  return chunks.length === 1 ? (chunks[0] as Uint8Array) : Buffer.concat(chunks);
+}
+
+function headersOf(header: Headers): OutgoingHttpHeaders {
+  const headers: OutgoingHttpHeaders = {};
+  header.forEach((value, name) => {
+    headers[name] = value;
+  });
+  return headers;
+}
+
+/** Rejects when the signal aborts, since a connection may take long. A stream that opens later is closed. */
+function unlessAborted(
+  opening: Promise<ClientHttp2Stream>,
+  signal: AbortSignal | undefined,
+): Promise<ClientHttp2Stream> {
+  if (signal === undefined) return opening;
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason);
+    const unfollow = onAbort(signal, abort);
+    if (signal.aborted) abort();
+    const open = (stream: ClientHttp2Stream) => {
+      if (signal.aborted) stream.on("error", abort).close(constants.NGHTTP2_CANCEL);
+      else resolve(stream);
+    };
+    opening.then(open, reject).finally(unfollow);
+  });
 }
 
 /** Node's own error within connect-node's, whose code does not show whether the request was sent. */

@@ -28,34 +28,33 @@ export interface Resumable<I extends DescMessage, O extends DescMessage> {
 }
 
 /** Yields the responses of a stream. If it breaks off or falls silent, the next node continues it. */
-export async function* resumedStream<I extends DescMessage, O extends DescMessage>(
+export function resumedStream<I extends DescMessage, O extends DescMessage>(
   calls: Calls,
   clock: Clock,
   stream: Resumable<I, O>,
   options: CallOptions,
 ): AsyncGenerator<MessageShape<O>, void, undefined> {
-  let { isEstablished = false } = stream;
-  const open = () => streamAcrossNodes(calls, clock, { ...stream, isEstablished }, options);
-  for await (const response of reopenedWhenRefused(clock, open)) {
-    isEstablished = true;
-    yield response;
-  }
+  const state = { isEstablished: stream.isEstablished ?? false };
+  return reopenedWhenRefused(clock, () => streamAcrossNodes(calls, clock, stream, state, options));
 }
 
+/** Sets `state.isEstablished` at the first response. */
 async function* streamAcrossNodes<I extends DescMessage, O extends DescMessage>(
   calls: Calls,
   clock: Clock,
-  { method, request, failureIn, deadline, isEstablished = false }: Resumable<I, O>,
+  { method, request, failureIn, deadline }: Resumable<I, O>,
+  state: { isEstablished: boolean },
   options: CallOptions,
 ): AsyncGenerator<MessageShape<O>, void, undefined> {
   // Once a node has responded, retries are unlimited, so the watch outlasts any outage.
-  for (let retries = isEstablished ? Infinity : undefined; ; retries = Infinity) {
+  for (let retries = state.isEstablished ? Infinity : undefined; ; retries = Infinity) {
     const call = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
     const responses = calls.stream(method, [request()], call, retries);
     let hasResponded = false;
     try {
       for await (const response of responses) {
         hasResponded = true;
+        state.isEstablished = true;
         yield response;
         const failure = failureIn?.(response);
         if (failure) await responses.throw(failure); // the stream leaves its node, and throws the failure

@@ -38,14 +38,14 @@ export async function* watchPrefix(
   const method = HedgerowService.method.watchPrefix;
   const watch = { method, request, failureIn, deadline: clock.now() + timeoutMs };
   for await (const response of resumedStream(calls, clock, watch, options)) {
-    collected = collected.concat(response.entries);
+    collected = collected.length === 0 ? response.entries : collected.concat(response.entries);
     if (response.partial) continue;
-    const batch = { ...response, entries: collected };
+    response.entries = collected;
     const state = stateOf(response);
     const hasChanged = collected.length > 0 || last === null || !isSameState(state, last);
     collected = [];
     last = state;
-    if (hasChanged || heartbeats || timed) yield batch;
+    if (hasChanged || heartbeats || timed) yield response;
   }
 }
 

@@ -1,7 +1,9 @@
 import { expect, test } from "bun:test";
+import { connect } from "../../../src/client/node.ts";
 import { fetchClient } from "../../../src/client/transport/http-client.ts";
 import { IDLE_TIMEOUT_MS, withIdleTimeout } from "../../../src/client/transport/idle-timeout.ts";
 import { HEARTBEAT_MS } from "../../../src/http/api/watches.ts";
+import { SuiteCluster } from "../../kit/cluster-suite/suite-cluster.ts";
 import { ManualClock } from "../../kit/manual-clock.ts";
 import { until } from "../../kit/wait.ts";
 import { failureOf } from "./client-kit.ts";
@@ -35,4 +37,13 @@ test("a request without a response fails with timeout", async () => {
   const failure = failureOf(withIdleTimeout(() => new Promise(() => {}), clock)(REQUEST, false));
   clock.pass(IDLE_TIMEOUT_MS);
   expect((await failure).code).toBe("timeout");
+});
+
+test("a watch with an interceptor gets its batches, and can be left", async () => {
+  await using nodes = await SuiteCluster.start();
+  await using cluster = connect(nodes.urls, { interceptors: [(next) => next] });
+  await cluster.put("watched/a", "1");
+  const watch = cluster.watch({ prefix: "watched/" });
+  expect((await watch.next()).value).toMatchObject({ entries: [{ value: "1" }] });
+  expect((await watch.return()).done).toBe(true);
 });

@@ -30,7 +30,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "client/connect-options.ts": "decodes nothing: an error's fix names readFileSync",
   "client/transport/connection.ts": "client-answers.test.ts",
   "client/transport/idle-timeout.ts": CHECKED_ADDRESS,
-  "client/transport/message-reader.ts": "client-answers.test.ts",
+  "client/transport/response-decoder.ts": "client-answers.test.ts",
   "client/transport/node-http.ts": CHECKED_ADDRESS,
   "cli/spill/explain.ts": "parses the limit in an error of a node",
   "cli/values.ts": "flags.test.ts",

@@ -27,7 +27,7 @@ import { Operation, sleep } from "../../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
 import { webRuntime } from "../../runtime/web.ts";
 import {
-  type ConnectionOptions,
+  type ClientConnectionOptions,
   codecOf,
   connectionTo,
   failureOf,
@@ -50,8 +50,8 @@ import {
   lacksId,
   mayRepeat,
 } from "./retry-rules.ts";
-import { type AcquisitionOptions, batchMethodOf } from "./sharing/call-kinds.ts";
-import { NotSent } from "./sharing/shared-call.ts";
+import { type BatchableCallOptions, batchMethodOf } from "./sharing/call-kinds.ts";
+import { NotSent } from "./sharing/shared-attempt.ts";
 import { SharedRequests } from "./sharing/shared-requests.ts";
 
 /** Pauses between attempts, in milliseconds: doubled from the first to the longest. */
@@ -327,12 +327,12 @@ export class Calls {
     method: DescMethodUnary<I, O>,
     request: MessageShape<I>,
     timeoutMs: number,
-    options: AcquisitionOptions,
+    options: BatchableCallOptions,
     { what, callerSignal: signal }: Operation,
   ): Promise<PlainResponse<MessageShape<O>> & { trailer?: Headers }> {
     using attempt = new Operation(this.runtime.clock, what, { signal }, timeoutMs, this.shutdown);
     const { http, headers, graceMs, shareRequests } = this.options;
-    const connection: ConnectionOptions = { url, http, headers, graceMs };
+    const connection: ClientConnectionOptions = { url, http, headers, graceMs };
     const encoded = codecOf(method).request.serialize(request);
     const carrier = shareRequests && !options.onHeader && batchMethodOf(method, request, options);
     const response = carrier

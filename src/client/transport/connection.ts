@@ -20,10 +20,10 @@ import {
 import type { Operation } from "../../runtime/operation.ts";
 import { shownUrl } from "../../runtime/text.ts";
 import { bytesOf } from "./http-client.ts";
-import { MessageReader } from "./message-reader.ts";
+import { ResponseDecoder } from "./response-decoder.ts";
 import type { CheckedClientOptions } from "../client-options.ts";
 
-export interface ConnectionOptions
+export interface ClientConnectionOptions
   extends
     Pick<CheckedClientOptions, "http" | "headers">,
     Partial<Pick<CheckedClientOptions, "interceptors" | "graceMs">> {
@@ -36,7 +36,7 @@ const MAX_BYTES = 64 * 1024 * 1024 + 64 * 1024;
 const LIMITS = { readMaxBytes: MAX_BYTES, writeMaxBytes: MAX_BYTES };
 
 /** A Connect transport to one node. */
-export function connectionTo(options: ConnectionOptions): Transport {
+export function connectionTo(options: ClientConnectionOptions): Transport {
   const transportWith = (isStreamed: boolean) =>
     createTransport({
       baseUrl: options.url,
@@ -85,7 +85,7 @@ export interface PlainResponse<T = Message> {
  * are slow on Node. `request` is encoded.
  */
 export async function plainCall(
-  options: ConnectionOptions,
+  options: ClientConnectionOptions,
   method: DescMethodUnary,
   request: Uint8Array,
   attempt: Operation,
@@ -106,7 +106,7 @@ export async function plainCall(
 
 /** Like `plainCall`, for a stream of responses. The caller must abort `signal` unless it reads the stream to its end. */
 export async function plainStream(
-  options: ConnectionOptions,
+  options: ClientConnectionOptions,
   method: DescMethod,
   request: Message,
   signal: AbortSignal,
@@ -120,7 +120,7 @@ export async function plainStream(
 }
 
 async function* messagesOf(body: AsyncIterable<Uint8Array>, codec: Codec): AsyncGenerator<Message> {
-  const reader = new MessageReader(codec.response, MAX_BYTES);
+  const reader = new ResponseDecoder(codec.response, MAX_BYTES);
   try {
     for await (const chunk of body) for (const message of reader.read(chunk)) yield message;
   } catch (error) {
@@ -130,7 +130,7 @@ async function* messagesOf(body: AsyncIterable<Uint8Array>, codec: Codec): Async
 }
 
 function post(
-  options: ConnectionOptions,
+  options: ClientConnectionOptions,
   { parent, name }: DescMethod,
   header: Headers,
   bytes: Uint8Array,
@@ -217,7 +217,7 @@ function unsentError(cause: ConnectError): HedgerowError | null {
 }
 
 async function sendRequest(
-  { url, http, headers, graceMs = 0 }: ConnectionOptions,
+  { url, http, headers, graceMs = 0 }: ClientConnectionOptions,
   request: UniversalClientRequest,
   isStreamed: boolean,
 ): Promise<UniversalClientResponse> {

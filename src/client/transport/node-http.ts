@@ -14,7 +14,7 @@ import { onAbort } from "../../runtime/abort.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { ConnectTls, OpenHttp } from "../connect-options.ts";
-import { Http2Exchange } from "./http2-exchange.ts";
+import { NodeHttp2Request } from "./node-http2-request.ts";
 
 /** Maximum calls of one connection. Nodes take 256, and proxies as few as 100. */
 const MAX_STREAMS = 100;
@@ -101,7 +101,7 @@ class ServerConnections {
     const { pathname, search } = new URL(url);
     const opening = this.#sessions.request(method, pathname + search, headersOf(header));
     const stream = await unlessAborted(opening, signal);
-    return await new Http2Exchange(stream, {
+    return await new NodeHttp2Request(stream, {
       signal,
       onChunk: () => this.#sessions.notifyResponseByteRead(stream),
       bodyError: (reason) => this.#bodyError(reason),

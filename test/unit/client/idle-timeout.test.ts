@@ -45,5 +45,5 @@ test("a watch with an interceptor gets its batches, and can be left", async () =
   await cluster.put("watched/a", "1");
   const watch = cluster.watch({ prefix: "watched/" });
   expect((await watch.next()).value).toMatchObject({ entries: [{ value: "1" }] });
-  expect((await watch.return()).done).toBe(true);
+  expect((await watch.return?.())?.done).toBe(true);
 });

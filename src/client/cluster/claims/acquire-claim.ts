@@ -2,7 +2,7 @@ import { HedgerowError } from "../../../errors.ts";
 import { NEVER_MS } from "../../../rpc/proxy-error.ts";
 import { sleep } from "../../../runtime/operation.ts";
 import { isOutcomeUnknownToClient, mayRepeat } from "../../transport/retry-rules.ts";
-import type { Acquisition } from "../../transport/sharing/call-kinds.ts";
+import type { BatchableAcquisition } from "../../transport/sharing/call-kinds.ts";
 import { CancelableWait } from "./cancelable-wait.ts";
 import {
   RESPONSE_MS,
@@ -158,7 +158,7 @@ async function grantByCall(
   const timeoutMs = waitMs + RESPONSE_MS;
   using wait = new CancelableWait(runtime.clock, holding, hold, signal);
   const limits = { timeoutMs, signal: wait.signal };
-  const acquisition: Acquisition = {
+  const acquisition: BatchableAcquisition = {
     mayWait: waitMs > 0,
     canceled: signal,
     onLateGrant(response) {

@@ -8,7 +8,7 @@ import type {
 } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Runtime } from "../../../runtime/runtime.ts";
 import type { HedgerowClient } from "../../api.ts";
-import type { AcquisitionOptions } from "../../transport/sharing/call-kinds.ts";
+import type { BatchableCallOptions } from "../../transport/sharing/call-kinds.ts";
 
 /** Request for a lock or permit. */
 export interface ClaimRequest {
@@ -40,7 +40,7 @@ export interface ClaimCalls {
   acquire(
     client: HedgerowClient,
     request: ClaimRequest,
-    call: AcquisitionOptions,
+    call: BatchableCallOptions,
   ): Promise<GrantResponse>;
   /** Returns the duration of the claim, counted from when the call was sent. */
   renew(client: HedgerowClient, claim: ClaimId, call: CallOptions): Promise<Duration | undefined>;

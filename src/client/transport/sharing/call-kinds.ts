@@ -16,7 +16,7 @@ export type BatchMethod = (typeof METHODS)["batchReads" | "batchWrites" | "batch
   DescMethodServerStreaming;
 
 /** Marks a call that acquires a new lock or permit. By its request alone, a permit's renewal would look the same. */
-export interface Acquisition {
+export interface BatchableAcquisition {
   /** Whether a node may keep the call waiting. */
   readonly mayWait: boolean;
   /** A call that is not at a node when this signal aborts is never sent. */
@@ -25,15 +25,15 @@ export interface Acquisition {
   onLateGrant(response: Message): void;
 }
 
-export interface AcquisitionOptions extends CallOptions {
-  readonly acquisition?: Acquisition;
+export interface BatchableCallOptions extends CallOptions {
+  readonly acquisition?: BatchableAcquisition;
 }
 
 /** The method that can carry this call; null if the call always needs a request of its own. */
 export function batchMethodOf(
   method: DescMethod,
   request: Message,
-  { acquisition }: AcquisitionOptions,
+  { acquisition }: BatchableCallOptions,
 ): BatchMethod | null {
   switch (method) {
     case METHODS.get: {

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "../../../runtime/runtime.ts";
-import { BatchRequest } from "./batch-request.ts";
+import { SentBatch } from "./sent-batch.ts";
 import type { BatchMethod } from "./call-kinds.ts";
-import type { SharedCall } from "./shared-call.ts";
+import type { SharedAttempt } from "./shared-attempt.ts";
 
 /** Calls queue while this many requests are in flight. */
 const MAX_IN_FLIGHT = 2;
@@ -25,7 +25,7 @@ interface Flight {
 
 /** Sends the calls of one kind to one address. Calls that come while requests are in flight share the next request. */
 export class CallQueue {
-  #queued: SharedCall[] = [];
+  #queued: SharedAttempt[] = [];
   /** Oldest first. */
   #flights: Flight[] = [];
   /** Runs while calls are queued, until the next request is late. */
@@ -40,7 +40,7 @@ export class CallQueue {
     private readonly shutdown: AbortSignal | undefined,
   ) {}
 
-  add(call: SharedCall): void {
+  add(call: SharedAttempt): void {
     if (call.options.request.length > MAX_CALL_BYTES || this.#isRefused)
       return void call.sendAlone();
     this.#queued.push(call);
@@ -71,8 +71,8 @@ export class CallQueue {
     else for (const batch of batchesOf(calls)) this.#send(batch, now);
   }
 
-  #send(calls: readonly SharedCall[], now: number): void {
-    const first = calls[0] as SharedCall;
+  #send(calls: readonly SharedAttempt[], now: number): void {
+    const first = calls[0] as SharedAttempt;
     const mayWait = first.options.acquisition?.mayWait === true;
     // Two waiting acquisitions would hold back all other calls. In a batch, an acquisition does not wait.
     const isAlone = calls.length === 1 && !(mayWait && this.#flights.some((each) => each.mayWait));
@@ -88,14 +88,14 @@ export class CallQueue {
     const onRefused = () => {
       this.#refusedUntil = clock.now() + REFUSED_MS;
     };
-    void new BatchRequest({ clock, method, shutdown, onEnd, onRefused }, calls).send();
+    void new SentBatch({ clock, method, shutdown, onEnd, onRefused }, calls).send();
   }
 }
 
 /** Splits calls into batches within the limits. A request has one token, so only calls with the same token share it. */
-function batchesOf(calls: readonly SharedCall[]): SharedCall[][] {
-  const batches: SharedCall[][] = [];
-  const newest = new Map<string | undefined, { readonly calls: SharedCall[]; bytes: number }>();
+function batchesOf(calls: readonly SharedAttempt[]): SharedAttempt[][] {
+  const batches: SharedAttempt[][] = [];
+  const newest = new Map<string | undefined, { readonly calls: SharedAttempt[]; bytes: number }>();
   for (const call of calls) {
     const { request, authorization } = call.options;
     const bytes = request.length + CALL_OVERHEAD_BYTES;

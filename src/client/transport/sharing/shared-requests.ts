@@ -2,7 +2,7 @@ import type { Clock } from "../../../runtime/runtime.ts";
 import type { PlainResponse } from "../connection.ts";
 import type { BatchMethod } from "./call-kinds.ts";
 import { CallQueue } from "./call-queue.ts";
-import { SharedCall, type SharedCallOptions } from "./shared-call.ts";
+import { SharedAttempt, type SharedAttemptOptions } from "./shared-attempt.ts";
 
 /** The queues of a client: one for each address and kind of call. */
 export class SharedRequests {
@@ -15,8 +15,8 @@ export class SharedRequests {
   ) {}
 
   /** Makes one attempt of a call that `carrier` can carry. Throws `NotSent`, or the attempt's error. */
-  call(carrier: BatchMethod, options: SharedCallOptions): Promise<PlainResponse> {
-    const call = new SharedCall(options);
+  call(carrier: BatchMethod, options: SharedAttemptOptions): Promise<PlainResponse> {
+    const call = new SharedAttempt(options);
     this.#queueOf(carrier, options.connection.url).add(call);
     return call.response();
   }

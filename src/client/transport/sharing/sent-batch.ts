@@ -8,7 +8,7 @@ import { failureOf, plainStream } from "../connection.ts";
 import type { HttpClient } from "../http-client.ts";
 import { isOutcomeUnknownToClient } from "../retry-rules.ts";
 import type { BatchMethod } from "./call-kinds.ts";
-import { type SharedCall, withAuthorization } from "./shared-call.ts";
+import { type SharedAttempt, withAuthorization } from "./shared-attempt.ts";
 
 /** HTTP statuses with which a proxy or an older node refuses a batch, and may accept its calls singly. */
 const REFUSING_STATUSES: ReadonlySet<number> = new Set([
@@ -23,7 +23,7 @@ const REFUSALS = [
   "invalid_argument",
 ] as const;
 
-export interface BatchRequestOptions {
+export interface SentBatchOptions {
   readonly clock: Clock;
   readonly method: BatchMethod;
   readonly shutdown: AbortSignal | undefined;
@@ -34,9 +34,9 @@ export interface BatchRequestOptions {
 }
 
 /** One request with many calls. It passes each result to its call, and ends when no call waits for one. */
-export class BatchRequest {
+export class SentBatch {
   /** The calls without a result, by their position in the request. */
-  readonly #open: Map<number, SharedCall>;
+  readonly #open: Map<number, SharedAttempt>;
   readonly #operation: Operation;
   /** HTTP status of the response; 0 before it arrives. */
   #status = 0;
@@ -44,8 +44,8 @@ export class BatchRequest {
 
   /** `calls`: minimum one, all for one address and token. */
   constructor(
-    private readonly options: BatchRequestOptions,
-    private readonly calls: readonly SharedCall[],
+    private readonly options: SentBatchOptions,
+    private readonly calls: readonly SharedAttempt[],
   ) {
     const { clock, method, shutdown } = options;
     const deadline = Math.max(...calls.map(({ options }) => options.attempt.deadline));
@@ -67,7 +67,7 @@ export class BatchRequest {
 
   async #readResults(): Promise<void> {
     const { method } = this.options;
-    const { connection, authorization } = (this.calls[0] as SharedCall).options;
+    const { connection, authorization } = (this.calls[0] as SharedAttempt).options;
     const http: HttpClient = async (...request) => {
       const response = await connection.http(...request);
       this.#status = response.status;
@@ -92,7 +92,7 @@ export class BatchRequest {
     if (this.#take(index) !== undefined && this.#open.size === 0) this.#operation.abandon();
   }
 
-  #take(index: number): SharedCall | undefined {
+  #take(index: number): SharedAttempt | undefined {
     const call = this.#open.get(index);
     if (this.#open.delete(index) && this.#open.size === 0) this.options.onEnd();
     return call;

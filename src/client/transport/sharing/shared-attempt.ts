@@ -8,28 +8,33 @@ import {
 } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { fromConnectError } from "../../../rpc/errors.ts";
 import type { Operation } from "../../../runtime/operation.ts";
-import { type ConnectionOptions, codecOf, type PlainResponse, plainCall } from "../connection.ts";
+import {
+  type ClientConnectionOptions,
+  codecOf,
+  type PlainResponse,
+  plainCall,
+} from "../connection.ts";
 import { headersWith } from "../http-client.ts";
-import type { Acquisition } from "./call-kinds.ts";
+import type { BatchableAcquisition } from "./call-kinds.ts";
 
 /** Thrown for an attempt that ended while no node had it. */
 export class NotSent {
   constructor(readonly reason: HedgerowError) {}
 }
 
-export interface SharedCallOptions {
-  readonly connection: ConnectionOptions;
+export interface SharedAttemptOptions {
+  readonly connection: ClientConnectionOptions;
   readonly method: DescMethodUnary;
   /** The encoded request. */
   readonly request: Uint8Array;
   /** The attempt's header with the token, if it has one. */
   readonly authorization: string | undefined;
   readonly attempt: Operation;
-  readonly acquisition: Acquisition | undefined;
+  readonly acquisition: BatchableAcquisition | undefined;
 }
 
 /** One attempt of a unary call, which travels in a batch or as its own method. */
-export class SharedCall {
+export class SharedAttempt {
   readonly #response = Promise.withResolvers<PlainResponse>();
   /** The response of the call's own request, once that is sent. */
   #alone: Promise<PlainResponse> | null = null;
@@ -38,7 +43,7 @@ export class SharedCall {
   /** Called when the call's batch has no reader for its result any more. */
   #onLeave: (() => void) | null = null;
 
-  constructor(readonly options: SharedCallOptions) {}
+  constructor(readonly options: SharedAttemptOptions) {}
 
   /** Waits for the response until the attempt ends. Throws `NotSent`, or the attempt's error. */
   async response(): Promise<PlainResponse> {
@@ -128,9 +133,9 @@ export class SharedCall {
 
 /** The connection with a token that is already known. */
 export function withAuthorization(
-  connection: ConnectionOptions,
+  connection: ClientConnectionOptions,
   authorization: string | undefined,
-): ConnectionOptions {
+): ClientConnectionOptions {
   return { ...connection, headers: async () => headersWith(authorization) };
 }
 

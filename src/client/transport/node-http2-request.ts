@@ -2,7 +2,7 @@ import { type ClientHttp2Stream, constants, type IncomingHttpHeaders } from "nod
 import type { UniversalClientResponse } from "@connectrpc/connect/protocol";
 import { onAbort } from "../../runtime/abort.ts";
 
-export interface Http2ExchangeOptions {
+export interface NodeHttp2RequestOptions {
   readonly signal: AbortSignal | undefined;
   /** Called for each chunk of the response, which shows that the connection is alive. */
   onChunk(): void;
@@ -14,7 +14,7 @@ export interface Http2ExchangeOptions {
  * One request with a whole body on an HTTP/2 stream, and the chunks of its response. It replaces connect-node's client,
  * which creates an error and several promises for each request.
  */
-export class Http2Exchange implements AsyncIterableIterator<Uint8Array> {
+export class NodeHttp2Request implements AsyncIterableIterator<Uint8Array> {
   readonly #response = Promise.withResolvers<UniversalClientResponse>();
   /** Chunks that have not been read. The stream pauses while there are any. */
   readonly #chunks: Uint8Array[] = [];
@@ -27,7 +27,7 @@ export class Http2Exchange implements AsyncIterableIterator<Uint8Array> {
 
   constructor(
     private readonly stream: ClientHttp2Stream,
-    private readonly options: Http2ExchangeOptions,
+    private readonly options: NodeHttp2RequestOptions,
   ) {}
 
   /** Resolves with the response's headers. Throws the runtime's error, or the signal's reason. */

@@ -10,7 +10,7 @@ const HEADER_BYTES = 5;
  * Decodes the response of a Connect stream from chunks that may be cut anywhere, with Connect's errors. Its own reader
  * costs more than a short message, and the node's needs `Buffer`, which browsers lack.
  */
-export class MessageReader {
+export class ResponseDecoder {
   /** The header or the data that is being filled from several chunks. */
   #part: Uint8Array | null = null;
   #filled = 0;

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { create } from "@bufbuild/protobuf";
 import { codecOf, failureOf } from "../../../src/client/transport/connection.ts";
-import { MessageReader } from "../../../src/client/transport/message-reader.ts";
+import { ResponseDecoder } from "../../../src/client/transport/response-decoder.ts";
 import { GetResponseSchema, HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { COMPRESSED_FLAG, END_OF_STREAM_FLAG, envelope } from "../../../src/rpc/envelopes.ts";
 
@@ -14,7 +14,7 @@ const endWith = (json: string) => envelope(Buffer.from(json), END_OF_STREAM_FLAG
 const STREAM = Buffer.concat([BODY, endWith("{}")]);
 
 function readAll(bytes: Uint8Array, chunkBytes = bytes.length): unknown[] {
-  const reader = new MessageReader(CODEC, 1_000);
+  const reader = new ResponseDecoder(CODEC, 1_000);
   const messages: unknown[] = [];
   for (let at = 0; at < bytes.length; at += chunkBytes)
     messages.push(...reader.read(bytes.subarray(at, at + chunkBytes)));

@@ -54,7 +54,7 @@ for (const [kind, arrive] of Object.entries(NEWCOMERS)) {
   test.each([
     ["does not take a lock that is free for a waiter", false],
     ["takes it if the leader hides its queues (control)", true],
-  ])(`a ${kind} newcomer %s`, async (_, hides) => {
+  ])(`a newcomer (${kind}) %s`, async (_, hides) => {
     const { nodes, api } = await startNodes();
     const [leader] = nodes;
     using find = spyOn(LockQueueServer.prototype, "serveFind");

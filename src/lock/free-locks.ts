@@ -4,7 +4,7 @@ import { contendFrom, decideTakeOver } from "../lease/lease-state.ts";
 import { namedRowName } from "../lease/row-name.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
 import { Operation } from "../runtime/operation.ts";
-import type { LocksOptions } from "./lock-leases.ts";
+import type { LocksOptions } from "./locks-options.ts";
 import type { LockQueueClient } from "./lock-queue-client.ts";
 
 /** Limits concurrent take-overs, since thousands of results at once would block the event loop. */

@@ -2,14 +2,13 @@ import type { LockOptions } from "../api/locks.ts";
 import { HedgerowError } from "../errors.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { RecentMap } from "../runtime/recent-map.ts";
-import type { Fence, LockStore } from "../store/ports.ts";
-import type { LeaderAccess } from "../leader/call-leader.ts";
 import { acquireWithin } from "../portable/held-claim.ts";
 import { namedRowName, parseToken } from "../lease/row-name.ts";
 import { lockTiming, reportedLeaseMs } from "../lease/timing.ts";
 import type { LockGrant, LockTerms } from "./free-locks.ts";
 import { HeldLock } from "./held-lock.ts";
 import type { LockWaiter } from "./lock-queue-server.ts";
+import type { LocksOptions } from "./locks-options.ts";
 import { passLock } from "./pass-lock.ts";
 
 /** Maximum leases to remember. The node reads others from the store. */
@@ -42,15 +41,6 @@ export interface LockLease {
   readonly token: string;
   /** Milliseconds for which the caller holds the lock, from now. */
   readonly heldForMs: number;
-}
-
-/** The parts of a node that its named locks use. */
-export interface LocksOptions extends LeaderAccess {
-  readonly store: LockStore;
-  /** false only in the control binary: no deadlines, and the database checks no token. */
-  readonly protections: boolean;
-  /** Called on the leader when a holder reports a release. */
-  readonly onReleased?: (fence: Fence) => void;
 }
 
 /** The node's ways to take a lock. A lock that was free comes as a grant, which the node does not renew. */

@@ -28,12 +28,7 @@ import {
 } from "./free-locks.ts";
 import { HeldLock } from "./held-lock.ts";
 import { writerOf } from "../lease/lock-holder.ts";
-import {
-  type AcquireOptions,
-  LockLeases,
-  type LocksOptions,
-  type NamedLock,
-} from "./lock-leases.ts";
+import { type AcquireOptions, LockLeases, type NamedLock } from "./lock-leases.ts";
 import { LockQueueClient } from "./lock-queue-client.ts";
 import {
   checkLockCount,
@@ -42,6 +37,7 @@ import {
   type RequestFields,
   notifyWaiter,
 } from "./lock-queue-server.ts";
+import type { LocksOptions } from "./locks-options.ts";
 import { ReleasedLocks } from "./released-locks.ts";
 import { KeyedMutex } from "../concurrency/keyed-mutex.ts";
 

@@ -5,7 +5,7 @@ import { namedRowName } from "../lease/row-name.ts";
 import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { checkStart, timeLeft } from "../store/calls.ts";
-import type { LocksOptions } from "./lock-leases.ts";
+import type { LocksOptions } from "./locks-options.ts";
 import type { LockWaiter } from "./lock-queue-server.ts";
 
 /** Milliseconds after which the lock is released, although the waiter may still take it over. */

@@ -1,7 +1,7 @@
 import { errorFields } from "../errors.ts";
 import { sleep } from "../runtime/operation.ts";
 import type { Fence } from "../store/ports.ts";
-import type { LocksOptions } from "./lock-leases.ts";
+import type { LocksOptions } from "./locks-options.ts";
 
 /** Milliseconds between sweeps, unless many locks are released. */
 export const SWEEP_EVERY_MS = 300_000;

@@ -7,7 +7,7 @@ import { Operation } from "../runtime/operation.ts";
 import { DEFAULT_TIMEOUT_MS } from "../store/calls.ts";
 import type { LockRow } from "../store/ports.ts";
 import { holderOf, leaseLeftMs, type LockHolder, revokedWriterOf } from "../lease/lock-holder.ts";
-import type { LocksOptions } from "./lock-leases.ts";
+import type { LocksOptions } from "./locks-options.ts";
 
 export interface RevokedLock {
   readonly holder: LockHolder;

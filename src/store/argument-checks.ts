@@ -20,7 +20,7 @@ import {
   type KeyStart,
   NO_APPEND_ID,
   type PermitChange,
-  type Contender,
+  type LockContender,
   type TakeOver,
   type Trim,
 } from "./ports.ts";
@@ -60,7 +60,7 @@ export function checkTableNames({ lockTable, logTable }: TableNames, rules: Tabl
   }
 }
 
-export function checkContender({ name, writer, leaseMs }: Contender): void {
+export function checkContender({ name, writer, leaseMs }: LockContender): void {
   checkLockRow(name);
   checkName(writer, "writer");
   if (!(leaseMs > 0)) throw usageError("leaseMs must be more than 0 milliseconds");

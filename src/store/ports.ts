@@ -90,7 +90,7 @@ export interface LockRow {
   readonly isGoTerm?: boolean;
 }
 
-export interface Contender {
+export interface LockContender {
   readonly name: string;
   /** Address of the contender, as `host:port`. */
   readonly writer: string;
@@ -98,7 +98,7 @@ export interface Contender {
   readonly leaseMs: number;
 }
 
-export interface TakeOver extends Contender {
+export interface TakeOver extends LockContender {
   /** Token of the row that the contender read; null: no row. The take-over fails if the row has another token now. */
   readonly expectedToken: number | null;
   /** Minimum age of the heartbeat in milliseconds. */
@@ -145,7 +145,7 @@ export interface LockStore {
    * is in use. Absent if a take-over needs a read first, as beside Go's hedge.
    */
   readonly acquireFree?:
-    ((contender: Contender, options?: CallOptions) => Promise<number | null>) | undefined;
+    ((contender: LockContender, options?: CallOptions) => Promise<number | null>) | undefined;
   /** Sets the heartbeat to now if the row has this token and is not released. Never changes token or writer. */
   renew(name: string, token: number, options?: RenewOptions): Promise<"renewed" | "lost">;
   /** Releases the lock if the row has this token. Any contender may then take it over at once. */

@@ -1,6 +1,6 @@
 import { TurnBatcher } from "../../concurrency/turn-batcher.ts";
 import type { CallOptions } from "../../runtime/runtime.ts";
-import type { Contender } from "../ports.ts";
+import type { LockContender } from "../ports.ts";
 import { LAST_MICROS } from "../store-rules.ts";
 import type { SharedCall } from "./connection/connection-lane.ts";
 import { type GuardedWriter, writeGuard } from "./connection/guarded-writer.ts";
@@ -14,7 +14,7 @@ const LIMITS = { pending: 2, size: 500 };
 const LOCK_WAIT_MS = 20;
 
 interface Waiting extends SharedCall<number | null> {
-  readonly contender: Contender;
+  readonly contender: LockContender;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -59,7 +59,7 @@ export class FreeLockWriter {
   }
 
   /** Returns the new token; null if the lock was not taken. */
-  acquire(contender: Contender, options: CallOptions): Promise<number | null> {
+  acquire(contender: LockContender, options: CallOptions): Promise<number | null> {
     return this.writer.lane.share<number | null>("write", "take the lock", options, (call) =>
       this.#batcher.add({ ...call, contender, signal: options.signal }),
     );

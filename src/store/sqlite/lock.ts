@@ -3,7 +3,7 @@ import { checkClaim, checkContender, checkTakeOver } from "../argument-checks.ts
 import { timeLeft } from "../calls.ts";
 import { checkLockRow, ESCAPED_ROW_PREFIX } from "../reserved-names.ts";
 import type {
-  Contender,
+  LockContender,
   Fence,
   ListedLock,
   LockRow,
@@ -109,7 +109,7 @@ export function sqliteLocks(connection: Connection, lockTable: string): LockStor
   }
 
   /** Returns null if the take-over must be durable. */
-  function acquireFree(contender: Contender, durable: boolean): TakeOverResult | null {
+  function acquireFree(contender: LockContender, durable: boolean): TakeOverResult | null {
     const expectedToken = read(contender.name)?.token ?? null;
     return acquire({ ...contender, expectedToken, minAgeMs: Infinity }, durable);
   }

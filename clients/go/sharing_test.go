@@ -183,7 +183,7 @@ func TestQueuedCallsShareOneRequestOfTheirKind(t *testing.T) {
 	releases := make([]func(), 20)
 	expectNoErrors(t, together(t, client, 20, func(i int) error {
 		if i%2 == 0 {
-			held, err := client.TryLock(ctx, nameOf(t, i))
+			held, err := client.Lock(ctx, nameOf(t, i))
 			releases[i] = held.Release
 			return err
 		}

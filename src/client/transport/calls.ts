@@ -27,7 +27,7 @@ import { Operation, sleep } from "../../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
 import { webRuntime } from "../../runtime/web.ts";
 import {
-  type ClientConnectionOptions,
+  type NodeConnectionOptions,
   codecOf,
   connectionTo,
   failureOf,
@@ -332,7 +332,7 @@ export class Calls {
   ): Promise<PlainResponse<MessageShape<O>> & { trailer?: Headers }> {
     using attempt = new Operation(this.runtime.clock, what, { signal }, timeoutMs, this.shutdown);
     const { http, headers, graceMs, shareRequests } = this.options;
-    const connection: ClientConnectionOptions = { url, http, headers, graceMs };
+    const connection: NodeConnectionOptions = { url, http, headers, graceMs };
     const encoded = codecOf(method).request.serialize(request);
     const carrier = shareRequests && !options.onHeader && batchMethodOf(method, request, options);
     const response = carrier

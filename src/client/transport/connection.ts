@@ -23,7 +23,7 @@ import { bytesOf } from "./http-client.ts";
 import { ResponseDecoder } from "./response-decoder.ts";
 import type { CheckedClientOptions } from "../client-options.ts";
 
-export interface ClientConnectionOptions
+export interface NodeConnectionOptions
   extends
     Pick<CheckedClientOptions, "http" | "headers">,
     Partial<Pick<CheckedClientOptions, "interceptors" | "graceMs">> {
@@ -36,7 +36,7 @@ const MAX_BYTES = 64 * 1024 * 1024 + 64 * 1024;
 const LIMITS = { readMaxBytes: MAX_BYTES, writeMaxBytes: MAX_BYTES };
 
 /** A Connect transport to one node. */
-export function connectionTo(options: ClientConnectionOptions): Transport {
+export function connectionTo(options: NodeConnectionOptions): Transport {
   const transportWith = (isStreamed: boolean) =>
     createTransport({
       baseUrl: options.url,
@@ -85,7 +85,7 @@ export interface PlainResponse<T = Message> {
  * are slow on Node. `request` is encoded.
  */
 export async function plainCall(
-  options: ClientConnectionOptions,
+  options: NodeConnectionOptions,
   method: DescMethodUnary,
   request: Uint8Array,
   attempt: Operation,
@@ -106,7 +106,7 @@ export async function plainCall(
 
 /** Like `plainCall`, for a stream of responses. The caller must abort `signal` unless it reads the stream to its end. */
 export async function plainStream(
-  options: ClientConnectionOptions,
+  options: NodeConnectionOptions,
   method: DescMethod,
   request: Message,
   signal: AbortSignal,
@@ -130,7 +130,7 @@ async function* messagesOf(body: AsyncIterable<Uint8Array>, codec: Codec): Async
 }
 
 function post(
-  options: ClientConnectionOptions,
+  options: NodeConnectionOptions,
   { parent, name }: DescMethod,
   header: Headers,
   bytes: Uint8Array,
@@ -217,7 +217,7 @@ function unsentError(cause: ConnectError): HedgerowError | null {
 }
 
 async function sendRequest(
-  { url, http, headers, graceMs = 0 }: ClientConnectionOptions,
+  { url, http, headers, graceMs = 0 }: NodeConnectionOptions,
   request: UniversalClientRequest,
   isStreamed: boolean,
 ): Promise<UniversalClientResponse> {

@@ -9,7 +9,7 @@ import {
 import { fromConnectError } from "../../../rpc/errors.ts";
 import type { Operation } from "../../../runtime/operation.ts";
 import {
-  type ClientConnectionOptions,
+  type NodeConnectionOptions,
   codecOf,
   type PlainResponse,
   plainCall,
@@ -23,7 +23,7 @@ export class NotSent {
 }
 
 export interface SharedAttemptOptions {
-  readonly connection: ClientConnectionOptions;
+  readonly connection: NodeConnectionOptions;
   readonly method: DescMethodUnary;
   /** The encoded request. */
   readonly request: Uint8Array;
@@ -133,9 +133,9 @@ export class SharedAttempt {
 
 /** The connection with a token that is already known. */
 export function withAuthorization(
-  connection: ClientConnectionOptions,
+  connection: NodeConnectionOptions,
   authorization: string | undefined,
-): ClientConnectionOptions {
+): NodeConnectionOptions {
   return { ...connection, headers: async () => headersWith(authorization) };
 }
 

@@ -1,8 +1,8 @@
 var disposeSymbol = Symbol.dispose ?? Symbol.for("Symbol.dispose");
 function promiseWithResolvers() {
-  const parts = {};
-  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));
-  return parts;
+  let resolve, reject;
+  const promise = new Promise((res, rej) => { resolve = res; reject = rej; });
+  return { promise, resolve, reject };
 }
 function utf8Length(text) {
   return new TextEncoder().encode(text).length;
@@ -212,6 +212,7 @@ function kindOf(given) {
 var isText = (given) => typeof given === "string";
 var isFunction = (given) => typeof given === "function";
 var isArrayOf = (is, given) => Array.isArray(given) && given.every(is);
+var BOOLEAN = ["true or false", (given) => typeof given === "boolean"];
 var PEM = [
   'the text of a PEM file, such as readFileSync(path, "utf8")',
   (given) => (isText(given) || isBytes(given)) && `${given}`.includes("-----BEGIN ")
@@ -233,13 +234,14 @@ var OPTIONS = {
   ],
   onEphemeralLost: ["a function", isFunction],
   interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
-  fetch: ["a function", isFunction]
+  fetch: ["a function", isFunction],
+  shareRequests: BOOLEAN
 };
 var TLS_OPTIONS = {
   ca: PEM,
   cert: PEM,
   key: PEM,
-  rejectUnauthorized: ["true or false", (given) => typeof given === "boolean"]
+  rejectUnauthorized: BOOLEAN
 };
 function connectOptionsOf(first, second = {}) {
   if (!isObject(second))
@@ -275,7 +277,7 @@ function checkOne(name, [fix, is], given) {
 
 // src/client/transport/node-http.ts
 import { Agent as HttpAgent } from "node:http";
-import { connect } from "node:http2";
+import { connect, constants as constants2 } from "node:http2";
 import { Agent as HttpsAgent } from "node:https";
 import { ConnectError as ConnectError2 } from "@connectrpc/connect";
 import { createNodeHttpClient, Http2SessionManager } from "@connectrpc/connect-node";
@@ -524,9 +526,9 @@ var CERTIFICATE_REJECTED = new Set([
   "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
   "UNABLE_TO_VERIFY_LEAF_SIGNATURE"
 ]);
-function toConnectError(error) {
-  const { code, message, leader, retryDelayMs, current, key = "", lost } = error;
-  const detail = {
+function errorDetailOf(error) {
+  const { code, leader, retryDelayMs, current, key = "", lost } = error;
+  return {
     ...current !== undefined && { current },
     ...lost !== undefined && { lost: lostToWire(lost) },
     code,
@@ -536,7 +538,9 @@ function toConnectError(error) {
     released: leader?.released ?? false,
     retryDelayMs: retryDelayToWire(retryDelayMs)
   };
-  return new ConnectError(message, ERROR_CODES[code].connect, undefined, [{ desc: ErrorDetailSchema, value: detail }], error.cause);
+}
+function toConnectError(error) {
+  return new ConnectError(error.message, ERROR_CODES[error.code].connect, undefined, [{ desc: ErrorDetailSchema, value: errorDetailOf(error) }], error.cause);
 }
 function fromConnectError(error) {
   return detailOf(error) ?? new HedgerowError(FOREIGN_CODES[error.code] ?? "internal", error.rawMessage, { cause: error });
@@ -828,6 +832,125 @@ function sleep(clock, ms, signal) {
   });
 }
 
+// src/client/transport/node-http2-request.ts
+import { constants } from "node:http2";
+class NodeHttp2Request {
+  stream;
+  options;
+  #response = promiseWithResolvers();
+  #chunks = [];
+  #reader = null;
+  #unfollow;
+  #hasResponse = false;
+  #missing = Number.NaN;
+  #end = null;
+  constructor(stream, options) {
+    this.stream = stream;
+    this.options = options;
+  }
+  send(body) {
+    const { stream } = this;
+    const { signal } = this.options;
+    stream.on("error", (error) => this.#break(error));
+    stream.on("response", (headers) => this.#begin(headers));
+    stream.on("data", (chunk) => this.#push(chunk));
+    stream.on("end", () => this.#complete());
+    stream.on("close", () => {
+      if (this.#end === null)
+        this.#break(closedError(stream));
+    });
+    this.#unfollow = signal && onAbort(signal, () => this.#abort());
+    if (signal?.aborted)
+      this.#abort();
+    else
+      stream.end(body);
+    return this.#response.promise;
+  }
+  [Symbol.asyncIterator]() {
+    return this;
+  }
+  next() {
+    const value = this.#chunks.shift();
+    if (value !== undefined) {
+      if (this.#chunks.length === 0)
+        this.stream.resume();
+      return Promise.resolve({ done: false, value });
+    }
+    if (this.#end === "complete")
+      return Promise.resolve({ done: true, value: undefined });
+    if (this.#end !== null)
+      return Promise.reject(this.#end.error);
+    this.#reader = promiseWithResolvers();
+    return this.#reader.promise;
+  }
+  throw(error) {
+    this.#fail(error);
+    return Promise.reject(error);
+  }
+  #begin(headers) {
+    const header = new Headers;
+    for (const [name, values] of Object.entries(headers)) {
+      if (name.startsWith(":") || values === undefined)
+        continue;
+      if (Array.isArray(values))
+        for (const value of values)
+          header.append(name, value);
+      else
+        header.append(name, values);
+    }
+    this.#hasResponse = true;
+    this.#missing = Number(headers["content-length"]);
+    const status = Number(headers[":status"]);
+    this.#response.resolve({ status, header, body: this, trailer: new Headers });
+  }
+  #push(chunk) {
+    if (this.#end !== null)
+      return;
+    this.options.onChunk();
+    this.#missing -= chunk.length;
+    this.#chunks.push(chunk);
+    if (this.#reader === null)
+      this.stream.pause();
+    else
+      this.#wakeReader();
+  }
+  #complete() {
+    const isWhole = this.#missing === 0 || Number.isNaN(this.#missing) && !this.stream.rstCode;
+    if (this.#hasResponse && isWhole)
+      this.#finish("complete");
+    else
+      this.#break(closedError(this.stream));
+  }
+  #abort() {
+    this.#chunks.length = 0;
+    this.#fail(this.options.signal?.reason);
+  }
+  #break(reason) {
+    if (this.#end === null)
+      this.#fail(this.#hasResponse ? this.options.bodyError(reason) : reason);
+  }
+  #fail(error) {
+    this.#response.reject(error);
+    this.#finish({ error });
+    if (!this.stream.closed)
+      this.stream.close(constants.NGHTTP2_CANCEL);
+    this.stream.resume();
+  }
+  #finish(end) {
+    this.#end ??= end;
+    this.#unfollow?.();
+    this.#wakeReader();
+  }
+  #wakeReader() {
+    const reader = this.#reader;
+    this.#reader = null;
+    reader?.resolve(this.next());
+  }
+}
+function closedError({ rstCode }) {
+  return new Error(rstCode ? `the stream was reset with HTTP/2 code ${rstCode}` : "the response is incomplete");
+}
+
 // src/client/transport/node-http.ts
 var MAX_STREAMS = 100;
 var PINGS = { pingIntervalMs: 5000, pingTimeoutMs: 5000 };
@@ -842,14 +965,14 @@ class NodeHttp {
     this.clock = clock;
     this.tls = tls;
   }
-  send = (request) => {
+  send = (request, isStreamed) => {
     const origin = request.url.slice(0, request.url.indexOf("/", "https://".length));
     let server = this.#servers.get(origin);
     if (server === undefined) {
       server = new ServerConnections(this.clock, new URL(origin).origin, this.tls);
       this.#servers.set(origin, server);
     }
-    return server.send(request);
+    return server.send(request, isStreamed);
   };
   close() {
     for (const server of this.#servers.values())
@@ -878,9 +1001,11 @@ class ServerConnections {
     this.#http1 = createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
     this.#http2 = createNodeHttpClient({ httpVersion: "2", sessionProvider: () => this.#sessions });
   }
-  async send(request) {
+  async send(request, isStreamed) {
     const client = this.#client ?? await this.#findClient(request.signal);
     try {
+      if (client === this.#http2 && !isStreamed)
+        return await this.#exchange(request);
       const response = await client(request);
       return { ...response, body: this.#wholeBody(response, request.signal) };
     } catch (error) {
@@ -892,6 +1017,21 @@ class ServerConnections {
     this.#closed.abort();
     this.#sessions.close();
     this.#agent.destroy();
+  }
+  async #exchange(request) {
+    const { url, method, header, body, signal } = request;
+    const bytes = await joined(body);
+    const { pathname, search } = new URL(url);
+    const opening = this.#sessions.request(method, pathname + search, headersOf(header));
+    const stream = await unlessAborted(opening, signal);
+    return await new NodeHttp2Request(stream, {
+      signal,
+      onChunk: () => this.#sessions.notifyResponseByteRead(stream),
+      bodyError: (reason) => this.#bodyError(reason)
+    }).send(bytes);
+  }
+  #bodyError(reason) {
+    return toConnectError(errorFromFetch(reasonOf(reason), this.origin));
   }
   async #findClient(signal) {
     let __stack = [];
@@ -948,7 +1088,7 @@ class ServerConnections {
       if (missing > 0)
         throw new Error("the response is incomplete");
     } catch (error) {
-      throw signal?.aborted ? error : toConnectError(errorFromFetch(reasonOf(error), this.origin));
+      throw signal?.aborted ? error : this.#bodyError(error);
     }
   }
 }
@@ -989,6 +1129,36 @@ class SessionPool {
     this.#sessions.push(session);
     return session;
   }
+}
+async function joined(body) {
+  const chunks = [];
+  for await (const chunk of body ?? [])
+    chunks.push(chunk);
+  return chunks.length === 1 ? chunks[0] : Buffer.concat(chunks);
+}
+function headersOf(header) {
+  const headers = {};
+  header.forEach((value, name) => {
+    headers[name] = value;
+  });
+  return headers;
+}
+function unlessAborted(opening, signal) {
+  if (signal === undefined)
+    return opening;
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason);
+    const unfollow = onAbort(signal, abort);
+    if (signal.aborted)
+      abort();
+    const open = (stream) => {
+      if (signal.aborted)
+        stream.on("error", abort).close(constants2.NGHTTP2_CANCEL);
+      else
+        resolve(stream);
+    };
+    opening.then(open, reject).finally(unfollow);
+  });
 }
 function reasonOf(thrown) {
   if (!(thrown instanceof ConnectError2))
@@ -1832,14 +2002,13 @@ import { durationMs } from "@bufbuild/protobuf/wkt";
 import { createClient } from "@connectrpc/connect";
 
 // src/rpc/timestamp.ts
-import { create as create3 } from "@bufbuild/protobuf";
-import { TimestampSchema } from "@bufbuild/protobuf/wkt";
 function timestampOf(micros) {
   const seconds = Math.floor(micros / 1e6);
-  return create3(TimestampSchema, {
+  return {
+    $typeName: "google.protobuf.Timestamp",
     seconds: BigInt(seconds),
     nanos: (micros - seconds * 1e6) * 1000
-  });
+  };
 }
 var FIRST_SECOND = -62135596800n;
 var LAST_SECOND = 253402300799n;
@@ -2231,10 +2400,10 @@ function interruptedError(what, reason) {
 }
 
 // src/client/transport/connection.ts
-import { Code as Code3, ConnectError as ConnectError3 } from "@connectrpc/connect";
+import { Code as Code4, ConnectError as ConnectError4 } from "@connectrpc/connect";
 import {
-  createAsyncIterable,
   createMethodSerializationLookup,
+  encodeEnvelope,
   readAllBytes
 } from "@connectrpc/connect/protocol";
 import { createTransport } from "@connectrpc/connect/protocol-connect";
@@ -2264,6 +2433,9 @@ function fetchClient(fetch2) {
     return { ...response, header: decodedHeader(response.header) };
   };
 }
+function headersWith(authorization) {
+  return authorization === undefined ? new Headers : new Headers({ authorization });
+}
 function decodedHeader(header) {
   const decoded = new Headers(header);
   decoded.delete("content-encoding");
@@ -2292,6 +2464,76 @@ function streamOf(body) {
   }, { highWaterMark: 0 });
 }
 
+// src/client/transport/response-decoder.ts
+import { Code as Code3, ConnectError as ConnectError3 } from "@connectrpc/connect";
+import { endStreamFlag, endStreamFromJson } from "@connectrpc/connect/protocol-connect";
+var HEADER_BYTES = 5;
+
+class ResponseDecoder {
+  codec;
+  maxBytes;
+  #part = null;
+  #filled = 0;
+  #flags = null;
+  #wanted = HEADER_BYTES;
+  #hasEnded = false;
+  constructor(codec, maxBytes) {
+    this.codec = codec;
+    this.maxBytes = maxBytes;
+  }
+  *read(chunk) {
+    for (let at = 0;at < chunk.length || this.#wanted === 0; ) {
+      const piece = chunk.subarray(at, at + this.#wanted - this.#filled);
+      at += piece.length;
+      const whole = piece.length === this.#wanted ? piece : this.#collect(piece);
+      if (whole === null)
+        return;
+      const flags = this.#flags;
+      if (flags === null) {
+        this.#readHeader(whole);
+        continue;
+      }
+      this.#flags = null;
+      this.#wanted = HEADER_BYTES;
+      if (flags === endStreamFlag)
+        this.#readEnd(whole);
+      else
+        yield this.codec.parse(whole);
+    }
+  }
+  end() {
+    if (!this.#hasEnded || this.#filled > 0)
+      throw new ConnectError3("protocol error: missing EndStreamResponse", Code3.InvalidArgument);
+  }
+  #collect(piece) {
+    const part = this.#part ?? new Uint8Array(this.#wanted);
+    part.set(piece, this.#filled);
+    const isComplete = this.#filled + piece.length === part.length;
+    this.#part = isComplete ? null : part;
+    this.#filled = isComplete ? 0 : this.#filled + piece.length;
+    return isComplete ? part : null;
+  }
+  #readHeader(header) {
+    const flags = header[0];
+    let length = 0;
+    for (let i = 1;i < HEADER_BYTES; i++)
+      length = length * 256 + header[i];
+    if (this.#hasEnded || flags !== 0 && flags !== endStreamFlag)
+      throw new ConnectError3("protocol error: unexpected message", Code3.Internal);
+    if (length > this.maxBytes)
+      throw new ConnectError3(`a message exceeds ${this.maxBytes} bytes`, Code3.ResourceExhausted);
+    this.#flags = flags;
+    this.#wanted = length;
+  }
+  #readEnd(data) {
+    const isEmpty = data.length === 2 && data[0] === 123 && data[1] === 125;
+    const error = isEmpty ? undefined : endStreamFromJson(data).error;
+    if (error !== undefined)
+      throw error;
+    this.#hasEnded = true;
+  }
+}
+
 // src/client/transport/connection.ts
 var MAX_BYTES2 = 64 * 1024 * 1024 + 64 * 1024;
 var LIMITS = { readMaxBytes: MAX_BYTES2, writeMaxBytes: MAX_BYTES2 };
@@ -2313,24 +2555,56 @@ function connectionTo(options) {
     stream: (method, ...call) => (method.methodKind === "server_streaming" ? whole : streamed).stream(method, ...call)
   };
 }
+var codecs = new WeakMap;
+function codecOf(method) {
+  let codec = codecs.get(method);
+  if (codec === undefined) {
+    const lookup = createMethodSerializationLookup(method, undefined, undefined, LIMITS);
+    codec = { request: lookup.getI(true), response: lookup.getO(true) };
+    codecs.set(method, codec);
+  }
+  return codec;
+}
 async function plainCall(options, method, request, attempt) {
-  const codec = createMethodSerializationLookup(method, undefined, undefined, LIMITS);
   const header = new Headers;
   header.set("content-type", "application/proto");
-  header.set("connect-protocol-version", "1");
-  header.set("connect-timeout-ms", `${attempt.timeoutMs}`);
-  const url = `${options.url}/${method.parent.typeName}/${method.name}`;
-  const body = createAsyncIterable([codec.getI(true).serialize(request)]);
+  header.set("connect-timeout-ms", `${Math.max(1, Math.ceil(attempt.remainingMs()))}`);
   try {
-    const { signal } = attempt;
-    const response = await sendRequest(options, { url, method: "POST", header, body, signal }, false);
+    const response = await post(options, method, header, request, attempt.signal);
     const bytes = await readAllBytes(response.body, MAX_BYTES2);
-    return { header: response.header, message: codec.getO(true).parse(bytes) };
+    return { header: response.header, message: codecOf(method).response.parse(bytes) };
   } catch (error) {
     const { ended } = attempt;
     attempt.abandon();
     throw ended ?? error;
   }
+}
+async function plainStream(options, method, request, signal, header = new Headers) {
+  const codec = codecOf(method);
+  header.set("content-type", "application/connect+proto");
+  const body = encodeEnvelope(0, codec.request.serialize(request));
+  const response = await post(options, method, header, body, signal);
+  return { header: response.header, message: messagesOf(response.body, codec) };
+}
+async function* messagesOf(body, codec) {
+  const reader = new ResponseDecoder(codec.response, MAX_BYTES2);
+  try {
+    for await (const chunk of body)
+      for (const message of reader.read(chunk))
+        yield message;
+  } catch (error) {
+    throw ConnectError4.from(error);
+  }
+  reader.end();
+}
+function post(options, { parent, name }, header, bytes, signal) {
+  header.set("connect-protocol-version", "1");
+  const url = `${options.url}/${parent.typeName}/${name}`;
+  const body = onlyChunk(bytes);
+  return sendRequest(options, { url, method: "POST", header, body, signal }, false);
+}
+async function* onlyChunk(bytes) {
+  yield bytes;
 }
 
 class FetchFailure extends Error {
@@ -2352,8 +2626,8 @@ var UNKNOWN_METHOD = /^nothing is served at \S*\/(\w*)/;
 function failureOf(thrown) {
   if (thrown instanceof HedgerowError)
     return thrown;
-  const error = ConnectError3.from(thrown);
-  const ended = error.code === Code3.Canceled || error.code === Code3.DeadlineExceeded;
+  const error = ConnectError4.from(thrown);
+  const ended = error.code === Code4.Canceled || error.code === Code4.DeadlineExceeded;
   if (error.isWireError || ended || error.details.length > 0) {
     const reported = fromConnectError(error);
     if (error.cause instanceof FetchFailure)
@@ -2462,17 +2736,15 @@ function withIdleTimeout(http, clock) {
   function unlessIdle(url, arrival) {
     return new Promise((resolve, reject) => {
       const timer = clock.schedule(IDLE_TIMEOUT_MS, () => reject(idleError(url)));
-      arrival.finally(() => timer.cancel()).then(resolve, reject);
+      const cancel = () => timer.cancel();
+      arrival.then(cancel, cancel);
+      arrival.then(resolve, reject);
     });
   }
-  async function* chunksOf(url, body) {
+  function chunksOf(url, body) {
     const chunks = body[Symbol.asyncIterator]();
-    for (;; ) {
-      const next = await unlessIdle(url, chunks.next());
-      if (next.done)
-        return;
-      yield next.value;
-    }
+    const next = () => unlessIdle(url, chunks.next());
+    return { [Symbol.asyncIterator]: () => ({ next, throw: (error) => Promise.reject(error) }) };
   }
   return async (request, isStreamed) => {
     const response = await unlessIdle(request.url, http(request, isStreamed));
@@ -2545,7 +2817,7 @@ async function wholeHistory(request, send) {
 }
 
 // src/client/transport/retry-rules.ts
-import { Code as Code4, ConnectError as ConnectError4 } from "@connectrpc/connect";
+import { Code as Code5, ConnectError as ConnectError5 } from "@connectrpc/connect";
 var IDEMPOTENCY = {
   status: "none",
   put: "by id",
@@ -2625,9 +2897,9 @@ function mayRepeat(error, idempotency) {
   }
 }
 function isUnreadable({ cause }) {
-  if (!(cause instanceof ConnectError4) || cause.isWireError)
+  if (!(cause instanceof ConnectError5) || cause.isWireError)
     return false;
-  return cause.code === Code4.Internal && cause.details.length === 0;
+  return cause.code === Code5.Internal && cause.details.length === 0;
 }
 function isOutcomeUnknownToClient(error) {
   return isOutcomeUnknown(error) || error.code === "stopped";
@@ -2653,6 +2925,388 @@ function errorAfterUnknownOutcome(last, request) {
 function conditionsOf(request) {
   const { key = "", ifVersion, conditions } = request ?? {};
   return ifVersion === undefined ? conditions : [{ key, version: ifVersion }];
+}
+
+// src/client/transport/sharing/call-kinds.ts
+var METHODS = HedgerowService.method;
+var BATCH_METHODS = [
+  METHODS.batchReads,
+  METHODS.batchWrites,
+  METHODS.batchClaims
+];
+function batchMethodOf(method, request, { acquisition }) {
+  switch (method) {
+    case METHODS.get: {
+      const { limit, pageToken } = request;
+      const isNewest = Number(limit) === 0 || Number(limit) === 1;
+      return isNewest && !pageToken ? METHODS.batchReads : null;
+    }
+    case METHODS.put:
+    case METHODS.transact:
+      return METHODS.batchWrites;
+    case METHODS.delete:
+    case METHODS.purge:
+      return request.prefix ? null : METHODS.batchWrites;
+    case METHODS.acquireLock:
+    case METHODS.acquireSemaphore:
+      return acquisition === undefined ? null : METHODS.batchClaims;
+    case METHODS.releaseLock:
+    case METHODS.releaseSemaphore:
+      return METHODS.batchClaims;
+    default:
+      return null;
+  }
+}
+
+// src/client/transport/sharing/shared-attempt.ts
+import { ConnectError as ConnectError6 } from "@connectrpc/connect";
+class NotSent {
+  reason;
+  constructor(reason) {
+    this.reason = reason;
+  }
+}
+
+class SharedAttempt {
+  options;
+  #response = promiseWithResolvers();
+  #alone = null;
+  #isInBatch = false;
+  #hasEnded = false;
+  #onLeave = null;
+  constructor(options) {
+    this.options = options;
+  }
+  async response() {
+    try {
+      return await this.options.attempt.race(this.#response.promise);
+    } catch (error) {
+      this.#hasEnded = true;
+      if (this.#alone !== null)
+        return await this.#alone;
+      if (!this.#isInBatch)
+        throw new NotSent(this.#notSentError(error));
+      if (!this.#isAbandonedAcquisition)
+        this.#onLeave?.();
+      throw error;
+    }
+  }
+  confirmWanted() {
+    if (this.#hasEnded)
+      return false;
+    const { attempt, acquisition } = this.options;
+    const reason = acquisition?.canceled.aborted ? canceledError(attempt) : attempt.ended;
+    if (reason !== null)
+      this.#response.reject(reason);
+    return reason === null;
+  }
+  async sendAlone() {
+    this.#isInBatch = false;
+    this.#onLeave = null;
+    if (!this.confirmWanted())
+      return;
+    const { connection, method, request, authorization, attempt } = this.options;
+    this.#alone = plainCall(withAuthorization(connection, authorization), method, request, attempt);
+    await this.#alone.then(this.#response.resolve, this.#response.reject);
+  }
+  joinBatch(onLeave) {
+    const { connection, method, request, attempt } = this.options;
+    this.#isInBatch = true;
+    this.#onLeave = onLeave;
+    const timeoutMs = Math.max(1, Math.ceil(attempt.remainingMs() - (connection.graceMs ?? 0)));
+    return { method: method.name, request, timeoutMs };
+  }
+  settle({ outcome }, header) {
+    this.#onLeave = null;
+    if (outcome.case === "response")
+      this.#respond(outcome.value, header);
+    else if (outcome.case === "error")
+      this.fail(errorOf(outcome.value));
+    else if (outcome.case === "sendAlone" && outcome.value)
+      this.sendAlone();
+    else
+      this.fail(new HedgerowError("outcome_unknown", "the result is empty: update the client"));
+  }
+  fail(error) {
+    this.#response.reject(this.options.attempt.ended ?? error);
+  }
+  #respond(bytes, header) {
+    let message;
+    try {
+      message = codecOf(this.options.method).response.parse(bytes);
+    } catch (error) {
+      this.fail(error);
+      return;
+    }
+    if (this.#isAbandonedAcquisition)
+      this.#abandonGrant(message);
+    else
+      this.#response.resolve({ header, message });
+  }
+  #abandonGrant(grant) {
+    this.options.acquisition?.onLateGrant(grant);
+    this.fail(canceledError(this.options.attempt));
+  }
+  get #isAbandonedAcquisition() {
+    const { acquisition, attempt } = this.options;
+    return acquisition !== undefined && attempt.callerSignal?.aborted === true;
+  }
+  #notSentError(reason) {
+    const { what, timeoutMs, callerSignal } = this.options.attempt;
+    if (reason.code !== "timeout" || callerSignal?.aborted)
+      return reason;
+    const message = `${what}: not started within ${timeoutMs} ms: raise timeoutMs, or make fewer calls at once`;
+    return new HedgerowError("overloaded", message);
+  }
+}
+function withAuthorization(connection, authorization) {
+  return { ...connection, headers: async () => headersWith(authorization) };
+}
+function errorOf({ status, message, detail }) {
+  const details = detail === undefined ? [] : [{ desc: ErrorDetailSchema, value: detail }];
+  return fromConnectError(new ConnectError6(message, status, undefined, details));
+}
+function canceledError({ what }) {
+  return new HedgerowError("canceled", `${what}: canceled by the caller`);
+}
+
+// src/client/transport/sharing/sent-batch.ts
+import { create as create3 } from "@bufbuild/protobuf";
+import { ConnectError as ConnectError7 } from "@connectrpc/connect";
+var REFUSING_STATUSES = new Set([
+  400,
+  403,
+  404,
+  405,
+  406,
+  410,
+  411,
+  413,
+  414,
+  415,
+  417,
+  422,
+  431,
+  501
+]);
+var REFUSALS = [
+  "not_supported",
+  "not_found",
+  "forbidden",
+  "too_large",
+  "invalid_argument"
+];
+
+class SentBatch {
+  options;
+  calls;
+  #open;
+  #operation;
+  #status = 0;
+  #hasResults = false;
+  constructor(options, calls) {
+    this.options = options;
+    this.calls = calls;
+    const { clock, method, shutdown } = options;
+    const deadline = Math.max(...calls.map(({ options }) => options.attempt.deadline));
+    this.#open = new Map(calls.entries());
+    this.#operation = new Operation(clock, method.name, {}, deadline - clock.now(), shutdown);
+  }
+  async send() {
+    let __stack = [];
+    try {
+      const operation = __using(__stack, this.#operation, 0);
+      try {
+        await this.#readResults();
+        if (this.#open.size > 0)
+          throw shortStreamError();
+      } catch (thrown) {
+        this.#fail(operation.ended ?? thrown);
+        operation.abandon();
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async #readResults() {
+    const { method } = this.options;
+    const { connection, authorization } = this.calls[0].options;
+    const http = async (...request) => {
+      const response = await connection.http(...request);
+      this.#status = response.status;
+      return response;
+    };
+    const calls = this.calls.map((call, index) => call.joinBatch(() => this.#leave(index)));
+    const { header, message: responses } = await plainStream({ ...withAuthorization(connection, authorization), http }, method, create3(method.input, { calls }), this.#operation.signal);
+    for await (const response of responses) {
+      for (const result of response.results) {
+        this.#hasResults = true;
+        this.#take(result.index)?.settle(result, header);
+      }
+    }
+  }
+  #leave(index) {
+    if (this.#take(index) !== undefined && this.#open.size === 0)
+      this.#operation.abandon();
+  }
+  #take(index) {
+    const call = this.#open.get(index);
+    if (this.#open.delete(index) && this.#open.size === 0)
+      this.options.onEnd();
+    return call;
+  }
+  #fail(thrown) {
+    if (this.#open.size === 0)
+      return;
+    const error = failureOf(thrown);
+    const hasDetail = thrown instanceof ConnectError7 && thrown.details.length > 0;
+    const mayHaveStarted = this.#status === 200 && (this.#hasResults || !hasDetail);
+    const isRefused = this.#status === 200 ? !mayHaveStarted && HedgerowError.is(error, ...REFUSALS) : REFUSING_STATUSES.has(this.#status);
+    const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
+    if (isRefused)
+      this.options.onRefused();
+    for (const [index, call] of this.#open) {
+      if (isRefused)
+        call.sendAlone();
+      else
+        call.fail(failure);
+      this.#take(index);
+    }
+  }
+}
+function shortStreamError() {
+  return new HedgerowError("outcome_unknown", "the response is incomplete: a call has no result");
+}
+function unknownOutcomeError(cause) {
+  if (isOutcomeUnknownToClient(cause))
+    return cause;
+  return new HedgerowError("outcome_unknown", `the response broke off: ${cause.message}`, {
+    cause
+  });
+}
+
+// src/client/transport/sharing/call-queue.ts
+var MAX_IN_FLIGHT = 2;
+var LATE_MS = 20;
+var MAX_CALL_BYTES2 = 64 * 1024;
+var MAX_BATCH_CALLS = 256;
+var MAX_BATCH_BYTES = 256 * 1024;
+var CALL_OVERHEAD_BYTES = 32;
+var REFUSED_MS = 60000;
+
+class CallQueue {
+  clock;
+  method;
+  shutdown;
+  #queued = [];
+  #flights = [];
+  #timer = null;
+  #busyUntil = Number.NEGATIVE_INFINITY;
+  #refusedUntil = Number.NEGATIVE_INFINITY;
+  constructor(clock, method, shutdown) {
+    this.clock = clock;
+    this.method = method;
+    this.shutdown = shutdown;
+  }
+  add(call) {
+    if (call.options.request.length > MAX_CALL_BYTES2 || this.#isRefused)
+      return void call.sendAlone();
+    this.#queued.push(call);
+    if (this.#queued.length > 1)
+      return;
+    if (this.clock.now() < this.#busyUntil)
+      Promise.resolve().then(() => this.#sendIfFree());
+    else
+      this.#sendIfFree();
+  }
+  get #isRefused() {
+    return this.clock.now() < this.#refusedUntil;
+  }
+  #sendIfFree() {
+    this.#timer?.cancel();
+    this.#timer = null;
+    if (this.#queued.length === 0)
+      return;
+    const now = this.clock.now();
+    this.#flights = this.#flights.filter(({ lateAt }) => lateAt > now);
+    const blocking = this.#flights.at(-MAX_IN_FLIGHT);
+    if (blocking !== undefined) {
+      this.#timer = this.clock.schedule(blocking.lateAt - now, () => this.#sendIfFree());
+      return;
+    }
+    const calls = this.#queued.filter((call) => call.confirmWanted());
+    this.#queued = [];
+    if (this.#isRefused)
+      for (const call of calls)
+        call.sendAlone();
+    else
+      for (const batch of batchesOf(calls))
+        this.#send(batch, now);
+  }
+  #send(calls, now) {
+    const first = calls[0];
+    const mayWait = first.options.acquisition?.mayWait === true;
+    const isAlone = calls.length === 1 && !(mayWait && this.#flights.some((each) => each.mayWait));
+    const flight = { lateAt: now + LATE_MS, mayWait: isAlone && mayWait };
+    this.#flights.push(flight);
+    const onEnd = () => {
+      if (calls.length > 1)
+        this.#busyUntil = this.clock.now() + LATE_MS;
+      this.#flights = this.#flights.filter((each) => each !== flight);
+      this.#sendIfFree();
+    };
+    if (isAlone)
+      return void first.sendAlone().then(onEnd);
+    const { clock, method, shutdown } = this;
+    const onRefused = () => {
+      this.#refusedUntil = clock.now() + REFUSED_MS;
+    };
+    new SentBatch({ clock, method, shutdown, onEnd, onRefused }, calls).send();
+  }
+}
+function batchesOf(calls) {
+  const batches = [];
+  const newest = new Map;
+  for (const call of calls) {
+    const { request, authorization } = call.options;
+    const bytes = request.length + CALL_OVERHEAD_BYTES;
+    let batch = newest.get(authorization);
+    if (!batch || batch.calls.length === MAX_BATCH_CALLS || batch.bytes + bytes > MAX_BATCH_BYTES) {
+      batch = { calls: [], bytes: 0 };
+      newest.set(authorization, batch);
+      batches.push(batch.calls);
+    }
+    batch.calls.push(call);
+    batch.bytes += bytes;
+  }
+  return batches;
+}
+
+// src/client/transport/sharing/shared-requests.ts
+class SharedRequests {
+  clock;
+  shutdown;
+  #queues = new Map;
+  constructor(clock, shutdown) {
+    this.clock = clock;
+    this.shutdown = shutdown;
+  }
+  call(carrier, options) {
+    const call = new SharedAttempt(options);
+    this.#queueOf(carrier, options.connection.url).add(call);
+    return call.response();
+  }
+  #queueOf(carrier, url) {
+    const byUrl = this.#queues.get(carrier) ?? new Map;
+    let queue = byUrl.get(url);
+    if (queue === undefined) {
+      queue = new CallQueue(this.clock, carrier, this.shutdown);
+      this.#queues.set(carrier, byUrl.set(url, queue));
+    }
+    return queue;
+  }
 }
 
 // src/client/transport/calls.ts
@@ -2684,14 +3338,16 @@ class Calls {
   runtime;
   shutdown;
   logTime;
+  shared;
   #addresses;
   #limiters;
   #connections;
-  constructor(options, runtime, shutdown, addresses = new Addresses(options.urls), logTime = new LogTime(webRuntime().clock)) {
+  constructor(options, runtime, shutdown, addresses = new Addresses(options.urls), logTime = new LogTime(webRuntime().clock), shared = new SharedRequests(runtime.clock, shutdown)) {
     this.options = options;
     this.runtime = runtime;
     this.shutdown = shutdown;
     this.logTime = logTime;
+    this.shared = shared;
     this.#addresses = addresses;
     const { signal } = new AbortController;
     this.#limiters = new Map([...LIMITED].map((method) => [method, new CallLimiter(runtime.clock, signal)]));
@@ -2702,7 +3358,7 @@ class Calls {
   }
   with(changed) {
     const addresses = changed.urls === undefined ? this.#addresses : undefined;
-    return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, addresses, this.logTime);
+    return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, addresses, this.logTime, this.shared);
   }
   unary(method, given, options) {
     const request = this.#withId(method, create4(method.input, given));
@@ -2734,12 +3390,11 @@ class Calls {
     let url = "";
     const open = async (shared, _, opened) => {
       url = opened;
-      const connection = WITH_HEARTBEATS.has(method) ? this.#connectionWithIdleTimeout(url) : shared;
-      const input = Symbol.asyncIterator in requests ? requests : fromArray(requests);
       const headers = new Headers(options.headers);
       if (operation.deadline !== Infinity)
         headers.set("connect-timeout-ms", `${wireMs(operation.remainingMs())}`);
-      const response = await connection.stream(method, signal, undefined, headers, input);
+      const input = Symbol.asyncIterator in requests ? requests : fromArray(requests);
+      const response = await (WITH_HEARTBEATS.has(method) && replayable?.[0] !== undefined ? this.#openWatch(url, method, replayable[0], signal, headers, options) : shared.stream(method, signal, undefined, headers, input));
       const messages = response.message[Symbol.asyncIterator]();
       return { ...response, messages, first: await messages.next() };
     };
@@ -2750,7 +3405,8 @@ class Calls {
         fillVersions(next.value);
         yield next.value;
       }
-      options.onTrailer?.(opened.trailer);
+      if (opened.trailer)
+        options.onTrailer?.(opened.trailer);
     } catch (error) {
       const failure = operation.ended ?? failureOf(error);
       if (mayRepeat(failure, "none"))
@@ -2761,9 +3417,19 @@ class Calls {
       operation.abandon();
     }
   }
-  #connectionWithIdleTimeout(url) {
+  async #openWatch(url, method, request, signal, headers, options) {
     const http = withIdleTimeout(this.options.http, this.runtime.clock);
-    return connectionTo({ ...this.options, url, http });
+    const connection = { ...this.options, url, http };
+    if (!this.#isPlain(options)) {
+      const input = fromArray([request]);
+      return await connectionTo(connection).stream(method, signal, undefined, headers, input);
+    }
+    const message = create4(method.input, request);
+    const response = await plainStream(connection, method, message, signal, headers);
+    return response;
+  }
+  #isPlain({ headers, onTrailer }) {
+    return this.options.interceptors.length === 0 && !headers && !onTrailer;
   }
   async #write(method, request, options, operation) {
     if (request.validUntil !== undefined)
@@ -2796,10 +3462,10 @@ class Calls {
   }
   async #send(method, request, options, operation) {
     const idempotency = idempotencyOf(method, request);
-    const isPlain = this.options.interceptors.length === 0 && !options.headers && !options.onTrailer;
+    const isPlain = this.#isPlain(options);
     const call = async (connection, timeoutMs, url) => {
       const ms = wireMs(timeoutMs);
-      const response = await (isPlain ? this.#plainCall(url, method, request, ms, operation) : connection.unary(method, operation.signal, ms, options.headers, request));
+      const response = await (isPlain ? this.#plainCall(url, method, request, ms, options, operation) : connection.unary(method, operation.signal, ms, options.headers, request));
       if (response.header.get("connection") === "close")
         this.#addresses.leave(url);
       checkAcknowledgement(response.message);
@@ -2816,11 +3482,23 @@ class Calls {
       options.onTrailer?.(response.trailer);
     return response.message;
   }
-  async #plainCall(url, method, request, timeoutMs, { what, callerSignal: signal }) {
+  async #plainCall(url, method, request, timeoutMs, options, { what, callerSignal: signal }) {
     let __stack = [];
     try {
       const attempt = __using(__stack, new Operation(this.runtime.clock, what, { signal }, timeoutMs, this.shutdown), 0);
-      return await plainCall({ ...this.options, url }, method, request, attempt);
+      const { http, headers, graceMs, shareRequests } = this.options;
+      const connection = { url, http, headers, graceMs };
+      const encoded = codecOf(method).request.serialize(request);
+      const carrier = shareRequests && !options.onHeader && batchMethodOf(method, request, options);
+      const response = carrier ? await this.shared.call(carrier, {
+        connection,
+        method,
+        request: encoded,
+        authorization: await this.options.authorization(),
+        attempt,
+        acquisition: options.acquisition
+      }) : await plainCall(connection, method, encoded, attempt);
+      return response;
     } catch (_catch) {
       var _err = _catch, _hasErr = 1;
     } finally {
@@ -2840,7 +3518,9 @@ class Calls {
         const timeoutMs = attempt < retries ? this.#attemptMs(idempotency, operation, waitMsOf(request), maxAttemptMs) : operation.remainingMs();
         return await call(this.#connections.get(url), timeoutMs, url);
       } catch (thrown) {
-        const error = operation.ended ?? attemptError(failureOf(thrown), request, url);
+        if (thrown instanceof NotSent)
+          isSent = false;
+        const error = thrown instanceof NotSent ? thrown.reason : operation.ended ?? attemptError(failureOf(thrown), request, url);
         const isRecovered = clock.now() - began > RECOVERED_MS && error.code !== "unavailable";
         if (operation.deadline === Infinity && isRecovered)
           attempt = 0;
@@ -2980,6 +3660,9 @@ class KeyedMutex {
   get waiting() {
     return this.#waiting;
   }
+  isHeld(name) {
+    return this.#held.has(name);
+  }
   waitingFor(name) {
     return this.#held.get(name)?.size ?? 0;
   }
@@ -3099,6 +3782,10 @@ function permitCalls(permit) {
         yield { id: owner, lease };
     }
   };
+}
+function grantIdOf(response) {
+  const grant = response;
+  return "token" in grant ? grant.token : grant.owner;
 }
 var RESPONSE_MS = 5000;
 var MAX_DURATION_MS = 24 * 86400000;
@@ -3295,6 +3982,7 @@ class LeaseRenewer {
 // src/client/cluster/claims/client-claim.ts
 var RELEASE_MS = 5000;
 var RELEASE_LOST_MS = 500;
+var RENEWALS_ENDED = "the renewals have ended";
 
 class ClientClaim extends HeldClaim {
   id;
@@ -3341,7 +4029,7 @@ class ClientClaim extends HeldClaim {
     return this.#renewer.remainingMs;
   }
   onLost() {
-    this.#renewalsEnd.abort();
+    this.#renewalsEnd.abort(RENEWALS_ENDED);
     this.#loss.resolve(unconfirmedError());
     this.#end.resolve();
   }
@@ -3360,7 +4048,7 @@ class ClientClaim extends HeldClaim {
   }
   async #release() {
     const wasHeld = this.remainingMs > 0 && !this.#renewalsEnd.signal.aborted;
-    this.#renewalsEnd.abort();
+    this.#renewalsEnd.abort(RENEWALS_ENDED);
     await Promise.allSettled(this.#renewals);
     try {
       await this.#grant.release({ timeoutMs: wasHeld ? RELEASE_MS : RELEASE_LOST_MS });
@@ -3433,14 +4121,14 @@ async function acquireClaim(clients, calls, options) {
     const grant = await awaitGrant(clients, calls, options, since);
     if (signal.aborted) {
       await grant.release({ timeoutMs: RESPONSE_MS }).catch(onUnreleased);
-      throw canceledError(what);
+      throw canceledError2(what);
     }
     try {
       const claim = await ClientClaim.confirm({ clock, what, onUnreleased }, grant);
       if (!signal.aborted)
         return claim;
       await claim.release();
-      throw canceledError(what);
+      throw canceledError2(what);
     } catch (error) {
       const isOver = clock.now() >= since + options.waitMs;
       if (isOver || !HedgerowError.is(error, "claim_lost"))
@@ -3455,7 +4143,8 @@ async function awaitGrant(clients, calls, {
   waitedMs = 0,
   connectTimeoutMs = Infinity,
   waitsForOwner = false,
-  signal
+  signal,
+  onUnreleased
 }, since) {
   const { clock } = clients.runtime;
   const remainingMs = () => Math.max(0, since + waitMs - clock.now());
@@ -3469,7 +4158,7 @@ async function awaitGrant(clients, calls, {
     let isLastWait = nextMs === totalMs;
     const wait = { waitMs: nextMs, waitedMs: waitedMs + clock.now() - since, signal };
     try {
-      return await grantByCall(clients, calls, wait).catch((error) => {
+      return await grantByCall(clients, calls, wait, onUnreleased).catch((error) => {
         if (signal.aborted || !HedgerowError.is(error, ...OLDER_RELEASE_REFUSALS))
           throw error;
         isLastWait = true;
@@ -3512,7 +4201,7 @@ function mayKeepWaiting(error) {
     return false;
   return HedgerowError.is(error, "not_acquired", "already_held", "claim_lost", "canceled") || mayRepeat(error, "none");
 }
-async function grantByCall({ runtime, acquiring, holding }, calls, { waitMs, waitedMs, signal }) {
+async function grantByCall({ runtime, acquiring, holding }, calls, { waitMs, waitedMs, signal }, onUnreleased) {
   let __stack = [];
   try {
     const hold = runtime.random.id();
@@ -3520,7 +4209,16 @@ async function grantByCall({ runtime, acquiring, holding }, calls, { waitMs, wai
     const sentAt = runtime.clock.now();
     const timeoutMs = waitMs + RESPONSE_MS;
     const wait = __using(__stack, new CancelableWait(runtime.clock, holding, hold, signal), 0);
-    const { id, lease } = await calls.acquire(acquiring, request, { timeoutMs, signal: wait.signal });
+    const limits = { timeoutMs, signal: wait.signal };
+    const acquisition = {
+      mayWait: waitMs > 0,
+      canceled: signal,
+      onLateGrant(response) {
+        const claim = { id: grantIdOf(response), hold };
+        calls.release(holding, claim, { timeoutMs: RESPONSE_MS }).catch(onUnreleased);
+      }
+    };
+    const { id, lease } = await calls.acquire(acquiring, request, { ...limits, acquisition });
     return {
       ...{ id, lease, sentAt },
       renew: (call) => calls.renew(holding, { id, hold }, call),
@@ -3532,7 +4230,7 @@ async function grantByCall({ runtime, acquiring, holding }, calls, { waitMs, wai
     __callDispose(__stack, _err, _hasErr);
   }
 }
-function canceledError(what) {
+function canceledError2(what) {
   return new HedgerowError("canceled", `${what}: canceled by the caller`);
 }
 
@@ -3642,7 +4340,8 @@ class ClientClaims {
       const since = clock.now();
       const operation = __using(__stack, new Operation(clock, what, call, Infinity, this.#stopped.signal), 0);
       operation.check();
-      const { signal, leave } = anySignal(call.signal ?? this.#stopped.signal, this.#stopped.signal);
+      const joint = call.signal && anySignal(call.signal, this.#stopped.signal);
+      const signal = joint?.signal ?? this.#stopped.signal;
       try {
         const turn = await this.#queues.take(queue, operation);
         const acquisition = acquireClaim(this.options, calls, {
@@ -3662,7 +4361,7 @@ class ClientClaims {
           throw error;
         throw waitTimeoutError(what, call, /\((.*)\)$/.exec(error.message)?.[1] ?? error.message, error);
       } finally {
-        leave();
+        joint?.leave();
       }
     } catch (_catch) {
       var _err = _catch, _hasErr = 1;
@@ -3686,22 +4385,19 @@ import { makeAnyClient } from "@connectrpc/connect";
 
 // src/client/transport/resumed-stream.ts
 var REOPEN_PAUSE_MS = 50;
-async function* resumedStream(calls, clock, stream, options) {
-  let { isEstablished = false } = stream;
-  const open = () => streamAcrossNodes(calls, clock, { ...stream, isEstablished }, options);
-  for await (const response of reopenedWhenRefused(clock, open)) {
-    isEstablished = true;
-    yield response;
-  }
+function resumedStream(calls, clock, stream, options) {
+  const state = { isEstablished: stream.isEstablished ?? false };
+  return reopenedWhenRefused(clock, () => streamAcrossNodes(calls, clock, stream, state, options));
 }
-async function* streamAcrossNodes(calls, clock, { method, request, failureIn, deadline, isEstablished = false }, options) {
-  for (let retries = isEstablished ? Infinity : undefined;; retries = Infinity) {
+async function* streamAcrossNodes(calls, clock, { method, request, failureIn, deadline }, state, options) {
+  for (let retries = state.isEstablished ? Infinity : undefined;; retries = Infinity) {
     const call = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
     const responses = calls.stream(method, [request()], call, retries);
     let hasResponded = false;
     try {
       for await (const response of responses) {
         hasResponded = true;
+        state.isEstablished = true;
         yield response;
         const failure = failureIn?.(response);
         if (failure)
@@ -3828,16 +4524,16 @@ async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...opti
   const method = HedgerowService.method.watchPrefix;
   const watch = { method, request, failureIn, deadline: clock.now() + timeoutMs };
   for await (const response of resumedStream(calls, clock, watch, options)) {
-    collected = collected.concat(response.entries);
+    collected = collected.length === 0 ? response.entries : collected.concat(response.entries);
     if (response.partial)
       continue;
-    const batch = { ...response, entries: collected };
+    response.entries = collected;
     const state = stateOf(response);
     const hasChanged = collected.length > 0 || last === null || !isSameState(state, last);
     collected = [];
     last = state;
     if (hasChanged || heartbeats || timed)
-      yield batch;
+      yield response;
   }
 }
 function stateOf({ cursor, synced, outage }) {
@@ -3871,6 +4567,7 @@ function checkClientOptions(options) {
     throw usageError(`timeoutMs ${timeoutMs}: give milliseconds above 0`);
   if (retries !== null && !(retries >= 0))
     throw usageError(`retries ${retries}: give 0 or more`);
+  const { interceptors = [], shareRequests = true } = options;
   const ownFetch = (url, init) => platformFetch(url, { ...init, ...tls && { tls } });
   return {
     urls,
@@ -3878,21 +4575,23 @@ function checkClientOptions(options) {
     retries,
     onRetry: options.onRetry ?? (() => {}),
     graceMs,
-    interceptors: options.interceptors ?? [],
+    interceptors,
+    shareRequests: shareRequests && interceptors.length === 0 && options.fetch === undefined,
     http: fetchClient(options.fetch ?? ownFetch),
-    headers: () => headersOf(token)
+    headers: async () => headersWith(await authorizationOf(token)),
+    authorization: () => authorizationOf(token)
   };
 }
 function platformFetch(url, init) {
   return fetch(url, isLoopbackUrl(url) ? { ...init, proxy: false } : init);
 }
-async function headersOf(token) {
+async function authorizationOf(token) {
   const given = await tokenOf(token);
   if (given === undefined)
-    return new Headers;
+    return;
   const shown = settingText(given);
   if (TOKEN.test(shown))
-    return new Headers({ authorization: `Bearer ${shown}` });
+    return `Bearer ${shown}`;
   throw new HedgerowError("unauthenticated", "the token is invalid: give one line without spaces");
 }
 var TOKEN = /^[\x21-\x7e]+$/;
@@ -3913,32 +4612,32 @@ function checkUrl(given) {
 
 // src/client/transport/request-checker.ts
 import { ScalarType } from "@bufbuild/protobuf";
-var { method: METHODS } = HedgerowService;
+var { method: METHODS2 } = HedgerowService;
 var LENIENT = new Set([
-  METHODS.status,
-  METHODS.put,
-  METHODS.get,
-  METHODS.keys,
-  METHODS.send,
-  METHODS.owner,
-  METHODS.sendToOwner,
-  METHODS.broadcast,
-  METHODS.streamToLeader,
-  METHODS.streamBroadcast,
-  METHODS.watchMembers,
-  METHODS.watchLog,
-  METHODS.holdLock,
-  METHODS.holdSemaphore,
-  METHODS.keepHold,
-  METHODS.acquireLock,
-  METHODS.releaseLock,
-  METHODS.acquireSemaphore,
-  METHODS.releaseSemaphore,
-  METHODS.claims,
-  METHODS.spillWrite,
-  METHODS.spillRead,
-  METHODS.spillClose,
-  METHODS.spillStats
+  METHODS2.status,
+  METHODS2.put,
+  METHODS2.get,
+  METHODS2.keys,
+  METHODS2.send,
+  METHODS2.owner,
+  METHODS2.sendToOwner,
+  METHODS2.broadcast,
+  METHODS2.streamToLeader,
+  METHODS2.streamBroadcast,
+  METHODS2.watchMembers,
+  METHODS2.watchLog,
+  METHODS2.holdLock,
+  METHODS2.holdSemaphore,
+  METHODS2.keepHold,
+  METHODS2.acquireLock,
+  METHODS2.releaseLock,
+  METHODS2.acquireSemaphore,
+  METHODS2.releaseSemaphore,
+  METHODS2.claims,
+  METHODS2.spillWrite,
+  METHODS2.spillRead,
+  METHODS2.spillClose,
+  METHODS2.spillStats
 ]);
 var MAX_WARNINGS = 100;
 
@@ -4045,7 +4744,7 @@ function wrongType(path, given, fix, isTolerable = false) {
   return { text: problem, isTolerable };
 }
 function unknownField(schema, subject, name) {
-  const isLifetime = schema === METHODS.put.input && (name === "ttl" || name === "ephemeral");
+  const isLifetime = schema === METHODS2.put.input && (name === "ttl" || name === "ephemeral");
   const fix = isLifetime ? "use transact" : `there are ${fieldNames(schema)}`;
   return { text: `${subject} has no field ${JSON.stringify(name)}: ${fix}`, isTolerable: true };
 }
@@ -4060,7 +4759,7 @@ function createClient2(options) {
   return clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
 }
 function clientOf(calls, clock, checker) {
-  const functions = (method) => checked(checker, method, functionOf(calls, clock, method));
+  const functions = (method) => BATCH_METHODS.includes(method) ? null : checked(checker, method, functionOf(calls, clock, method));
   return makeAnyClient(HedgerowService, functions);
 }
 function functionOf(calls, clock, method) {
@@ -4183,8 +4882,11 @@ function checkEntryId(id) {
 import { durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
 function entryFromWire(entry) {
   const { key, id, value, leader, version, deleted, ttl, ephemeral } = entry;
+  const plain = { key, id, value, leader, timestamp: microsOf(entry.timestamp), version };
+  if (!deleted && !ttl && !ephemeral)
+    return plain;
   return {
-    ...{ key, id, value, leader, timestamp: microsOf(entry.timestamp), version },
+    ...plain,
     ...deleted && { deleted },
     ...ttl && { ttlMs: durationMs4(ttl) },
     ...ephemeral && { ephemeral }
@@ -4321,15 +5023,23 @@ class ClientKeys {
   }
   async* watch(key, { fromId, signal } = {}) {
     const responses = this.#client.watchLog({ key, fromId }, callOf({ signal }));
-    for await (const { entry } of untilAborted(responses, signal))
-      if (entry !== undefined)
-        yield entryFromWire(entry);
+    try {
+      for await (const { entry } of responses)
+        if (entry !== undefined)
+          yield entryFromWire(entry);
+    } catch (error) {
+      throwUnlessAborted(error, signal);
+    }
   }
   async* watchPrefix(options) {
     const { prefix, cursor = "", signal } = options;
     const responses = this.#client.watchPrefix({ prefix, cursor }, callOf({ signal }));
-    for await (const response of untilAborted(responses, signal))
-      yield batchFromWire(response);
+    try {
+      for await (const response of responses)
+        yield batchFromWire(response);
+    } catch (error) {
+      throwUnlessAborted(error, signal);
+    }
   }
   async* watchForMirror({ prefix, cursor = "", signal }, onOutage) {
     const client = this.options.reportingClient((cause) => {
@@ -4341,10 +5051,14 @@ class ClientKeys {
     const hasJumped = jumpDetector(clock);
     const call = { ...callOf({ signal }), onHeader: () => freshness.restart() };
     const responses = client.watchPrefix({ prefix, cursor, timed: true }, call);
-    for await (const response of untilAborted(responses, signal)) {
-      if (hasJumped())
-        return;
-      yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
+    try {
+      for await (const response of responses) {
+        if (hasJumped())
+          return;
+        yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
+      }
+    } catch (error) {
+      throwUnlessAborted(error, signal);
     }
   }
   async #remove(what, request, call) {
@@ -4376,13 +5090,9 @@ function pageRequest(what, { prefix = "", limit, pageToken = "" }) {
     throw usageError(`${what}: limit ${limit}: give 1 to 1000`);
   return { prefix, limit: limit ?? 0, pageToken };
 }
-async function* untilAborted(responses, signal) {
-  try {
-    yield* responses;
-  } catch (error) {
-    if (!signal?.aborted)
-      throw withFix(error);
-  }
+function throwUnlessAborted(error, signal) {
+  if (!signal?.aborted)
+    throw withFix(error);
 }
 
 // src/api/checks/schedules.ts
@@ -4991,13 +5701,13 @@ class RemoteCluster {
   };
   whileLocked = (name, task, options) => {
     if (this.#closing !== null)
-      throw closedError();
+      throw closedError2();
     checkArguments("whileLocked", { name, task }, options, OPTIONS_OF.lock);
     return this.#tasks.add(this.#claims.lock(name, options), task);
   };
   schedule = (name, cron, job, options) => {
     if (this.#closing !== null)
-      throw closedError();
+      throw closedError2();
     checkArguments("schedule", { name, cron, job }, options, OPTIONS_OF.schedule);
     return this.#schedules.add(name, cron, job, options);
   };
@@ -5031,7 +5741,7 @@ class RemoteCluster {
     return this.close();
   }
   async #close() {
-    const reason = closedError();
+    const reason = closedError2();
     this.#tasks.stop();
     await this.#schedules.stop(reason);
     await this.#claims.endWork(reason);
@@ -5050,7 +5760,7 @@ class RemoteCluster {
   }
   async #call(call) {
     if (!this.#takesCalls)
-      throw closedError();
+      throw closedError2();
     const leave = this.#inFlight.enter();
     try {
       return await call();
@@ -5064,7 +5774,7 @@ class RemoteCluster {
 function bytesOf2(data) {
   return typeof data === "string" ? utf8.encode(data) : data;
 }
-function closedError() {
+function closedError2() {
   return new HedgerowError("stopped", "the client is closed");
 }
 // src/observe/logger.ts

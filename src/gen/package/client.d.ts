@@ -4054,7 +4054,8 @@ declare const HedgerowService: GenService<{
     };
 }>;
 
-type Methods = Client<typeof HedgerowService>;
+/** The client calls the batch methods by itself. */
+type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites" | "batchClaims">;
 /** The client API. Each method takes (request, options) and returns a promise, or an async iterable of messages. */
 type HedgerowClient = Methods & MethodExamples;
 /** Adds an example to each method's description, which comes from the schema. */
@@ -4349,6 +4350,11 @@ interface ClientOptions {
     } | undefined;
     /** Default: the platform's fetch, which bypasses the environment's proxy for this machine's own addresses. */
     readonly fetch?: Fetch | undefined;
+    /**
+     * Whether concurrent reads, writes and calls of locks may share a request, which is faster. Default true. Never with
+     * `interceptors` or `fetch`, which see each call.
+     */
+    readonly shareRequests?: boolean | undefined;
 }
 
 /**
@@ -4362,7 +4368,7 @@ interface ClientOptions {
  */
 declare function createClient(options: ClientOptions): HedgerowClient;
 
-interface ConnectOptions extends Pick<ClientOptions, "addresses" | "token"> {
+interface ConnectOptions extends Pick<ClientOptions, "addresses" | "token" | "shareRequests"> {
     /** TLS settings for `https` addresses, on Node and Bun. Default: the platform's certificate authorities. */
     readonly tls?: ConnectTls | undefined;
     /** Default timeout of a call in milliseconds, including all its attempts. Default 10,000. */

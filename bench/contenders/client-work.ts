@@ -67,8 +67,8 @@ interface Work {
 const KEYS = 2_560;
 const USED_NAMES = 256;
 const FILLERS = 64;
-/** Time for a waiter to join the lock's queue. */
-const HOLD_MS = 20;
+/** Time for a waiter to join the queue. etcd takes up to 100 ms to catch up a new watch, and notifies late until then. */
+const HOLD_MS = 150;
 /** A fixed pace gives all contenders the same load beside their calls. */
 const BESIDE_MS = 250;
 const WAIT_MS = 5_000;

@@ -20,7 +20,7 @@ const (
 	usedNames        = 256
 	newNames         = math.MaxInt
 	fillers          = 64
-	hold             = 20 * time.Millisecond
+	hold             = 150 * time.Millisecond
 	besidePace       = 250 * time.Millisecond
 	waitTime         = 5 * time.Second
 	largeValueLength = 2 << 20

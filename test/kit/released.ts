@@ -38,8 +38,10 @@ export const RELEASE_104A0BD9 = new Release("104a0bd9");
 export const RELEASE_11AD47B6 = new Release("11ad47b6");
 /** The first one with log format 2 and the clients for Python and Go. Its nodes also report the version 0.2.0. */
 export const RELEASE_57A2479A = new Release("57a2479a");
+/** Version 0.3.0. The first one with `CancelWait`, and the last one without batch methods. */
+export const RELEASE_C50DFAC6 = new Release("c50dfac6");
 export const RELEASES_WITHOUT_DELETES = [RELEASE_3CA1CB9, RELEASE_104A0BD9, RELEASE_11AD47B6];
-export const RELEASES = [...RELEASES_WITHOUT_DELETES, RELEASE_57A2479A];
+export const RELEASES = [...RELEASES_WITHOUT_DELETES, RELEASE_57A2479A, RELEASE_C50DFAC6];
 
 function git(...words: string[]): Buffer {
   const { success, stdout, stderr } = Bun.spawnSync(["git", "-C", ROOT, ...words]);

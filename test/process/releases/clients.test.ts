@@ -1,4 +1,4 @@
-// The tests of 57a2479a's clients are that release's programs. They run with only the client, or only the nodes, replaced by today's.
+// The tests of a release's clients are that release's programs. They run with only the client, or only the nodes, replaced by today's.
 import { describe, expect, test } from "bun:test";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -7,80 +7,85 @@ import { temporaryFolder } from "../../kit/at-end.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { allOk, clientsOf, runCases } from "../../kit/cluster-suite/run-cases.ts";
 import { installPythonClient } from "../../kit/python.ts";
-import { RELEASE_57A2479A } from "../../kit/released.ts";
+import { RELEASE_57A2479A, RELEASE_C50DFAC6 } from "../../kit/released.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
 const TIMEOUT_MS = 300_000;
 /** The first case needs the handlers of a program on the library. The second compares texts of errors, which may change. */
 const LEFT_OUT = /^messages reach the leader|^a wrong argument fails/;
 
-describe.each([
-  ["released", "current"],
-  ["current", "released"],
-] as const)("with the %s client at %s nodes, the release's own tests pass", (client, nodes) => {
-  /** Returns the release's folder, the folder with the client, and a script that starts the nodes' program. */
-  async function prepare(...paths: string[]) {
-    const released = await temporaryFolder();
-    await RELEASE_57A2479A.extract(released, ...paths);
-    const roots = { released, current: ROOT };
-    const binary = join(released, "dist/hedgerow");
-    const program = `"${process.execPath}" "${join(roots[nodes], "src/main.ts")}"`;
-    await mkdir(join(released, "dist"));
-    await writeFile(binary, `#!/bin/sh\nexec ${program} "$@"\n`, { mode: 0o755 });
-    return { released, clientRoot: roots[client], binary };
-  }
+const PAIRS = [RELEASE_57A2479A, RELEASE_C50DFAC6].flatMap((release) => [
+  [release.name, "released", "current", release] as const,
+  [release.name, "current", "released", release] as const,
+]);
 
-  test(
-    "in TypeScript",
-    async () => {
-      const { released, clientRoot, binary } = await prepare("test/kit/cluster-suite");
-      const { connect } = await import(join(clientRoot, "src/client/node.ts"));
-      const { CASES } = await import(join(released, "test/kit/cluster-suite/cases.ts"));
-      const { url } = await serve(released, ["--lease", "5s", "--shards", "7"], [binary]);
-      const cases = Object.fromEntries(
-        Object.entries<(world: unknown) => Promise<void>>(CASES).filter(
-          ([title]) => !LEFT_OUT.test(title),
-        ),
-      );
-      expect(Object.keys(cases).length).toBeGreaterThan(15);
-      expect(await runCases(connect, cases, (tools) => clientsOf([url], tools), 4)).toEqual(
-        allOk(cases),
-      );
-    },
-    TIMEOUT_MS,
-  );
+describe.each(PAIRS)(
+  "%s: with the %s client at %s nodes, its own tests pass",
+  (_, client, nodes, release) => {
+    /** Returns the release's folder, the folder with the client, and a script that starts the nodes' program. */
+    async function prepare(...paths: string[]) {
+      const released = await temporaryFolder();
+      await release.extract(released, ...paths);
+      const roots = { released, current: ROOT };
+      const binary = join(released, "dist/hedgerow");
+      const program = `"${process.execPath}" "${join(roots[nodes], "src/main.ts")}"`;
+      await mkdir(join(released, "dist"));
+      await writeFile(binary, `#!/bin/sh\nexec ${program} "$@"\n`, { mode: 0o755 });
+      return { released, clientRoot: roots[client], binary };
+    }
 
-  test(
-    "in Python",
-    async () => {
-      const { released, clientRoot } = await prepare("clients/python");
-      const tested =
-        await $`${await installPythonClient()} -m pytest -q -n2 tests/test_threads.py tests/test_asyncio.py`
-          .cwd(join(released, "clients/python"))
-          .env({ ...process.env, PYTHONPATH: join(clientRoot, "clients/python/src") })
+    test(
+      "in TypeScript",
+      async () => {
+        const { released, clientRoot, binary } = await prepare("test/kit/cluster-suite");
+        const { connect } = await import(join(clientRoot, "src/client/node.ts"));
+        const { CASES } = await import(join(released, "test/kit/cluster-suite/cases.ts"));
+        const { url } = await serve(released, ["--lease", "5s", "--shards", "7"], [binary]);
+        const cases = Object.fromEntries(
+          Object.entries<(world: unknown) => Promise<void>>(CASES).filter(
+            ([title]) => !LEFT_OUT.test(title),
+          ),
+        );
+        expect(Object.keys(cases).length).toBeGreaterThan(15);
+        expect(await runCases(connect, cases, (tools) => clientsOf([url], tools), 4)).toEqual(
+          allOk(cases),
+        );
+      },
+      TIMEOUT_MS,
+    );
+
+    test(
+      "in Python",
+      async () => {
+        const { released, clientRoot } = await prepare("clients/python");
+        const tested =
+          await $`${await installPythonClient()} -m pytest -q -n2 tests/test_threads.py tests/test_asyncio.py`
+            .cwd(join(released, "clients/python"))
+            .env({ ...process.env, PYTHONPATH: join(clientRoot, "clients/python/src") })
+            .nothrow()
+            .text();
+        expect(tested).toMatch(/^\d\d passed in /m);
+      },
+      TIMEOUT_MS,
+    );
+
+    test(
+      "in Go",
+      async () => {
+        const { released, clientRoot, binary } = await prepare("clients/go");
+        const module = await temporaryFolder();
+        const tests = ["nodes", "keys", "claims", "lock"].map((name) =>
+          join(released, `clients/go/${name}_test.go`),
+        );
+        await $`cp -r ${clientRoot}/clients/go/. ${module} && rm ${module}/*_test.go && cp ${tests} ${module}`;
+        const tested = await $`go test -trimpath -vet off -count 1 -parallel 8 . 2>&1`
+          .cwd(module)
+          .env({ ...process.env, TEST_BINARY: binary })
           .nothrow()
           .text();
-      expect(tested).toMatch(/^\d\d passed in /m);
-    },
-    TIMEOUT_MS,
-  );
-
-  test(
-    "in Go",
-    async () => {
-      const { released, clientRoot, binary } = await prepare("clients/go");
-      const module = await temporaryFolder();
-      const tests = ["nodes", "keys", "claims", "lock"].map((name) =>
-        join(released, `clients/go/${name}_test.go`),
-      );
-      await $`cp -r ${clientRoot}/clients/go/. ${module} && rm ${module}/*_test.go && cp ${tests} ${module}`;
-      const tested = await $`go test -trimpath -vet off -count 1 -parallel 8 . 2>&1`
-        .cwd(module)
-        .env({ ...process.env, TEST_BINARY: binary })
-        .nothrow()
-        .text();
-      expect(tested).toMatch(/^ok\s+hedgerow\s+[\d.]+s$/m);
-    },
-    TIMEOUT_MS,
-  );
-});
+        expect(tested).toMatch(/^ok\s+hedgerow\s+[\d.]+s$/m);
+      },
+      TIMEOUT_MS,
+    );
+  },
+);

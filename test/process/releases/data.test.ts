@@ -1,6 +1,6 @@
 // One version opens the database that the other version left behind in a crash.
 import { expect, test } from "bun:test";
-import { RELEASE_57A2479A } from "../../kit/released.ts";
+import { RELEASES_WITHOUT_DELETES } from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
 import { leaderOf, type Pod, podsOn, runsOf, UPGRADES, versionsOf } from "./pod.ts";
 
@@ -76,7 +76,7 @@ for (const { release, kind } of UPGRADES) {
       120_000,
     );
 
-    if (release !== RELEASE_57A2479A) return;
+    if (RELEASES_WITHOUT_DELETES.includes(release)) return;
     test.each([
       ["released", "current"],
       ["current", "released"],

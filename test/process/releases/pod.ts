@@ -4,14 +4,19 @@ import type { HedgerowOptions } from "../../../src/index.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { until } from "../../kit/wait.ts";
 import { type ClusterStore, POSTGRES, SQLITE, type StoreKind } from "../stores.ts";
-import { type Release, RELEASE_104A0BD9, RELEASE_57A2479A } from "../../kit/released.ts";
+import {
+  type Release,
+  RELEASE_104A0BD9,
+  RELEASE_57A2479A,
+  RELEASE_C50DFAC6,
+} from "../../kit/released.ts";
 import type { PodActions, PodEvent, PodMessage, PodRequest } from "./pod-program.ts";
 
 const PROGRAM = join(import.meta.dir, "pod-program.ts");
 const CURRENT_LIBRARY = join(import.meta.dir, "../../../src/index.ts");
 
-/** One release of each stored format that has shards and schedules, on each store that needs no emulator. */
-export const UPGRADES = [RELEASE_104A0BD9, RELEASE_57A2479A].flatMap((release) =>
+/** One release of each stored format that has shards and schedules, and the newest release, on each store that needs no emulator. */
+export const UPGRADES = [RELEASE_104A0BD9, RELEASE_57A2479A, RELEASE_C50DFAC6].flatMap((release) =>
   [SQLITE, POSTGRES].map((kind) => ({ release, kind })),
 );
 

@@ -4,6 +4,7 @@ import {
   RELEASE_3CA1CB9,
   RELEASE_104A0BD9,
   RELEASE_57A2479A,
+  RELEASE_C50DFAC6,
   type Release,
 } from "../../kit/released.ts";
 
@@ -32,6 +33,7 @@ export function releasedPrograms(): Record<string, string> {
     ...examplesOf(RELEASE_3CA1CB9, ["README.md"], 4),
     ...examplesOf(RELEASE_104A0BD9, ["README.md", ...RELEASE_104A0BD9.files("docs")], 20),
     ...examplesOf(RELEASE_57A2479A, ["README.md", ...RELEASE_57A2479A.files("docs")], 28),
+    ...examplesOf(RELEASE_C50DFAC6, ["README.md", ...RELEASE_C50DFAC6.files("docs")], 18),
   ];
   return {
     ...Object.fromEntries(examples.map((text, i) => [`released/example-${i}.ts`, text])),
@@ -39,12 +41,8 @@ export function releasedPrograms(): Record<string, string> {
       "errors.d.ts":
         'export { type ErrorCode as E, HedgerowError as H, type LeaderHint as L, type LostRecords as a } from "hedgerow";',
     }),
-    ...substitutionOf(RELEASE_57A2479A, "cluster.d.ts", {
-      "cluster.d.ts": declarationsOf(RELEASE_57A2479A, "cluster.d.ts").replace(
-        /^type ErrorCode = .*/m,
-        'type ErrorCode = import("hedgerow").ErrorCode;',
-      ),
-    }),
+    ...clusterSubstitutionOf(RELEASE_57A2479A),
+    ...clusterSubstitutionOf(RELEASE_C50DFAC6),
   };
 }
 
@@ -71,6 +69,16 @@ function substitutionOf(
   return Object.fromEntries(
     Object.entries(files).map(([name, text]) => [`${release.name}/${name}`, text]),
   );
+}
+
+/** The same for a release that declares its errors in cluster.d.ts. */
+function clusterSubstitutionOf(release: Release): Record<string, string> {
+  return substitutionOf(release, "cluster.d.ts", {
+    "cluster.d.ts": declarationsOf(release, "cluster.d.ts").replace(
+      /^type ErrorCode = .*/m,
+      'type ErrorCode = import("hedgerow").ErrorCode;',
+    ),
+  });
 }
 
 /** Leaves out private members, since classes that have some are never equal to a copy. */

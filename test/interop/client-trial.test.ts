@@ -11,9 +11,11 @@ import {
   unlessStalled,
 } from "../kit/real-time.ts";
 import { LONG } from "../process/processes.ts";
+import { BATCH_RACES } from "./client-trial/batch-races.ts";
 import {
   lateSignals,
   lateWork,
+  overlaps,
   putErrors,
   scheduleErrors,
   successions,
@@ -71,6 +73,7 @@ async function runRound(driver: string, round: number): Promise<Record<string, n
     throw error;
   }
   expect(await trial.historyViolations()).toEqual([]);
+  expect(trial.unsharedKinds(), "kinds of calls that shared no request").toEqual([]);
   return { faults: faults.length, ...trial.counts() };
 }
 
@@ -116,8 +119,12 @@ test.concurrent(
   TIMEOUT_MS,
 );
 
-/** Adds a test of each driver in these races, and its control. */
-function testRaces(what: string, races: Readonly<Record<string, Race>>): void {
+/** Adds a test of each driver in these races, and a control for each of the `controlled` drivers. */
+function testRaces(
+  what: string,
+  races: Readonly<Record<string, Race>>,
+  controlled = Object.keys(DRIVERS),
+): void {
   for (const driver of Object.keys(DRIVERS)) {
     test.concurrent(
       `${driver}: ${what}`,
@@ -133,6 +140,7 @@ function testRaces(what: string, races: Readonly<Record<string, Race>>): void {
       TIMEOUT_MS,
     );
 
+    if (!controlled.includes(driver)) continue;
     test.concurrent(
       `control: ${driver} with a defective client breaks the rule that ${what}`,
       async () => {
@@ -168,6 +176,11 @@ test("control: each check finds its violation", () => {
   expect(lateWork([event("working", "1", 10)], successions(lateLoss), "")).toEqual([]);
   expect(lateWork([event("working", "1", 11)], successions(lateLoss), "")).toHaveLength(1);
 
+  const worked = (name: string, from: number) =>
+    ({ event: "worked", name, from, at: from + 10 }) as const;
+  expect(overlaps([worked("a", 10), worked("b", 5), worked("a", 0)])).toEqual([]);
+  expect(overlaps([worked("a", 9), worked("a", 0)])).toHaveLength(1);
+
   expect(watchErrors(["1", "3"], ["1", "2", "3"])).toHaveLength(1);
   expect(watchErrors(["1", "1"], ["1", "2"])).toHaveLength(1);
   expect(putErrors([{ event: "put", value: "1" }], ["1", "1"])).toHaveLength(1);
@@ -187,4 +200,11 @@ test("control: each check finds its violation", () => {
 testRaces(
   "a refused write is never made, and a lock outlasts its work but not its cancellation",
   SHORT_RACES,
+);
+
+// The released clients of the other languages share no requests, so they are no controls here.
+testRaces(
+  "a broken batch has an unknown outcome, and a batched grant without a caller is released",
+  BATCH_RACES,
+  ["Node"],
 );

@@ -4,6 +4,7 @@ import { NOTHING_DONE } from "../../process/faults/failure.ts";
 export type DriverEvent =
   | { readonly event: "held" | "working" | "lost"; readonly token: string; readonly at: number }
   | { readonly event: "began" | "ended"; readonly name: string; readonly at: number }
+  | { readonly event: "worked"; readonly name: string; readonly from: number; readonly at: number }
   | { readonly event: "interrupted" | "closed" }
   | { readonly event: "put"; readonly value: string; readonly error?: string }
   | { readonly event: "version"; readonly value: string }
@@ -50,6 +51,14 @@ export function lateSignals(events: readonly DriverEvent[], paused: ReadonlySet<
   return [...successions(events)]
     .filter(([token, nextAt]) => !paused.has(token) && (losses.get(token) ?? Infinity) > nextAt)
     .map(([token]) => `${token} had no lost signal when the next holder began`);
+}
+
+/** No two calls work at once under one lock, or under the only permit of one semaphore. */
+export function overlaps(events: readonly DriverEvent[]): string[] {
+  const works = eventsOf(events, "worked").sort((a, b) => a.from - b.from);
+  return [...Map.groupBy(works, ({ name }) => name)].flatMap(([name, turns]) =>
+    turns.some(({ from }, i) => from < (turns[i - 1]?.at ?? 0)) ? [`${name} had two holders`] : [],
+  );
 }
 
 /** `seen` is the beginning of `history`, without a gap or repetition. Both are oldest first. */

@@ -1,20 +1,23 @@
+import type { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import { Callers } from "../../process/faults/callers.ts";
 import { PurgedKeys } from "../../process/faults/purged-keys.ts";
 import { chance } from "../../process/faults/random.ts";
 import { type Endpoint, Recorder } from "../../process/faults/recorder.ts";
 import { Cluster, type Entry, type Node } from "../../process/processes.ts";
+import { Bursts } from "./bursts.ts";
 import {
   eventsOf,
   lateSignals,
   lateWork,
+  overlaps,
   putErrors,
   type RecordedRun,
   scheduleErrors,
   successions,
   watchErrors,
 } from "./checks.ts";
-import { DriverProcess, type Route, routesTo } from "./driver-process.ts";
+import { DriverProcess, proxiesBefore } from "./driver-process.ts";
 
 /** Maximum milliseconds for each step of a recovery. A watch needs 12 s to notice a silent connection, and a loaded machine a minute to start a driver. */
 const WAIT_MS = 120_000;
@@ -23,10 +26,19 @@ const POLL_MS = 50;
 const GRANTED_MS = 3_500;
 /** Average pause between two turns of a recorded caller, in milliseconds. */
 const CALLER_PAUSE_MS = 700;
+/** The same between two bursts of a driver. */
+const BURST_PAUSE_MS = 2_000;
+const BATCH_KINDS = ["reads", "writes", "claims"];
 const PUT_SHARES = { noAppend: 0.15, directWrite: 0.25, delete: 0.3 };
 const CANCELED_SHARE = 0.15;
 /** Maximum milliseconds from a call to its cancellation: about a round trip. */
 const CANCEL_MS = 8;
+
+/** The way from one driver to one node. */
+interface Route {
+  readonly node: Node;
+  readonly proxy: TcpProxy;
+}
 
 /** The driver, with some calls canceled on their way. */
 function withCancellations(driver: DriverProcess): Endpoint {
@@ -49,6 +61,9 @@ export class ClientTrial implements AsyncDisposable {
   /** The schedule's history by time and attempt. A node keeps only its end. */
   readonly #runs = new Map<string, RecordedRun>();
   readonly #recorder = new Recorder();
+  readonly #bursts = new Bursts(this.#recorder);
+  /** The kinds of calls that have shared a request. */
+  readonly #sharedKinds = new Set<string>();
   readonly #callers: Callers;
 
   private constructor(
@@ -61,6 +76,7 @@ export class ClientTrial implements AsyncDisposable {
     const clients = { nodes: drivers.map(withCancellations) };
     this.#callers = new Callers(clients, this.#recorder, 1, CALLER_PAUSE_MS, PUT_SHARES, [
       { pauseMs: CALLER_PAUSE_MS, turn: (client) => purgedKeys.write(client) },
+      { pauseMs: BURST_PAUSE_MS, turn: (client) => this.#bursts.run(client) },
     ]);
     resources.defer(() => void this.#callers.stop()); // the drivers' end ends the last calls
   }
@@ -71,8 +87,11 @@ export class ClientTrial implements AsyncDisposable {
     await cluster.settled(WAIT_MS);
     const drivers: DriverProcess[] = [];
     for (const name of ["a", "b"]) {
-      const routes = await routesTo(cluster.nodes, resources);
-      drivers.push(resources.use(new DriverProcess(command, name, routes)));
+      const proxies = await proxiesBefore(
+        cluster.nodes.map(({ place }) => place.http),
+        resources,
+      );
+      drivers.push(resources.use(new DriverProcess(command, name, proxies)));
     }
     return new ClientTrial(cluster, drivers, resources.move());
   }
@@ -113,9 +132,21 @@ export class ClientTrial implements AsyncDisposable {
   /** Waits for the driver's next put, and returns its route. */
   calledRoute(driver: DriverProcess): Promise<Route> {
     let called: Route | undefined;
-    for (const route of driver.routes)
-      void route.proxy.nextRequest(driver.key).then(() => (called ??= route));
+    for (const [i, proxy] of driver.proxies.entries()) {
+      const node = this.cluster.nodes[i] as Node;
+      void proxy.nextRequest(driver.key).then(() => (called ??= { node, proxy }));
+    }
     return this.until(`a put of ${driver.key} is sent`, () => called);
+  }
+
+  /** Runs bursts of the driver until `event` has happened. */
+  async burstUntil(driver: DriverProcess, what: string, event: Promise<unknown>): Promise<void> {
+    let hasHappened = false;
+    void event.then(() => (hasHappened = true));
+    await this.until(what, async () => {
+      await this.#bursts.run(driver);
+      return hasHappened;
+    });
   }
 
   rivalOf(driver: DriverProcess): DriverProcess {
@@ -159,6 +190,7 @@ export class ClientTrial implements AsyncDisposable {
     );
     await this.holder();
     await this.#readRuns();
+    await this.#readBatchMetrics();
   }
 
   /** Waits until a time of the schedule's own expression has run. That takes up to a minute after the start. */
@@ -179,6 +211,7 @@ export class ClientTrial implements AsyncDisposable {
     const errors = [
       ...lateWork(all, successions(all), "the next holder began"),
       ...lateWork(all, this.#leaseEnds, "the lease of its last request"),
+      ...overlaps(all),
       ...scheduleErrors(all, runs),
     ];
     for (const writer of reports) {
@@ -204,6 +237,11 @@ export class ClientTrial implements AsyncDisposable {
     return this.#recorder.violations({ entries: (key) => this.#versions(key, -1) });
   }
 
+  /** The kinds of calls of which no node has served several in one request. */
+  unsharedKinds(): string[] {
+    return BATCH_KINDS.filter((kind) => !this.#sharedKinds.has(kind));
+  }
+
   lateSignals(): string[] {
     return lateSignals(this.#events, this.paused);
   }
@@ -217,6 +255,7 @@ export class ClientTrial implements AsyncDisposable {
       puts: puts.length,
       "failed puts": puts.filter(({ error }) => error !== undefined).length,
       "watched versions": eventsOf(events, "version").length + eventsOf(events, "change").length,
+      "short holds": eventsOf(events, "worked").length,
       jobs: eventsOf(events, "ran").length,
       "recorded calls": this.#recorder.operations,
       "not done": this.#recorder.refused,
@@ -248,6 +287,17 @@ export class ClientTrial implements AsyncDisposable {
 
   #leader(): Promise<Node> {
     return this.cluster.settled(WAIT_MS);
+  }
+
+  /** A node's counters end with its process, so each recovery reads them. */
+  async #readBatchMetrics(): Promise<void> {
+    for (const kind of this.unsharedKinds()) {
+      for (const node of this.cluster.living) {
+        const batches = await node.metric(`hedgerow_batch_size_count{kind="${kind}"}`);
+        const calls = await node.metric(`hedgerow_batch_size_sum{kind="${kind}"}`);
+        if (calls > batches) this.#sharedKinds.add(kind);
+      }
+    }
   }
 
   async #readRuns(): Promise<RecordedRun[]> {

@@ -1,26 +1,19 @@
 import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import type { Endpoint } from "../../process/faults/recorder.ts";
-import type { Answer, Node } from "../../process/processes.ts";
+import type { Answer } from "../../process/processes.ts";
 import type { DriverEvent } from "./checks.ts";
-
-/** The way from one driver to one node. */
-export interface Route {
-  readonly node: Node;
-  readonly proxy: TcpProxy;
-}
 
 /** Time beyond a call's timeout after which the driver counts as hung. It may be paused, or still starting. */
 const HUNG_MS = 120_000;
 
-/** Starts a proxy before each node. */
-export async function routesTo(
-  nodes: readonly Node[],
+/** Starts a proxy before each host:port. */
+export async function proxiesBefore(
+  hosts: readonly string[],
   resources: AsyncDisposableStack,
-): Promise<Route[]> {
-  const routes: Route[] = [];
-  for (const node of nodes)
-    routes.push({ node, proxy: resources.use(await TcpProxy.before(node.place.http)) });
-  return routes;
+): Promise<TcpProxy[]> {
+  const proxies: TcpProxy[] = [];
+  for (const host of hosts) proxies.push(resources.use(await TcpProxy.before(host)));
+  return proxies;
 }
 
 /** A driver's process, with a proxy of its own before each node. */
@@ -36,10 +29,10 @@ export class DriverProcess implements Endpoint, AsyncDisposable {
   constructor(
     command: readonly string[],
     name: string,
-    readonly routes: readonly Route[],
+    readonly proxies: readonly TcpProxy[],
   ) {
     this.key = `trial/${name}`;
-    const urls = routes.map(({ proxy }) => `http://${proxy.host}`);
+    const urls = proxies.map(({ host }) => `http://${host}`);
     this.#child = Bun.spawn([...command, name, ...urls], {
       stdin: "pipe",
       stdout: "pipe",
@@ -53,10 +46,6 @@ export class DriverProcess implements Endpoint, AsyncDisposable {
   get token(): string | null {
     const last = this.events.findLast(({ event }) => event === "held" || event === "lost");
     return last?.event === "held" ? last.token : null;
-  }
-
-  get proxies(): TcpProxy[] {
-    return this.routes.map(({ proxy }) => proxy);
   }
 
   get running(): boolean {

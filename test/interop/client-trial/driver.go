@@ -80,7 +80,7 @@ type request struct {
 	Conditions                  []struct{ Key, Version string }
 	Puts                        []hedgerow.KeyValue
 	Deletes                     []string
-	WindDownMs                  time.Duration
+	WindDownMs, WorkMs          time.Duration
 }
 
 func (r request) options() (options []hedgerow.WriteOption) {
@@ -99,7 +99,14 @@ func (r request) options() (options []hedgerow.WriteOption) {
 }
 
 func (r request) hold(ctx context.Context) error {
-	report(event{"event": "began", "name": r.Name, "at": time.Now().UnixMilli()})
+	from := time.Now().UnixMilli()
+	report(event{"event": "began", "name": r.Name, "at": from})
+	if r.WorkMs > 0 {
+		time.Sleep(r.WorkMs * time.Millisecond)
+		if at := time.Now().UnixMilli(); ctx.Err() == nil {
+			report(event{"event": "worked", "name": r.Name, "from": from, "at": at})
+		}
+	}
 	if r.WindDownMs > 0 {
 		<-ctx.Done()
 		time.Sleep(r.WindDownMs * time.Millisecond)
@@ -163,7 +170,7 @@ func reportEnd(number int, entries []event, err error) {
 }
 
 func main() {
-	cluster := must(hedgerow.Connect(hedgerow.Config{Addresses: os.Args[2:]}))
+	cluster := must(hedgerow.Connect(hedgerow.Config{Addresses: os.Args[2:], Token: os.Getenv("DRIVER_TOKEN")}))
 	terminated, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(terminated, func() {

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "hedgerow/client";
 
 const [name, ...addresses] = process.argv.slice(2);
-const cluster = connect(addresses);
+const cluster = connect(addresses, { token: process.env.DRIVER_TOKEN });
 const report = (event, fields) => console.log(JSON.stringify({ event, ...fields }));
 
 async function work(held) {
@@ -53,8 +53,15 @@ async function compete() {
   throw new Error("a watch has ended");
 }
 
-async function hold({ name, windDownMs }, { signal }) {
-  report("began", { name, at: Date.now() });
+async function hold({ name, windDownMs, workMs }, held) {
+  const { signal } = held;
+  const from = Date.now();
+  report("began", { name, at: from });
+  if (workMs !== undefined) {
+    await sleep(workMs);
+    const at = Date.now();
+    if (!held.signal.aborted) report("worked", { name, from, at });
+  }
   if (windDownMs !== undefined) {
     if (!signal.aborted) await once(signal, "abort");
     await sleep(windDownMs);

@@ -3,6 +3,7 @@
 import asyncio
 import itertools
 import json
+import os
 import signal
 import sys
 import time
@@ -12,7 +13,7 @@ from typing import Any
 import hedgerow
 
 name, *addresses = sys.argv[1:]
-cluster = hedgerow.connect_async(addresses)
+cluster = hedgerow.connect_async(addresses, token=os.environ.get("DRIVER_TOKEN"))
 
 
 def report(event: str, **fields: object) -> None:
@@ -65,7 +66,13 @@ async def write() -> None:
 
 
 async def hold(request: dict[str, Any], lost: asyncio.Event) -> None:
-    report("began", name=request["name"], at=now())
+    began = now()
+    report("began", name=request["name"], at=began)
+    if "workMs" in request:
+        await asyncio.sleep(request["workMs"] / 1000)
+        at = now()
+        if not lost.is_set():
+            report("worked", name=request["name"], at=at, **{"from": began})
     if "windDownMs" in request:
         await lost.wait()
         await asyncio.sleep(request["windDownMs"] / 1000)

@@ -15,7 +15,7 @@ from typing import Any
 import hedgerow
 
 name, *addresses = sys.argv[1:]
-cluster = hedgerow.connect(addresses)
+cluster = hedgerow.connect(addresses, token=os.environ.get("DRIVER_TOKEN"))
 printing = threading.Lock()
 main_calls = queue.SimpleQueue[dict[str, Any]]()
 """Only a call of the main thread can be canceled, as by Ctrl-C."""
@@ -78,7 +78,13 @@ def exit_after(loop: Callable[[], None]) -> None:
 
 
 def hold(request: dict[str, Any], lost: threading.Event) -> None:
-    report("began", name=request["name"], at=now())
+    began = now()
+    report("began", name=request["name"], at=began)
+    if "workMs" in request:
+        time.sleep(request["workMs"] / 1000)
+        at = now()
+        if not lost.is_set():
+            report("worked", name=request["name"], at=at, **{"from": began})
     if "windDownMs" in request:
         lost.wait()
         time.sleep(request["windDownMs"] / 1000)

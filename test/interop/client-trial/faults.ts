@@ -1,4 +1,5 @@
 import { conclusively, Inconclusive } from "../../kit/real-time.ts";
+import { batchedCallOf } from "./bursts.ts";
 import { eventsOf } from "./checks.ts";
 import type { ClientTrial } from "./client-trial.ts";
 import type { DriverProcess } from "./driver-process.ts";
@@ -14,6 +15,9 @@ const REPLY_DELAY_MS = 400;
 const ASKS_AGAIN_MS = 600;
 /** Several leases. A waiter that has no grant by then has sent no request. */
 const GRANT_MS = 20_000;
+
+/** Time in which a node makes the calls of a batch. */
+const BATCH_MS = 100;
 
 const restart =
   (signal: NodeJS.Signals): Fault =>
@@ -96,6 +100,21 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     for (let i = 0; i < 5; i++) {
       await trial.written(holder);
       holder.reconnect();
+    }
+  },
+
+  async "a proxy loses the results of batches"(trial, holder) {
+    for (const method of ["Put", "AcquireLock"]) {
+      let isLost = false;
+      const losses = holder.proxies.map(async (proxy) => {
+        const reply = proxy.loseReplyTo(batchedCallOf(method));
+        await reply.passed;
+        if (isLost) return reply.release(); // this proxy's batch has come after the fault
+        isLost = true;
+        await Bun.sleep(BATCH_MS);
+        reply.cut();
+      });
+      await trial.burstUntil(holder, `a batch with ${method} is lost`, Promise.race(losses));
     }
   },
 

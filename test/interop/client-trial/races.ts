@@ -1,5 +1,6 @@
 // Faults that need an exact order of events, and so get two quiet nodes of their own.
 import { type Duration, Stopwatch } from "../../kit/real-time.ts";
+import type { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import {
   changeConditionDuringPause,
@@ -10,9 +11,9 @@ import { Recorder } from "../../process/faults/recorder.ts";
 import { Cluster, type Node } from "../../process/processes.ts";
 import { eventsOf } from "./checks.ts";
 import type { CodeChange } from "./drivers.ts";
-import { DriverProcess, type Route, routesTo } from "./driver-process.ts";
+import { DriverProcess, proxiesBefore } from "./driver-process.ts";
 
-const WAIT_MS = 60_000;
+export const WAIT_MS = 60_000;
 /** Time that work needs after its signal. Longer than the second that `close` of 57a2479a gave in Go. */
 const WIND_DOWN_MS = 1_500;
 /** Time for which a grant is still on its way after its call was interrupted. */
@@ -24,7 +25,7 @@ const RELEASED_MS = 4_000;
 /** Time for the end of a request, which HTTP/2 sends in a frame of its own. Far below the timeout of an attempt. */
 const REQUEST_END_MS = 500;
 
-interface Scene {
+export interface Scene {
   readonly cluster: Cluster;
   readonly leader: Node;
   readonly follower: Node;
@@ -35,6 +36,8 @@ interface Scene {
   readonly leaks: string[];
   /** Starts a driver with the addresses of these nodes, and waits until it has connected. */
   startDriver(...nodes: Node[]): Promise<DriverProcess>;
+  /** The same with one host:port. */
+  startDriverAt(host: string): Promise<DriverProcess>;
 }
 
 export interface Race {
@@ -54,8 +57,10 @@ export async function runRace(
   await cluster.settled(WAIT_MS);
   const [leader, follower] = await cluster.leaderAndFollowers();
   const recorder = new Recorder();
-  const startDriver = async (...nodes: Node[]) => {
-    const driver = resources.use(new DriverProcess(command, "a", await routesTo(nodes, resources)));
+  const startDriverAt = async (...hosts: string[]) => {
+    const driver = resources.use(
+      new DriverProcess(command, "a", await proxiesBefore(hosts, resources)),
+    );
     const answer = await driver.call("Get", { key: "any", limit: "0" }, WAIT_MS);
     if (!answer.ok) throw new Error(`the driver cannot read: ${answer.message}`);
     return driver;
@@ -67,7 +72,8 @@ export async function runRace(
     recorder,
     violations: [],
     leaks: [],
-    startDriver,
+    startDriver: (...nodes) => startDriverAt(...nodes.map(({ place }) => place.http)),
+    startDriverAt,
   };
   const stopwatch = new Stopwatch();
   await race.run(scene);
@@ -90,6 +96,20 @@ function eventOf<Kind extends "began" | "ended" | "closed">(driver: DriverProces
   return until(`the driver reports ${kind}`, () => eventsOf(driver.events, kind)[0], WAIT_MS);
 }
 
+/** Cancels a call or closes its client, and waits for the time in which a grant may still be on its way. */
+export async function interrupt(
+  driver: DriverProcess,
+  how: "cancellation" | "close",
+  cancel: AbortController,
+): Promise<void> {
+  const interruptions = () => eventsOf(driver.events, "interrupted").length;
+  const before = interruptions();
+  if (how === "close") driver.signal("SIGTERM");
+  else cancel.abort();
+  await until("the driver is interrupted", () => interruptions() > before, WAIT_MS);
+  await Bun.sleep(CROSSING_MS);
+}
+
 /** A proxy holds a grant back while `interrupt` ends its call. Afterwards the claim must be free. */
 async function interruptGrant(
   scene: Scene,
@@ -102,12 +122,7 @@ async function interruptGrant(
   const cancel = new AbortController();
   const call = driver.call(method, { name }, WAIT_MS, how === "close" ? undefined : cancel.signal);
   await until(`${name} is granted`, () => isHeld(scene, name), WAIT_MS);
-  const interruptions = () => eventsOf(driver.events, "interrupted").length;
-  const before = interruptions();
-  if (how === "close") driver.signal("SIGTERM");
-  else cancel.abort();
-  await until("the driver is interrupted", () => interruptions() > before, WAIT_MS);
-  await Bun.sleep(CROSSING_MS);
+  await interrupt(driver, how, cancel);
   for (const reply of replies) reply.release();
   const answer = await call;
   if (!answer.ok && answer.code === "internal") scene.violations.push(answer.message);
@@ -137,12 +152,12 @@ async function freeAfterCancellation(scene: Scene, driver: DriverProcess): Promi
   for (const reply of replies) reply.release();
 }
 
-async function isHeld(scene: Scene, name: string): Promise<boolean> {
+export async function isHeld(scene: Scene, name: string): Promise<boolean> {
   await Bun.sleep(20);
   return Boolean((await claimOf(scene, name)).held);
 }
 
-async function expectFree(scene: Scene, name: string, leak: string): Promise<void> {
+export async function expectFree(scene: Scene, name: string, leak: string): Promise<void> {
   const deadline = performance.now() + RELEASED_MS;
   while (await isHeld(scene, name))
     if (performance.now() > deadline) return void scene.leaks.push(leak);
@@ -202,7 +217,7 @@ export const LONG_RACES: Readonly<Record<string, Race>> = {
     defect: [/\{ \.\.\.(\w+), validUntil \}/, "$1"],
     async run({ cluster, recorder, leader, follower, startDriver }) {
       const caller = await startDriver(follower, leader);
-      const { proxy } = caller.routes[0] as Route;
+      const proxy = caller.proxies[0] as TcpProxy;
       const keepOpen = async (key: string) => {
         await proxy.nextRequest(key);
         await Bun.sleep(REQUEST_END_MS);

@@ -1,0 +1,171 @@
+// Today's clients share requests. Where a node or proxy refuses those, concurrent calls must end as single calls do.
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { BatchProxy } from "../../interop/client-trial/batch-proxy.ts";
+import { batchedCallOf } from "../../interop/client-trial/bursts.ts";
+import { DriverProcess } from "../../interop/client-trial/driver-process.ts";
+import { DRIVERS } from "../../interop/client-trial/drivers.ts";
+import { temporaryFolder } from "../../kit/at-end.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
+import { RELEASES } from "../../kit/released.ts";
+import { TcpProxy } from "../../kit/tcp-proxy.ts";
+
+const TIMEOUT_MS = 300_000;
+const CALL_MS = 60_000;
+const TOKENS = { rw: "w".repeat(32), ro: "r".repeat(32) } as const;
+const CALLS = 8;
+/** A slow machine may start the calls so far apart that each one travels alone. */
+const MAX_BURSTS = 30;
+/** Calls that come while a response is on its way queue in the client. */
+const RESPONSE_DELAY_MS = 10;
+
+type Access = keyof typeof TOKENS;
+
+/** The calls by which the proxy recognizes each kind of batch. */
+const BATCHED = {
+  reads: ["Get"],
+  writes: ["Put", "Transact"],
+  claims: ["AcquireSemaphore", "ReleaseSemaphore", "AcquireLock", "ReleaseLock"],
+} as const;
+
+/** A driver's methods, each with its kind of batch and its request for a new name. */
+const METHODS = {
+  Put: {
+    kind: "writes",
+    requestOf: (key: string) => ({ key, id: key, value: key, ifVersion: "" }),
+  },
+  Transact: {
+    kind: "writes",
+    requestOf: (key: string) => ({
+      id: key,
+      conditions: [],
+      puts: [{ key, value: key }],
+      deletes: [],
+    }),
+  },
+  Get: { kind: "reads", requestOf: () => ({ key: "stored", limit: "0" }) },
+  // At 3ca1cb9 the client for Node holds permits by streams, so the locks must try the batch.
+  Lock: { kind: "claims", requestOf: (name: string) => ({ name }) },
+  Permit: { kind: "claims", requestOf: (name: string) => ({ name }) },
+} as const;
+type Method = keyof typeof METHODS;
+
+const commands = new Map<string, readonly string[]>();
+let builds = "";
+
+beforeAll(async () => {
+  builds = await mkdtemp(join(tmpdir(), "hedgerow-drivers-"));
+  for (const [name, prepare] of Object.entries(DRIVERS))
+    commands.set(name, await prepare(await mkdtemp(join(builds, name))));
+}, TIMEOUT_MS);
+afterAll(() => rm(builds, { recursive: true, force: true }));
+
+/** Starts a node that wants tokens, and has the key `stored`. Returns its host:port. */
+async function serveWithTokens(folder: string, program: string): Promise<string> {
+  const tokens = join(folder, "tokens");
+  await writeFile(tokens, `rw ${TOKENS.rw}\nro ${TOKENS.ro}\n`, { mode: 0o600 });
+  const flags = ["--lease", "5s", "--client-token-file", tokens];
+  const { url } = await serve(folder, flags, [process.execPath, program]);
+  const { ok } = await fetch(`${url}/hedgerow.v1.HedgerowService/Put`, {
+    method: "POST",
+    headers: { "content-type": "application/json", authorization: `Bearer ${TOKENS.rw}` },
+    body: JSON.stringify({ key: "stored", value: "its value" }),
+  });
+  expect(ok).toBe(true);
+  return new URL(url).host;
+}
+
+/** Returns the distinct outcomes of each method's calls. The first is alone, and for the others the client tries a batch. */
+async function outcomesOf(
+  name: string,
+  host: string,
+  access: Access,
+): Promise<Record<string, string>> {
+  await using proxy = await TcpProxy.before(host);
+  proxy.responseDelayMs = RESPONSE_DELAY_MS;
+  const command = ["env", `DRIVER_TOKEN=${TOKENS[access]}`, ...(commands.get(name) ?? [])];
+  await using driver = new DriverProcess(command, "a", [proxy]);
+  const call = async (method: Method): Promise<string> => {
+    const request = METHODS[method].requestOf(crypto.randomUUID());
+    const answer = await driver.call<{ entries?: { value: string }[] }>(method, request, CALL_MS);
+    return answer.ok ? (answer.value.entries?.[0]?.value ?? "ok") : answer.code;
+  };
+  const tried = new Set<string>();
+  for (const [kind, methods] of Object.entries(BATCHED)) {
+    const batches = methods.map((method) => proxy.nextRequest(batchedCallOf(method)));
+    void Promise.race(batches).then(() => tried.add(kind));
+  }
+  const outcomes: Record<string, string> = {};
+  for (const method of Object.keys(METHODS) as Method[]) {
+    const seen = new Set([await call(method)]);
+    let bursts = 0;
+    do {
+      if (bursts++ === MAX_BURSTS)
+        throw new Error(`${name} has sent no batch with ${method}: ${[...seen]}`);
+      for (const outcome of await Promise.all(Array.from({ length: CALLS }, () => call(method))))
+        seen.add(outcome);
+    } while (!tried.has(METHODS[method].kind));
+    outcomes[method] = [...seen].join();
+  }
+  return outcomes;
+}
+
+/** `lacks`: whether the node lacks a method of the client API. */
+async function expectOutcomes(host: string, lacks: (method: string) => boolean): Promise<void> {
+  // 3ca1cb9 calls an unknown method `not_found`.
+  const outcomeOf = (method: string): string =>
+    lacks(method) ? expect.stringMatching(/^not_(supported|found)$/) : "ok";
+  const expectedOf = (name: string): Record<Access, Record<Method, string>> => ({
+    rw: {
+      Get: "its value",
+      Put: "ok",
+      Transact: outcomeOf("Transact"),
+      Permit: "ok",
+      Lock: outcomeOf(name === "Node" ? "HoldLock" : "AcquireLock"),
+    },
+    ro: {
+      Get: "its value",
+      Put: "forbidden",
+      Transact: "forbidden",
+      Permit: "forbidden",
+      Lock: "forbidden",
+    },
+  });
+  const check = async (name: string): Promise<void> => {
+    for (const access of ["rw", "ro"] as const)
+      expect(await outcomesOf(name, host, access), `${name}, ${access}`).toEqual(
+        expectedOf(name)[access],
+      );
+  };
+  await Promise.all([...commands.keys()].map(check));
+}
+
+test.each(RELEASES)(
+  "at a node of $name, concurrent calls of each client end as single calls do, also with a read-only token",
+  async (release) => {
+    const folder = await temporaryFolder();
+    const host = await serveWithTokens(folder, await release.extract(join(folder, "released")));
+    const proto = release.text("proto/hedgerow/v1/hedgerow.proto");
+    await expectOutcomes(host, (method) => !proto.includes(`rpc ${method}(`));
+  },
+  TIMEOUT_MS,
+);
+
+test.each([
+  ["passes batches", null],
+  ["refuses batches with 404", 404],
+  ["refuses batches with 413", 413],
+])(
+  "behind a proxy that %s, concurrent calls of each client end as single calls do, also with a read-only token",
+  async (_, status) => {
+    const program = join(import.meta.dir, "../../../src/main.ts");
+    await using proxy = await BatchProxy.before(
+      await serveWithTokens(await temporaryFolder(), program),
+    );
+    proxy.refuse = ({ isBatch }) => (isBatch ? status : null);
+    await expectOutcomes(proxy.host, () => false);
+  },
+  TIMEOUT_MS,
+);

@@ -51,8 +51,8 @@ export interface LockSource {
   tryAcquire(terms: LockTerms, call: CallOptions): Promise<LockGrant | HeldLock>;
   /** Resolves to null if the caller would have to queue. */
   acquireIfFree(terms: LockTerms, call: CallOptions): Promise<LockGrant | null>;
-  /** Informs the leader of a released lock. `notified`: the waiter that needs no notification; "": none. */
-  onReleased(name: string, token: number, notified: string): void;
+  /** Informs the leader of a released lock. */
+  onReleased(name: string, token: number): void;
 }
 
 /**
@@ -133,9 +133,9 @@ export class LockLeases {
     const outcome = await (next === undefined
       ? this.options.store.release(namedRowName(name), released, call)
       : passLock(this.options, name, released, next, call));
-    if (outcome === "lost") return false;
-    this.source.onReleased(name, released, (outcome === "passed" && next?.contender) || "");
-    return true;
+    // The waiter's node reports a passed lock.
+    if (outcome === "released") this.source.onReleased(name, released);
+    return outcome !== "lost";
   }
 
   /** Called with the first waiter for a lock that a caller has acquired through this node. */

@@ -113,7 +113,7 @@ export class Locks {
       acquire: (terms, call) => this.#acquire(terms, call, asGrant),
       tryAcquire: (terms, call) => this.#tryAcquire(terms, call, asGrant),
       acquireIfFree: (terms, call) => this.#acquireIfFree(terms, call),
-      onReleased: (name, token, notified) => void this.#client.released(name, token, notified),
+      onReleased: (name, token) => void this.#client.released(name, token, ""),
     });
     options.directory.onChange(() => void this.#sweeper.sweepDuringTerm());
     this.#firstReads = new CallLimiter(clock, this.#stopped.signal, FIRST_READ_BOUNDS);
@@ -197,6 +197,7 @@ export class Locks {
     return { waiting };
   }
 
+  /** Handles the message that a holder has given up a lock for a waiter of this node. */
   async #servePass({
     name,
     contender,
@@ -204,7 +205,10 @@ export class Locks {
   }: RequestFields<PassLockRequest>): Promise<{ taken: boolean }> {
     const acquisition = this.#acquisitions.get(name);
     if (acquisition?.contender !== contender) return { taken: false };
-    return { taken: await acquisition.takeOverFrom(Number(token)) };
+    const taken = await acquisition.takeOverFrom(Number(token));
+    // The report ends the former holder's ephemeral keys. From here it leaves before the new holder's first call.
+    if (taken) void this.#client.released(name, Number(token), contender);
+    return { taken };
   }
 
   /** Fails waiting and later callers with `stopped`. */

@@ -13,6 +13,7 @@ let holder: SimulatedNode;
 let waiterNode: SimulatedNode;
 let token: string;
 let next: Waiter<HeldLock>;
+let cancelNext: AbortController;
 let last: Waiter<HeldLock>;
 
 beforeEach(() => {
@@ -23,7 +24,8 @@ beforeEach(() => {
   const request = { name: "jobs", leaseMs: LOCK_LEASE_MS, waitMs: 60_000, waitedMs: 0 };
   const acquiring = holder.core.locks.leases.acquire(request, {});
   story.pass(100);
-  next = story.waiting(waiterNode);
+  cancelNext = new AbortController();
+  next = story.waiting(waiterNode, { signal: cancelNext.signal });
   story.pass(100);
   last = story.waiting(nodes[3]);
   story.pass(100);
@@ -77,6 +79,29 @@ test("a release that fails after the waiter was asked has an unknown outcome", (
   story.cluster.storeFaults.down = true;
   expect(release().error?.code).toBe("outcome_unknown");
 });
+
+test("the holder's ephemeral keys go at once, also if its node crashes during the hand-over", () => {
+  const { log } = story.leaderFirst()[0].core;
+  story.value(log.put("address", "old", { ephemeral: true, fence: { name: "jobs", token } }));
+  story.pass(1_000); // the leader has read the lock
+  holder.core.locks.leases.release("jobs", token, {}).catch(() => {}); // ends with its node
+  story.untilHeld(next, HAND_OVER_MS);
+  story.cluster.crash(holder);
+  story.pass(HAND_OVER_MS);
+  expect(story.outcome(log.put("address", "new", { ifVersion: "" })).error).toBeNull();
+});
+
+test.each([0, 1, 2, 3, 4, 6, 8])(
+  "a waiter that is canceled %d ms into the hand-over leaves the lock to the next one",
+  (ms) => {
+    const releasing = holder.core.locks.leases.release("jobs", token, {});
+    story.pass(ms);
+    cancelNext.abort();
+    expect(story.value(releasing)).toBe(true);
+    void next.claim?.release();
+    story.untilHeld(last, 3 * HAND_OVER_MS);
+  },
+);
 
 test("a revoked lock is not passed", () => {
   const operator = {

@@ -81,7 +81,7 @@ export class LockLeases {
       : await acquireWithin(waitMs, call, (timeoutMs) =>
           source.acquire(terms, { ...call, timeoutMs, waitedMs }),
         );
-    if (!(taken instanceof HeldLock)) return this.#leaseOf(request, taken);
+    if (!(taken instanceof HeldLock)) return await this.#deliver(request, taken, call);
     if (call.signal?.aborted === true) {
       await taken.release();
       throw HedgerowError.from(call.signal.reason);
@@ -99,7 +99,7 @@ export class LockLeases {
     const grant = await acquireWithin(request.waitMs, call, (timeoutMs) =>
       this.source.acquireIfFree(terms, { signal: call.signal, timeoutMs }),
     );
-    return grant && this.#leaseOf(request, grant);
+    return grant && (await this.#deliver(request, grant, call));
   }
 
   /** Throws `claim_lost` if the lock has another token, or was released. */
@@ -141,6 +141,17 @@ export class LockLeases {
   /** Called with the first waiter for a lock that a caller has acquired through this node. */
   setNext(name: string, token: string, next: LockWaiter): void {
     this.#next.set(claimOf(name, token), next);
+  }
+
+  /** Releases the grant if the call has ended. Reads the signal again, since a batch replaces that of a late call. */
+  async #deliver(
+    request: LockLeaseRequest,
+    grant: LockGrant,
+    call: CallOptions,
+  ): Promise<LockLease> {
+    if (call.signal?.aborted !== true) return this.#leaseOf(request, grant);
+    await this.release(request.name, String(grant.token), {});
+    throw HedgerowError.from(call.signal.reason);
   }
 
   #leaseOf({ name, leaseMs }: LockLeaseRequest, grant: Omit<LockGrant, "sentAt">): LockLease {

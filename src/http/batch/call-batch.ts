@@ -86,12 +86,12 @@ export class CallBatch {
     kind.sizes.observe(calls.length);
     this.#reply = reply;
     this.#running = calls.length;
-    const now = kind.clock.now();
     const { signal } = this.#canceled;
     for (const [index, given] of calls.entries()) {
       const timeoutMs = Math.min(given.timeoutMs || kind.timeoutMs, maxTimeoutMs, MAX_TIMEOUT_MS);
       this.timeoutMs = Math.max(this.timeoutMs, timeoutMs);
-      const call = new RunningCall(this, index, given.method, now, timeoutMs, signal);
+      // Counts from the call's own start, as its handler does. A permit granted after the expiry would have no holder.
+      const call = new RunningCall(this, index, given.method, kind.clock.now(), timeoutMs, signal);
       const trace = traceHeaders(given.traceparent, given.tracestate);
       void withRemoteParent(trace, () => this.#run(call, given.request));
     }

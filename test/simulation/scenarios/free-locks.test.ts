@@ -1,5 +1,6 @@
 // Callers that find a lock free, and waiters beside them.
 import { afterEach, describe, expect, test } from "bun:test";
+import { HedgerowError } from "../../../src/errors.ts";
 import { ClaimService } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
 import { type PeerRoute, serve } from "../../../src/rpc/port.ts";
 import { changedStore } from "../world/changed-store.ts";
@@ -142,6 +143,19 @@ test("a grant that arrives after its lease is not held, and is released", () => 
   storeFaults.lateMs = () => 0;
   expect(story.value(batched(other))).not.toBeNull();
 });
+
+test.each([60_000, 0])(
+  "a batched grant that arrives after its call has expired is released (wait: %d ms)",
+  (waitMs) => {
+    story = new LockStory();
+    const [, node, other] = story.leaderFirst();
+    const call = { signal: new AbortController().signal };
+    const late = node.core.locks.leases.acquireIfFree({ ...requestOf(), waitMs }, call);
+    call.signal = AbortSignal.abort(new HedgerowError("timeout", "late")); // as `CallBatch` does
+    expect(story.outcome(late).error?.code).toBe("timeout");
+    expect(story.value(batched(other))).not.toBeNull();
+  },
+);
 
 test("on a store that cannot take a lock without a read, callers queue", () => {
   story = new LockStory({ store: changedStore({ lock: () => ({ acquireFree: undefined }) }) });

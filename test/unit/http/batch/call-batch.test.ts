@@ -38,6 +38,22 @@ test("a late call has an aborted signal and no second result, and the others go 
   expect(batch.isDone).toBe(true);
 });
 
+test("a call that starts late does not expire before its handler's own deadline", async () => {
+  const calls = [0, 20].map((timeoutMs) => callOf(methods.acquireSemaphore, {}, { timeoutMs }));
+  const clock = systemClock();
+  let handlerDeadline = Infinity;
+  const batch = startClaims(calls, async (_, { timeoutMs }) => {
+    if (timeoutMs !== 20) {
+      Bun.sleepSync(200);
+      return {};
+    }
+    handlerDeadline = clock.now() + timeoutMs;
+    return new Promise(() => {});
+  });
+  while (!batch.isDone) await batch.next();
+  expect(clock.now()).toBeGreaterThanOrEqual(handlerDeadline);
+});
+
 test("long errors are shortened, and divided among messages of about 1 MiB", async () => {
   const error = new HedgerowError("invalid_argument", "x".repeat(1_000_000));
   const calls = Array(40).fill(callOf(methods.acquireLock, {}));

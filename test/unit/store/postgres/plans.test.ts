@@ -19,6 +19,7 @@ async function callAll({ log }: FullStore, key: string, id: string): Promise<voi
   await log.commit(commitOf([entry(key, `${id}+`, "v")], { expected: [{ key, id }] }), null);
   await append(log, [entry(key, "-", "v")]);
   for (const limit of [0, -2, PAGE]) await log.read(key, limit);
+  await log.read(key, 0, { omitsLargeValue: true });
   await log.readPage(key, { timestamp: VERSIONS - 1, id: "" }, { count: PAGE, bytes: 1e6 });
   await log.readAfter(key, { timestamp: 10, id: "10" }, PAGE);
   await log.lookUp({ keys: [key], ids: [{ key, id: "absent" }], locks: [] });
@@ -107,4 +108,54 @@ describeWithPostgres("a page of released locks on PostgreSQL", () => {
     await store.close();
     expect(await countRowsRead(server, "q5_locks")).toBeWithin(PAGE / 2, 10 * PAGE);
   }, 30_000);
+});
+
+/** Makes each kind of call for the free locks. Each lock needs about 10 rows. */
+async function useLocks({ lock }: FullStore, names: readonly string[]): Promise<void> {
+  const use = async (name: string) => {
+    const contender = { name, writer: "a:1", leaseMs: 10_000 };
+    await lock.read(name);
+    const expectedToken = (await lock.acquireFree?.(contender)) as number;
+    expect(await lock.renew(name, expectedToken)).toBe("renewed");
+    const passed = await lock.acquire({ ...contender, expectedToken, minAgeMs: 0 });
+    expect(await lock.release(name, passed.kind === "acquired" ? passed.token : 1)).toBe(
+      "released",
+    );
+  };
+  await Promise.all(names.map(use));
+}
+
+const addLocks = `INSERT INTO q5_locks (name, token, heartbeat, timeline, lease_ms, writer)
+    SELECT n, token, heartbeat, timeline, lease_ms, writer
+    FROM q5_locks, generate_series(1, ${KEYS}) AS n WHERE name = 'early';
+  INSERT INTO q5_locks_last SELECT n, 1 FROM generate_series(1, ${KEYS}) AS n`;
+
+describeWithPostgres("concurrent calls for locks on PostgreSQL", () => {
+  for (const way of ["direct", "through PgBouncer"]) {
+    const isPooled = way === "through PgBouncer";
+    describe.skipIf(isPooled && !hasPgBouncer)(way, () => {
+      test.each([
+        ["no statistics", [addLocks]],
+        ["statistics of the empty table", ["ANALYZE", addLocks]],
+        ["current statistics", [addLocks, "ANALYZE"]],
+      ])(
+        "read only the rows that they need, with %s",
+        async (_, steps) => {
+          await using server = await PostgresServer.start({ autovacuum: "off" });
+          const names = Array.from({ length: PAGE }, (_, n) => String(KEYS - PAGE / 2 + n));
+          {
+            await using pooler = isPooled ? await PgBouncer.start(server) : null;
+            const store = await openTables("q5", pooler ?? server);
+            await useLocks(store, ["early"]);
+            for (const step of steps) await server.sql(step);
+            await useLocks(store, names);
+            await store.close();
+          }
+          for (const table of ["q5_locks", "q5_locks_last"])
+            expect(await countRowsRead(server, table)).toBeWithin(PAGE, 30 * PAGE);
+        },
+        30_000,
+      );
+    });
+  }
 });

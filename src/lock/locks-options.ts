@@ -6,6 +6,6 @@ export interface LocksOptions extends LeaderAccess {
   readonly store: LockStore;
   /** false only in the control binary: no deadlines, and the database checks no token. */
   readonly protections: boolean;
-  /** Called on the leader when a holder reports a release. */
+  /** Called on the leader when a node reports a release. */
   readonly onReleased?: (fence: Fence) => void;
 }

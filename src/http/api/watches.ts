@@ -143,9 +143,9 @@ export function withHeartbeats<T>(
     reader?.resolve(result);
     reader = null;
   };
-  const beatIfDue = () => {
+  const sendHeartbeatIfDue = () => {
     const leftMs = dueAt - clock.now();
-    timer = leftMs >= 1 ? clock.schedule(leftMs, beatIfDue) : null;
+    timer = leftMs >= 1 ? clock.schedule(leftMs, sendHeartbeatIfDue) : null;
     if (timer === null && reader !== null) respond({ value: heartbeat() });
   };
   const onMessage = (result: IteratorResult<T>) => {
@@ -166,7 +166,7 @@ export function withHeartbeats<T>(
     next() {
       reader = Promise.withResolvers();
       dueAt = clock.now() + intervalMs;
-      timer ??= clock.schedule(intervalMs, beatIfDue);
+      timer ??= clock.schedule(intervalMs, sendHeartbeatIfDue);
       coming ??= source.next();
       if (!isAwaited) coming.then(onMessage, onError);
       isAwaited = true;

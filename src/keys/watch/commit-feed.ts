@@ -89,7 +89,7 @@ export class CommitFeed {
       this.#polling = polling;
       try {
         this.#receive(await this.#poll(polling.signal));
-        // Waits for minimum a turn of the event loop, so the watchers' reads leave before the next request.
+        // Waits at least one turn of the event loop, so the watchers' reads leave before the next request.
         await sleep(clock, Math.max(0, GAP_MS - (clock.now() - askedAt)));
       } catch (error) {
         if (!polling.signal.aborted) {

@@ -90,7 +90,9 @@ test("acquisitions that wait hold back no other call", async () => {
   await cluster.withLock(key("free"), () => {});
   expect(await Promise.race([...waits, "all wait"])).toBe("all wait");
   await Promise.all(taken.map((held) => held.release()));
-  expect((await Promise.all(waits)).map(({ signal }) => signal.aborted)).not.toContain(true);
+  const acquired = await Promise.all(waits);
+  expect(acquired.map(({ signal }) => signal.aborted)).not.toContain(true);
+  await Promise.all(acquired.map((held) => held.release())); // else `close` waits 5 s for their work
 });
 
 test("of two acquisitions that may wait, the second leaves in a batch", async () => {

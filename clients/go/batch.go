@@ -115,7 +115,7 @@ func (b *batch) run() {
 		if !failure.isOutcomeUnknown() {
 			failure = newError(ErrOutcomeUnknown, nil, "%s has interrupted the call: %s", b.queue.node.url, failure.Message)
 		}
-	case failure.refusesBatch():
+	case failure.refusesBatch(), connect.IsWireError(err) && connect.CodeOf(err) == connect.CodePermissionDenied: // as from a gateway
 		isRefused = true
 	}
 	// A proxy that answers an unknown path with a web page would fail each later batch too.

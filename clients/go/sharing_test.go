@@ -326,10 +326,19 @@ func TestCallsOfBatchThatCannotConnectContinueAtNextAddress(t *testing.T) {
 
 func TestAfterRefusedBatchCallsGoAloneForSomeTime(t *testing.T) {
 	t.Parallel()
+	refusals := map[string]http.HandlerFunc{}
 	for _, status := range []int{302, 400, 403, 404, 405, 413, 415, 501} {
-		t.Run(fmt.Sprint(status), func(t *testing.T) {
+		refusals[fmt.Sprint(status)] = func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }
+	}
+	for _, code := range []string{"unimplemented", "permission_denied"} { // a gateway's errors have no detail
+		refusals[code] = func(w http.ResponseWriter, _ *http.Request) {
+			respondWithStream(w, envelope(2, `{"error":{"code":"`+code+`"}}`))
+		}
+	}
+	for name, refuse := range refusals {
+		t.Run(name, func(t *testing.T) {
 			ctx, client, p := beginWithProxy(t)
-			p.onNextBatch(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
+			p.onNextBatch(refuse)
 			// These puts are never repeated after an unknown outcome.
 			put := func(i int) error { return errOf(client.Put(ctx, nameOf(t, i), "v", hedgerow.NoAppend())) }
 			expectNoErrors(t, together(t, client, 4, put))

@@ -273,7 +273,10 @@ def test_after_a_broken_response_a_put_is_written_once_and_one_without_id_is_not
 @pytest.mark.parametrize(
     "refusal",
     [Response(status, "text/plain", b"no") for status in (403, 404, 405, 413, 415)]
-    + [Response(200, STREAM_TYPE, node_error(code)) for code in ("not_supported", "forbidden", "too_large")],
+    + [
+        Response(200, STREAM_TYPE, node_error(code))
+        for code in ("not_supported", "not_found", "forbidden", "too_large", "invalid_argument")
+    ],
 )
 def test_after_a_refusal_calls_go_singly_until_the_pause_ends(
     callers: Callers, monkeypatch: pytest.MonkeyPatch, name: str, refusal: Response
@@ -289,6 +292,20 @@ def test_after_a_refusal_calls_go_singly_until_the_pause_ends(
     with callers.blocked("put", 0):
         results_of([callers.start("put", f"{name}/{i}", "v") for i in range(3)])
     assert callers.proxy.batches == []
+
+
+@pytest.mark.parametrize("status", [200, 500])
+def test_after_a_page_of_a_proxy_the_outcome_is_unknown_and_later_calls_go_singly(
+    callers: Callers, name: str, status: int
+) -> None:
+    callers.proxy.on_batch = lambda *_: Response(status, "text/html", b"<html>")
+    with callers.blocked("put", 2):
+        puts = [callers.start("put", name, "v", no_append=True) for _ in range(2)]
+    for put in puts:
+        with raises("outcome_unknown"):
+            put.result()
+    with callers.blocked("put", 0):
+        callers.start("put", name, "v").result(LONG / 4)
 
 
 def test_the_calls_of_an_overloaded_request_are_repeated_at_the_next_address(

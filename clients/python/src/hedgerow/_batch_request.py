@@ -18,7 +18,7 @@ from ._wire_errors import batched_error, connection_error, end_of_stream_error, 
 _ENVELOPE = struct.Struct(">BI")
 """Flags and length before each message of a Connect stream."""
 _END_OF_STREAM = 2
-_REFUSAL_CODES = ("not_supported", "forbidden", "too_large")
+_REFUSAL_CODES = ("not_supported", "not_found", "forbidden", "too_large", "invalid_argument")
 _REFUSAL_STATUSES = frozenset({*range(300, 499), 501}) - {408, 429}
 """HTTP statuses with which a proxy declines a request, without starting it."""
 
@@ -121,7 +121,8 @@ class BatchRequest:
         if error.code in _REFUSAL_CODES or (response.status in _REFUSAL_STATUSES and not is_from_node):
             self._send_singly()
             return
-        if response.status == 200:  # another server has this path
+        # A proxy that answers an unknown path with a web page would fail each later batch too.
+        if response.status in (200, 500):
             self._on_unsupported()
         self._finish_all(error)
 

@@ -17,7 +17,7 @@ export type BatchMethod = (typeof METHODS)["batchReads" | "batchWrites" | "batch
 
 /** Marks a call that acquires a new lock or permit. By its request alone, a permit's renewal would look the same. */
 export interface BatchableAcquisition {
-  /** Whether a node may keep the call waiting. */
+  /** Whether a node may keep the call waiting. The request then has `wait` and `waited`. */
   readonly mayWait: boolean;
   /** A call that is not at a node when this signal aborts is never sent. */
   readonly canceled: AbortSignal;

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { ConnectError } from "@connectrpc/connect";
+import { Code, ConnectError } from "@connectrpc/connect";
 import { HedgerowError } from "../../../errors.ts";
 import type { BatchReadsResponse } from "../../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { Operation } from "../../../runtime/operation.ts";
@@ -10,11 +10,7 @@ import { isOutcomeUnknownToClient } from "../retry-rules.ts";
 import type { BatchMethod } from "./call-kinds.ts";
 import { type SharedAttempt, withAuthorization } from "./shared-attempt.ts";
 
-/** HTTP statuses with which a proxy or an older node refuses a batch, and may accept its calls singly. */
-const REFUSING_STATUSES: ReadonlySet<number> = new Set([
-  400, 403, 404, 405, 406, 410, 411, 413, 414, 415, 417, 422, 431, 501,
-]);
-/** The same as errors of a stream. */
+/** Errors with which a node refuses a batch, and may accept its calls singly. */
 const REFUSALS = [
   "not_supported",
   "not_found",
@@ -22,6 +18,8 @@ const REFUSALS = [
   "too_large",
   "invalid_argument",
 ] as const;
+/** The same from a gateway, whose errors have no detail. */
+const GATEWAY_REFUSALS: ReadonlySet<Code> = new Set([Code.Unimplemented, Code.PermissionDenied]);
 
 export interface SentBatchOptions {
   readonly clock: Clock;
@@ -29,7 +27,7 @@ export interface SentBatchOptions {
   readonly shutdown: AbortSignal | undefined;
   /** Called once, when no call waits for the request any more. */
   onEnd(): void;
-  /** Called if the address has started none of the calls, which then go singly. */
+  /** Called if the address does not serve batches. */
   onRefused(): void;
 }
 
@@ -40,6 +38,8 @@ export class SentBatch {
   readonly #operation: Operation;
   /** HTTP status of the response; 0 before it arrives. */
   #status = 0;
+  /** Whether the response is a Connect stream. */
+  #isStream = false;
   #hasResults = false;
 
   /** `calls`: minimum one, all for one address and token. */
@@ -80,6 +80,7 @@ export class SentBatch {
       create(method.input, { calls }),
       this.#operation.signal,
     );
+    this.#isStream = true;
     for await (const response of responses) {
       for (const result of (response as BatchReadsResponse).results) {
         this.#hasResults = true;
@@ -104,18 +105,27 @@ export class SentBatch {
     // A node's own error has a detail. Before the first result it says whether any call has started.
     const hasDetail = thrown instanceof ConnectError && thrown.details.length > 0;
     const mayHaveStarted = this.#status === 200 && (this.#hasResults || !hasDetail);
-    const isRefused =
-      this.#status === 200
-        ? !mayHaveStarted && HedgerowError.is(error, ...REFUSALS)
-        : REFUSING_STATUSES.has(this.#status);
+    const isRefusal = hasDetail
+      ? HedgerowError.is(error, ...REFUSALS)
+      : thrown instanceof ConnectError && GATEWAY_REFUSALS.has(thrown.code);
+    const isRefused = this.#isStream
+      ? isRefusal && !this.#hasResults
+      : isRefusingStatus(this.#status);
     const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
-    if (isRefused) this.options.onRefused();
+    // A proxy that answers an unknown path with a web page would fail each later batch too.
+    const isPage = !this.#isStream && (this.#status === 200 || this.#status === 500);
+    if (isRefused || isPage) this.options.onRefused();
     for (const [index, call] of this.#open) {
       if (isRefused) void call.sendAlone();
       else call.fail(failure);
       this.#take(index);
     }
   }
+}
+
+/** Whether a proxy declines a request with this HTTP status. 408 and 499 report an interruption, and 429 a rate limit. */
+function isRefusingStatus(status: number): boolean {
+  return (status >= 300 && status < 499 && status !== 408 && status !== 429) || status === 501;
 }
 
 function shortStreamError(): HedgerowError {

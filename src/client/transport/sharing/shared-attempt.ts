@@ -1,4 +1,5 @@
 import type { DescMethodUnary, Message } from "@bufbuild/protobuf";
+import { type Duration, durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import { type Code, ConnectError } from "@connectrpc/connect";
 import { HedgerowError } from "../../../errors.ts";
 import {
@@ -72,7 +73,8 @@ export class SharedAttempt {
     this.#isInBatch = false;
     this.#onLeave = null;
     if (!this.confirmWanted()) return;
-    const { connection, method, request, authorization, attempt } = this.options;
+    const { connection, method, authorization, attempt } = this.options;
+    const request = this.#requestNow();
     this.#alone = plainCall(withAuthorization(connection, authorization), method, request, attempt);
     await this.#alone.then(this.#response.resolve, this.#response.reject);
   }
@@ -97,6 +99,19 @@ export class SharedAttempt {
 
   fail(error: unknown): void {
     this.#response.reject(this.options.attempt.ended ?? error);
+  }
+
+  /** The encoded request. An acquisition keeps its position in the leader's queue, and the end of its wait. */
+  #requestNow(): Uint8Array {
+    const { method, request, attempt, acquisition } = this.options;
+    if (!acquisition?.mayWait) return request;
+    const elapsedMs = Math.floor(attempt.timeoutMs - attempt.remainingMs());
+    if (elapsedMs < 1) return request;
+    const codec = codecOf(method).request;
+    const message = codec.parse(request) as Message & { wait: Duration; waited: Duration };
+    message.wait = durationFromMs(Math.max(1, durationMs(message.wait) - elapsedMs));
+    message.waited = durationFromMs(durationMs(message.waited) + elapsedMs);
+    return codec.serialize(message);
   }
 
   #respond(bytes: Uint8Array, header: Headers): void {

@@ -1,6 +1,9 @@
 import { expect, test } from "bun:test";
+import { fromBinary } from "@bufbuild/protobuf";
+import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
 import { connect } from "../../../../src/client/node.ts";
 import { type ErrorCode, HedgerowError } from "../../../../src/errors.ts";
+import { HedgerowService } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { refuse } from "../../../../src/http/error-responses.ts";
 import { END_OF_STREAM_FLAG, envelope } from "../../../../src/rpc/envelopes.ts";
 import { until } from "../../../kit/wait.ts";
@@ -65,17 +68,22 @@ for (const [name, fault] of Object.entries(BREAKS)) {
   });
 }
 
-const REFUSALS: readonly (number | ErrorCode)[] = [
-  ...[400, 403, 404, 405, 413, 415, 501],
-  ...(["not_supported", "forbidden", "too_large"] as const),
+const REFUSALS: readonly (readonly [number | string, () => Response])[] = [
+  ...[302, 400, 401, 403, 404, 405, 413, 415, 421, 501].map(
+    (status) => [status, () => new Response("", { status })] as const,
+  ),
+  ...(["not_supported", "forbidden", "too_large"] as const).map(
+    (code) => [code, () => nodeError(code)] as const,
+  ),
+  // A gateway's errors have no detail.
+  ...["unimplemented", "permission_denied"].map(
+    (code) => [code, () => streamOf(endOfStream(`{"error":{"code":"${code}"}}`))] as const,
+  ),
 ];
 
-test.each(REFUSALS)("after a batch is refused with %p, calls go singly", async (refusal) => {
+test.each(REFUSALS)("after a batch is refused with %p, calls go singly", async (_, refusal) => {
   const { cluster, proxy, key } = await scene();
-  proxy.fault = ({ method }) => {
-    if (method !== "BatchWrites") return undefined;
-    return typeof refusal === "number" ? new Response("", { status: refusal }) : nodeError(refusal);
-  };
+  proxy.fault = ({ method }) => (method === "BatchWrites" ? refusal() : undefined);
   await atOnce((i) => cluster.put(key(i), "", { noAppend: true }));
   expect(proxy.alone("Put")).toBe(CALLS);
   expect(proxy.batched("Put")).toBeGreaterThan(0);
@@ -85,6 +93,18 @@ test.each(REFUSALS)("after a batch is refused with %p, calls go singly", async (
   expect(proxy.batched("Put")).toBe(0);
   expect(proxy.batched("Get")).toBeGreaterThan(0);
 });
+
+test.each([200, 500])(
+  "after a proxy's page with status %p, a batch's outcome is unknown, and later calls go singly",
+  async (status) => {
+    const { cluster, proxy, key } = await scene();
+    proxy.fault = (request) => (isBatch(request) ? new Response("<html>", { status }) : undefined);
+    const putAll = async () =>
+      new Set(await atOnce((i) => outcomeOf(cluster.put(key(i), "", { noAppend: true }))));
+    expect(await putAll()).toEqual(new Set(["ok", "outcome_unknown"]));
+    expect(await putAll()).toEqual(new Set(["ok"]));
+  },
+);
 
 test("after a node's overloaded for a batch, also writes without an id are repeated", async () => {
   const { cluster, proxy, key } = await scene();
@@ -172,6 +192,28 @@ for (const kind of ["lock", "permit"] as const) {
     const releases = () => proxy.alone(method) + proxy.batched(method);
     return { cluster, results, isFree, releases };
   }
+
+  test(`the time in a batch counts toward the wait for a ${kind}`, async () => {
+    const { node, cluster, proxy, key } = await scene();
+    const claimOf = (by: Pick<typeof cluster, "lock" | "semaphore">, i: number) =>
+      kind === "lock" ? by.lock(key(i)) : by.semaphore(key(i), 1);
+    const held = await claimOf(node, 10).acquire();
+    const results = holdResults(proxy);
+    const waits = atOnce<unknown>((i) => claimOf(cluster, i).acquire());
+    await results.untilRun(key(10));
+    await Bun.sleep(500);
+    results.release();
+    const { name, input } =
+      HedgerowService.method[kind === "lock" ? "acquireLock" : "acquireSemaphore"];
+    const alone = () =>
+      proxy.requests.find(({ method, body }) => method === name && body.includes(key(10)));
+    await until("the caller waits alone", () => alone() !== undefined);
+    const { wait, waited } = fromBinary(input, alone()?.body as Buffer);
+    expect(durationMs(waited as Duration)).toBeGreaterThan(490);
+    expect(durationMs(wait as Duration)).toBeLessThan(8_000 - 490);
+    await held.release();
+    await waits;
+  });
 
   test(`close releases a ${kind} that a batch grants to a canceled caller`, async () => {
     const { cluster, results, isFree } = await cancelGrant();

@@ -2149,7 +2149,7 @@ class LockedTasks {
 
 // src/client/transport/calls.ts
 var import_protobuf5 = require("@bufbuild/protobuf");
-var import_wkt2 = require("@bufbuild/protobuf/wkt");
+var import_wkt3 = require("@bufbuild/protobuf/wkt");
 var import_connect9 = require("@connectrpc/connect");
 
 // src/rpc/timestamp.ts
@@ -3104,6 +3104,7 @@ function batchMethodOf(method, request, { acquisition }) {
 }
 
 // src/client/transport/sharing/shared-attempt.ts
+var import_wkt2 = require("@bufbuild/protobuf/wkt");
 var import_connect7 = require("@connectrpc/connect");
 class NotSent {
   reason;
@@ -3150,7 +3151,8 @@ class SharedAttempt {
     this.#onLeave = null;
     if (!this.confirmWanted())
       return;
-    const { connection, method, request, authorization, attempt } = this.options;
+    const { connection, method, authorization, attempt } = this.options;
+    const request = this.#requestNow();
     this.#alone = plainCall(withAuthorization(connection, authorization), method, request, attempt);
     await this.#alone.then(this.#response.resolve, this.#response.reject);
   }
@@ -3174,6 +3176,19 @@ class SharedAttempt {
   }
   fail(error) {
     this.#response.reject(this.options.attempt.ended ?? error);
+  }
+  #requestNow() {
+    const { method, request, attempt, acquisition } = this.options;
+    if (!acquisition?.mayWait)
+      return request;
+    const elapsedMs = Math.floor(attempt.timeoutMs - attempt.remainingMs());
+    if (elapsedMs < 1)
+      return request;
+    const codec = codecOf(method).request;
+    const message = codec.parse(request);
+    message.wait = import_wkt2.durationFromMs(Math.max(1, import_wkt2.durationMs(message.wait) - elapsedMs));
+    message.waited = import_wkt2.durationFromMs(import_wkt2.durationMs(message.waited) + elapsedMs);
+    return codec.serialize(message);
   }
   #respond(bytes, header) {
     let message;
@@ -3218,22 +3233,6 @@ function canceledError({ what }) {
 // src/client/transport/sharing/sent-batch.ts
 var import_protobuf4 = require("@bufbuild/protobuf");
 var import_connect8 = require("@connectrpc/connect");
-var REFUSING_STATUSES = new Set([
-  400,
-  403,
-  404,
-  405,
-  406,
-  410,
-  411,
-  413,
-  414,
-  415,
-  417,
-  422,
-  431,
-  501
-]);
 var REFUSALS = [
   "not_supported",
   "not_found",
@@ -3241,6 +3240,7 @@ var REFUSALS = [
   "too_large",
   "invalid_argument"
 ];
+var GATEWAY_REFUSALS = new Set([import_connect8.Code.Unimplemented, import_connect8.Code.PermissionDenied]);
 
 class SentBatch {
   options;
@@ -3248,6 +3248,7 @@ class SentBatch {
   #open;
   #operation;
   #status = 0;
+  #isStream = false;
   #hasResults = false;
   constructor(options, calls) {
     this.options = options;
@@ -3285,6 +3286,7 @@ class SentBatch {
     };
     const calls = this.calls.map((call, index) => call.joinBatch(() => this.#leave(index)));
     const { header, message: responses } = await plainStream({ ...withAuthorization(connection, authorization), http }, method, import_protobuf4.create(method.input, { calls }), this.#operation.signal);
+    this.#isStream = true;
     for await (const response of responses) {
       for (const result of response.results) {
         this.#hasResults = true;
@@ -3308,9 +3310,11 @@ class SentBatch {
     const error = failureOf(thrown);
     const hasDetail = thrown instanceof import_connect8.ConnectError && thrown.details.length > 0;
     const mayHaveStarted = this.#status === 200 && (this.#hasResults || !hasDetail);
-    const isRefused = this.#status === 200 ? !mayHaveStarted && HedgerowError.is(error, ...REFUSALS) : REFUSING_STATUSES.has(this.#status);
+    const isRefusal = hasDetail ? HedgerowError.is(error, ...REFUSALS) : thrown instanceof import_connect8.ConnectError && GATEWAY_REFUSALS.has(thrown.code);
+    const isRefused = this.#isStream ? isRefusal && !this.#hasResults : isRefusingStatus(this.#status);
     const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
-    if (isRefused)
+    const isPage = !this.#isStream && (this.#status === 200 || this.#status === 500);
+    if (isRefused || isPage)
       this.options.onRefused();
     for (const [index, call] of this.#open) {
       if (isRefused)
@@ -3320,6 +3324,9 @@ class SentBatch {
       this.#take(index);
     }
   }
+}
+function isRefusingStatus(status) {
+  return status >= 300 && status < 499 && status !== 408 && status !== 429 || status === 501;
 }
 function shortStreamError() {
   return new HedgerowError("outcome_unknown", "the response is incomplete: a call has no result");
@@ -3733,7 +3740,7 @@ class Calls {
 }
 function waitMsOf(request) {
   const isClaim = import_protobuf5.isMessage(request, AcquireLockRequestSchema) || import_protobuf5.isMessage(request, AcquireSemaphoreRequestSchema);
-  return isClaim && request.wait !== undefined ? import_wkt2.durationMs(request.wait) : 0;
+  return isClaim && request.wait !== undefined ? import_wkt3.durationMs(request.wait) : 0;
 }
 function wireMs(ms) {
   return Math.min(Math.max(1, Math.ceil(ms)), 2 ** 31 - 1);
@@ -3895,7 +3902,7 @@ function checkLockLease(leaseMs) {
 }
 
 // src/client/cluster/claims/claim-calls.ts
-var import_wkt3 = require("@bufbuild/protobuf/wkt");
+var import_wkt4 = require("@bufbuild/protobuf/wkt");
 function lockCalls(lock) {
   return {
     async acquire(client, { wait, waited, waitId }, call) {
@@ -3935,7 +3942,7 @@ function grantIdOf(response) {
 var RESPONSE_MS = 5000;
 var MAX_DURATION_MS = 24 * 86400000;
 function durationOf(ms) {
-  return import_wkt3.durationFromMs(Math.round(Math.min(ms, MAX_DURATION_MS)));
+  return import_wkt4.durationFromMs(Math.round(Math.min(ms, MAX_DURATION_MS)));
 }
 
 // src/client/cluster/claims/cancelable-wait.ts
@@ -3965,7 +3972,7 @@ class CancelableWait {
 }
 
 // src/client/cluster/claims/client-claim.ts
-var import_wkt5 = require("@bufbuild/protobuf/wkt");
+var import_wkt6 = require("@bufbuild/protobuf/wkt");
 
 // src/portable/held-claim.ts
 class HeldClaim {
@@ -4047,7 +4054,7 @@ class HeldClaim {
 }
 
 // src/client/cluster/claims/lease-renewer.ts
-var import_wkt4 = require("@bufbuild/protobuf/wkt");
+var import_wkt5 = require("@bufbuild/protobuf/wkt");
 var MIN_INTERVAL_MS = 10;
 var MAX_UNCONFIRMED_INTERVAL_MS = 500;
 var CHECK_EVERY_MS = 1000;
@@ -4116,7 +4123,7 @@ class LeaseRenewer {
     });
     if (lease === undefined)
       return null;
-    this.#forMs = import_wkt4.durationMs(lease);
+    this.#forMs = import_wkt5.durationMs(lease);
     return sentAt + this.#forMs;
   }
   #pause(ms) {
@@ -4148,7 +4155,7 @@ class ClientClaim extends HeldClaim {
     this.#renewer = new LeaseRenewer({
       clock: options.clock,
       renew: (timeoutMs) => this.#renew(timeoutMs),
-      forMs: grant.lease === undefined ? 0 : import_wkt5.durationMs(grant.lease),
+      forMs: grant.lease === undefined ? 0 : import_wkt6.durationMs(grant.lease),
       sentAt: grant.sentAt,
       signal: this.#renewalsEnd.signal
     });
@@ -4972,7 +4979,7 @@ async function onlyOne(messages) {
 }
 
 // src/client/cluster/client-keys.ts
-var import_wkt8 = require("@bufbuild/protobuf/wkt");
+var import_wkt9 = require("@bufbuild/protobuf/wkt");
 
 // src/runtime/duration.ts
 var UNIT_MS = {
@@ -5024,7 +5031,7 @@ function checkEntryId(id) {
 }
 
 // src/client/cluster/from-wire.ts
-var import_wkt6 = require("@bufbuild/protobuf/wkt");
+var import_wkt7 = require("@bufbuild/protobuf/wkt");
 function entryFromWire(entry) {
   const { key, id, value, leader, version, deleted, ttl, ephemeral } = entry;
   const plain = { key, id, value, leader, timestamp: microsOf(entry.timestamp), version };
@@ -5033,7 +5040,7 @@ function entryFromWire(entry) {
   return {
     ...plain,
     ...deleted && { deleted },
-    ...ttl && { ttlMs: import_wkt6.durationMs(ttl) },
+    ...ttl && { ttlMs: import_wkt7.durationMs(ttl) },
     ...ephemeral && { ephemeral }
   };
 }
@@ -5081,7 +5088,7 @@ function dateOf(timestamp) {
 }
 
 // src/client/cluster/stream-freshness.ts
-var import_wkt7 = require("@bufbuild/protobuf/wkt");
+var import_wkt8 = require("@bufbuild/protobuf/wkt");
 var UNTIMED_MS = 11000;
 var MAX_CLOCK_RATE = 1.01;
 
@@ -5098,7 +5105,7 @@ class StreamFreshness {
     const now = this.clock.now();
     if (elapsed === undefined)
       return now + UNTIMED_MS;
-    const elapsedMs = import_wkt7.durationMs(elapsed);
+    const elapsedMs = import_wkt8.durationMs(elapsed);
     const last = this.#last ?? { elapsedMs, sentAt: now };
     const sentAt = Math.min(now, last.sentAt + (elapsedMs - last.elapsedMs) * MAX_CLOCK_RATE);
     this.#last = { elapsedMs, sentAt };
@@ -5126,7 +5133,7 @@ class ClientKeys {
   }
   async transact(transaction, options = {}, what = "transaction") {
     const puts = (transaction.put ?? []).map(({ key, value, ttl, ephemeral = false }) => {
-      const duration = ttl === undefined ? undefined : import_wkt8.durationFromMs(requireTtl(what, ttl));
+      const duration = ttl === undefined ? undefined : import_wkt9.durationFromMs(requireTtl(what, ttl));
       return { key, value, ttl: duration, ephemeral };
     });
     const request = {
@@ -5517,7 +5524,7 @@ function numberOf(text) {
 }
 
 // src/client/cluster/schedule-loop.ts
-var import_wkt9 = require("@bufbuild/protobuf/wkt");
+var import_wkt10 = require("@bufbuild/protobuf/wkt");
 var POLL_TIMEOUT_MS = 25000;
 var CALL_TIMEOUT_MS = 1e4;
 var RETRY_MS3 = 1000;
@@ -5561,7 +5568,7 @@ class ScheduleLoop {
     try {
       const { clock, random, client, holding, signal, rules, cron, timeZone, worker, onOverruled } = this.options;
       const { name, attempts, retries, catchUp } = rules;
-      const timeout = rules.timeoutMs === null ? undefined : import_wkt9.durationFromMs(rules.timeoutMs);
+      const timeout = rules.timeoutMs === null ? undefined : import_wkt10.durationFromMs(rules.timeoutMs);
       const schedule = { name, cron, timeZone, attempts, retries, timeout, catchUp };
       const waitId = random.id();
       const request = { ...schedule, ...waiting, worker, waitId, declared: this.#declared };

@@ -392,7 +392,7 @@ import {
   create as create4,
   isMessage as isMessage2
 } from "@bufbuild/protobuf";
-import { durationMs } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs2 } from "@bufbuild/protobuf/wkt";
 import { createClient } from "@connectrpc/connect";
 
 // src/rpc/timestamp.ts
@@ -1781,6 +1781,7 @@ function batchMethodOf(method, request, { acquisition }) {
 }
 
 // src/client/transport/sharing/shared-attempt.ts
+import { durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import { ConnectError as ConnectError5 } from "@connectrpc/connect";
 class NotSent {
   reason;
@@ -1827,7 +1828,8 @@ class SharedAttempt {
     this.#onLeave = null;
     if (!this.confirmWanted())
       return;
-    const { connection, method, request, authorization, attempt } = this.options;
+    const { connection, method, authorization, attempt } = this.options;
+    const request = this.#requestNow();
     this.#alone = plainCall(withAuthorization(connection, authorization), method, request, attempt);
     await this.#alone.then(this.#response.resolve, this.#response.reject);
   }
@@ -1851,6 +1853,19 @@ class SharedAttempt {
   }
   fail(error) {
     this.#response.reject(this.options.attempt.ended ?? error);
+  }
+  #requestNow() {
+    const { method, request, attempt, acquisition } = this.options;
+    if (!acquisition?.mayWait)
+      return request;
+    const elapsedMs = Math.floor(attempt.timeoutMs - attempt.remainingMs());
+    if (elapsedMs < 1)
+      return request;
+    const codec = codecOf(method).request;
+    const message = codec.parse(request);
+    message.wait = durationFromMs(Math.max(1, durationMs(message.wait) - elapsedMs));
+    message.waited = durationFromMs(durationMs(message.waited) + elapsedMs);
+    return codec.serialize(message);
   }
   #respond(bytes, header) {
     let message;
@@ -1894,23 +1909,7 @@ function canceledError({ what }) {
 
 // src/client/transport/sharing/sent-batch.ts
 import { create as create3 } from "@bufbuild/protobuf";
-import { ConnectError as ConnectError6 } from "@connectrpc/connect";
-var REFUSING_STATUSES = new Set([
-  400,
-  403,
-  404,
-  405,
-  406,
-  410,
-  411,
-  413,
-  414,
-  415,
-  417,
-  422,
-  431,
-  501
-]);
+import { Code as Code6, ConnectError as ConnectError6 } from "@connectrpc/connect";
 var REFUSALS = [
   "not_supported",
   "not_found",
@@ -1918,6 +1917,7 @@ var REFUSALS = [
   "too_large",
   "invalid_argument"
 ];
+var GATEWAY_REFUSALS = new Set([Code6.Unimplemented, Code6.PermissionDenied]);
 
 class SentBatch {
   options;
@@ -1925,6 +1925,7 @@ class SentBatch {
   #open;
   #operation;
   #status = 0;
+  #isStream = false;
   #hasResults = false;
   constructor(options, calls) {
     this.options = options;
@@ -1962,6 +1963,7 @@ class SentBatch {
     };
     const calls = this.calls.map((call, index) => call.joinBatch(() => this.#leave(index)));
     const { header, message: responses } = await plainStream({ ...withAuthorization(connection, authorization), http }, method, create3(method.input, { calls }), this.#operation.signal);
+    this.#isStream = true;
     for await (const response of responses) {
       for (const result of response.results) {
         this.#hasResults = true;
@@ -1985,9 +1987,11 @@ class SentBatch {
     const error = failureOf(thrown);
     const hasDetail = thrown instanceof ConnectError6 && thrown.details.length > 0;
     const mayHaveStarted = this.#status === 200 && (this.#hasResults || !hasDetail);
-    const isRefused = this.#status === 200 ? !mayHaveStarted && HedgerowError.is(error, ...REFUSALS) : REFUSING_STATUSES.has(this.#status);
+    const isRefusal = hasDetail ? HedgerowError.is(error, ...REFUSALS) : thrown instanceof ConnectError6 && GATEWAY_REFUSALS.has(thrown.code);
+    const isRefused = this.#isStream ? isRefusal && !this.#hasResults : isRefusingStatus(this.#status);
     const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
-    if (isRefused)
+    const isPage = !this.#isStream && (this.#status === 200 || this.#status === 500);
+    if (isRefused || isPage)
       this.options.onRefused();
     for (const [index, call] of this.#open) {
       if (isRefused)
@@ -1997,6 +2001,9 @@ class SentBatch {
       this.#take(index);
     }
   }
+}
+function isRefusingStatus(status) {
+  return status >= 300 && status < 499 && status !== 408 && status !== 429 || status === 501;
 }
 function shortStreamError() {
   return new HedgerowError("outcome_unknown", "the response is incomplete: a call has no result");
@@ -2410,7 +2417,7 @@ class Calls {
 }
 function waitMsOf(request) {
   const isClaim = isMessage2(request, AcquireLockRequestSchema) || isMessage2(request, AcquireSemaphoreRequestSchema);
-  return isClaim && request.wait !== undefined ? durationMs(request.wait) : 0;
+  return isClaim && request.wait !== undefined ? durationMs2(request.wait) : 0;
 }
 function wireMs(ms) {
   return Math.min(Math.max(1, Math.ceil(ms)), 2 ** 31 - 1);
@@ -3739,7 +3746,7 @@ function checkLockLease(leaseMs) {
 }
 
 // src/client/cluster/claims/claim-calls.ts
-import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import { durationFromMs as durationFromMs2 } from "@bufbuild/protobuf/wkt";
 function lockCalls(lock) {
   return {
     async acquire(client, { wait, waited, waitId }, call) {
@@ -3779,7 +3786,7 @@ function grantIdOf(response) {
 var RESPONSE_MS = 5000;
 var MAX_DURATION_MS = 24 * 86400000;
 function durationOf(ms) {
-  return durationFromMs(Math.round(Math.min(ms, MAX_DURATION_MS)));
+  return durationFromMs2(Math.round(Math.min(ms, MAX_DURATION_MS)));
 }
 
 // src/client/cluster/claims/cancelable-wait.ts
@@ -3809,7 +3816,7 @@ class CancelableWait {
 }
 
 // src/client/cluster/claims/client-claim.ts
-import { durationMs as durationMs3 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
 
 // src/portable/held-claim.ts
 class HeldClaim {
@@ -3891,7 +3898,7 @@ class HeldClaim {
 }
 
 // src/client/cluster/claims/lease-renewer.ts
-import { durationMs as durationMs2 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs3 } from "@bufbuild/protobuf/wkt";
 var MIN_INTERVAL_MS = 10;
 var MAX_UNCONFIRMED_INTERVAL_MS = 500;
 var CHECK_EVERY_MS = 1000;
@@ -3960,7 +3967,7 @@ class LeaseRenewer {
     });
     if (lease === undefined)
       return null;
-    this.#forMs = durationMs2(lease);
+    this.#forMs = durationMs3(lease);
     return sentAt + this.#forMs;
   }
   #pause(ms) {
@@ -3992,7 +3999,7 @@ class ClientClaim extends HeldClaim {
     this.#renewer = new LeaseRenewer({
       clock: options.clock,
       renew: (timeoutMs) => this.#renew(timeoutMs),
-      forMs: grant.lease === undefined ? 0 : durationMs3(grant.lease),
+      forMs: grant.lease === undefined ? 0 : durationMs4(grant.lease),
       sentAt: grant.sentAt,
       signal: this.#renewalsEnd.signal
     });
@@ -4370,7 +4377,7 @@ function waitTimeoutError(what, { timeoutMs }, reason, cause) {
 }
 
 // src/client/cluster/client-keys.ts
-import { durationFromMs as durationFromMs2 } from "@bufbuild/protobuf/wkt";
+import { durationFromMs as durationFromMs3 } from "@bufbuild/protobuf/wkt";
 
 // src/runtime/duration.ts
 var UNIT_MS = {
@@ -4422,7 +4429,7 @@ function checkEntryId(id) {
 }
 
 // src/client/cluster/from-wire.ts
-import { durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
 function entryFromWire(entry) {
   const { key, id, value, leader, version, deleted, ttl, ephemeral } = entry;
   const plain = { key, id, value, leader, timestamp: microsOf(entry.timestamp), version };
@@ -4431,7 +4438,7 @@ function entryFromWire(entry) {
   return {
     ...plain,
     ...deleted && { deleted },
-    ...ttl && { ttlMs: durationMs4(ttl) },
+    ...ttl && { ttlMs: durationMs5(ttl) },
     ...ephemeral && { ephemeral }
   };
 }
@@ -4479,7 +4486,7 @@ function dateOf(timestamp) {
 }
 
 // src/client/cluster/stream-freshness.ts
-import { durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs6 } from "@bufbuild/protobuf/wkt";
 var UNTIMED_MS = 11000;
 var MAX_CLOCK_RATE = 1.01;
 
@@ -4496,7 +4503,7 @@ class StreamFreshness {
     const now = this.clock.now();
     if (elapsed === undefined)
       return now + UNTIMED_MS;
-    const elapsedMs = durationMs5(elapsed);
+    const elapsedMs = durationMs6(elapsed);
     const last = this.#last ?? { elapsedMs, sentAt: now };
     const sentAt = Math.min(now, last.sentAt + (elapsedMs - last.elapsedMs) * MAX_CLOCK_RATE);
     this.#last = { elapsedMs, sentAt };
@@ -4524,7 +4531,7 @@ class ClientKeys {
   }
   async transact(transaction, options = {}, what = "transaction") {
     const puts = (transaction.put ?? []).map(({ key, value, ttl, ephemeral = false }) => {
-      const duration = ttl === undefined ? undefined : durationFromMs2(requireTtl(what, ttl));
+      const duration = ttl === undefined ? undefined : durationFromMs3(requireTtl(what, ttl));
       return { key, value, ttl: duration, ephemeral };
     });
     const request = {
@@ -4915,7 +4922,7 @@ function numberOf(text) {
 }
 
 // src/client/cluster/schedule-loop.ts
-import { durationFromMs as durationFromMs3 } from "@bufbuild/protobuf/wkt";
+import { durationFromMs as durationFromMs4 } from "@bufbuild/protobuf/wkt";
 var POLL_TIMEOUT_MS = 25000;
 var CALL_TIMEOUT_MS = 1e4;
 var RETRY_MS3 = 1000;
@@ -4959,7 +4966,7 @@ class ScheduleLoop {
     try {
       const { clock, random, client, holding, signal, rules, cron, timeZone, worker, onOverruled } = this.options;
       const { name, attempts, retries, catchUp } = rules;
-      const timeout = rules.timeoutMs === null ? undefined : durationFromMs3(rules.timeoutMs);
+      const timeout = rules.timeoutMs === null ? undefined : durationFromMs4(rules.timeoutMs);
       const schedule = { name, cron, timeZone, attempts, retries, timeout, catchUp };
       const waitId = random.id();
       const request = { ...schedule, ...waiting, worker, waitId, declared: this.#declared };

@@ -138,7 +138,7 @@ export class LockQueueServer {
 export function checkLockCount({ length }: readonly unknown[]): void {
   if (length <= MAX_LOCKS) return;
   throw new HedgerowError(
-    "too_large",
+    "invalid_argument",
     `the message has ${length} locks: send at most ${MAX_LOCKS}`,
   );
 }

@@ -43,6 +43,8 @@ test("a message with a longer list than any node sends is rejected", () => {
     DeliverToOwner: { key: "key", callers: many({ key: "key", id: "id" }) },
     ReleaseShards: { shards: many({ shard: 1, token: 1 }) },
     RenewPermits: { claims: many({ semaphore: "s", owner: "o", grant: "grant" }) },
+    FindLockQueues: { names: many("name") },
+    LocksReleased: { locks: many({ name: "name", token: 1n }) },
   };
   const repeated = core.routes.filter(({ method }) =>
     method.input.fields.some(({ fieldKind }) => fieldKind === "list"),

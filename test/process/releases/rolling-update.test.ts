@@ -48,7 +48,9 @@ for (const { release, kind } of UPGRADES) {
     test("a rolling update and a roll-back of three pods fail no call, lose no write, keys have one owner, and scheduled times run once", async () => {
       const deployment = new Deployment(await podsOn(kind, release));
       const { running, all } = deployment;
-      await Promise.all([1, 2, 3].map(() => deployment.add("released")));
+      // Nodes of older releases that create the tables together may end each other's first leases.
+      await deployment.add("released");
+      await Promise.all([2, 3].map(() => deployment.add("released")));
       await leaderOf(running);
       await using traffic = new Traffic(running);
       const leadersOfBoth = new Set<Version>();

@@ -47,10 +47,10 @@ export class SentBatch {
     private readonly options: SentBatchOptions,
     private readonly calls: readonly SharedAttempt[],
   ) {
-    const { clock, method, shutdown } = options;
+    const { clock, shutdown } = options;
     const deadline = Math.max(...calls.map(({ options }) => options.attempt.deadline));
     this.#open = new Map(calls.entries());
-    this.#operation = new Operation(clock, method.name, {}, deadline - clock.now(), shutdown);
+    this.#operation = new Operation(clock, "the request", {}, deadline - clock.now(), shutdown);
   }
 
   /** Never rejects: each call gets its own error. */

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	pb "hedgerow/hedgerowv1"
@@ -153,6 +154,9 @@ func contextError(ctx context.Context, what string, last *Error) *Error {
 	}
 	if last.Code == errNotAcquired {
 		return newError(ErrTimeout, context.DeadlineExceeded, "%s: not acquired before the deadline (%s): allow more time, or see `hedgerow locks`", what, last.Message)
+	}
+	if last.Code == ErrTimeout && strings.HasPrefix(last.Message, what+": not done before the deadline") {
+		return last
 	}
 	return newError(ErrTimeout, context.DeadlineExceeded, "%s: not done before the deadline; %s", what, last.Message)
 }

@@ -42,7 +42,9 @@ function documentedCalls(column: number): string[] {
 
 /** The sorted matches in the files, without the calls that the page describes outside its tables. */
 function declaredCalls(files: string, pattern: RegExp): string[] {
-  const paths = [...new Bun.Glob(files).scanSync(ROOT)].filter((path) => !path.endsWith("_test.go"));
+  const paths = [...new Bun.Glob(files).scanSync(ROOT)].filter(
+    (path) => !path.endsWith("_test.go"),
+  );
   const names = paths.flatMap(
     (path) => readFileSync(join(ROOT, path), "utf8").match(pattern) ?? [],
   );

@@ -3253,10 +3253,10 @@ class SentBatch {
   constructor(options, calls) {
     this.options = options;
     this.calls = calls;
-    const { clock, method, shutdown } = options;
+    const { clock, shutdown } = options;
     const deadline = Math.max(...calls.map(({ options }) => options.attempt.deadline));
     this.#open = new Map(calls.entries());
-    this.#operation = new Operation(clock, method.name, {}, deadline - clock.now(), shutdown);
+    this.#operation = new Operation(clock, "the request", {}, deadline - clock.now(), shutdown);
   }
   async send() {
     let __stack = [];

@@ -124,7 +124,7 @@ describe.skipIf(missing !== null)("kustomize", () => {
       expect(metadata.namespace).toBe("my-namespace");
     }
     const [container] = resources.Deployment.spec.template.spec.containers;
-    expect(container.image).toBe("europe-docker.pkg.dev/my-project/my-images/hedgerow:0.4.0");
+    expect(container.image).toBe("europe-docker.pkg.dev/my-project/my-images/hedgerow:0.2.0");
     expect(resources.ServiceAccount.metadata.annotations).toEqual({
       "iam.gke.io/gcp-service-account": "hedgerow@my-project.iam.gserviceaccount.com",
     });

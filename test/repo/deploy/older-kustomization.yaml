@@ -7,7 +7,7 @@ resources:
 images:
   - name: hedgerow
     newName: europe-docker.pkg.dev/my-project/my-images/hedgerow
-    newTag: 0.4.0
+    newTag: 0.2.0
 patches:
   - patch: |-
       apiVersion: apps/v1

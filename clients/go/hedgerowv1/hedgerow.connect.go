@@ -155,6 +155,22 @@ const (
 	// HedgerowServiceBatchClaimsProcedure is the fully-qualified name of the HedgerowService's
 	// BatchClaims RPC.
 	HedgerowServiceBatchClaimsProcedure = "/hedgerow.v1.HedgerowService/BatchClaims"
+	// HedgerowServiceAttachProcedure is the fully-qualified name of the HedgerowService's Attach RPC.
+	HedgerowServiceAttachProcedure = "/hedgerow.v1.HedgerowService/Attach"
+	// HedgerowServiceRenewAttachmentProcedure is the fully-qualified name of the HedgerowService's
+	// RenewAttachment RPC.
+	HedgerowServiceRenewAttachmentProcedure = "/hedgerow.v1.HedgerowService/RenewAttachment"
+	// HedgerowServiceWatchAttachmentProcedure is the fully-qualified name of the HedgerowService's
+	// WatchAttachment RPC.
+	HedgerowServiceWatchAttachmentProcedure = "/hedgerow.v1.HedgerowService/WatchAttachment"
+	// HedgerowServiceFinishDeliveriesProcedure is the fully-qualified name of the HedgerowService's
+	// FinishDeliveries RPC.
+	HedgerowServiceFinishDeliveriesProcedure = "/hedgerow.v1.HedgerowService/FinishDeliveries"
+	// HedgerowServiceDetachProcedure is the fully-qualified name of the HedgerowService's Detach RPC.
+	HedgerowServiceDetachProcedure = "/hedgerow.v1.HedgerowService/Detach"
+	// HedgerowServiceLookUpSharderProcedure is the fully-qualified name of the HedgerowService's
+	// LookUpSharder RPC.
+	HedgerowServiceLookUpSharderProcedure = "/hedgerow.v1.HedgerowService/LookUpSharder"
 )
 
 // HedgerowServiceClient is a client for the hedgerow.v1.HedgerowService service.
@@ -422,6 +438,35 @@ type HedgerowServiceClient interface {
 	// An acquisition in a batch does not wait: if it would have to queue, its result has `send_alone`. CancelWait does not
 	// reach it. To cancel it, read its result and release its grant.
 	BatchClaims(context.Context, *BatchClaimsRequest) (*connect.ServerStreamForClient[BatchClaimsResponse], error)
+	// Attaches a process to this node. The process can then lead, own keys and handle messages in the node's place. It
+	// holds nothing until it calls RenewAttachment. Use a client's `attach`, or follow src/client/DESIGN.md.
+	//
+	// Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
+	// the process has confirmed the end of its grants.
+	//
+	// - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+	Attach(context.Context, *AttachRequest) (*AttachResponse, error)
+	// Renews an attachment. The request lists the grants that the process still uses, and the response lists those that
+	// it holds. A grant is the leadership or a shard, under one fencing token.
+	//
+	// - `claim_lost`: the attachment has ended, or the node has restarted. Drop all grants, and call Attach again.
+	// - `wrong_node`: the attachment belongs to another member. Use the address of one node, not of a load balancer.
+	// - `conflict`: the node has served a request with this `sequence` or a greater one. Ignore this error.
+	RenewAttachment(context.Context, *RenewAttachmentRequest) (*RenewAttachmentResponse, error)
+	// Sends the messages for an attached process, and the list of members. The first response follows at once, and has
+	// the members. An idle stream has an empty response each second. A new stream ends the attachment's previous one.
+	// The end of a stream ends no grant. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+	WatchAttachment(context.Context, *WatchAttachmentRequest) (*connect.ServerStreamForClient[WatchAttachmentResponse], error)
+	// Reports the results of deliveries. Each delivery needs one result, even a canceled one. Repeating a result has no
+	// effect. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+	FinishDeliveries(context.Context, *FinishDeliveriesRequest) (*FinishDeliveriesResponse, error)
+	// Ends an attachment, and confirms the end of all its grants. Succeeds if the attachment has ended already.
+	Detach(context.Context, *DetachRequest) (*DetachResponse, error)
+	// Returns the members to which the node's sharder (`--sharder`) maps a key. Needs no store, and gives no lock: nodes
+	// that know different members name different ones.
+	//
+	// - `not_enough_nodes`: fewer members than `count` own keys.
+	LookUpSharder(context.Context, *LookUpSharderRequest) (*LookUpSharderResponse, error)
 }
 
 // NewHedgerowServiceClient constructs a client for the hedgerow.v1.HedgerowService service. By
@@ -699,6 +744,42 @@ func NewHedgerowServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			connect.WithSchema(hedgerowServiceMethods.ByName("BatchClaims")),
 			connect.WithClientOptions(opts...),
 		),
+		attach: connect.NewClient[AttachRequest, AttachResponse](
+			httpClient,
+			baseURL+HedgerowServiceAttachProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("Attach")),
+			connect.WithClientOptions(opts...),
+		),
+		renewAttachment: connect.NewClient[RenewAttachmentRequest, RenewAttachmentResponse](
+			httpClient,
+			baseURL+HedgerowServiceRenewAttachmentProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("RenewAttachment")),
+			connect.WithClientOptions(opts...),
+		),
+		watchAttachment: connect.NewClient[WatchAttachmentRequest, WatchAttachmentResponse](
+			httpClient,
+			baseURL+HedgerowServiceWatchAttachmentProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("WatchAttachment")),
+			connect.WithClientOptions(opts...),
+		),
+		finishDeliveries: connect.NewClient[FinishDeliveriesRequest, FinishDeliveriesResponse](
+			httpClient,
+			baseURL+HedgerowServiceFinishDeliveriesProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("FinishDeliveries")),
+			connect.WithClientOptions(opts...),
+		),
+		detach: connect.NewClient[DetachRequest, DetachResponse](
+			httpClient,
+			baseURL+HedgerowServiceDetachProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("Detach")),
+			connect.WithClientOptions(opts...),
+		),
+		lookUpSharder: connect.NewClient[LookUpSharderRequest, LookUpSharderResponse](
+			httpClient,
+			baseURL+HedgerowServiceLookUpSharderProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("LookUpSharder")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -748,6 +829,12 @@ type hedgerowServiceClient struct {
 	batchReads       *connect.Client[BatchReadsRequest, BatchReadsResponse]
 	batchWrites      *connect.Client[BatchWritesRequest, BatchWritesResponse]
 	batchClaims      *connect.Client[BatchClaimsRequest, BatchClaimsResponse]
+	attach           *connect.Client[AttachRequest, AttachResponse]
+	renewAttachment  *connect.Client[RenewAttachmentRequest, RenewAttachmentResponse]
+	watchAttachment  *connect.Client[WatchAttachmentRequest, WatchAttachmentResponse]
+	finishDeliveries *connect.Client[FinishDeliveriesRequest, FinishDeliveriesResponse]
+	detach           *connect.Client[DetachRequest, DetachResponse]
+	lookUpSharder    *connect.Client[LookUpSharderRequest, LookUpSharderResponse]
 }
 
 // Status calls hedgerow.v1.HedgerowService.Status.
@@ -1094,6 +1181,56 @@ func (c *hedgerowServiceClient) BatchClaims(ctx context.Context, req *BatchClaim
 	return c.batchClaims.CallServerStream(ctx, connect.NewRequest(req))
 }
 
+// Attach calls hedgerow.v1.HedgerowService.Attach.
+func (c *hedgerowServiceClient) Attach(ctx context.Context, req *AttachRequest) (*AttachResponse, error) {
+	response, err := c.attach.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// RenewAttachment calls hedgerow.v1.HedgerowService.RenewAttachment.
+func (c *hedgerowServiceClient) RenewAttachment(ctx context.Context, req *RenewAttachmentRequest) (*RenewAttachmentResponse, error) {
+	response, err := c.renewAttachment.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// WatchAttachment calls hedgerow.v1.HedgerowService.WatchAttachment.
+func (c *hedgerowServiceClient) WatchAttachment(ctx context.Context, req *WatchAttachmentRequest) (*connect.ServerStreamForClient[WatchAttachmentResponse], error) {
+	return c.watchAttachment.CallServerStream(ctx, connect.NewRequest(req))
+}
+
+// FinishDeliveries calls hedgerow.v1.HedgerowService.FinishDeliveries.
+func (c *hedgerowServiceClient) FinishDeliveries(ctx context.Context, req *FinishDeliveriesRequest) (*FinishDeliveriesResponse, error) {
+	response, err := c.finishDeliveries.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// Detach calls hedgerow.v1.HedgerowService.Detach.
+func (c *hedgerowServiceClient) Detach(ctx context.Context, req *DetachRequest) (*DetachResponse, error) {
+	response, err := c.detach.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// LookUpSharder calls hedgerow.v1.HedgerowService.LookUpSharder.
+func (c *hedgerowServiceClient) LookUpSharder(ctx context.Context, req *LookUpSharderRequest) (*LookUpSharderResponse, error) {
+	response, err := c.lookUpSharder.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // HedgerowServiceHandler is an implementation of the hedgerow.v1.HedgerowService service.
 type HedgerowServiceHandler interface {
 	// Returns the node's view of the cluster: the leader, the members and the node's own settings.
@@ -1359,6 +1496,35 @@ type HedgerowServiceHandler interface {
 	// An acquisition in a batch does not wait: if it would have to queue, its result has `send_alone`. CancelWait does not
 	// reach it. To cancel it, read its result and release its grant.
 	BatchClaims(context.Context, *BatchClaimsRequest, *connect.ServerStream[BatchClaimsResponse]) error
+	// Attaches a process to this node. The process can then lead, own keys and handle messages in the node's place. It
+	// holds nothing until it calls RenewAttachment. Use a client's `attach`, or follow src/client/DESIGN.md.
+	//
+	// Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
+	// the process has confirmed the end of its grants.
+	//
+	// - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+	Attach(context.Context, *AttachRequest) (*AttachResponse, error)
+	// Renews an attachment. The request lists the grants that the process still uses, and the response lists those that
+	// it holds. A grant is the leadership or a shard, under one fencing token.
+	//
+	// - `claim_lost`: the attachment has ended, or the node has restarted. Drop all grants, and call Attach again.
+	// - `wrong_node`: the attachment belongs to another member. Use the address of one node, not of a load balancer.
+	// - `conflict`: the node has served a request with this `sequence` or a greater one. Ignore this error.
+	RenewAttachment(context.Context, *RenewAttachmentRequest) (*RenewAttachmentResponse, error)
+	// Sends the messages for an attached process, and the list of members. The first response follows at once, and has
+	// the members. An idle stream has an empty response each second. A new stream ends the attachment's previous one.
+	// The end of a stream ends no grant. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+	WatchAttachment(context.Context, *WatchAttachmentRequest, *connect.ServerStream[WatchAttachmentResponse]) error
+	// Reports the results of deliveries. Each delivery needs one result, even a canceled one. Repeating a result has no
+	// effect. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+	FinishDeliveries(context.Context, *FinishDeliveriesRequest) (*FinishDeliveriesResponse, error)
+	// Ends an attachment, and confirms the end of all its grants. Succeeds if the attachment has ended already.
+	Detach(context.Context, *DetachRequest) (*DetachResponse, error)
+	// Returns the members to which the node's sharder (`--sharder`) maps a key. Needs no store, and gives no lock: nodes
+	// that know different members name different ones.
+	//
+	// - `not_enough_nodes`: fewer members than `count` own keys.
+	LookUpSharder(context.Context, *LookUpSharderRequest) (*LookUpSharderResponse, error)
 }
 
 // NewHedgerowServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -1632,6 +1798,42 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 		connect.WithSchema(hedgerowServiceMethods.ByName("BatchClaims")),
 		connect.WithHandlerOptions(opts...),
 	)
+	hedgerowServiceAttachHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceAttachProcedure,
+		svc.Attach,
+		connect.WithSchema(hedgerowServiceMethods.ByName("Attach")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceRenewAttachmentHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceRenewAttachmentProcedure,
+		svc.RenewAttachment,
+		connect.WithSchema(hedgerowServiceMethods.ByName("RenewAttachment")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceWatchAttachmentHandler := connect.NewServerStreamHandlerSimple(
+		HedgerowServiceWatchAttachmentProcedure,
+		svc.WatchAttachment,
+		connect.WithSchema(hedgerowServiceMethods.ByName("WatchAttachment")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceFinishDeliveriesHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceFinishDeliveriesProcedure,
+		svc.FinishDeliveries,
+		connect.WithSchema(hedgerowServiceMethods.ByName("FinishDeliveries")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceDetachHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceDetachProcedure,
+		svc.Detach,
+		connect.WithSchema(hedgerowServiceMethods.ByName("Detach")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceLookUpSharderHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceLookUpSharderProcedure,
+		svc.LookUpSharder,
+		connect.WithSchema(hedgerowServiceMethods.ByName("LookUpSharder")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/hedgerow.v1.HedgerowService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case HedgerowServiceStatusProcedure:
@@ -1722,6 +1924,18 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 			hedgerowServiceBatchWritesHandler.ServeHTTP(w, r)
 		case HedgerowServiceBatchClaimsProcedure:
 			hedgerowServiceBatchClaimsHandler.ServeHTTP(w, r)
+		case HedgerowServiceAttachProcedure:
+			hedgerowServiceAttachHandler.ServeHTTP(w, r)
+		case HedgerowServiceRenewAttachmentProcedure:
+			hedgerowServiceRenewAttachmentHandler.ServeHTTP(w, r)
+		case HedgerowServiceWatchAttachmentProcedure:
+			hedgerowServiceWatchAttachmentHandler.ServeHTTP(w, r)
+		case HedgerowServiceFinishDeliveriesProcedure:
+			hedgerowServiceFinishDeliveriesHandler.ServeHTTP(w, r)
+		case HedgerowServiceDetachProcedure:
+			hedgerowServiceDetachHandler.ServeHTTP(w, r)
+		case HedgerowServiceLookUpSharderProcedure:
+			hedgerowServiceLookUpSharderHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -1905,4 +2119,28 @@ func (UnimplementedHedgerowServiceHandler) BatchWrites(context.Context, *BatchWr
 
 func (UnimplementedHedgerowServiceHandler) BatchClaims(context.Context, *BatchClaimsRequest, *connect.ServerStream[BatchClaimsResponse]) error {
 	return connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.BatchClaims is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) Attach(context.Context, *AttachRequest) (*AttachResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.Attach is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) RenewAttachment(context.Context, *RenewAttachmentRequest) (*RenewAttachmentResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.RenewAttachment is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) WatchAttachment(context.Context, *WatchAttachmentRequest, *connect.ServerStream[WatchAttachmentResponse]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.WatchAttachment is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) FinishDeliveries(context.Context, *FinishDeliveriesRequest) (*FinishDeliveriesResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.FinishDeliveries is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) Detach(context.Context, *DetachRequest) (*DetachResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.Detach is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) LookUpSharder(context.Context, *LookUpSharderRequest) (*LookUpSharderResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.LookUpSharder is not implemented"))
 }

@@ -25,6 +25,61 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// The handler that a delivery is for.
+type DeliveryKind int32
+
+const (
+	DeliveryKind_DELIVERY_KIND_UNSPECIFIED DeliveryKind = 0
+	// A message to the leader.
+	DeliveryKind_DELIVERY_KIND_SEND      DeliveryKind = 1
+	DeliveryKind_DELIVERY_KIND_BROADCAST DeliveryKind = 2
+	// A message to the owner of a key.
+	DeliveryKind_DELIVERY_KIND_KEY DeliveryKind = 3
+)
+
+// Enum value maps for DeliveryKind.
+var (
+	DeliveryKind_name = map[int32]string{
+		0: "DELIVERY_KIND_UNSPECIFIED",
+		1: "DELIVERY_KIND_SEND",
+		2: "DELIVERY_KIND_BROADCAST",
+		3: "DELIVERY_KIND_KEY",
+	}
+	DeliveryKind_value = map[string]int32{
+		"DELIVERY_KIND_UNSPECIFIED": 0,
+		"DELIVERY_KIND_SEND":        1,
+		"DELIVERY_KIND_BROADCAST":   2,
+		"DELIVERY_KIND_KEY":         3,
+	}
+)
+
+func (x DeliveryKind) Enum() *DeliveryKind {
+	p := new(DeliveryKind)
+	*p = x
+	return p
+}
+
+func (x DeliveryKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (DeliveryKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_hedgerow_v1_hedgerow_proto_enumTypes[0].Descriptor()
+}
+
+func (DeliveryKind) Type() protoreflect.EnumType {
+	return &file_hedgerow_v1_hedgerow_proto_enumTypes[0]
+}
+
+func (x DeliveryKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use DeliveryKind.Descriptor instead.
+func (DeliveryKind) EnumDescriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{0}
+}
+
 type StatusRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Also asks all other members for their condition, which fills `StatusResponse.cluster`. Takes up to 4 seconds.
@@ -2526,7 +2581,9 @@ type SendToOwnerRequest struct {
 	// The key whose owner gets the message.
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// The message. Maximum 4 MiB, or the nodes' `--max-message`.
-	Data          []byte `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	Data []byte `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
+	// Delivery.callers of the message whose handler makes this call. The node finds cycles with them.
+	Callers       *string `protobuf:"bytes,3,opt,name=callers,proto3,oneof" json:"callers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2573,6 +2630,13 @@ func (x *SendToOwnerRequest) GetData() []byte {
 		return x.Data
 	}
 	return nil
+}
+
+func (x *SendToOwnerRequest) GetCallers() string {
+	if x != nil && x.Callers != nil {
+		return *x.Callers
+	}
+	return ""
 }
 
 type SendToOwnerResponse struct {
@@ -7473,6 +7537,1154 @@ func (x *BatchedError) GetDetail() *ErrorDetail {
 	return nil
 }
 
+type AttachRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Name of the process in the node's log and status, such as its host and process id. Maximum 256 bytes.
+	Process       string `protobuf:"bytes,1,opt,name=process,proto3" json:"process,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttachRequest) Reset() {
+	*x = AttachRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttachRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttachRequest) ProtoMessage() {}
+
+func (x *AttachRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
+func (*AttachRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
+}
+
+func (x *AttachRequest) GetProcess() string {
+	if x != nil {
+		return x.Process
+	}
+	return ""
+}
+
+type AttachResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Id of the attachment. It has only characters that are valid in a header.
+	Attachment string `protobuf:"bytes,1,opt,name=attachment,proto3" json:"attachment,omitempty"`
+	// `host:port` of the node's peer listener.
+	Node string `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"`
+	// Name of the node.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// The attachment ends this long after its last renewal.
+	Lease *durationpb.Duration `protobuf:"bytes,4,opt,name=lease,proto3" json:"lease,omitempty"`
+	// Name of the leader lock, for Fence.name. Empty without a store: no process leads.
+	LeaderLock string `protobuf:"bytes,5,opt,name=leader_lock,json=leaderLock,proto3" json:"leader_lock,omitempty"`
+	// Number of shards. A key's shard is the XXH64 of its UTF-8 with seed 0, modulo this number. 0: keys have no owners.
+	Shards uint32 `protobuf:"varint,6,opt,name=shards,proto3" json:"shards,omitempty"`
+	// The name of a shard's lock is this prefix and the shard's decimal number.
+	ShardLockPrefix string `protobuf:"bytes,7,opt,name=shard_lock_prefix,json=shardLockPrefix,proto3" json:"shard_lock_prefix,omitempty"`
+	// Maximum bytes of a message and of a reply.
+	MaxMessageBytes uint32 `protobuf:"varint,8,opt,name=max_message_bytes,json=maxMessageBytes,proto3" json:"max_message_bytes,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *AttachResponse) Reset() {
+	*x = AttachResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttachResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttachResponse) ProtoMessage() {}
+
+func (x *AttachResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
+func (*AttachResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
+}
+
+func (x *AttachResponse) GetAttachment() string {
+	if x != nil {
+		return x.Attachment
+	}
+	return ""
+}
+
+func (x *AttachResponse) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *AttachResponse) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AttachResponse) GetLease() *durationpb.Duration {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
+}
+
+func (x *AttachResponse) GetLeaderLock() string {
+	if x != nil {
+		return x.LeaderLock
+	}
+	return ""
+}
+
+func (x *AttachResponse) GetShards() uint32 {
+	if x != nil {
+		return x.Shards
+	}
+	return 0
+}
+
+func (x *AttachResponse) GetShardLockPrefix() string {
+	if x != nil {
+		return x.ShardLockPrefix
+	}
+	return ""
+}
+
+func (x *AttachResponse) GetMaxMessageBytes() uint32 {
+	if x != nil {
+		return x.MaxMessageBytes
+	}
+	return 0
+}
+
+type RenewAttachmentRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Id of the attachment.
+	Attachment string `protobuf:"bytes,1,opt,name=attachment,proto3" json:"attachment,omitempty"`
+	// Number of this request: 1 for the attachment's first, and greater for each later one.
+	Sequence uint64 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// `sequence` of the newest request whose response the process has applied. 0: none.
+	Applied uint64 `protobuf:"varint,3,opt,name=applied,proto3" json:"applied,omitempty"`
+	// The grants that the process holds, and lost ones whose work has not yet ended or had its second. Omitting a grant
+	// confirms its end, if `applied` has reached the first response that listed the grant.
+	InUse *Grants `protobuf:"bytes,4,opt,name=in_use,json=inUse,proto3" json:"in_use,omitempty"`
+	// The work that the process offers. Absent: none, as when the process closes.
+	Roles         *ProcessRoles `protobuf:"bytes,5,opt,name=roles,proto3" json:"roles,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewAttachmentRequest) Reset() {
+	*x = RenewAttachmentRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewAttachmentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewAttachmentRequest) ProtoMessage() {}
+
+func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
+func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
+}
+
+func (x *RenewAttachmentRequest) GetAttachment() string {
+	if x != nil {
+		return x.Attachment
+	}
+	return ""
+}
+
+func (x *RenewAttachmentRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *RenewAttachmentRequest) GetApplied() uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return 0
+}
+
+func (x *RenewAttachmentRequest) GetInUse() *Grants {
+	if x != nil {
+		return x.InUse
+	}
+	return nil
+}
+
+func (x *RenewAttachmentRequest) GetRoles() *ProcessRoles {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+type RenewAttachmentResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The grants that the process holds. An omitted grant is lost, and no later response lists its token.
+	Held *Grants `protobuf:"bytes,1,opt,name=held,proto3" json:"held,omitempty"`
+	// The process leads for this long from when it sent the request. Measure with a monotonic clock.
+	LeaderLease *durationpb.Duration `protobuf:"bytes,2,opt,name=leader_lease,json=leaderLease,proto3" json:"leader_lease,omitempty"`
+	// The process holds its shards for this long from when it sent the request.
+	ShardsLease *durationpb.Duration `protobuf:"bytes,3,opt,name=shards_lease,json=shardsLease,proto3" json:"shards_lease,omitempty"`
+	// Send the next request after this time at the latest.
+	RenewAfter *durationpb.Duration `protobuf:"bytes,4,opt,name=renew_after,json=renewAfter,proto3" json:"renew_after,omitempty"`
+	// `host:port` of the leader's peer listener. Empty if the node knows no leader.
+	Leader        string `protobuf:"bytes,5,opt,name=leader,proto3" json:"leader,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewAttachmentResponse) Reset() {
+	*x = RenewAttachmentResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewAttachmentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewAttachmentResponse) ProtoMessage() {}
+
+func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
+func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
+}
+
+func (x *RenewAttachmentResponse) GetHeld() *Grants {
+	if x != nil {
+		return x.Held
+	}
+	return nil
+}
+
+func (x *RenewAttachmentResponse) GetLeaderLease() *durationpb.Duration {
+	if x != nil {
+		return x.LeaderLease
+	}
+	return nil
+}
+
+func (x *RenewAttachmentResponse) GetShardsLease() *durationpb.Duration {
+	if x != nil {
+		return x.ShardsLease
+	}
+	return nil
+}
+
+func (x *RenewAttachmentResponse) GetRenewAfter() *durationpb.Duration {
+	if x != nil {
+		return x.RenewAfter
+	}
+	return nil
+}
+
+func (x *RenewAttachmentResponse) GetLeader() string {
+	if x != nil {
+		return x.Leader
+	}
+	return ""
+}
+
+// The leadership and shards of an attached process. Tokens are decimal microseconds since the epoch.
+type Grants struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Fencing token of the leadership. Empty: the process does not lead.
+	LeaderToken string `protobuf:"bytes,1,opt,name=leader_token,json=leaderToken,proto3" json:"leader_token,omitempty"`
+	// Fencing tokens by the number of the shard.
+	ShardTokens   map[uint32]string `protobuf:"bytes,2,rep,name=shard_tokens,json=shardTokens,proto3" json:"shard_tokens,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Grants) Reset() {
+	*x = Grants{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Grants) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Grants) ProtoMessage() {}
+
+func (x *Grants) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Grants.ProtoReflect.Descriptor instead.
+func (*Grants) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
+}
+
+func (x *Grants) GetLeaderToken() string {
+	if x != nil {
+		return x.LeaderToken
+	}
+	return ""
+}
+
+func (x *Grants) GetShardTokens() map[uint32]string {
+	if x != nil {
+		return x.ShardTokens
+	}
+	return nil
+}
+
+// The work that an attached process offers.
+type ProcessRoles struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether the process has a handler or task for the leadership.
+	Leads bool `protobuf:"varint,1,opt,name=leads,proto3" json:"leads,omitempty"`
+	// Whether the process has a handler, task or observer for keys.
+	Owns bool `protobuf:"varint,2,opt,name=owns,proto3" json:"owns,omitempty"`
+	// Whether the process handles messages to the leader. Needs `leads`.
+	HandlesSend bool `protobuf:"varint,3,opt,name=handles_send,json=handlesSend,proto3" json:"handles_send,omitempty"`
+	// Whether the process handles broadcasts.
+	HandlesBroadcast bool `protobuf:"varint,4,opt,name=handles_broadcast,json=handlesBroadcast,proto3" json:"handles_broadcast,omitempty"`
+	// Whether the process handles messages to the owner of a key. Needs `owns`.
+	HandlesKey    bool `protobuf:"varint,5,opt,name=handles_key,json=handlesKey,proto3" json:"handles_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProcessRoles) Reset() {
+	*x = ProcessRoles{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProcessRoles) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProcessRoles) ProtoMessage() {}
+
+func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
+func (*ProcessRoles) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
+}
+
+func (x *ProcessRoles) GetLeads() bool {
+	if x != nil {
+		return x.Leads
+	}
+	return false
+}
+
+func (x *ProcessRoles) GetOwns() bool {
+	if x != nil {
+		return x.Owns
+	}
+	return false
+}
+
+func (x *ProcessRoles) GetHandlesSend() bool {
+	if x != nil {
+		return x.HandlesSend
+	}
+	return false
+}
+
+func (x *ProcessRoles) GetHandlesBroadcast() bool {
+	if x != nil {
+		return x.HandlesBroadcast
+	}
+	return false
+}
+
+func (x *ProcessRoles) GetHandlesKey() bool {
+	if x != nil {
+		return x.HandlesKey
+	}
+	return false
+}
+
+type WatchAttachmentRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Id of the attachment.
+	Attachment string `protobuf:"bytes,1,opt,name=attachment,proto3" json:"attachment,omitempty"`
+	// Greatest Delivery.number that the process has accepted. It must accept no more from earlier streams. The node
+	// counts later deliveries as never handed over.
+	Received uint64 `protobuf:"varint,2,opt,name=received,proto3" json:"received,omitempty"`
+	// Number of this stream: greater for each later one of the attachment. The node refuses a late one with `conflict`.
+	Sequence      uint64 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchAttachmentRequest) Reset() {
+	*x = WatchAttachmentRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchAttachmentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchAttachmentRequest) ProtoMessage() {}
+
+func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
+func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
+}
+
+func (x *WatchAttachmentRequest) GetAttachment() string {
+	if x != nil {
+		return x.Attachment
+	}
+	return ""
+}
+
+func (x *WatchAttachmentRequest) GetReceived() uint64 {
+	if x != nil {
+		return x.Received
+	}
+	return 0
+}
+
+func (x *WatchAttachmentRequest) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+type WatchAttachmentResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// New messages, in the order of their numbers.
+	Deliveries []*Delivery `protobuf:"bytes,1,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
+	// Numbers of deliveries whose senders no longer wait. Apply them after `deliveries`, and ignore unknown ones.
+	Canceled []uint64 `protobuf:"varint,2,rep,packed,name=canceled,proto3" json:"canceled,omitempty"`
+	// All members, sorted by address. Empty if nothing has changed.
+	Members []*MemberStatus `protobuf:"bytes,3,rep,name=members,proto3" json:"members,omitempty"`
+	// Whether the grants or the leader have changed. Call RenewAttachment at once.
+	RenewNow bool `protobuf:"varint,4,opt,name=renew_now,json=renewNow,proto3" json:"renew_now,omitempty"`
+	// Whether the process may have missed a broadcast.
+	Gap           bool `protobuf:"varint,5,opt,name=gap,proto3" json:"gap,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchAttachmentResponse) Reset() {
+	*x = WatchAttachmentResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchAttachmentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchAttachmentResponse) ProtoMessage() {}
+
+func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
+func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
+}
+
+func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
+	if x != nil {
+		return x.Deliveries
+	}
+	return nil
+}
+
+func (x *WatchAttachmentResponse) GetCanceled() []uint64 {
+	if x != nil {
+		return x.Canceled
+	}
+	return nil
+}
+
+func (x *WatchAttachmentResponse) GetMembers() []*MemberStatus {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *WatchAttachmentResponse) GetRenewNow() bool {
+	if x != nil {
+		return x.RenewNow
+	}
+	return false
+}
+
+func (x *WatchAttachmentResponse) GetGap() bool {
+	if x != nil {
+		return x.Gap
+	}
+	return false
+}
+
+// One attempt of a message, handed to an attached process.
+type Delivery struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Greater for each delivery of the attachment, from 1.
+	Number uint64       `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Kind   DeliveryKind `protobuf:"varint,2,opt,name=kind,proto3,enum=hedgerow.v1.DeliveryKind" json:"kind,omitempty"`
+	// The message.
+	Data []byte `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
+	// Id of the message. All its attempts, and all receivers of a broadcast, have the same id.
+	Id string `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
+	// Number of the attempt, from 1.
+	Attempt uint32 `protobuf:"varint,5,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// Address of the sending node.
+	From string `protobuf:"bytes,6,opt,name=from,proto3" json:"from,omitempty"`
+	// Milliseconds until the sender's timeout.
+	TimeoutMs uint32 `protobuf:"varint,7,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	// Fencing token of the leadership or of the key's shard. The process has listed it in `in_use`. Refuse the delivery
+	// if the process no longer holds that grant. Empty for a broadcast.
+	Token string `protobuf:"bytes,8,opt,name=token,proto3" json:"token,omitempty"`
+	// The key, for DELIVERY_KIND_KEY.
+	Key string `protobuf:"bytes,9,opt,name=key,proto3" json:"key,omitempty"`
+	// Number of the key's shard.
+	Shard uint32 `protobuf:"varint,10,opt,name=shard,proto3" json:"shard,omitempty"`
+	// Pass this on in SendToOwnerRequest.callers.
+	Callers string `protobuf:"bytes,11,opt,name=callers,proto3" json:"callers,omitempty"`
+	// W3C trace context of the message. Empty if the message is not traced.
+	Traceparent   string `protobuf:"bytes,12,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
+	Tracestate    string `protobuf:"bytes,13,opt,name=tracestate,proto3" json:"tracestate,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Delivery) Reset() {
+	*x = Delivery{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Delivery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Delivery) ProtoMessage() {}
+
+func (x *Delivery) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
+func (*Delivery) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
+}
+
+func (x *Delivery) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Delivery) GetKind() DeliveryKind {
+	if x != nil {
+		return x.Kind
+	}
+	return DeliveryKind_DELIVERY_KIND_UNSPECIFIED
+}
+
+func (x *Delivery) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *Delivery) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Delivery) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *Delivery) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *Delivery) GetTimeoutMs() uint32 {
+	if x != nil {
+		return x.TimeoutMs
+	}
+	return 0
+}
+
+func (x *Delivery) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *Delivery) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Delivery) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+func (x *Delivery) GetCallers() string {
+	if x != nil {
+		return x.Callers
+	}
+	return ""
+}
+
+func (x *Delivery) GetTraceparent() string {
+	if x != nil {
+		return x.Traceparent
+	}
+	return ""
+}
+
+func (x *Delivery) GetTracestate() string {
+	if x != nil {
+		return x.Tracestate
+	}
+	return ""
+}
+
+type FinishDeliveriesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Id of the attachment.
+	Attachment string `protobuf:"bytes,1,opt,name=attachment,proto3" json:"attachment,omitempty"`
+	// Maximum 256 results. Their replies together have at most 256 KiB, unless there is only one.
+	Results       []*DeliveryResult `protobuf:"bytes,2,rep,name=results,proto3" json:"results,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishDeliveriesRequest) Reset() {
+	*x = FinishDeliveriesRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishDeliveriesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishDeliveriesRequest) ProtoMessage() {}
+
+func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
+func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
+}
+
+func (x *FinishDeliveriesRequest) GetAttachment() string {
+	if x != nil {
+		return x.Attachment
+	}
+	return ""
+}
+
+func (x *FinishDeliveriesRequest) GetResults() []*DeliveryResult {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
+type DeliveryResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Delivery.number.
+	Number uint64 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	// Types that are valid to be assigned to Result:
+	//
+	//	*DeliveryResult_Reply
+	//	*DeliveryResult_Failure
+	//	*DeliveryResult_Refused
+	Result        isDeliveryResult_Result `protobuf_oneof:"result"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeliveryResult) Reset() {
+	*x = DeliveryResult{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeliveryResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeliveryResult) ProtoMessage() {}
+
+func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
+func (*DeliveryResult) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
+}
+
+func (x *DeliveryResult) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *DeliveryResult) GetResult() isDeliveryResult_Result {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *DeliveryResult) GetReply() []byte {
+	if x != nil {
+		if x, ok := x.Result.(*DeliveryResult_Reply); ok {
+			return x.Reply
+		}
+	}
+	return nil
+}
+
+func (x *DeliveryResult) GetFailure() string {
+	if x != nil {
+		if x, ok := x.Result.(*DeliveryResult_Failure); ok {
+			return x.Failure
+		}
+	}
+	return ""
+}
+
+func (x *DeliveryResult) GetRefused() bool {
+	if x != nil {
+		if x, ok := x.Result.(*DeliveryResult_Refused); ok {
+			return x.Refused
+		}
+	}
+	return false
+}
+
+type isDeliveryResult_Result interface {
+	isDeliveryResult_Result()
+}
+
+type DeliveryResult_Reply struct {
+	// The handler's reply.
+	Reply []byte `protobuf:"bytes,2,opt,name=reply,proto3,oneof"`
+}
+
+type DeliveryResult_Failure struct {
+	// The message of the handler's error. The sender gets its first 500 characters with `handler_failed`.
+	Failure string `protobuf:"bytes,3,opt,name=failure,proto3,oneof"`
+}
+
+type DeliveryResult_Refused struct {
+	// The handler was not called, so the message may go to another process.
+	Refused bool `protobuf:"varint,4,opt,name=refused,proto3,oneof"`
+}
+
+func (*DeliveryResult_Reply) isDeliveryResult_Result() {}
+
+func (*DeliveryResult_Failure) isDeliveryResult_Result() {}
+
+func (*DeliveryResult_Refused) isDeliveryResult_Result() {}
+
+type FinishDeliveriesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishDeliveriesResponse) Reset() {
+	*x = FinishDeliveriesResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishDeliveriesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishDeliveriesResponse) ProtoMessage() {}
+
+func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
+func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
+}
+
+type DetachRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Id of the attachment.
+	Attachment string `protobuf:"bytes,1,opt,name=attachment,proto3" json:"attachment,omitempty"`
+	// As WatchAttachmentRequest.received. Senders of earlier deliveries without a result get `outcome_unknown`.
+	Received      uint64 `protobuf:"varint,2,opt,name=received,proto3" json:"received,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DetachRequest) Reset() {
+	*x = DetachRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DetachRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DetachRequest) ProtoMessage() {}
+
+func (x *DetachRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
+func (*DetachRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
+}
+
+func (x *DetachRequest) GetAttachment() string {
+	if x != nil {
+		return x.Attachment
+	}
+	return ""
+}
+
+func (x *DetachRequest) GetReceived() uint64 {
+	if x != nil {
+		return x.Received
+	}
+	return 0
+}
+
+type DetachResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DetachResponse) Reset() {
+	*x = DetachResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DetachResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DetachResponse) ProtoMessage() {}
+
+func (x *DetachResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
+func (*DetachResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+}
+
+type LookUpSharderRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// Number of distinct members. 0: one.
+	Count uint32 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	// Includes terminating members, which still serve reads.
+	ForReading    bool `protobuf:"varint,3,opt,name=for_reading,json=forReading,proto3" json:"for_reading,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LookUpSharderRequest) Reset() {
+	*x = LookUpSharderRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LookUpSharderRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LookUpSharderRequest) ProtoMessage() {}
+
+func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
+func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+}
+
+func (x *LookUpSharderRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *LookUpSharderRequest) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *LookUpSharderRequest) GetForReading() bool {
+	if x != nil {
+		return x.ForReading
+	}
+	return false
+}
+
+type LookUpSharderResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The members, in order of preference.
+	Members       []*MemberStatus `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LookUpSharderResponse) Reset() {
+	*x = LookUpSharderResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LookUpSharderResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LookUpSharderResponse) ProtoMessage() {}
+
+func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
+func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+}
+
+func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
 // Detail of every error. In gRPC, `grpc-status-details-bin` has this message.
 type ErrorDetail struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -7499,7 +8711,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7511,7 +8723,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7524,7 +8736,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -7596,7 +8808,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7608,7 +8820,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7621,7 +8833,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -7856,10 +9068,13 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n" +
 	"\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n" +
 	"\x05token\x18\x05 \x01(\tR\x05token\x12!\n" +
-	"\fmaglev_owner\x18\x06 \x01(\tR\vmaglevOwner\":\n" +
+	"\fmaglev_owner\x18\x06 \x01(\tR\vmaglevOwner\"e\n" +
 	"\x12SendToOwnerRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\")\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\x12\x1d\n" +
+	"\acallers\x18\x03 \x01(\tH\x00R\acallers\x88\x01\x01B\n" +
+	"\n" +
+	"\b_callers\")\n" +
 	"\x13SendToOwnerResponse\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"e\n" +
 	"\x10BroadcastRequest\x12\x12\n" +
@@ -8195,7 +9410,106 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\fBatchedError\x12\x16\n" +
 	"\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x120\n" +
-	"\x06detail\x18\x03 \x01(\v2\x18.hedgerow.v1.ErrorDetailR\x06detail\"\xfc\x01\n" +
+	"\x06detail\x18\x03 \x01(\v2\x18.hedgerow.v1.ErrorDetailR\x06detail\")\n" +
+	"\rAttachRequest\x12\x18\n" +
+	"\aprocess\x18\x01 \x01(\tR\aprocess\"\x9a\x02\n" +
+	"\x0eAttachResponse\x12\x1e\n" +
+	"\n" +
+	"attachment\x18\x01 \x01(\tR\n" +
+	"attachment\x12\x12\n" +
+	"\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12/\n" +
+	"\x05lease\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x12\x1f\n" +
+	"\vleader_lock\x18\x05 \x01(\tR\n" +
+	"leaderLock\x12\x16\n" +
+	"\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n" +
+	"\x11shard_lock_prefix\x18\a \x01(\tR\x0fshardLockPrefix\x12*\n" +
+	"\x11max_message_bytes\x18\b \x01(\rR\x0fmaxMessageBytes\"\xcb\x01\n" +
+	"\x16RenewAttachmentRequest\x12\x1e\n" +
+	"\n" +
+	"attachment\x18\x01 \x01(\tR\n" +
+	"attachment\x12\x1a\n" +
+	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x18\n" +
+	"\aapplied\x18\x03 \x01(\x04R\aapplied\x12*\n" +
+	"\x06in_use\x18\x04 \x01(\v2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n" +
+	"\x05roles\x18\x05 \x01(\v2\x19.hedgerow.v1.ProcessRolesR\x05roles\"\x92\x02\n" +
+	"\x17RenewAttachmentResponse\x12'\n" +
+	"\x04held\x18\x01 \x01(\v2\x13.hedgerow.v1.GrantsR\x04held\x12<\n" +
+	"\fleader_lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\vleaderLease\x12<\n" +
+	"\fshards_lease\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vshardsLease\x12:\n" +
+	"\vrenew_after\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\n" +
+	"renewAfter\x12\x16\n" +
+	"\x06leader\x18\x05 \x01(\tR\x06leader\"\xb4\x01\n" +
+	"\x06Grants\x12!\n" +
+	"\fleader_token\x18\x01 \x01(\tR\vleaderToken\x12G\n" +
+	"\fshard_tokens\x18\x02 \x03(\v2$.hedgerow.v1.Grants.ShardTokensEntryR\vshardTokens\x1a>\n" +
+	"\x10ShardTokensEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa9\x01\n" +
+	"\fProcessRoles\x12\x14\n" +
+	"\x05leads\x18\x01 \x01(\bR\x05leads\x12\x12\n" +
+	"\x04owns\x18\x02 \x01(\bR\x04owns\x12!\n" +
+	"\fhandles_send\x18\x03 \x01(\bR\vhandlesSend\x12+\n" +
+	"\x11handles_broadcast\x18\x04 \x01(\bR\x10handlesBroadcast\x12\x1f\n" +
+	"\vhandles_key\x18\x05 \x01(\bR\n" +
+	"handlesKey\"p\n" +
+	"\x16WatchAttachmentRequest\x12\x1e\n" +
+	"\n" +
+	"attachment\x18\x01 \x01(\tR\n" +
+	"attachment\x12\x1a\n" +
+	"\breceived\x18\x02 \x01(\x04R\breceived\x12\x1a\n" +
+	"\bsequence\x18\x03 \x01(\x04R\bsequence\"\xd0\x01\n" +
+	"\x17WatchAttachmentResponse\x125\n" +
+	"\n" +
+	"deliveries\x18\x01 \x03(\v2\x15.hedgerow.v1.DeliveryR\n" +
+	"deliveries\x12\x1a\n" +
+	"\bcanceled\x18\x02 \x03(\x04R\bcanceled\x123\n" +
+	"\amembers\x18\x03 \x03(\v2\x19.hedgerow.v1.MemberStatusR\amembers\x12\x1b\n" +
+	"\trenew_now\x18\x04 \x01(\bR\brenewNow\x12\x10\n" +
+	"\x03gap\x18\x05 \x01(\bR\x03gap\"\xdc\x02\n" +
+	"\bDelivery\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12-\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n" +
+	"\x04data\x18\x03 \x01(\fR\x04data\x12\x0e\n" +
+	"\x02id\x18\x04 \x01(\tR\x02id\x12\x18\n" +
+	"\aattempt\x18\x05 \x01(\rR\aattempt\x12\x12\n" +
+	"\x04from\x18\x06 \x01(\tR\x04from\x12\x1d\n" +
+	"\n" +
+	"timeout_ms\x18\a \x01(\rR\ttimeoutMs\x12\x14\n" +
+	"\x05token\x18\b \x01(\tR\x05token\x12\x10\n" +
+	"\x03key\x18\t \x01(\tR\x03key\x12\x14\n" +
+	"\x05shard\x18\n" +
+	" \x01(\rR\x05shard\x12\x18\n" +
+	"\acallers\x18\v \x01(\tR\acallers\x12 \n" +
+	"\vtraceparent\x18\f \x01(\tR\vtraceparent\x12\x1e\n" +
+	"\n" +
+	"tracestate\x18\r \x01(\tR\n" +
+	"tracestate\"p\n" +
+	"\x17FinishDeliveriesRequest\x12\x1e\n" +
+	"\n" +
+	"attachment\x18\x01 \x01(\tR\n" +
+	"attachment\x125\n" +
+	"\aresults\x18\x02 \x03(\v2\x1b.hedgerow.v1.DeliveryResultR\aresults\"\x82\x01\n" +
+	"\x0eDeliveryResult\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n" +
+	"\x05reply\x18\x02 \x01(\fH\x00R\x05reply\x12\x1a\n" +
+	"\afailure\x18\x03 \x01(\tH\x00R\afailure\x12\x1a\n" +
+	"\arefused\x18\x04 \x01(\bH\x00R\arefusedB\b\n" +
+	"\x06result\"\x1a\n" +
+	"\x18FinishDeliveriesResponse\"K\n" +
+	"\rDetachRequest\x12\x1e\n" +
+	"\n" +
+	"attachment\x18\x01 \x01(\tR\n" +
+	"attachment\x12\x1a\n" +
+	"\breceived\x18\x02 \x01(\x04R\breceived\"\x10\n" +
+	"\x0eDetachResponse\"_\n" +
+	"\x14LookUpSharderRequest\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n" +
+	"\vfor_reading\x18\x03 \x01(\bR\n" +
+	"forReading\"L\n" +
+	"\x15LookUpSharderResponse\x123\n" +
+	"\amembers\x18\x01 \x03(\v2\x19.hedgerow.v1.MemberStatusR\amembers\"\xfc\x01\n" +
 	"\vErrorDetail\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n" +
@@ -8209,7 +9523,12 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\b_current\"1\n" +
 	"\vLostRecords\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\x04R\x02to2\xe0\x1a\n" +
+	"\x02to\x18\x02 \x01(\x04R\x02to*y\n" +
+	"\fDeliveryKind\x12\x1d\n" +
+	"\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
+	"\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n" +
+	"\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n" +
+	"\x11DELIVERY_KIND_KEY\x10\x032\xdd\x1e\n" +
 	"\x0fHedgerowService\x12A\n" +
 	"\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n" +
 	"\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n" +
@@ -8261,7 +9580,13 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
 	"BatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n" +
 	"\vBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n" +
-	"\vBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01B\x82\x01\n" +
+	"\vBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01\x12A\n" +
+	"\x06Attach\x12\x1a.hedgerow.v1.AttachRequest\x1a\x1b.hedgerow.v1.AttachResponse\x12\\\n" +
+	"\x0fRenewAttachment\x12#.hedgerow.v1.RenewAttachmentRequest\x1a$.hedgerow.v1.RenewAttachmentResponse\x12^\n" +
+	"\x0fWatchAttachment\x12#.hedgerow.v1.WatchAttachmentRequest\x1a$.hedgerow.v1.WatchAttachmentResponse0\x01\x12_\n" +
+	"\x10FinishDeliveries\x12$.hedgerow.v1.FinishDeliveriesRequest\x1a%.hedgerow.v1.FinishDeliveriesResponse\x12A\n" +
+	"\x06Detach\x12\x1a.hedgerow.v1.DetachRequest\x1a\x1b.hedgerow.v1.DetachResponse\x12V\n" +
+	"\rLookUpSharder\x12!.hedgerow.v1.LookUpSharderRequest\x1a\".hedgerow.v1.LookUpSharderResponseB\x82\x01\n" +
 	"\x0fcom.hedgerow.v1B\rHedgerowProtoP\x01Z\x13hedgerow/hedgerowv1\xa2\x02\x03HXX\xaa\x02\vHedgerow.V1\xca\x02\vHedgerow\\V1\xe2\x02\x17Hedgerow\\V1\\GPBMetadata\xea\x02\fHedgerow::V1b\x06proto3"
 
 var (
@@ -8276,323 +9601,367 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 	return file_hedgerow_v1_hedgerow_proto_rawDescData
 }
 
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 119)
+var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 136)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
-	(*StatusRequest)(nil),            // 0: hedgerow.v1.StatusRequest
-	(*StatusResponse)(nil),           // 1: hedgerow.v1.StatusResponse
-	(*ClusterReport)(nil),            // 2: hedgerow.v1.ClusterReport
-	(*NodeReport)(nil),               // 3: hedgerow.v1.NodeReport
-	(*NodeCondition)(nil),            // 4: hedgerow.v1.NodeCondition
-	(*NodeRole)(nil),                 // 5: hedgerow.v1.NodeRole
-	(*ProcessLimits)(nil),            // 6: hedgerow.v1.ProcessLimits
-	(*NodeSettings)(nil),             // 7: hedgerow.v1.NodeSettings
-	(*MemberStatus)(nil),             // 8: hedgerow.v1.MemberStatus
-	(*WatchMembersRequest)(nil),      // 9: hedgerow.v1.WatchMembersRequest
-	(*WatchMembersResponse)(nil),     // 10: hedgerow.v1.WatchMembersResponse
-	(*PutRequest)(nil),               // 11: hedgerow.v1.PutRequest
-	(*Fence)(nil),                    // 12: hedgerow.v1.Fence
-	(*PutResponse)(nil),              // 13: hedgerow.v1.PutResponse
-	(*TransactRequest)(nil),          // 14: hedgerow.v1.TransactRequest
-	(*KeyCondition)(nil),             // 15: hedgerow.v1.KeyCondition
-	(*KeyPut)(nil),                   // 16: hedgerow.v1.KeyPut
-	(*TransactResponse)(nil),         // 17: hedgerow.v1.TransactResponse
-	(*DeleteRequest)(nil),            // 18: hedgerow.v1.DeleteRequest
-	(*DeleteResponse)(nil),           // 19: hedgerow.v1.DeleteResponse
-	(*PurgeRequest)(nil),             // 20: hedgerow.v1.PurgeRequest
-	(*PurgeResponse)(nil),            // 21: hedgerow.v1.PurgeResponse
-	(*GetRequest)(nil),               // 22: hedgerow.v1.GetRequest
-	(*GetResponse)(nil),              // 23: hedgerow.v1.GetResponse
-	(*Entry)(nil),                    // 24: hedgerow.v1.Entry
-	(*ListRequest)(nil),              // 25: hedgerow.v1.ListRequest
-	(*ListResponse)(nil),             // 26: hedgerow.v1.ListResponse
-	(*KeysRequest)(nil),              // 27: hedgerow.v1.KeysRequest
-	(*KeysResponse)(nil),             // 28: hedgerow.v1.KeysResponse
-	(*KeyInfo)(nil),                  // 29: hedgerow.v1.KeyInfo
-	(*SendRequest)(nil),              // 30: hedgerow.v1.SendRequest
-	(*SendResponse)(nil),             // 31: hedgerow.v1.SendResponse
-	(*OwnerRequest)(nil),             // 32: hedgerow.v1.OwnerRequest
-	(*OwnerResponse)(nil),            // 33: hedgerow.v1.OwnerResponse
-	(*SendToOwnerRequest)(nil),       // 34: hedgerow.v1.SendToOwnerRequest
-	(*SendToOwnerResponse)(nil),      // 35: hedgerow.v1.SendToOwnerResponse
-	(*BroadcastRequest)(nil),         // 36: hedgerow.v1.BroadcastRequest
-	(*BroadcastResponse)(nil),        // 37: hedgerow.v1.BroadcastResponse
-	(*StreamToLeaderRequest)(nil),    // 38: hedgerow.v1.StreamToLeaderRequest
-	(*StreamToLeaderOpen)(nil),       // 39: hedgerow.v1.StreamToLeaderOpen
-	(*StreamToLeaderResponse)(nil),   // 40: hedgerow.v1.StreamToLeaderResponse
-	(*StreamBroadcastRequest)(nil),   // 41: hedgerow.v1.StreamBroadcastRequest
-	(*StreamBroadcastOpen)(nil),      // 42: hedgerow.v1.StreamBroadcastOpen
-	(*StreamBroadcastResponse)(nil),  // 43: hedgerow.v1.StreamBroadcastResponse
-	(*StreamFailure)(nil),            // 44: hedgerow.v1.StreamFailure
-	(*WatchLogRequest)(nil),          // 45: hedgerow.v1.WatchLogRequest
-	(*WatchLogResponse)(nil),         // 46: hedgerow.v1.WatchLogResponse
-	(*WatchPrefixRequest)(nil),       // 47: hedgerow.v1.WatchPrefixRequest
-	(*WatchPrefixResponse)(nil),      // 48: hedgerow.v1.WatchPrefixResponse
-	(*HoldLockRequest)(nil),          // 49: hedgerow.v1.HoldLockRequest
-	(*HoldLockResponse)(nil),         // 50: hedgerow.v1.HoldLockResponse
-	(*HoldSemaphoreRequest)(nil),     // 51: hedgerow.v1.HoldSemaphoreRequest
-	(*HoldSemaphoreResponse)(nil),    // 52: hedgerow.v1.HoldSemaphoreResponse
-	(*KeepHoldRequest)(nil),          // 53: hedgerow.v1.KeepHoldRequest
-	(*KeepHoldResponse)(nil),         // 54: hedgerow.v1.KeepHoldResponse
-	(*AcquireLockRequest)(nil),       // 55: hedgerow.v1.AcquireLockRequest
-	(*AcquireLockResponse)(nil),      // 56: hedgerow.v1.AcquireLockResponse
-	(*ReleaseLockRequest)(nil),       // 57: hedgerow.v1.ReleaseLockRequest
-	(*ReleaseLockResponse)(nil),      // 58: hedgerow.v1.ReleaseLockResponse
-	(*AcquireSemaphoreRequest)(nil),  // 59: hedgerow.v1.AcquireSemaphoreRequest
-	(*AcquireSemaphoreResponse)(nil), // 60: hedgerow.v1.AcquireSemaphoreResponse
-	(*ReleaseSemaphoreRequest)(nil),  // 61: hedgerow.v1.ReleaseSemaphoreRequest
-	(*ReleaseSemaphoreResponse)(nil), // 62: hedgerow.v1.ReleaseSemaphoreResponse
-	(*CancelWaitRequest)(nil),        // 63: hedgerow.v1.CancelWaitRequest
-	(*CancelWaitResponse)(nil),       // 64: hedgerow.v1.CancelWaitResponse
-	(*ClaimsRequest)(nil),            // 65: hedgerow.v1.ClaimsRequest
-	(*ClaimsResponse)(nil),           // 66: hedgerow.v1.ClaimsResponse
-	(*ClaimStatus)(nil),              // 67: hedgerow.v1.ClaimStatus
-	(*Claimant)(nil),                 // 68: hedgerow.v1.Claimant
-	(*RevokeLockRequest)(nil),        // 69: hedgerow.v1.RevokeLockRequest
-	(*RevokeLockResponse)(nil),       // 70: hedgerow.v1.RevokeLockResponse
-	(*RevokePermitRequest)(nil),      // 71: hedgerow.v1.RevokePermitRequest
-	(*RevokePermitResponse)(nil),     // 72: hedgerow.v1.RevokePermitResponse
-	(*StepDownRequest)(nil),          // 73: hedgerow.v1.StepDownRequest
-	(*StepDownResponse)(nil),         // 74: hedgerow.v1.StepDownResponse
-	(*ShardsRequest)(nil),            // 75: hedgerow.v1.ShardsRequest
-	(*ShardsResponse)(nil),           // 76: hedgerow.v1.ShardsResponse
-	(*ShardOwner)(nil),               // 77: hedgerow.v1.ShardOwner
-	(*SchedulesRequest)(nil),         // 78: hedgerow.v1.SchedulesRequest
-	(*SchedulesResponse)(nil),        // 79: hedgerow.v1.SchedulesResponse
-	(*ScheduleStatus)(nil),           // 80: hedgerow.v1.ScheduleStatus
-	(*RunStatus)(nil),                // 81: hedgerow.v1.RunStatus
-	(*ScheduleRunsRequest)(nil),      // 82: hedgerow.v1.ScheduleRunsRequest
-	(*ScheduleRunsResponse)(nil),     // 83: hedgerow.v1.ScheduleRunsResponse
-	(*RunScheduleRequest)(nil),       // 84: hedgerow.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),      // 85: hedgerow.v1.RunScheduleResponse
-	(*DeleteScheduleRequest)(nil),    // 86: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),   // 87: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),        // 88: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),       // 89: hedgerow.v1.AcquireRunResponse
-	(*RenewRunRequest)(nil),          // 90: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),         // 91: hedgerow.v1.RenewRunResponse
-	(*FinishRunRequest)(nil),         // 92: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),        // 93: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),        // 94: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),              // 95: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),       // 96: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),              // 97: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                // 98: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),         // 99: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),        // 100: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),        // 101: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),       // 102: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),        // 103: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),       // 104: hedgerow.v1.SpillStatsResponse
-	(*BatchReadsRequest)(nil),        // 105: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),       // 106: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),       // 107: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),      // 108: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),       // 109: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),      // 110: hedgerow.v1.BatchClaimsResponse
-	(*BatchedCall)(nil),              // 111: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),            // 112: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),             // 113: hedgerow.v1.BatchedError
-	(*ErrorDetail)(nil),              // 114: hedgerow.v1.ErrorDetail
-	(*LostRecords)(nil),              // 115: hedgerow.v1.LostRecords
-	nil,                              // 116: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                              // 117: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                              // 118: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	(*timestamppb.Timestamp)(nil),    // 119: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 120: google.protobuf.Duration
+	(DeliveryKind)(0),                // 0: hedgerow.v1.DeliveryKind
+	(*StatusRequest)(nil),            // 1: hedgerow.v1.StatusRequest
+	(*StatusResponse)(nil),           // 2: hedgerow.v1.StatusResponse
+	(*ClusterReport)(nil),            // 3: hedgerow.v1.ClusterReport
+	(*NodeReport)(nil),               // 4: hedgerow.v1.NodeReport
+	(*NodeCondition)(nil),            // 5: hedgerow.v1.NodeCondition
+	(*NodeRole)(nil),                 // 6: hedgerow.v1.NodeRole
+	(*ProcessLimits)(nil),            // 7: hedgerow.v1.ProcessLimits
+	(*NodeSettings)(nil),             // 8: hedgerow.v1.NodeSettings
+	(*MemberStatus)(nil),             // 9: hedgerow.v1.MemberStatus
+	(*WatchMembersRequest)(nil),      // 10: hedgerow.v1.WatchMembersRequest
+	(*WatchMembersResponse)(nil),     // 11: hedgerow.v1.WatchMembersResponse
+	(*PutRequest)(nil),               // 12: hedgerow.v1.PutRequest
+	(*Fence)(nil),                    // 13: hedgerow.v1.Fence
+	(*PutResponse)(nil),              // 14: hedgerow.v1.PutResponse
+	(*TransactRequest)(nil),          // 15: hedgerow.v1.TransactRequest
+	(*KeyCondition)(nil),             // 16: hedgerow.v1.KeyCondition
+	(*KeyPut)(nil),                   // 17: hedgerow.v1.KeyPut
+	(*TransactResponse)(nil),         // 18: hedgerow.v1.TransactResponse
+	(*DeleteRequest)(nil),            // 19: hedgerow.v1.DeleteRequest
+	(*DeleteResponse)(nil),           // 20: hedgerow.v1.DeleteResponse
+	(*PurgeRequest)(nil),             // 21: hedgerow.v1.PurgeRequest
+	(*PurgeResponse)(nil),            // 22: hedgerow.v1.PurgeResponse
+	(*GetRequest)(nil),               // 23: hedgerow.v1.GetRequest
+	(*GetResponse)(nil),              // 24: hedgerow.v1.GetResponse
+	(*Entry)(nil),                    // 25: hedgerow.v1.Entry
+	(*ListRequest)(nil),              // 26: hedgerow.v1.ListRequest
+	(*ListResponse)(nil),             // 27: hedgerow.v1.ListResponse
+	(*KeysRequest)(nil),              // 28: hedgerow.v1.KeysRequest
+	(*KeysResponse)(nil),             // 29: hedgerow.v1.KeysResponse
+	(*KeyInfo)(nil),                  // 30: hedgerow.v1.KeyInfo
+	(*SendRequest)(nil),              // 31: hedgerow.v1.SendRequest
+	(*SendResponse)(nil),             // 32: hedgerow.v1.SendResponse
+	(*OwnerRequest)(nil),             // 33: hedgerow.v1.OwnerRequest
+	(*OwnerResponse)(nil),            // 34: hedgerow.v1.OwnerResponse
+	(*SendToOwnerRequest)(nil),       // 35: hedgerow.v1.SendToOwnerRequest
+	(*SendToOwnerResponse)(nil),      // 36: hedgerow.v1.SendToOwnerResponse
+	(*BroadcastRequest)(nil),         // 37: hedgerow.v1.BroadcastRequest
+	(*BroadcastResponse)(nil),        // 38: hedgerow.v1.BroadcastResponse
+	(*StreamToLeaderRequest)(nil),    // 39: hedgerow.v1.StreamToLeaderRequest
+	(*StreamToLeaderOpen)(nil),       // 40: hedgerow.v1.StreamToLeaderOpen
+	(*StreamToLeaderResponse)(nil),   // 41: hedgerow.v1.StreamToLeaderResponse
+	(*StreamBroadcastRequest)(nil),   // 42: hedgerow.v1.StreamBroadcastRequest
+	(*StreamBroadcastOpen)(nil),      // 43: hedgerow.v1.StreamBroadcastOpen
+	(*StreamBroadcastResponse)(nil),  // 44: hedgerow.v1.StreamBroadcastResponse
+	(*StreamFailure)(nil),            // 45: hedgerow.v1.StreamFailure
+	(*WatchLogRequest)(nil),          // 46: hedgerow.v1.WatchLogRequest
+	(*WatchLogResponse)(nil),         // 47: hedgerow.v1.WatchLogResponse
+	(*WatchPrefixRequest)(nil),       // 48: hedgerow.v1.WatchPrefixRequest
+	(*WatchPrefixResponse)(nil),      // 49: hedgerow.v1.WatchPrefixResponse
+	(*HoldLockRequest)(nil),          // 50: hedgerow.v1.HoldLockRequest
+	(*HoldLockResponse)(nil),         // 51: hedgerow.v1.HoldLockResponse
+	(*HoldSemaphoreRequest)(nil),     // 52: hedgerow.v1.HoldSemaphoreRequest
+	(*HoldSemaphoreResponse)(nil),    // 53: hedgerow.v1.HoldSemaphoreResponse
+	(*KeepHoldRequest)(nil),          // 54: hedgerow.v1.KeepHoldRequest
+	(*KeepHoldResponse)(nil),         // 55: hedgerow.v1.KeepHoldResponse
+	(*AcquireLockRequest)(nil),       // 56: hedgerow.v1.AcquireLockRequest
+	(*AcquireLockResponse)(nil),      // 57: hedgerow.v1.AcquireLockResponse
+	(*ReleaseLockRequest)(nil),       // 58: hedgerow.v1.ReleaseLockRequest
+	(*ReleaseLockResponse)(nil),      // 59: hedgerow.v1.ReleaseLockResponse
+	(*AcquireSemaphoreRequest)(nil),  // 60: hedgerow.v1.AcquireSemaphoreRequest
+	(*AcquireSemaphoreResponse)(nil), // 61: hedgerow.v1.AcquireSemaphoreResponse
+	(*ReleaseSemaphoreRequest)(nil),  // 62: hedgerow.v1.ReleaseSemaphoreRequest
+	(*ReleaseSemaphoreResponse)(nil), // 63: hedgerow.v1.ReleaseSemaphoreResponse
+	(*CancelWaitRequest)(nil),        // 64: hedgerow.v1.CancelWaitRequest
+	(*CancelWaitResponse)(nil),       // 65: hedgerow.v1.CancelWaitResponse
+	(*ClaimsRequest)(nil),            // 66: hedgerow.v1.ClaimsRequest
+	(*ClaimsResponse)(nil),           // 67: hedgerow.v1.ClaimsResponse
+	(*ClaimStatus)(nil),              // 68: hedgerow.v1.ClaimStatus
+	(*Claimant)(nil),                 // 69: hedgerow.v1.Claimant
+	(*RevokeLockRequest)(nil),        // 70: hedgerow.v1.RevokeLockRequest
+	(*RevokeLockResponse)(nil),       // 71: hedgerow.v1.RevokeLockResponse
+	(*RevokePermitRequest)(nil),      // 72: hedgerow.v1.RevokePermitRequest
+	(*RevokePermitResponse)(nil),     // 73: hedgerow.v1.RevokePermitResponse
+	(*StepDownRequest)(nil),          // 74: hedgerow.v1.StepDownRequest
+	(*StepDownResponse)(nil),         // 75: hedgerow.v1.StepDownResponse
+	(*ShardsRequest)(nil),            // 76: hedgerow.v1.ShardsRequest
+	(*ShardsResponse)(nil),           // 77: hedgerow.v1.ShardsResponse
+	(*ShardOwner)(nil),               // 78: hedgerow.v1.ShardOwner
+	(*SchedulesRequest)(nil),         // 79: hedgerow.v1.SchedulesRequest
+	(*SchedulesResponse)(nil),        // 80: hedgerow.v1.SchedulesResponse
+	(*ScheduleStatus)(nil),           // 81: hedgerow.v1.ScheduleStatus
+	(*RunStatus)(nil),                // 82: hedgerow.v1.RunStatus
+	(*ScheduleRunsRequest)(nil),      // 83: hedgerow.v1.ScheduleRunsRequest
+	(*ScheduleRunsResponse)(nil),     // 84: hedgerow.v1.ScheduleRunsResponse
+	(*RunScheduleRequest)(nil),       // 85: hedgerow.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),      // 86: hedgerow.v1.RunScheduleResponse
+	(*DeleteScheduleRequest)(nil),    // 87: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),   // 88: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),        // 89: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),       // 90: hedgerow.v1.AcquireRunResponse
+	(*RenewRunRequest)(nil),          // 91: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),         // 92: hedgerow.v1.RenewRunResponse
+	(*FinishRunRequest)(nil),         // 93: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),        // 94: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),        // 95: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),              // 96: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),       // 97: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),              // 98: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                // 99: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),         // 100: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),        // 101: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),        // 102: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),       // 103: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),        // 104: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),       // 105: hedgerow.v1.SpillStatsResponse
+	(*BatchReadsRequest)(nil),        // 106: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),       // 107: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),       // 108: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),      // 109: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),       // 110: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),      // 111: hedgerow.v1.BatchClaimsResponse
+	(*BatchedCall)(nil),              // 112: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),            // 113: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),             // 114: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),            // 115: hedgerow.v1.AttachRequest
+	(*AttachResponse)(nil),           // 116: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),   // 117: hedgerow.v1.RenewAttachmentRequest
+	(*RenewAttachmentResponse)(nil),  // 118: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                   // 119: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),             // 120: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),   // 121: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),  // 122: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                 // 123: hedgerow.v1.Delivery
+	(*FinishDeliveriesRequest)(nil),  // 124: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),           // 125: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil), // 126: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),            // 127: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),           // 128: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),     // 129: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),    // 130: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),              // 131: hedgerow.v1.ErrorDetail
+	(*LostRecords)(nil),              // 132: hedgerow.v1.LostRecords
+	nil,                              // 133: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                              // 134: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                              // 135: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                              // 136: hedgerow.v1.Grants.ShardTokensEntry
+	(*timestamppb.Timestamp)(nil),    // 137: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 138: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
-	8,   // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
-	7,   // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
-	2,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	119, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
-	3,   // 4: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
-	4,   // 5: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	116, // 6: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
-	6,   // 7: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
-	5,   // 8: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	120, // 9: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
-	8,   // 10: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
-	12,  // 11: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	119, // 12: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	119, // 13: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
-	15,  // 14: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
-	16,  // 15: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
-	12,  // 16: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	119, // 17: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	120, // 18: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	119, // 19: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
-	12,  // 20: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	119, // 21: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	119, // 22: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
-	12,  // 23: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	119, // 24: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	119, // 25: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
-	24,  // 26: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	119, // 27: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	120, // 28: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
-	24,  // 29: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
-	29,  // 30: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	119, // 31: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	119, // 32: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	39,  // 33: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	117, // 34: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	42,  // 35: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	118, // 36: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	44,  // 37: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	24,  // 38: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
-	24,  // 39: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
-	44,  // 40: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	120, // 41: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
-	120, // 42: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	120, // 43: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	120, // 44: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	120, // 45: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	120, // 46: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	120, // 47: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	120, // 48: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	120, // 49: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	120, // 50: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	120, // 51: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	120, // 52: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	120, // 53: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
-	67,  // 54: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
-	67,  // 55: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
-	68,  // 56: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
-	68,  // 57: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	120, // 58: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	120, // 59: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	119, // 60: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
-	68,  // 61: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	120, // 62: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
-	68,  // 63: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	120, // 64: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
-	77,  // 65: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
-	80,  // 66: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	119, // 67: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	119, // 68: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
-	81,  // 69: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	119, // 70: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	119, // 71: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	119, // 72: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	81,  // 73: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	81,  // 74: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	120, // 75: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	120, // 76: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	81,  // 77: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	120, // 78: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	120, // 79: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	81,  // 80: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	95,  // 81: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	120, // 82: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	97,  // 83: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	98,  // 84: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	98,  // 85: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	98,  // 86: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	98,  // 87: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	95,  // 88: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	97,  // 89: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	111, // 90: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	112, // 91: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	111, // 92: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	112, // 93: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	111, // 94: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	112, // 95: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	113, // 96: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	114, // 97: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	115, // 98: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	0,   // 99: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	11,  // 100: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	14,  // 101: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	18,  // 102: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	20,  // 103: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	22,  // 104: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	27,  // 105: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	25,  // 106: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	30,  // 107: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	32,  // 108: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	34,  // 109: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	36,  // 110: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	38,  // 111: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	41,  // 112: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	9,   // 113: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	45,  // 114: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	47,  // 115: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	49,  // 116: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	51,  // 117: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	53,  // 118: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	55,  // 119: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	57,  // 120: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	59,  // 121: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	61,  // 122: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	63,  // 123: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	65,  // 124: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	69,  // 125: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	71,  // 126: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	73,  // 127: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	75,  // 128: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	78,  // 129: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	82,  // 130: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	84,  // 131: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	86,  // 132: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	88,  // 133: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	90,  // 134: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	92,  // 135: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	94,  // 136: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	99,  // 137: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	101, // 138: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	103, // 139: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	105, // 140: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	107, // 141: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	109, // 142: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	1,   // 143: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	13,  // 144: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	17,  // 145: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	19,  // 146: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	21,  // 147: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	23,  // 148: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	28,  // 149: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	26,  // 150: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	31,  // 151: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	33,  // 152: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	35,  // 153: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	37,  // 154: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	40,  // 155: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	43,  // 156: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	10,  // 157: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	46,  // 158: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	48,  // 159: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	50,  // 160: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	52,  // 161: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	54,  // 162: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	56,  // 163: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	58,  // 164: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	60,  // 165: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	62,  // 166: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	64,  // 167: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	66,  // 168: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	70,  // 169: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	72,  // 170: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	74,  // 171: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	76,  // 172: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	79,  // 173: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	83,  // 174: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	85,  // 175: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	87,  // 176: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	89,  // 177: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	91,  // 178: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	93,  // 179: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	96,  // 180: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	100, // 181: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	102, // 182: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	104, // 183: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	106, // 184: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	108, // 185: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	110, // 186: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	143, // [143:187] is the sub-list for method output_type
-	99,  // [99:143] is the sub-list for method input_type
-	99,  // [99:99] is the sub-list for extension type_name
-	99,  // [99:99] is the sub-list for extension extendee
-	0,   // [0:99] is the sub-list for field type_name
+	9,   // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
+	8,   // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
+	3,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
+	137, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	4,   // 4: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
+	5,   // 5: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
+	133, // 6: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	7,   // 7: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
+	6,   // 8: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
+	138, // 9: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	9,   // 10: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
+	13,  // 11: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
+	137, // 12: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	137, // 13: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	16,  // 14: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
+	17,  // 15: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
+	13,  // 16: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
+	137, // 17: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	138, // 18: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	137, // 19: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	13,  // 20: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
+	137, // 21: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	137, // 22: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	13,  // 23: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
+	137, // 24: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	137, // 25: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	25,  // 26: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
+	137, // 27: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	138, // 28: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	25,  // 29: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
+	30,  // 30: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
+	137, // 31: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	137, // 32: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	40,  // 33: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
+	134, // 34: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	43,  // 35: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
+	135, // 36: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	45,  // 37: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
+	25,  // 38: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
+	25,  // 39: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
+	45,  // 40: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
+	138, // 41: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	138, // 42: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
+	138, // 43: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
+	138, // 44: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	138, // 45: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	138, // 46: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
+	138, // 47: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	138, // 48: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	138, // 49: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	138, // 50: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	138, // 51: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	138, // 52: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	138, // 53: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	68,  // 54: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
+	68,  // 55: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
+	69,  // 56: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
+	69,  // 57: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
+	138, // 58: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	138, // 59: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	137, // 60: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	69,  // 61: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
+	138, // 62: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	69,  // 63: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
+	138, // 64: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	78,  // 65: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
+	81,  // 66: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
+	137, // 67: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	137, // 68: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	82,  // 69: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
+	137, // 70: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	137, // 71: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	137, // 72: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	82,  // 73: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	82,  // 74: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	138, // 75: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	138, // 76: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	82,  // 77: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	138, // 78: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	138, // 79: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	82,  // 80: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	96,  // 81: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	138, // 82: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	98,  // 83: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	99,  // 84: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	99,  // 85: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	99,  // 86: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	99,  // 87: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	96,  // 88: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	98,  // 89: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	112, // 90: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	113, // 91: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	112, // 92: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	113, // 93: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	112, // 94: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	113, // 95: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	114, // 96: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	131, // 97: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	138, // 98: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	119, // 99: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	120, // 100: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	119, // 101: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	138, // 102: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	138, // 103: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	138, // 104: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	136, // 105: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	123, // 106: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	9,   // 107: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	0,   // 108: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	125, // 109: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	9,   // 110: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	132, // 111: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	1,   // 112: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	12,  // 113: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	15,  // 114: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	19,  // 115: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	21,  // 116: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	23,  // 117: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	28,  // 118: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	26,  // 119: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	31,  // 120: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	33,  // 121: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	35,  // 122: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	37,  // 123: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	39,  // 124: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	42,  // 125: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	10,  // 126: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	46,  // 127: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	48,  // 128: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	50,  // 129: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
+	52,  // 130: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
+	54,  // 131: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
+	56,  // 132: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	58,  // 133: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	60,  // 134: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	62,  // 135: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	64,  // 136: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	66,  // 137: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	70,  // 138: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	72,  // 139: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	74,  // 140: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	76,  // 141: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	79,  // 142: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	83,  // 143: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	85,  // 144: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	87,  // 145: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	89,  // 146: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	91,  // 147: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	93,  // 148: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	95,  // 149: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	100, // 150: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	102, // 151: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	104, // 152: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	106, // 153: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	108, // 154: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	110, // 155: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	115, // 156: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	117, // 157: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	121, // 158: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	124, // 159: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	127, // 160: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	129, // 161: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	2,   // 162: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	14,  // 163: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	18,  // 164: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	20,  // 165: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	22,  // 166: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	24,  // 167: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	29,  // 168: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	27,  // 169: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	32,  // 170: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	34,  // 171: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	36,  // 172: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	38,  // 173: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	41,  // 174: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	44,  // 175: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	11,  // 176: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	47,  // 177: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	49,  // 178: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	51,  // 179: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
+	53,  // 180: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
+	55,  // 181: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
+	57,  // 182: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	59,  // 183: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	61,  // 184: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	63,  // 185: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	65,  // 186: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	67,  // 187: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	71,  // 188: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	73,  // 189: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	75,  // 190: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	77,  // 191: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	80,  // 192: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	84,  // 193: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	86,  // 194: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	88,  // 195: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	90,  // 196: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	92,  // 197: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	94,  // 198: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	97,  // 199: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	101, // 200: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	103, // 201: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	105, // 202: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	107, // 203: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	109, // 204: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	111, // 205: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	116, // 206: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	118, // 207: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	122, // 208: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	126, // 209: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	128, // 210: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	130, // 211: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	162, // [162:212] is the sub-list for method output_type
+	112, // [112:162] is the sub-list for method input_type
+	112, // [112:112] is the sub-list for extension type_name
+	112, // [112:112] is the sub-list for extension extendee
+	0,   // [0:112] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -8609,6 +9978,7 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[21].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[22].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[23].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[34].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[37].OneofWrappers = []any{
 		(*BroadcastResponse_Data)(nil),
 		(*BroadcastResponse_Error)(nil),
@@ -8639,19 +10009,25 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[114].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[124].OneofWrappers = []any{
+		(*DeliveryResult_Reply)(nil),
+		(*DeliveryResult_Failure)(nil),
+		(*DeliveryResult_Refused)(nil),
+	}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[130].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   119,
+			NumEnums:      1,
+			NumMessages:   136,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_hedgerow_v1_hedgerow_proto_goTypes,
 		DependencyIndexes: file_hedgerow_v1_hedgerow_proto_depIdxs,
+		EnumInfos:         file_hedgerow_v1_hedgerow_proto_enumTypes,
 		MessageInfos:      file_hedgerow_v1_hedgerow_proto_msgTypes,
 	}.Build()
 	File_hedgerow_v1_hedgerow_proto = out.File

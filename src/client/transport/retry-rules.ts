@@ -62,6 +62,12 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   batchReads: "none",
   batchWrites: "twice",
   batchClaims: "twice",
+  attach: "none",
+  renewAttachment: "twice",
+  watchAttachment: "twice",
+  finishDeliveries: "none",
+  detach: "none",
+  lookUpSharder: "none",
 };
 
 /** `request` must be a request of `method`. */

@@ -67,6 +67,12 @@ const METHODS: Readonly<Record<keyof typeof HedgerowService.method, Permission>>
   batchReads: "read",
   batchWrites: "write",
   batchClaims: "write",
+  attach: "write",
+  renewAttachment: "write",
+  watchAttachment: "write",
+  finishDeliveries: "write",
+  detach: "write",
+  lookUpSharder: "read",
 };
 
 /** Paths that need only "read". All other paths need "write". */

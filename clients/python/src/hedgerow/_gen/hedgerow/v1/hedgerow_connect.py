@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimsRequest, ClaimsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, OwnerRequest, OwnerResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachRequest, AttachResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimsRequest, ClaimsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OwnerRequest, OwnerResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -487,6 +487,59 @@ class HedgerowService(Protocol):
 
         An acquisition in a batch does not wait: if it would have to queue, its result has `send_alone`. CancelWait does not
         reach it. To cancel it, read its result and release its grant.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def attach(self, request: AttachRequest, ctx: RequestContext[AttachRequest, AttachResponse], /) -> AttachResponse:
+        """
+        Attaches a process to this node. The process can then lead, own keys and handle messages in the node's place. It
+        holds nothing until it calls RenewAttachment. Use a client's `attach`, or follow src/client/DESIGN.md.
+
+        Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
+        the process has confirmed the end of its grants.
+
+        - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def renew_attachment(self, request: RenewAttachmentRequest, ctx: RequestContext[RenewAttachmentRequest, RenewAttachmentResponse], /) -> RenewAttachmentResponse:
+        """
+        Renews an attachment. The request lists the grants that the process still uses, and the response lists those that
+        it holds. A grant is the leadership or a shard, under one fencing token.
+
+        - `claim_lost`: the attachment has ended, or the node has restarted. Drop all grants, and call Attach again.
+        - `wrong_node`: the attachment belongs to another member. Use the address of one node, not of a load balancer.
+        - `conflict`: the node has served a request with this `sequence` or a greater one. Ignore this error.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def watch_attachment(self, request: WatchAttachmentRequest, ctx: RequestContext[WatchAttachmentRequest, WatchAttachmentResponse], /) -> AsyncIterator[WatchAttachmentResponse]:
+        """
+        Sends the messages for an attached process, and the list of members. The first response follows at once, and has
+        the members. An idle stream has an empty response each second. A new stream ends the attachment's previous one.
+        The end of a stream ends no grant. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def finish_deliveries(self, request: FinishDeliveriesRequest, ctx: RequestContext[FinishDeliveriesRequest, FinishDeliveriesResponse], /) -> FinishDeliveriesResponse:
+        """
+        Reports the results of deliveries. Each delivery needs one result, even a canceled one. Repeating a result has no
+        effect. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def detach(self, request: DetachRequest, ctx: RequestContext[DetachRequest, DetachResponse], /) -> DetachResponse:
+        """
+        Ends an attachment, and confirms the end of all its grants. Succeeds if the attachment has ended already.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def look_up_sharder(self, request: LookUpSharderRequest, ctx: RequestContext[LookUpSharderRequest, LookUpSharderResponse], /) -> LookUpSharderResponse:
+        """
+        Returns the members to which the node's sharder (`--sharder`) maps a key. Needs no store, and gives no lock: nodes
+        that know different members name different ones.
+
+        - `not_enough_nodes`: fewer members than `count` own keys.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -991,6 +1044,72 @@ class HedgerowServiceASGIApplication(ConnectASGIApplication[HedgerowService]):
                         stream_type=StreamType.SERVER_STREAM,
                     ),
                     function=svc.batch_claims,
+                ),
+                "/hedgerow.v1.HedgerowService/Attach": Endpoint.unary(
+                    method=MethodInfo(
+                        name="Attach",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=AttachRequest,
+                        output=AttachResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.attach,
+                ),
+                "/hedgerow.v1.HedgerowService/RenewAttachment": Endpoint.unary(
+                    method=MethodInfo(
+                        name="RenewAttachment",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=RenewAttachmentRequest,
+                        output=RenewAttachmentResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.renew_attachment,
+                ),
+                "/hedgerow.v1.HedgerowService/WatchAttachment": Endpoint.server_stream(
+                    method=MethodInfo(
+                        name="WatchAttachment",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=WatchAttachmentRequest,
+                        output=WatchAttachmentResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.SERVER_STREAM,
+                    ),
+                    function=svc.watch_attachment,
+                ),
+                "/hedgerow.v1.HedgerowService/FinishDeliveries": Endpoint.unary(
+                    method=MethodInfo(
+                        name="FinishDeliveries",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=FinishDeliveriesRequest,
+                        output=FinishDeliveriesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.finish_deliveries,
+                ),
+                "/hedgerow.v1.HedgerowService/Detach": Endpoint.unary(
+                    method=MethodInfo(
+                        name="Detach",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=DetachRequest,
+                        output=DetachResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.detach,
+                ),
+                "/hedgerow.v1.HedgerowService/LookUpSharder": Endpoint.unary(
+                    method=MethodInfo(
+                        name="LookUpSharder",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=LookUpSharderRequest,
+                        output=LookUpSharderResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.look_up_sharder,
                 ),
             },
             interceptors=interceptors,
@@ -2213,6 +2332,161 @@ class HedgerowServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
+    async def attach(
+        self,
+        request: AttachRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AttachResponse:
+        """
+        Attaches a process to this node. The process can then lead, own keys and handle messages in the node's place. It
+        holds nothing until it calls RenewAttachment. Use a client's `attach`, or follow src/client/DESIGN.md.
+
+        Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
+        the process has confirmed the end of its grants.
+
+        - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="Attach",
+                service_name="hedgerow.v1.HedgerowService",
+                input=AttachRequest,
+                output=AttachResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def renew_attachment(
+        self,
+        request: RenewAttachmentRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> RenewAttachmentResponse:
+        """
+        Renews an attachment. The request lists the grants that the process still uses, and the response lists those that
+        it holds. A grant is the leadership or a shard, under one fencing token.
+
+        - `claim_lost`: the attachment has ended, or the node has restarted. Drop all grants, and call Attach again.
+        - `wrong_node`: the attachment belongs to another member. Use the address of one node, not of a load balancer.
+        - `conflict`: the node has served a request with this `sequence` or a greater one. Ignore this error.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="RenewAttachment",
+                service_name="hedgerow.v1.HedgerowService",
+                input=RenewAttachmentRequest,
+                output=RenewAttachmentResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def watch_attachment(
+        self,
+        request: WatchAttachmentRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AsyncIterator[WatchAttachmentResponse]:
+        """
+        Sends the messages for an attached process, and the list of members. The first response follows at once, and has
+        the members. An idle stream has an empty response each second. A new stream ends the attachment's previous one.
+        The end of a stream ends no grant. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+        """
+        return self.execute_server_stream(
+            request=request,
+            method=MethodInfo(
+                name="WatchAttachment",
+                service_name="hedgerow.v1.HedgerowService",
+                input=WatchAttachmentRequest,
+                output=WatchAttachmentResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def finish_deliveries(
+        self,
+        request: FinishDeliveriesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> FinishDeliveriesResponse:
+        """
+        Reports the results of deliveries. Each delivery needs one result, even a canceled one. Repeating a result has no
+        effect. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="FinishDeliveries",
+                service_name="hedgerow.v1.HedgerowService",
+                input=FinishDeliveriesRequest,
+                output=FinishDeliveriesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def detach(
+        self,
+        request: DetachRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> DetachResponse:
+        """
+        Ends an attachment, and confirms the end of all its grants. Succeeds if the attachment has ended already.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="Detach",
+                service_name="hedgerow.v1.HedgerowService",
+                input=DetachRequest,
+                output=DetachResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def look_up_sharder(
+        self,
+        request: LookUpSharderRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> LookUpSharderResponse:
+        """
+        Returns the members to which the node's sharder (`--sharder`) maps a key. Needs no store, and gives no lock: nodes
+        that know different members name different ones.
+
+        - `not_enough_nodes`: fewer members than `count` own keys.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="LookUpSharder",
+                service_name="hedgerow.v1.HedgerowService",
+                input=LookUpSharderRequest,
+                output=LookUpSharderResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
 
 class HedgerowServiceSync(Protocol):
     """
@@ -2671,6 +2945,59 @@ class HedgerowServiceSync(Protocol):
 
         An acquisition in a batch does not wait: if it would have to queue, its result has `send_alone`. CancelWait does not
         reach it. To cancel it, read its result and release its grant.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def attach(self, request: AttachRequest, ctx: RequestContext[AttachRequest, AttachResponse], /) -> AttachResponse:
+        """
+        Attaches a process to this node. The process can then lead, own keys and handle messages in the node's place. It
+        holds nothing until it calls RenewAttachment. Use a client's `attach`, or follow src/client/DESIGN.md.
+
+        Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
+        the process has confirmed the end of its grants.
+
+        - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def renew_attachment(self, request: RenewAttachmentRequest, ctx: RequestContext[RenewAttachmentRequest, RenewAttachmentResponse], /) -> RenewAttachmentResponse:
+        """
+        Renews an attachment. The request lists the grants that the process still uses, and the response lists those that
+        it holds. A grant is the leadership or a shard, under one fencing token.
+
+        - `claim_lost`: the attachment has ended, or the node has restarted. Drop all grants, and call Attach again.
+        - `wrong_node`: the attachment belongs to another member. Use the address of one node, not of a load balancer.
+        - `conflict`: the node has served a request with this `sequence` or a greater one. Ignore this error.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def watch_attachment(self, request: WatchAttachmentRequest, ctx: RequestContext[WatchAttachmentRequest, WatchAttachmentResponse], /) -> Iterator[WatchAttachmentResponse]:
+        """
+        Sends the messages for an attached process, and the list of members. The first response follows at once, and has
+        the members. An idle stream has an empty response each second. A new stream ends the attachment's previous one.
+        The end of a stream ends no grant. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def finish_deliveries(self, request: FinishDeliveriesRequest, ctx: RequestContext[FinishDeliveriesRequest, FinishDeliveriesResponse], /) -> FinishDeliveriesResponse:
+        """
+        Reports the results of deliveries. Each delivery needs one result, even a canceled one. Repeating a result has no
+        effect. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def detach(self, request: DetachRequest, ctx: RequestContext[DetachRequest, DetachResponse], /) -> DetachResponse:
+        """
+        Ends an attachment, and confirms the end of all its grants. Succeeds if the attachment has ended already.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def look_up_sharder(self, request: LookUpSharderRequest, ctx: RequestContext[LookUpSharderRequest, LookUpSharderResponse], /) -> LookUpSharderResponse:
+        """
+        Returns the members to which the node's sharder (`--sharder`) maps a key. Needs no store, and gives no lock: nodes
+        that know different members name different ones.
+
+        - `not_enough_nodes`: fewer members than `count` own keys.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -3173,6 +3500,72 @@ class HedgerowServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.SERVER_STREAM,
                     ),
                     function=service.batch_claims,
+                ),
+                "/hedgerow.v1.HedgerowService/Attach": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="Attach",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=AttachRequest,
+                        output=AttachResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.attach,
+                ),
+                "/hedgerow.v1.HedgerowService/RenewAttachment": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="RenewAttachment",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=RenewAttachmentRequest,
+                        output=RenewAttachmentResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.renew_attachment,
+                ),
+                "/hedgerow.v1.HedgerowService/WatchAttachment": EndpointSync.server_stream(
+                    method=MethodInfo(
+                        name="WatchAttachment",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=WatchAttachmentRequest,
+                        output=WatchAttachmentResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.SERVER_STREAM,
+                    ),
+                    function=service.watch_attachment,
+                ),
+                "/hedgerow.v1.HedgerowService/FinishDeliveries": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="FinishDeliveries",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=FinishDeliveriesRequest,
+                        output=FinishDeliveriesResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.finish_deliveries,
+                ),
+                "/hedgerow.v1.HedgerowService/Detach": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="Detach",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=DetachRequest,
+                        output=DetachResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.detach,
+                ),
+                "/hedgerow.v1.HedgerowService/LookUpSharder": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="LookUpSharder",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=LookUpSharderRequest,
+                        output=LookUpSharderResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.look_up_sharder,
                 ),
             },
             interceptors=interceptors,
@@ -4391,6 +4784,161 @@ class HedgerowServiceClientSync(ConnectClientSync):
                 output=BatchClaimsResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def attach(
+        self,
+        request: AttachRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> AttachResponse:
+        """
+        Attaches a process to this node. The process can then lead, own keys and handle messages in the node's place. It
+        holds nothing until it calls RenewAttachment. Use a client's `attach`, or follow src/client/DESIGN.md.
+
+        Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
+        the process has confirmed the end of its grants.
+
+        - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="Attach",
+                service_name="hedgerow.v1.HedgerowService",
+                input=AttachRequest,
+                output=AttachResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def renew_attachment(
+        self,
+        request: RenewAttachmentRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> RenewAttachmentResponse:
+        """
+        Renews an attachment. The request lists the grants that the process still uses, and the response lists those that
+        it holds. A grant is the leadership or a shard, under one fencing token.
+
+        - `claim_lost`: the attachment has ended, or the node has restarted. Drop all grants, and call Attach again.
+        - `wrong_node`: the attachment belongs to another member. Use the address of one node, not of a load balancer.
+        - `conflict`: the node has served a request with this `sequence` or a greater one. Ignore this error.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="RenewAttachment",
+                service_name="hedgerow.v1.HedgerowService",
+                input=RenewAttachmentRequest,
+                output=RenewAttachmentResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def watch_attachment(
+        self,
+        request: WatchAttachmentRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> Iterator[WatchAttachmentResponse]:
+        """
+        Sends the messages for an attached process, and the list of members. The first response follows at once, and has
+        the members. An idle stream has an empty response each second. A new stream ends the attachment's previous one.
+        The end of a stream ends no grant. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+        """
+        return self.execute_server_stream(
+            request=request,
+            method=MethodInfo(
+                name="WatchAttachment",
+                service_name="hedgerow.v1.HedgerowService",
+                input=WatchAttachmentRequest,
+                output=WatchAttachmentResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.SERVER_STREAM,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def finish_deliveries(
+        self,
+        request: FinishDeliveriesRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> FinishDeliveriesResponse:
+        """
+        Reports the results of deliveries. Each delivery needs one result, even a canceled one. Repeating a result has no
+        effect. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="FinishDeliveries",
+                service_name="hedgerow.v1.HedgerowService",
+                input=FinishDeliveriesRequest,
+                output=FinishDeliveriesResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def detach(
+        self,
+        request: DetachRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> DetachResponse:
+        """
+        Ends an attachment, and confirms the end of all its grants. Succeeds if the attachment has ended already.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="Detach",
+                service_name="hedgerow.v1.HedgerowService",
+                input=DetachRequest,
+                output=DetachResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def look_up_sharder(
+        self,
+        request: LookUpSharderRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> LookUpSharderResponse:
+        """
+        Returns the members to which the node's sharder (`--sharder`) maps a key. Needs no store, and gives no lock: nodes
+        that know different members name different ones.
+
+        - `not_enough_nodes`: fewer members than `count` own keys.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="LookUpSharder",
+                service_name="hedgerow.v1.HedgerowService",
+                input=LookUpSharderRequest,
+                output=LookUpSharderResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
             ),
             headers=headers,
             timeout_ms=timeout_ms,

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import Literal, NoReturn, TYPE_CHECKING, TypeAlias
 
-from protobuf import Message
+from protobuf import Enum, Message
 from protobuf._codegen import file_desc
 from protobuf.wkt.google.protobuf import duration_pb, timestamp_pb
 
@@ -1889,7 +1889,7 @@ class OwnerResponse(Message[_OwnerResponseFields]):
         token: str
         maglev_owner: str
 
-_SendToOwnerRequestFields: TypeAlias = Literal["key", "data"]
+_SendToOwnerRequestFields: TypeAlias = Literal["key", "data", "callers"]
 
 class SendToOwnerRequest(Message[_SendToOwnerRequestFields]):
     """
@@ -1910,9 +1910,15 @@ class SendToOwnerRequest(Message[_SendToOwnerRequestFields]):
             ```proto
             bytes data = 2;
             ```
+        callers:
+            Delivery.callers of the message whose handler makes this call. The node finds cycles with them.
+
+            ```proto
+            optional string callers = 3;
+            ```
     """
 
-    __slots__ = ("key", "data")
+    __slots__ = ("key", "data", "callers")
 
     if TYPE_CHECKING:
 
@@ -1921,11 +1927,13 @@ class SendToOwnerRequest(Message[_SendToOwnerRequestFields]):
             *,
             key: str = "",
             data: bytes = b"",
+            callers: str | None = None,
         ) -> None:
             pass
 
         key: str
         data: bytes
+        callers: str
 
 _SendToOwnerResponseFields: TypeAlias = Literal["data"]
 
@@ -5266,6 +5274,807 @@ class BatchedError(Message[_BatchedErrorFields]):
         message: str
         detail: ErrorDetail | None
 
+_AttachRequestFields: TypeAlias = Literal["process"]
+
+class AttachRequest(Message[_AttachRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.AttachRequest
+    ```
+
+    Attributes:
+        process:
+            Name of the process in the node's log and status, such as its host and process id. Maximum 256 bytes.
+
+            ```proto
+            string process = 1;
+            ```
+    """
+
+    __slots__ = ("process",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            process: str = "",
+        ) -> None:
+            pass
+
+        process: str
+
+_AttachResponseFields: TypeAlias = Literal["attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes"]
+
+class AttachResponse(Message[_AttachResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.AttachResponse
+    ```
+
+    Attributes:
+        attachment:
+            Id of the attachment. It has only characters that are valid in a header.
+
+            ```proto
+            string attachment = 1;
+            ```
+        node:
+            `host:port` of the node's peer listener.
+
+            ```proto
+            string node = 2;
+            ```
+        name:
+            Name of the node.
+
+            ```proto
+            string name = 3;
+            ```
+        lease:
+            The attachment ends this long after its last renewal.
+
+            ```proto
+            optional google.protobuf.Duration lease = 4;
+            ```
+        leader_lock:
+            Name of the leader lock, for Fence.name. Empty without a store: no process leads.
+
+            ```proto
+            string leader_lock = 5;
+            ```
+        shards:
+            Number of shards. A key's shard is the XXH64 of its UTF-8 with seed 0, modulo this number. 0: keys have no owners.
+
+            ```proto
+            uint32 shards = 6;
+            ```
+        shard_lock_prefix:
+            The name of a shard's lock is this prefix and the shard's decimal number.
+
+            ```proto
+            string shard_lock_prefix = 7;
+            ```
+        max_message_bytes:
+            Maximum bytes of a message and of a reply.
+
+            ```proto
+            uint32 max_message_bytes = 8;
+            ```
+    """
+
+    __slots__ = ("attachment", "node", "name", "lease", "leader_lock", "shards", "shard_lock_prefix", "max_message_bytes")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            attachment: str = "",
+            node: str = "",
+            name: str = "",
+            lease: Duration | None = None,
+            leader_lock: str = "",
+            shards: int = 0,
+            shard_lock_prefix: str = "",
+            max_message_bytes: int = 0,
+        ) -> None:
+            pass
+
+        attachment: str
+        node: str
+        name: str
+        lease: Duration | None
+        leader_lock: str
+        shards: int
+        shard_lock_prefix: str
+        max_message_bytes: int
+
+_RenewAttachmentRequestFields: TypeAlias = Literal["attachment", "sequence", "applied", "in_use", "roles"]
+
+class RenewAttachmentRequest(Message[_RenewAttachmentRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.RenewAttachmentRequest
+    ```
+
+    Attributes:
+        attachment:
+            Id of the attachment.
+
+            ```proto
+            string attachment = 1;
+            ```
+        sequence:
+            Number of this request: 1 for the attachment's first, and greater for each later one.
+
+            ```proto
+            uint64 sequence = 2;
+            ```
+        applied:
+            `sequence` of the newest request whose response the process has applied. 0: none.
+
+            ```proto
+            uint64 applied = 3;
+            ```
+        in_use:
+            The grants that the process holds, and lost ones whose work has not yet ended or had its second. Omitting a grant
+            confirms its end, if `applied` has reached the first response that listed the grant.
+
+            ```proto
+            optional hedgerow.v1.Grants in_use = 4;
+            ```
+        roles:
+            The work that the process offers. Absent: none, as when the process closes.
+
+            ```proto
+            optional hedgerow.v1.ProcessRoles roles = 5;
+            ```
+    """
+
+    __slots__ = ("attachment", "sequence", "applied", "in_use", "roles")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            attachment: str = "",
+            sequence: int = 0,
+            applied: int = 0,
+            in_use: Grants | None = None,
+            roles: ProcessRoles | None = None,
+        ) -> None:
+            pass
+
+        attachment: str
+        sequence: int
+        applied: int
+        in_use: Grants | None
+        roles: ProcessRoles | None
+
+_RenewAttachmentResponseFields: TypeAlias = Literal["held", "leader_lease", "shards_lease", "renew_after", "leader"]
+
+class RenewAttachmentResponse(Message[_RenewAttachmentResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.RenewAttachmentResponse
+    ```
+
+    Attributes:
+        held:
+            The grants that the process holds. An omitted grant is lost, and no later response lists its token.
+
+            ```proto
+            optional hedgerow.v1.Grants held = 1;
+            ```
+        leader_lease:
+            The process leads for this long from when it sent the request. Measure with a monotonic clock.
+
+            ```proto
+            optional google.protobuf.Duration leader_lease = 2;
+            ```
+        shards_lease:
+            The process holds its shards for this long from when it sent the request.
+
+            ```proto
+            optional google.protobuf.Duration shards_lease = 3;
+            ```
+        renew_after:
+            Send the next request after this time at the latest.
+
+            ```proto
+            optional google.protobuf.Duration renew_after = 4;
+            ```
+        leader:
+            `host:port` of the leader's peer listener. Empty if the node knows no leader.
+
+            ```proto
+            string leader = 5;
+            ```
+    """
+
+    __slots__ = ("held", "leader_lease", "shards_lease", "renew_after", "leader")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            held: Grants | None = None,
+            leader_lease: Duration | None = None,
+            shards_lease: Duration | None = None,
+            renew_after: Duration | None = None,
+            leader: str = "",
+        ) -> None:
+            pass
+
+        held: Grants | None
+        leader_lease: Duration | None
+        shards_lease: Duration | None
+        renew_after: Duration | None
+        leader: str
+
+_GrantsFields: TypeAlias = Literal["leader_token", "shard_tokens"]
+
+class Grants(Message[_GrantsFields]):
+    """
+    The leadership and shards of an attached process. Tokens are decimal microseconds since the epoch.
+
+    ```proto
+    message hedgerow.v1.Grants
+    ```
+
+    Attributes:
+        leader_token:
+            Fencing token of the leadership. Empty: the process does not lead.
+
+            ```proto
+            string leader_token = 1;
+            ```
+        shard_tokens:
+            Fencing tokens by the number of the shard.
+
+            ```proto
+            map<uint32, string> shard_tokens = 2;
+            ```
+    """
+
+    __slots__ = ("leader_token", "shard_tokens")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            leader_token: str = "",
+            shard_tokens: dict[int, str] | None = None,
+        ) -> None:
+            pass
+
+        leader_token: str
+        shard_tokens: dict[int, str]
+
+_ProcessRolesFields: TypeAlias = Literal["leads", "owns", "handles_send", "handles_broadcast", "handles_key"]
+
+class ProcessRoles(Message[_ProcessRolesFields]):
+    """
+    The work that an attached process offers.
+
+    ```proto
+    message hedgerow.v1.ProcessRoles
+    ```
+
+    Attributes:
+        leads:
+            Whether the process has a handler or task for the leadership.
+
+            ```proto
+            bool leads = 1;
+            ```
+        owns:
+            Whether the process has a handler, task or observer for keys.
+
+            ```proto
+            bool owns = 2;
+            ```
+        handles_send:
+            Whether the process handles messages to the leader. Needs `leads`.
+
+            ```proto
+            bool handles_send = 3;
+            ```
+        handles_broadcast:
+            Whether the process handles broadcasts.
+
+            ```proto
+            bool handles_broadcast = 4;
+            ```
+        handles_key:
+            Whether the process handles messages to the owner of a key. Needs `owns`.
+
+            ```proto
+            bool handles_key = 5;
+            ```
+    """
+
+    __slots__ = ("leads", "owns", "handles_send", "handles_broadcast", "handles_key")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            leads: bool = False,
+            owns: bool = False,
+            handles_send: bool = False,
+            handles_broadcast: bool = False,
+            handles_key: bool = False,
+        ) -> None:
+            pass
+
+        leads: bool
+        owns: bool
+        handles_send: bool
+        handles_broadcast: bool
+        handles_key: bool
+
+_WatchAttachmentRequestFields: TypeAlias = Literal["attachment", "received", "sequence"]
+
+class WatchAttachmentRequest(Message[_WatchAttachmentRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.WatchAttachmentRequest
+    ```
+
+    Attributes:
+        attachment:
+            Id of the attachment.
+
+            ```proto
+            string attachment = 1;
+            ```
+        received:
+            Greatest Delivery.number that the process has accepted. It must accept no more from earlier streams. The node
+            counts later deliveries as never handed over.
+
+            ```proto
+            uint64 received = 2;
+            ```
+        sequence:
+            Number of this stream: greater for each later one of the attachment. The node refuses a late one with `conflict`.
+
+            ```proto
+            uint64 sequence = 3;
+            ```
+    """
+
+    __slots__ = ("attachment", "received", "sequence")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            attachment: str = "",
+            received: int = 0,
+            sequence: int = 0,
+        ) -> None:
+            pass
+
+        attachment: str
+        received: int
+        sequence: int
+
+_WatchAttachmentResponseFields: TypeAlias = Literal["deliveries", "canceled", "members", "renew_now", "gap"]
+
+class WatchAttachmentResponse(Message[_WatchAttachmentResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.WatchAttachmentResponse
+    ```
+
+    Attributes:
+        deliveries:
+            New messages, in the order of their numbers.
+
+            ```proto
+            repeated hedgerow.v1.Delivery deliveries = 1;
+            ```
+        canceled:
+            Numbers of deliveries whose senders no longer wait. Apply them after `deliveries`, and ignore unknown ones.
+
+            ```proto
+            repeated uint64 canceled = 2 [packed = true];
+            ```
+        members:
+            All members, sorted by address. Empty if nothing has changed.
+
+            ```proto
+            repeated hedgerow.v1.MemberStatus members = 3;
+            ```
+        renew_now:
+            Whether the grants or the leader have changed. Call RenewAttachment at once.
+
+            ```proto
+            bool renew_now = 4;
+            ```
+        gap:
+            Whether the process may have missed a broadcast.
+
+            ```proto
+            bool gap = 5;
+            ```
+    """
+
+    __slots__ = ("deliveries", "canceled", "members", "renew_now", "gap")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            deliveries: list[Delivery] | None = None,
+            canceled: list[int] | None = None,
+            members: list[MemberStatus] | None = None,
+            renew_now: bool = False,
+            gap: bool = False,
+        ) -> None:
+            pass
+
+        deliveries: list[Delivery]
+        canceled: list[int]
+        members: list[MemberStatus]
+        renew_now: bool
+        gap: bool
+
+_DeliveryFields: TypeAlias = Literal["number", "kind", "data", "id", "attempt", "from", "timeout_ms", "token", "key", "shard", "callers", "traceparent", "tracestate"]
+
+class Delivery(Message[_DeliveryFields]):
+    """
+    One attempt of a message, handed to an attached process.
+
+    ```proto
+    message hedgerow.v1.Delivery
+    ```
+
+    Attributes:
+        number:
+            Greater for each delivery of the attachment, from 1.
+
+            ```proto
+            uint64 number = 1;
+            ```
+        kind:
+            ```proto
+            hedgerow.v1.DeliveryKind kind = 2;
+            ```
+        data:
+            The message.
+
+            ```proto
+            bytes data = 3;
+            ```
+        id:
+            Id of the message. All its attempts, and all receivers of a broadcast, have the same id.
+
+            ```proto
+            string id = 4;
+            ```
+        attempt:
+            Number of the attempt, from 1.
+
+            ```proto
+            uint32 attempt = 5;
+            ```
+        from_:
+            Address of the sending node.
+
+            ```proto
+            string from = 6;
+            ```
+        timeout_ms:
+            Milliseconds until the sender's timeout.
+
+            ```proto
+            uint32 timeout_ms = 7;
+            ```
+        token:
+            Fencing token of the leadership or of the key's shard. The process has listed it in `in_use`. Refuse the delivery
+            if the process no longer holds that grant. Empty for a broadcast.
+
+            ```proto
+            string token = 8;
+            ```
+        key:
+            The key, for DELIVERY_KIND_KEY.
+
+            ```proto
+            string key = 9;
+            ```
+        shard:
+            Number of the key's shard.
+
+            ```proto
+            uint32 shard = 10;
+            ```
+        callers:
+            Pass this on in SendToOwnerRequest.callers.
+
+            ```proto
+            string callers = 11;
+            ```
+        traceparent:
+            W3C trace context of the message. Empty if the message is not traced.
+
+            ```proto
+            string traceparent = 12;
+            ```
+        tracestate:
+            ```proto
+            string tracestate = 13;
+            ```
+    """
+
+    __slots__ = ("number", "kind", "data", "id", "attempt", "from_", "timeout_ms", "token", "key", "shard", "callers", "traceparent", "tracestate")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            number: int = 0,
+            kind: DeliveryKind | None = None,
+            data: bytes = b"",
+            id: str = "",
+            attempt: int = 0,
+            from_: str = "",
+            timeout_ms: int = 0,
+            token: str = "",
+            key: str = "",
+            shard: int = 0,
+            callers: str = "",
+            traceparent: str = "",
+            tracestate: str = "",
+        ) -> None:
+            pass
+
+        number: int
+        kind: DeliveryKind
+        data: bytes
+        id: str
+        attempt: int
+        from_: str
+        timeout_ms: int
+        token: str
+        key: str
+        shard: int
+        callers: str
+        traceparent: str
+        tracestate: str
+
+_FinishDeliveriesRequestFields: TypeAlias = Literal["attachment", "results"]
+
+class FinishDeliveriesRequest(Message[_FinishDeliveriesRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.FinishDeliveriesRequest
+    ```
+
+    Attributes:
+        attachment:
+            Id of the attachment.
+
+            ```proto
+            string attachment = 1;
+            ```
+        results:
+            Maximum 256 results. Their replies together have at most 256 KiB, unless there is only one.
+
+            ```proto
+            repeated hedgerow.v1.DeliveryResult results = 2;
+            ```
+    """
+
+    __slots__ = ("attachment", "results")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            attachment: str = "",
+            results: list[DeliveryResult] | None = None,
+        ) -> None:
+            pass
+
+        attachment: str
+        results: list[DeliveryResult]
+
+_DeliveryResultFields: TypeAlias = Literal["number", "reply", "failure", "refused"]
+
+class DeliveryResult(Message[_DeliveryResultFields]):
+    """
+    ```proto
+    message hedgerow.v1.DeliveryResult
+    ```
+
+    Attributes:
+        number:
+            Delivery.number.
+
+            ```proto
+            uint64 number = 1;
+            ```
+        result:
+            ```proto
+            oneof result
+            ```
+    """
+
+    __slots__ = ("number", "result")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            number: int = 0,
+            result: Oneof[Literal["reply"], bytes] | Oneof[Literal["failure"], str] | Oneof[Literal["refused"], bool] | None = None,
+        ) -> None:
+            pass
+
+        number: int
+        result: Oneof[Literal["reply"], bytes] | Oneof[Literal["failure"], str] | Oneof[Literal["refused"], bool] | None
+
+_FinishDeliveriesResponseFields: TypeAlias = NoReturn
+
+class FinishDeliveriesResponse(Message[_FinishDeliveriesResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.FinishDeliveriesResponse
+    ```
+    """
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+        ) -> None:
+            pass
+
+_DetachRequestFields: TypeAlias = Literal["attachment", "received"]
+
+class DetachRequest(Message[_DetachRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.DetachRequest
+    ```
+
+    Attributes:
+        attachment:
+            Id of the attachment.
+
+            ```proto
+            string attachment = 1;
+            ```
+        received:
+            As WatchAttachmentRequest.received. Senders of earlier deliveries without a result get `outcome_unknown`.
+
+            ```proto
+            uint64 received = 2;
+            ```
+    """
+
+    __slots__ = ("attachment", "received")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            attachment: str = "",
+            received: int = 0,
+        ) -> None:
+            pass
+
+        attachment: str
+        received: int
+
+_DetachResponseFields: TypeAlias = NoReturn
+
+class DetachResponse(Message[_DetachResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.DetachResponse
+    ```
+    """
+
+    __slots__ = ()
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+        ) -> None:
+            pass
+
+_LookUpSharderRequestFields: TypeAlias = Literal["key", "count", "for_reading"]
+
+class LookUpSharderRequest(Message[_LookUpSharderRequestFields]):
+    """
+    ```proto
+    message hedgerow.v1.LookUpSharderRequest
+    ```
+
+    Attributes:
+        key:
+            ```proto
+            string key = 1;
+            ```
+        count:
+            Number of distinct members. 0: one.
+
+            ```proto
+            uint32 count = 2;
+            ```
+        for_reading:
+            Includes terminating members, which still serve reads.
+
+            ```proto
+            bool for_reading = 3;
+            ```
+    """
+
+    __slots__ = ("key", "count", "for_reading")
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            key: str = "",
+            count: int = 0,
+            for_reading: bool = False,
+        ) -> None:
+            pass
+
+        key: str
+        count: int
+        for_reading: bool
+
+_LookUpSharderResponseFields: TypeAlias = Literal["members"]
+
+class LookUpSharderResponse(Message[_LookUpSharderResponseFields]):
+    """
+    ```proto
+    message hedgerow.v1.LookUpSharderResponse
+    ```
+
+    Attributes:
+        members:
+            The members, in order of preference.
+
+            ```proto
+            repeated hedgerow.v1.MemberStatus members = 1;
+            ```
+    """
+
+    __slots__ = ("members",)
+
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            *,
+            members: list[MemberStatus] | None = None,
+        ) -> None:
+            pass
+
+        members: list[MemberStatus]
+
 _ErrorDetailFields: TypeAlias = Literal["code", "leader", "token", "retry_delay_ms", "released", "current", "lost", "key"]
 
 class ErrorDetail(Message[_ErrorDetailFields]):
@@ -5395,9 +6204,45 @@ class LostRecords(Message[_LostRecordsFields]):
         from_: int
         to: int
 
+class DeliveryKind(Enum):
+    """
+    The handler that a delivery is for.
+
+    ```proto
+    enum hedgerow.v1.DeliveryKind
+    ```
+
+    Attributes:
+        UNSPECIFIED:
+            ```proto
+            DELIVERY_KIND_UNSPECIFIED = 0
+            ```
+        SEND:
+            A message to the leader.
+
+            ```proto
+            DELIVERY_KIND_SEND = 1
+            ```
+        BROADCAST:
+            ```proto
+            DELIVERY_KIND_BROADCAST = 2
+            ```
+        KEY:
+            A message to the owner of a key.
+
+            ```proto
+            DELIVERY_KIND_KEY = 3
+            ```
+    """
+
+    UNSPECIFIED = 0
+    SEND = 1
+    BROADCAST = 2
+    KEY = 3
+
 
 _DESC = file_desc(
-    b'\n\x1ahedgerow/v1/hedgerow.proto\x12\x0bhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto"\xa4\x01\n\rStatusRequest\x12\x1f\n\x0bask_members\x18\x01 \x01(\x08R\naskMembers\x12%\n\x0cask_log_time\x18\x02 \x01(\x08H\x00R\naskLogTime\x88\x01\x01\x12(\n\rask_readiness\x18\x03 \x01(\x08H\x01R\x0caskReadiness\x88\x01\x01B\x0f\n\r_ask_log_timeB\x10\n\x0e_ask_readiness"\xaf\x03\n\x0eStatusResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n\tis_leader\x18\x03 \x01(\x08R\x08isLeader\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x123\n\x07members\x18\x05 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x125\n\x08settings\x18\x06 \x01(\x0b2\x19.hedgerow.v1.NodeSettingsR\x08settings\x124\n\x07cluster\x18\x07 \x01(\x0b2\x1a.hedgerow.v1.ClusterReportR\x07cluster\x12\x1d\n\nlog_format\x18\x08 \x01(\rR\tlogFormat\x12\x1b\n\tgo_leader\x18\t \x01(\tR\x08goLeader\x125\n\x08log_time\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x07logTime\x12\x1d\n\x07problem\x18\x0b \x01(\tH\x00R\x07problem\x88\x01\x01B\n\n\x08_problem">\n\rClusterReport\x12-\n\x05nodes\x18\x01 \x03(\x0b2\x17.hedgerow.v1.NodeReportR\x05nodes"\xbb\x01\n\nNodeReport\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tcondition\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.NodeConditionR\tcondition\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n\nreached_by\x18\x04 \x03(\tR\treachedBy\x12$\n\x0eclock_ahead_ms\x18\x05 \x01(\x01R\x0cclockAheadMs"\xf8\x02\n\rNodeCondition\x12\x18\n\x07release\x18\x01 \x01(\tR\x07release\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n\x07members\x18\x03 \x03(\tR\x07members\x12\x18\n\x07problem\x18\x04 \x01(\tR\x07problem\x12D\n\x08settings\x18\x05 \x03(\x0b2(.hedgerow.v1.NodeCondition.SettingsEntryR\x08settings\x122\n\x06limits\x18\x06 \x01(\x0b2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n\x0bwall_micros\x18\x07 \x01(\x01R\nwallMicros\x12)\n\x04role\x18\x08 \x01(\x0b2\x15.hedgerow.v1.NodeRoleR\x04role\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"M\n\x08NodeRole\x12\x18\n\x07passive\x18\x01 \x01(\x08R\x07passive\x12\'\n\x0fleader_handlers\x18\x02 \x03(\tR\x0eleaderHandlers"\xe3\x01\n\rProcessLimits\x12,\n\x12memory_limit_bytes\x18\x01 \x01(\x04R\x10memoryLimitBytes\x12!\n\x0cmemory_bytes\x18\x02 \x01(\x04R\x0bmemoryBytes\x12\x1e\n\nprocessors\x18\x03 \x01(\x01R\nprocessors\x12\x1c\n\tthrottled\x18\x04 \x01(\x01R\tthrottled\x12$\n\x0emax_open_files\x18\x05 \x01(\rR\x0cmaxOpenFiles\x12\x1d\n\nopen_files\x18\x06 \x01(\rR\topenFiles"\xae\x01\n\x0cNodeSettings\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store\x12\x1d\n\nlock_table\x18\x02 \x01(\tR\tlockTable\x12\x1b\n\tlock_name\x18\x03 \x01(\tR\x08lockName\x12\x1b\n\tlog_table\x18\x04 \x01(\tR\x08logTable\x12/\n\x05lease\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\xa8\x01\n\x0cMemberStatus\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12 \n\x0bincarnation\x18\x03 \x01(\x04R\x0bincarnation\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n\x07release\x18\x05 \x01(\tR\x07release\x12\x18\n\x07passive\x18\x06 \x01(\x08R\x07passive"b\n\x13WatchMembersRequest\x12+\n\x11participants_only\x18\x01 \x01(\x08R\x10participantsOnly\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"K\n\x14WatchMembersResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x9e\x02\n\nPutRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12\x1b\n\tno_append\x18\x03 \x01(\x08R\x08noAppend\x12!\n\x0cdirect_write\x18\x04 \x01(\x08R\x0bdirectWrite\x12\x0e\n\x02id\x18\x05 \x01(\tR\x02id\x12"\n\nif_version\x18\x06 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"1\n\x05Fence\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"q\n\x0bPutResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xc6\x02\n\x0fTransactRequest\x129\n\nconditions\x18\x01 \x03(\x0b2\x19.hedgerow.v1.KeyConditionR\nconditions\x12\'\n\x04puts\x18\x02 \x03(\x0b2\x13.hedgerow.v1.KeyPutR\x04puts\x12\x18\n\x07deletes\x18\x03 \x03(\tR\x07deletes\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12\x1b\n\tno_append\x18\x07 \x01(\x08R\x08noAppend\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil":\n\x0cKeyCondition\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n\x07version\x18\x02 \x01(\tR\x07version"{\n\x06KeyPut\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12+\n\x03ttl\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\x04 \x01(\x08R\tephemeral"v\n\x10TransactResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\x86\x02\n\rDeleteRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x99\x01\n\x0eDeleteResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"\x85\x02\n\x0cPurgeRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x98\x01\n\rPurgeResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"g\n\nGetRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05limit\x18\x02 \x01(\x03R\x05limit\x12"\n\npage_token\x18\x03 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n\x0b_page_token"|\n\x0bGetResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12+\n\x0fnext_page_token\x18\x02 \x01(\tH\x00R\rnextPageToken\x88\x01\x01B\x12\n\x10_next_page_token"\x90\x02\n\x05Entry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x128\n\ttimestamp\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x18\n\x07version\x18\x06 \x01(\tR\x07version\x12\x18\n\x07deleted\x18\x07 \x01(\x08R\x07deleted\x12+\n\x03ttl\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\t \x01(\x08R\tephemeral"Z\n\x0bListRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"|\n\x0cListResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken"Z\n\x0bKeysRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"`\n\x0cKeysResponse\x12(\n\x04keys\x18\x01 \x03(\x0b2\x14.hedgerow.v1.KeyInfoR\x04keys\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken"\x83\x01\n\x07KeyInfo\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x122\n\x06oldest\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06oldest\x122\n\x06newest\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06newest"!\n\x0bSendRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data""\n\x0cSendResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data" \n\x0cOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xa0\x01\n\rOwnerResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x05 \x01(\tR\x05token\x12!\n\x0cmaglev_owner\x18\x06 \x01(\tR\x0bmaglevOwner":\n\x12SendToOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data")\n\x13SendToOwnerResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"e\n\x10BroadcastRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo"`\n\x11BroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x12\x16\n\x05error\x18\x03 \x01(\tH\x00R\x05errorB\t\n\x07outcome"l\n\x15StreamToLeaderRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x125\n\x04open\x18\x02 \x01(\x0b2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n\x04part"\x9c\x01\n\x12StreamToLeaderOpen\x12I\n\x08metadata\x18\x01 \x03(\x0b2-.hedgerow.v1.StreamToLeaderOpen.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01",\n\x16StreamToLeaderResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"n\n\x16StreamBroadcastRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x126\n\x04open\x18\x02 \x01(\x0b2 .hedgerow.v1.StreamBroadcastOpenH\x00R\x04openB\x06\n\x04part"\xdd\x01\n\x13StreamBroadcastOpen\x12J\n\x08metadata\x18\x01 \x03(\x0b2..hedgerow.v1.StreamBroadcastOpen.MetadataEntryR\x08metadata\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x86\x01\n\x17StreamBroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x126\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureH\x00R\x07failureB\t\n\x07outcome"=\n\rStreamFailure\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message"m\n\x0fWatchLogRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\x07from_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeatsB\n\n\x08_from_id"<\n\x10WatchLogResponse\x12(\n\x05entry\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05entry"\x89\x01\n\x12WatchPrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12\x19\n\x05timed\x18\x04 \x01(\x08H\x00R\x05timed\x88\x01\x01B\x08\n\x06_timed"\xf6\x01\n\x13WatchPrefixResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n\x06synced\x18\x03 \x01(\x08R\x06synced\x12\x18\n\x07partial\x18\x04 \x01(\x08R\x07partial\x122\n\x06outage\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n\x07elapsed\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07elapsed"\xa8\x01\n\x0fHoldLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x04 \x01(\tR\x04hold\x12\x19\n\x05label\x18\x05 \x01(\tH\x00R\x05label\x88\x01\x01B\x08\n\x06_label"Y\n\x10HoldLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x99\x01\n\x14HoldSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold"^\n\x15HoldSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"%\n\x0fKeepHoldRequest\x12\x12\n\x04hold\x18\x01 \x01(\tR\x04hold"C\n\x10KeepHoldResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x8a\x02\n\x12AcquireLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x121\n\x06waited\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x19\n\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x01R\x06waitId\x88\x01\x01B\x08\n\x06_labelB\n\n\x08_wait_id"\\\n\x13AcquireLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease">\n\x12ReleaseLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"1\n\x13ReleaseLockResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released"\xf9\x01\n\x17AcquireSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold\x121\n\x06waited\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x00R\x06waitId\x88\x01\x01B\n\n\x08_wait_id"a\n\x18AcquireSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"e\n\x17ReleaseSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12\x17\n\x04hold\x18\x03 \x01(\tH\x00R\x04hold\x88\x01\x01B\x07\n\x05_hold"6\n\x18ReleaseSemaphoreResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released",\n\x11CancelWaitRequest\x12\x17\n\x07wait_id\x18\x01 \x01(\tR\x06waitId"\x14\n\x12CancelWaitResponse"1\n\rClaimsRequest\x12\x17\n\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\x07\n\x05_name"\xcf\x01\n\x0eClaimsResponse\x128\n\nlease_left\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft\x12.\n\x05locks\x18\x02 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\x05locks\x128\n\nsemaphores\x18\x03 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\nsemaphores\x12\x19\n\x08left_out\x18\x04 \x01(\rR\x07leftOut"\x97\x02\n\x0bClaimStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12/\n\x07holders\x18\x03 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07holders\x12\x12\n\x04held\x18\x04 \x01(\rR\x04held\x12/\n\x07waiters\x18\x05 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07waiters\x12\x18\n\x07waiting\x18\x06 \x01(\rR\x07waiting\x12\x14\n\x05token\x18\x07 \x01(\tR\x05token\x128\n\nlease_left\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft"\xc9\x01\n\x08Claimant\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x121\n\x06waited\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x14\n\x05label\x18\x04 \x01(\tR\x05label\x120\n\x05since\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n\x07revoked\x18\x06 \x01(\x08R\x07revoked"=\n\x11RevokeLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"w\n\x12RevokeLockResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"?\n\x13RevokePermitRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner"y\n\x14RevokePermitResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"7\n\x0fStepDownRequest\x12\x0e\n\x02to\x18\x01 \x01(\tR\x02to\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"X\n\x10StepDownResponse\x12\x16\n\x06former\x18\x01 \x01(\tR\x06former\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token"\x0f\n\rShardsRequest"Y\n\x0eShardsResponse\x12\x16\n\x06shards\x18\x01 \x01(\rR\x06shards\x12/\n\x06owners\x18\x02 \x03(\x0b2\x17.hedgerow.v1.ShardOwnerR\x06owners">\n\nShardOwner\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x16\n\x06shards\x18\x02 \x03(\rR\x06shards"\x12\n\x10SchedulesRequest"N\n\x11SchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\tschedules"\x95\x02\n\x0eScheduleStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12.\n\x04next\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04next\x12=\n\x0clast_success\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastSuccess\x12*\n\x04runs\x18\x06 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs\x12#\n\rlegacy_holder\x18\x07 \x01(\tR\x0clegacyHolder"\x95\x02\n\tRunStatus\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n\x07attempt\x18\x02 \x01(\rR\x07attempt\x12\x12\n\x04node\x18\x03 \x01(\tR\x04node\x120\n\x05began\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05began\x120\n\x05ended\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05ended\x12\x18\n\x07outcome\x18\x06 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12\x16\n\x06manual\x18\x08 \x01(\x08R\x06manual")\n\x13ScheduleRunsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"B\n\x14ScheduleRunsResponse\x12*\n\x04runs\x18\x01 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs"(\n\x12RunScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"?\n\x13RunScheduleResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"+\n\x15DeleteScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x18\n\x16DeleteScheduleResponse"\xfd\x02\n\x11AcquireRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x18\n\x07retries\x18\x05 \x01(\rR\x07retries\x123\n\x07timeout\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x12\x1e\n\x08catch_up\x18\x07 \x01(\x08H\x00R\x07catchUp\x88\x01\x01\x12\x16\n\x06worker\x18\x08 \x01(\tR\x06worker\x12-\n\x04wait\x18\t \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n\x08declared\x18\n \x01(\x08R\x08declared\x12\x1c\n\x07wait_id\x18\x0b \x01(\tH\x01R\x06waitId\x88\x01\x01B\x0b\n\t_catch_upB\n\n\x08_wait_id"\xd8\x01\n\x12AcquireRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1a\n\x08declared\x18\x05 \x01(\x08R\x08declared\x12!\n\x0coverruled_by\x18\x06 \x01(\tR\x0boverruledBy";\n\x0fRenewRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"`\n\x10RenewRunResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut"l\n\x10FinishRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"=\n\x11FinishRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"s\n\x11SpillWriteRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x18\n\x07records\x18\x03 \x03(\x0cR\x07records"\xac\x01\n\x0bSpillLimits\x12&\n\x0cmemory_bytes\x18\x01 \x01(\x04H\x00R\x0bmemoryBytes\x88\x01\x01\x12"\n\ndisk_bytes\x18\x02 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x121\n\x06expiry\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06expiryB\x0f\n\r_memory_bytesB\r\n\x0b_disk_bytes"x\n\x12SpillWriteResponse\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12.\n\x05store\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n\x07created\x18\x03 \x01(\x08R\x07created"\xc1\x03\n\x0bSpillStatus\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n\x0clocal_memory\x18\x03 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0blocalMemory\x125\n\nlocal_disk\x18\x04 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\tlocalDisk\x12;\n\rremote_memory\x18\x05 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0cremoteMemory\x127\n\x0bremote_disk\x18\x06 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\nremoteDisk\x12\x12\n\x04name\x18\x07 \x01(\tR\x04name\x120\n\x06limits\x18\x08 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x1e\n\nreferences\x18\t \x01(\rR\nreferences\x12\x12\n\x04lost\x18\n \x01(\x04R\x04lost\x12 \n\x0cout_of_reach\x18\x0b \x01(\x04R\noutOfReach";\n\tSpillTier\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes":\n\x10SpillReadRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from"C\n\x11SpillReadResponse\x12\x14\n\x05first\x18\x01 \x01(\x04R\x05first\x12\x18\n\x07records\x18\x02 \x03(\x0cR\x07records"\'\n\x11SpillCloseRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x14\n\x12SpillCloseResponse"\'\n\x11SpillStatsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"F\n\x12SpillStatsResponse\x120\n\x06stores\x18\x01 \x03(\x0b2\x18.hedgerow.v1.SpillStatusR\x06stores"C\n\x11BatchReadsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"J\n\x12BatchReadsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchWritesRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchWritesResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchClaimsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchClaimsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"\xa0\x01\n\x0bBatchedCall\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n\x07request\x18\x02 \x01(\x0cR\x07request\x12\x1d\n\ntimeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n\x0btraceparent\x18\x04 \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\x05 \x01(\tR\ntracestate"\xa2\x01\n\rBatchedResult\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n\x08response\x18\x02 \x01(\x0cH\x00R\x08response\x121\n\x05error\x18\x03 \x01(\x0b2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n\nsend_alone\x18\x04 \x01(\x08H\x00R\tsendAloneB\t\n\x07outcome"r\n\x0cBatchedError\x12\x16\n\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x120\n\x06detail\x18\x03 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail"\xfc\x01\n\x0bErrorDetail\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\x04R\x05token\x12$\n\x0eretry_delay_ms\x18\x04 \x01(\rR\x0cretryDelayMs\x12\x1a\n\x08released\x18\x05 \x01(\x08R\x08released\x12\x1d\n\x07current\x18\x06 \x01(\tH\x00R\x07current\x88\x01\x01\x12,\n\x04lost\x18\x07 \x01(\x0b2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n\x03key\x18\x08 \x01(\tR\x03keyB\n\n\x08_current"1\n\x0bLostRecords\x12\x12\n\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to2\xe0\x1a\n\x0fHedgerowService\x12A\n\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n\x08Transact\x12\x1c.hedgerow.v1.TransactRequest\x1a\x1d.hedgerow.v1.TransactResponse\x12A\n\x06Delete\x12\x1a.hedgerow.v1.DeleteRequest\x1a\x1b.hedgerow.v1.DeleteResponse\x12>\n\x05Purge\x12\x19.hedgerow.v1.PurgeRequest\x1a\x1a.hedgerow.v1.PurgeResponse\x128\n\x03Get\x12\x17.hedgerow.v1.GetRequest\x1a\x18.hedgerow.v1.GetResponse\x12;\n\x04Keys\x12\x18.hedgerow.v1.KeysRequest\x1a\x19.hedgerow.v1.KeysResponse\x12;\n\x04List\x12\x18.hedgerow.v1.ListRequest\x1a\x19.hedgerow.v1.ListResponse\x12;\n\x04Send\x12\x18.hedgerow.v1.SendRequest\x1a\x19.hedgerow.v1.SendResponse\x12>\n\x05Owner\x12\x19.hedgerow.v1.OwnerRequest\x1a\x1a.hedgerow.v1.OwnerResponse\x12P\n\x0bSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12L\n\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n\x0eStreamToLeader\x12".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12U\n\x0cWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n\x08WatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n\x0bWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12I\n\x08HoldLock\x12\x1c.hedgerow.v1.HoldLockRequest\x1a\x1d.hedgerow.v1.HoldLockResponse0\x01\x12X\n\rHoldSemaphore\x12!.hedgerow.v1.HoldSemaphoreRequest\x1a".hedgerow.v1.HoldSemaphoreResponse0\x01\x12G\n\x08KeepHold\x12\x1c.hedgerow.v1.KeepHoldRequest\x1a\x1d.hedgerow.v1.KeepHoldResponse\x12P\n\x0bAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n\x0bReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n\x10ReleaseSemaphore\x12$.hedgerow.v1.ReleaseSemaphoreRequest\x1a%.hedgerow.v1.ReleaseSemaphoreResponse\x12M\n\nCancelWait\x12\x1e.hedgerow.v1.CancelWaitRequest\x1a\x1f.hedgerow.v1.CancelWaitResponse\x12A\n\x06Claims\x12\x1a.hedgerow.v1.ClaimsRequest\x1a\x1b.hedgerow.v1.ClaimsResponse\x12M\n\nRevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n\x0cRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n\x08StepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12J\n\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n\x0cScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n\x0bRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12Y\n\x0eDeleteSchedule\x12".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n\nAcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n\x08RenewRun\x12\x1c.hedgerow.v1.RenewRunRequest\x1a\x1d.hedgerow.v1.RenewRunResponse\x12J\n\tFinishRun\x12\x1d.hedgerow.v1.FinishRunRequest\x1a\x1e.hedgerow.v1.FinishRunResponse\x12O\n\nSpillWrite\x12\x1e.hedgerow.v1.SpillWriteRequest\x1a\x1f.hedgerow.v1.SpillWriteResponse(\x01\x12L\n\tSpillRead\x12\x1d.hedgerow.v1.SpillReadRequest\x1a\x1e.hedgerow.v1.SpillReadResponse0\x01\x12M\n\nSpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n\nSpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12O\n\nBatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n\x0bBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n\x0bBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01b\x06proto3',
+    b'\n\x1ahedgerow/v1/hedgerow.proto\x12\x0bhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto"\xa4\x01\n\rStatusRequest\x12\x1f\n\x0bask_members\x18\x01 \x01(\x08R\naskMembers\x12%\n\x0cask_log_time\x18\x02 \x01(\x08H\x00R\naskLogTime\x88\x01\x01\x12(\n\rask_readiness\x18\x03 \x01(\x08H\x01R\x0caskReadiness\x88\x01\x01B\x0f\n\r_ask_log_timeB\x10\n\x0e_ask_readiness"\xaf\x03\n\x0eStatusResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n\tis_leader\x18\x03 \x01(\x08R\x08isLeader\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x123\n\x07members\x18\x05 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x125\n\x08settings\x18\x06 \x01(\x0b2\x19.hedgerow.v1.NodeSettingsR\x08settings\x124\n\x07cluster\x18\x07 \x01(\x0b2\x1a.hedgerow.v1.ClusterReportR\x07cluster\x12\x1d\n\nlog_format\x18\x08 \x01(\rR\tlogFormat\x12\x1b\n\tgo_leader\x18\t \x01(\tR\x08goLeader\x125\n\x08log_time\x18\n \x01(\x0b2\x1a.google.protobuf.TimestampR\x07logTime\x12\x1d\n\x07problem\x18\x0b \x01(\tH\x00R\x07problem\x88\x01\x01B\n\n\x08_problem">\n\rClusterReport\x12-\n\x05nodes\x18\x01 \x03(\x0b2\x17.hedgerow.v1.NodeReportR\x05nodes"\xbb\x01\n\nNodeReport\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x128\n\tcondition\x18\x02 \x01(\x0b2\x1a.hedgerow.v1.NodeConditionR\tcondition\x12\x14\n\x05error\x18\x03 \x01(\tR\x05error\x12\x1d\n\nreached_by\x18\x04 \x03(\tR\treachedBy\x12$\n\x0eclock_ahead_ms\x18\x05 \x01(\x01R\x0cclockAheadMs"\xf8\x02\n\rNodeCondition\x12\x18\n\x07release\x18\x01 \x01(\tR\x07release\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x18\n\x07members\x18\x03 \x03(\tR\x07members\x12\x18\n\x07problem\x18\x04 \x01(\tR\x07problem\x12D\n\x08settings\x18\x05 \x03(\x0b2(.hedgerow.v1.NodeCondition.SettingsEntryR\x08settings\x122\n\x06limits\x18\x06 \x01(\x0b2\x1a.hedgerow.v1.ProcessLimitsR\x06limits\x12\x1f\n\x0bwall_micros\x18\x07 \x01(\x01R\nwallMicros\x12)\n\x04role\x18\x08 \x01(\x0b2\x15.hedgerow.v1.NodeRoleR\x04role\x1a;\n\rSettingsEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"M\n\x08NodeRole\x12\x18\n\x07passive\x18\x01 \x01(\x08R\x07passive\x12\'\n\x0fleader_handlers\x18\x02 \x03(\tR\x0eleaderHandlers"\xe3\x01\n\rProcessLimits\x12,\n\x12memory_limit_bytes\x18\x01 \x01(\x04R\x10memoryLimitBytes\x12!\n\x0cmemory_bytes\x18\x02 \x01(\x04R\x0bmemoryBytes\x12\x1e\n\nprocessors\x18\x03 \x01(\x01R\nprocessors\x12\x1c\n\tthrottled\x18\x04 \x01(\x01R\tthrottled\x12$\n\x0emax_open_files\x18\x05 \x01(\rR\x0cmaxOpenFiles\x12\x1d\n\nopen_files\x18\x06 \x01(\rR\topenFiles"\xae\x01\n\x0cNodeSettings\x12\x14\n\x05store\x18\x01 \x01(\tR\x05store\x12\x1d\n\nlock_table\x18\x02 \x01(\tR\tlockTable\x12\x1b\n\tlock_name\x18\x03 \x01(\tR\x08lockName\x12\x1b\n\tlog_table\x18\x04 \x01(\tR\x08logTable\x12/\n\x05lease\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\xa8\x01\n\x0cMemberStatus\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x14\n\x05state\x18\x02 \x01(\tR\x05state\x12 \n\x0bincarnation\x18\x03 \x01(\x04R\x0bincarnation\x12\x12\n\x04name\x18\x04 \x01(\tR\x04name\x12\x18\n\x07release\x18\x05 \x01(\tR\x07release\x12\x18\n\x07passive\x18\x06 \x01(\x08R\x07passive"b\n\x13WatchMembersRequest\x12+\n\x11participants_only\x18\x01 \x01(\x08R\x10participantsOnly\x12\x1e\n\nheartbeats\x18\x02 \x01(\x08R\nheartbeats"K\n\x14WatchMembersResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\x9e\x02\n\nPutRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12\x1b\n\tno_append\x18\x03 \x01(\x08R\x08noAppend\x12!\n\x0cdirect_write\x18\x04 \x01(\x08R\x0bdirectWrite\x12\x0e\n\x02id\x18\x05 \x01(\tR\x02id\x12"\n\nif_version\x18\x06 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x07 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"1\n\x05Fence\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"q\n\x0bPutResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\xc6\x02\n\x0fTransactRequest\x129\n\nconditions\x18\x01 \x03(\x0b2\x19.hedgerow.v1.KeyConditionR\nconditions\x12\'\n\x04puts\x18\x02 \x03(\x0b2\x13.hedgerow.v1.KeyPutR\x04puts\x12\x18\n\x07deletes\x18\x03 \x03(\tR\x07deletes\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12\x1b\n\tno_append\x18\x07 \x01(\x08R\x08noAppend\x12;\n\x0bvalid_until\x18\x08 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntil":\n\x0cKeyCondition\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n\x07version\x18\x02 \x01(\tR\x07version"{\n\x06KeyPut\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x12+\n\x03ttl\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\x04 \x01(\x08R\tephemeral"v\n\x10TransactResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version"\x86\x02\n\rDeleteRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x99\x01\n\x0eDeleteResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"\x85\x02\n\x0cPurgeRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x0e\n\x02id\x18\x03 \x01(\tR\x02id\x12"\n\nif_version\x18\x04 \x01(\tH\x00R\tifVersion\x88\x01\x01\x12(\n\x05fence\x18\x05 \x01(\x0b2\x12.hedgerow.v1.FenceR\x05fence\x12!\n\x0cdirect_write\x18\x06 \x01(\x08R\x0bdirectWrite\x12;\n\x0bvalid_until\x18\x07 \x01(\x0b2\x1a.google.protobuf.TimestampR\nvalidUntilB\r\n\x0b_if_version"\x98\x01\n\rPurgeResponse\x12\x0e\n\x02id\x18\x01 \x01(\tR\x02id\x128\n\ttimestamp\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x18\n\x07version\x18\x03 \x01(\tR\x07version\x12\x19\n\x05count\x18\x04 \x01(\rH\x00R\x05count\x88\x01\x01B\x08\n\x06_count"g\n\nGetRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05limit\x18\x02 \x01(\x03R\x05limit\x12"\n\npage_token\x18\x03 \x01(\tH\x00R\tpageToken\x88\x01\x01B\r\n\x0b_page_token"|\n\x0bGetResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12+\n\x0fnext_page_token\x18\x02 \x01(\tH\x00R\rnextPageToken\x88\x01\x01B\x12\n\x10_next_page_token"\x90\x02\n\x05Entry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value\x128\n\ttimestamp\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\ttimestamp\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader\x12\x18\n\x07version\x18\x06 \x01(\tR\x07version\x12\x18\n\x07deleted\x18\x07 \x01(\x08R\x07deleted\x12+\n\x03ttl\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\x03ttl\x12\x1c\n\tephemeral\x18\t \x01(\x08R\tephemeral"Z\n\x0bListRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"|\n\x0cListResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12&\n\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken"Z\n\x0bKeysRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x1d\n\npage_token\x18\x03 \x01(\tR\tpageToken"`\n\x0cKeysResponse\x12(\n\x04keys\x18\x01 \x03(\x0b2\x14.hedgerow.v1.KeyInfoR\x04keys\x12&\n\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken"\x83\x01\n\x07KeyInfo\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x122\n\x06oldest\x18\x02 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06oldest\x122\n\x06newest\x18\x03 \x01(\x0b2\x1a.google.protobuf.TimestampR\x06newest"!\n\x0bSendRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data""\n\x0cSendResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data" \n\x0cOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key"\xa0\x01\n\rOwnerResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n\x06shards\x18\x03 \x01(\rR\x06shards\x12\x12\n\x04lock\x18\x04 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x05 \x01(\tR\x05token\x12!\n\x0cmaglev_owner\x18\x06 \x01(\tR\x0bmaglevOwner"e\n\x12SendToOwnerRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n\x04data\x18\x02 \x01(\x0cR\x04data\x12\x1d\n\x07callers\x18\x03 \x01(\tH\x00R\x07callers\x88\x01\x01B\n\n\x08_callers")\n\x13SendToOwnerResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"e\n\x10BroadcastRequest\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo"`\n\x11BroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x12\x16\n\x05error\x18\x03 \x01(\tH\x00R\x05errorB\t\n\x07outcome"l\n\x15StreamToLeaderRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x125\n\x04open\x18\x02 \x01(\x0b2\x1f.hedgerow.v1.StreamToLeaderOpenH\x00R\x04openB\x06\n\x04part"\x9c\x01\n\x12StreamToLeaderOpen\x12I\n\x08metadata\x18\x01 \x03(\x0b2-.hedgerow.v1.StreamToLeaderOpen.MetadataEntryR\x08metadata\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01",\n\x16StreamToLeaderResponse\x12\x12\n\x04data\x18\x01 \x01(\x0cR\x04data"n\n\x16StreamBroadcastRequest\x12\x14\n\x04data\x18\x01 \x01(\x0cH\x00R\x04data\x126\n\x04open\x18\x02 \x01(\x0b2 .hedgerow.v1.StreamBroadcastOpenH\x00R\x04openB\x06\n\x04part"\xdd\x01\n\x13StreamBroadcastOpen\x12J\n\x08metadata\x18\x01 \x03(\x0b2..hedgerow.v1.StreamBroadcastOpen.MetadataEntryR\x08metadata\x12\x1b\n\tskip_self\x18\x02 \x01(\x08R\x08skipSelf\x12 \n\x0conly_send_to\x18\x03 \x03(\tR\nonlySendTo\x1a;\n\rMetadataEntry\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\x86\x01\n\x17StreamBroadcastResponse\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x04data\x18\x02 \x01(\x0cH\x00R\x04data\x126\n\x07failure\x18\x03 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureH\x00R\x07failureB\t\n\x07outcome"=\n\rStreamFailure\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message"m\n\x0fWatchLogRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x1c\n\x07from_id\x18\x02 \x01(\tH\x00R\x06fromId\x88\x01\x01\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeatsB\n\n\x08_from_id"<\n\x10WatchLogResponse\x12(\n\x05entry\x18\x01 \x01(\x0b2\x12.hedgerow.v1.EntryR\x05entry"\x89\x01\n\x12WatchPrefixRequest\x12\x16\n\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x1e\n\nheartbeats\x18\x03 \x01(\x08R\nheartbeats\x12\x19\n\x05timed\x18\x04 \x01(\x08H\x00R\x05timed\x88\x01\x01B\x08\n\x06_timed"\xf6\x01\n\x13WatchPrefixResponse\x12,\n\x07entries\x18\x01 \x03(\x0b2\x12.hedgerow.v1.EntryR\x07entries\x12\x16\n\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x16\n\x06synced\x18\x03 \x01(\x08R\x06synced\x12\x18\n\x07partial\x18\x04 \x01(\x08R\x07partial\x122\n\x06outage\x18\x05 \x01(\x0b2\x1a.hedgerow.v1.StreamFailureR\x06outage\x123\n\x07elapsed\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07elapsed"\xa8\x01\n\x0fHoldLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x04 \x01(\tR\x04hold\x12\x19\n\x05label\x18\x05 \x01(\tH\x00R\x05label\x88\x01\x01B\x08\n\x06_label"Y\n\x10HoldLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x99\x01\n\x14HoldSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold"^\n\x15HoldSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"%\n\x0fKeepHoldRequest\x12\x12\n\x04hold\x18\x01 \x01(\tR\x04hold"C\n\x10KeepHoldResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"\x8a\x02\n\x12AcquireLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n\x08lease_ms\x18\x02 \x01(\rR\x07leaseMs\x12-\n\x04wait\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x14\n\x05token\x18\x04 \x01(\tR\x05token\x121\n\x06waited\x18\x05 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x19\n\x05label\x18\x06 \x01(\tH\x00R\x05label\x88\x01\x01\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x01R\x06waitId\x88\x01\x01B\x08\n\x06_labelB\n\n\x08_wait_id"\\\n\x13AcquireLockResponse\x12\x14\n\x05token\x18\x01 \x01(\tR\x05token\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease">\n\x12ReleaseLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"1\n\x13ReleaseLockResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released"\xf9\x01\n\x17AcquireSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n\x05owner\x18\x03 \x01(\tR\x05owner\x12-\n\x04wait\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x12\n\x04hold\x18\x05 \x01(\tR\x04hold\x121\n\x06waited\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x1c\n\x07wait_id\x18\x07 \x01(\tH\x00R\x06waitId\x88\x01\x01B\n\n\x08_wait_id"a\n\x18AcquireSemaphoreResponse\x12\x14\n\x05owner\x18\x01 \x01(\tR\x05owner\x12/\n\x05lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease"e\n\x17ReleaseSemaphoreRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x12\x17\n\x04hold\x18\x03 \x01(\tH\x00R\x04hold\x88\x01\x01B\x07\n\x05_hold"6\n\x18ReleaseSemaphoreResponse\x12\x1a\n\x08released\x18\x01 \x01(\x08R\x08released",\n\x11CancelWaitRequest\x12\x17\n\x07wait_id\x18\x01 \x01(\tR\x06waitId"\x14\n\x12CancelWaitResponse"1\n\rClaimsRequest\x12\x17\n\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\x07\n\x05_name"\xcf\x01\n\x0eClaimsResponse\x128\n\nlease_left\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft\x12.\n\x05locks\x18\x02 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\x05locks\x128\n\nsemaphores\x18\x03 \x03(\x0b2\x18.hedgerow.v1.ClaimStatusR\nsemaphores\x12\x19\n\x08left_out\x18\x04 \x01(\rR\x07leftOut"\x97\x02\n\x0bClaimStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05limit\x18\x02 \x01(\rR\x05limit\x12/\n\x07holders\x18\x03 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07holders\x12\x12\n\x04held\x18\x04 \x01(\rR\x04held\x12/\n\x07waiters\x18\x05 \x03(\x0b2\x15.hedgerow.v1.ClaimantR\x07waiters\x12\x18\n\x07waiting\x18\x06 \x01(\rR\x07waiting\x12\x14\n\x05token\x18\x07 \x01(\tR\x05token\x128\n\nlease_left\x18\x08 \x01(\x0b2\x19.google.protobuf.DurationR\tleaseLeft"\xc9\x01\n\x08Claimant\x12\x12\n\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner\x121\n\x06waited\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06waited\x12\x14\n\x05label\x18\x04 \x01(\tR\x05label\x120\n\x05since\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05since\x12\x18\n\x07revoked\x18\x06 \x01(\x08R\x07revoked"=\n\x11RevokeLockRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"w\n\x12RevokeLockResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"?\n\x13RevokePermitRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05owner\x18\x02 \x01(\tR\x05owner"y\n\x14RevokePermitResponse\x12-\n\x06holder\x18\x01 \x01(\x0b2\x15.hedgerow.v1.ClaimantR\x06holder\x122\n\x07free_in\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x06freeIn"7\n\x0fStepDownRequest\x12\x0e\n\x02to\x18\x01 \x01(\tR\x02to\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"X\n\x10StepDownResponse\x12\x16\n\x06former\x18\x01 \x01(\tR\x06former\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token"\x0f\n\rShardsRequest"Y\n\x0eShardsResponse\x12\x16\n\x06shards\x18\x01 \x01(\rR\x06shards\x12/\n\x06owners\x18\x02 \x03(\x0b2\x17.hedgerow.v1.ShardOwnerR\x06owners">\n\nShardOwner\x12\x18\n\x07address\x18\x01 \x01(\tR\x07address\x12\x16\n\x06shards\x18\x02 \x03(\rR\x06shards"\x12\n\x10SchedulesRequest"N\n\x11SchedulesResponse\x129\n\tschedules\x18\x01 \x03(\x0b2\x1b.hedgerow.v1.ScheduleStatusR\tschedules"\x95\x02\n\x0eScheduleStatus\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12.\n\x04next\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04next\x12=\n\x0clast_success\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x0blastSuccess\x12*\n\x04runs\x18\x06 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs\x12#\n\rlegacy_holder\x18\x07 \x01(\tR\x0clegacyHolder"\x95\x02\n\tRunStatus\x12.\n\x04time\x18\x01 \x01(\x0b2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n\x07attempt\x18\x02 \x01(\rR\x07attempt\x12\x12\n\x04node\x18\x03 \x01(\tR\x04node\x120\n\x05began\x18\x04 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05began\x120\n\x05ended\x18\x05 \x01(\x0b2\x1a.google.protobuf.TimestampR\x05ended\x12\x18\n\x07outcome\x18\x06 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x07 \x01(\tR\x05error\x12\x16\n\x06manual\x18\x08 \x01(\x08R\x06manual")\n\x13ScheduleRunsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"B\n\x14ScheduleRunsResponse\x12*\n\x04runs\x18\x01 \x03(\x0b2\x16.hedgerow.v1.RunStatusR\x04runs"(\n\x12RunScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"?\n\x13RunScheduleResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"+\n\x15DeleteScheduleRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x18\n\x16DeleteScheduleResponse"\xfd\x02\n\x11AcquireRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n\ttime_zone\x18\x03 \x01(\tR\x08timeZone\x12\x1a\n\x08attempts\x18\x04 \x01(\rR\x08attempts\x12\x18\n\x07retries\x18\x05 \x01(\rR\x07retries\x123\n\x07timeout\x18\x06 \x01(\x0b2\x19.google.protobuf.DurationR\x07timeout\x12\x1e\n\x08catch_up\x18\x07 \x01(\x08H\x00R\x07catchUp\x88\x01\x01\x12\x16\n\x06worker\x18\x08 \x01(\tR\x06worker\x12-\n\x04wait\x18\t \x01(\x0b2\x19.google.protobuf.DurationR\x04wait\x12\x1a\n\x08declared\x18\n \x01(\x08R\x08declared\x12\x1c\n\x07wait_id\x18\x0b \x01(\tH\x01R\x06waitId\x88\x01\x01B\x0b\n\t_catch_upB\n\n\x08_wait_id"\xd8\x01\n\x12AcquireRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run\x12\x12\n\x04lock\x18\x02 \x01(\tR\x04lock\x12\x14\n\x05token\x18\x03 \x01(\tR\x05token\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1a\n\x08declared\x18\x05 \x01(\x08R\x08declared\x12!\n\x0coverruled_by\x18\x06 \x01(\tR\x0boverruledBy";\n\x0fRenewRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token"`\n\x10RenewRunResponse\x12/\n\x05lease\x18\x01 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1b\n\ttimed_out\x18\x02 \x01(\x08R\x08timedOut"l\n\x10FinishRunRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n\x05token\x18\x02 \x01(\tR\x05token\x12\x18\n\x07outcome\x18\x03 \x01(\tR\x07outcome\x12\x14\n\x05error\x18\x04 \x01(\tR\x05error"=\n\x11FinishRunResponse\x12(\n\x03run\x18\x01 \x01(\x0b2\x16.hedgerow.v1.RunStatusR\x03run"s\n\x11SpillWriteRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x120\n\x06limits\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x18\n\x07records\x18\x03 \x03(\x0cR\x07records"\xac\x01\n\x0bSpillLimits\x12&\n\x0cmemory_bytes\x18\x01 \x01(\x04H\x00R\x0bmemoryBytes\x88\x01\x01\x12"\n\ndisk_bytes\x18\x02 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x121\n\x06expiry\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x06expiryB\x0f\n\r_memory_bytesB\r\n\x0b_disk_bytes"x\n\x12SpillWriteResponse\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12.\n\x05store\x18\x02 \x01(\x0b2\x18.hedgerow.v1.SpillStatusR\x05store\x12\x18\n\x07created\x18\x03 \x01(\x08R\x07created"\xc1\x03\n\x0bSpillStatus\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes\x129\n\x0clocal_memory\x18\x03 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0blocalMemory\x125\n\nlocal_disk\x18\x04 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\tlocalDisk\x12;\n\rremote_memory\x18\x05 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\x0cremoteMemory\x127\n\x0bremote_disk\x18\x06 \x01(\x0b2\x16.hedgerow.v1.SpillTierR\nremoteDisk\x12\x12\n\x04name\x18\x07 \x01(\tR\x04name\x120\n\x06limits\x18\x08 \x01(\x0b2\x18.hedgerow.v1.SpillLimitsR\x06limits\x12\x1e\n\nreferences\x18\t \x01(\rR\nreferences\x12\x12\n\x04lost\x18\n \x01(\x04R\x04lost\x12 \n\x0cout_of_reach\x18\x0b \x01(\x04R\noutOfReach";\n\tSpillTier\x12\x18\n\x07records\x18\x01 \x01(\x04R\x07records\x12\x14\n\x05bytes\x18\x02 \x01(\x04R\x05bytes":\n\x10SpillReadRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n\x04from\x18\x02 \x01(\x04R\x04from"C\n\x11SpillReadResponse\x12\x14\n\x05first\x18\x01 \x01(\x04R\x05first\x12\x18\n\x07records\x18\x02 \x03(\x0cR\x07records"\'\n\x11SpillCloseRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"\x14\n\x12SpillCloseResponse"\'\n\x11SpillStatsRequest\x12\x12\n\x04name\x18\x01 \x01(\tR\x04name"F\n\x12SpillStatsResponse\x120\n\x06stores\x18\x01 \x03(\x0b2\x18.hedgerow.v1.SpillStatusR\x06stores"C\n\x11BatchReadsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"J\n\x12BatchReadsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchWritesRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchWritesResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"D\n\x12BatchClaimsRequest\x12.\n\x05calls\x18\x01 \x03(\x0b2\x18.hedgerow.v1.BatchedCallR\x05calls"K\n\x13BatchClaimsResponse\x124\n\x07results\x18\x01 \x03(\x0b2\x1a.hedgerow.v1.BatchedResultR\x07results"\xa0\x01\n\x0bBatchedCall\x12\x16\n\x06method\x18\x01 \x01(\tR\x06method\x12\x18\n\x07request\x18\x02 \x01(\x0cR\x07request\x12\x1d\n\ntimeout_ms\x18\x03 \x01(\rR\ttimeoutMs\x12 \n\x0btraceparent\x18\x04 \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\x05 \x01(\tR\ntracestate"\xa2\x01\n\rBatchedResult\x12\x14\n\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n\x08response\x18\x02 \x01(\x0cH\x00R\x08response\x121\n\x05error\x18\x03 \x01(\x0b2\x19.hedgerow.v1.BatchedErrorH\x00R\x05error\x12\x1f\n\nsend_alone\x18\x04 \x01(\x08H\x00R\tsendAloneB\t\n\x07outcome"r\n\x0cBatchedError\x12\x16\n\x06status\x18\x01 \x01(\rR\x06status\x12\x18\n\x07message\x18\x02 \x01(\tR\x07message\x120\n\x06detail\x18\x03 \x01(\x0b2\x18.hedgerow.v1.ErrorDetailR\x06detail")\n\rAttachRequest\x12\x18\n\x07process\x18\x01 \x01(\tR\x07process"\x9a\x02\n\x0eAttachResponse\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x12\n\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n\x04name\x18\x03 \x01(\tR\x04name\x12/\n\x05lease\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\x05lease\x12\x1f\n\x0bleader_lock\x18\x05 \x01(\tR\nleaderLock\x12\x16\n\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n\x11shard_lock_prefix\x18\x07 \x01(\tR\x0fshardLockPrefix\x12*\n\x11max_message_bytes\x18\x08 \x01(\rR\x0fmaxMessageBytes"\xcb\x01\n\x16RenewAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08sequence\x18\x02 \x01(\x04R\x08sequence\x12\x18\n\x07applied\x18\x03 \x01(\x04R\x07applied\x12*\n\x06in_use\x18\x04 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n\x05roles\x18\x05 \x01(\x0b2\x19.hedgerow.v1.ProcessRolesR\x05roles"\x92\x02\n\x17RenewAttachmentResponse\x12\'\n\x04held\x18\x01 \x01(\x0b2\x13.hedgerow.v1.GrantsR\x04held\x12<\n\x0cleader_lease\x18\x02 \x01(\x0b2\x19.google.protobuf.DurationR\x0bleaderLease\x12<\n\x0cshards_lease\x18\x03 \x01(\x0b2\x19.google.protobuf.DurationR\x0bshardsLease\x12:\n\x0brenew_after\x18\x04 \x01(\x0b2\x19.google.protobuf.DurationR\nrenewAfter\x12\x16\n\x06leader\x18\x05 \x01(\tR\x06leader"\xb4\x01\n\x06Grants\x12!\n\x0cleader_token\x18\x01 \x01(\tR\x0bleaderToken\x12G\n\x0cshard_tokens\x18\x02 \x03(\x0b2$.hedgerow.v1.Grants.ShardTokensEntryR\x0bshardTokens\x1a>\n\x10ShardTokensEntry\x12\x10\n\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n\x05value\x18\x02 \x01(\tR\x05value:\x028\x01"\xa9\x01\n\x0cProcessRoles\x12\x14\n\x05leads\x18\x01 \x01(\x08R\x05leads\x12\x12\n\x04owns\x18\x02 \x01(\x08R\x04owns\x12!\n\x0chandles_send\x18\x03 \x01(\x08R\x0bhandlesSend\x12+\n\x11handles_broadcast\x18\x04 \x01(\x08R\x10handlesBroadcast\x12\x1f\n\x0bhandles_key\x18\x05 \x01(\x08R\nhandlesKey"p\n\x16WatchAttachmentRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received\x12\x1a\n\x08sequence\x18\x03 \x01(\x04R\x08sequence"\xd0\x01\n\x17WatchAttachmentResponse\x125\n\ndeliveries\x18\x01 \x03(\x0b2\x15.hedgerow.v1.DeliveryR\ndeliveries\x12\x1a\n\x08canceled\x18\x02 \x03(\x04R\x08canceled\x123\n\x07members\x18\x03 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members\x12\x1b\n\trenew_now\x18\x04 \x01(\x08R\x08renewNow\x12\x10\n\x03gap\x18\x05 \x01(\x08R\x03gap"\xdc\x02\n\x08Delivery\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12-\n\x04kind\x18\x02 \x01(\x0e2\x19.hedgerow.v1.DeliveryKindR\x04kind\x12\x12\n\x04data\x18\x03 \x01(\x0cR\x04data\x12\x0e\n\x02id\x18\x04 \x01(\tR\x02id\x12\x18\n\x07attempt\x18\x05 \x01(\rR\x07attempt\x12\x12\n\x04from\x18\x06 \x01(\tR\x04from\x12\x1d\n\ntimeout_ms\x18\x07 \x01(\rR\ttimeoutMs\x12\x14\n\x05token\x18\x08 \x01(\tR\x05token\x12\x10\n\x03key\x18\t \x01(\tR\x03key\x12\x14\n\x05shard\x18\n \x01(\rR\x05shard\x12\x18\n\x07callers\x18\x0b \x01(\tR\x07callers\x12 \n\x0btraceparent\x18\x0c \x01(\tR\x0btraceparent\x12\x1e\n\ntracestate\x18\r \x01(\tR\ntracestate"p\n\x17FinishDeliveriesRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x125\n\x07results\x18\x02 \x03(\x0b2\x1b.hedgerow.v1.DeliveryResultR\x07results"\x82\x01\n\x0eDeliveryResult\x12\x16\n\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n\x05reply\x18\x02 \x01(\x0cH\x00R\x05reply\x12\x1a\n\x07failure\x18\x03 \x01(\tH\x00R\x07failure\x12\x1a\n\x07refused\x18\x04 \x01(\x08H\x00R\x07refusedB\x08\n\x06result"\x1a\n\x18FinishDeliveriesResponse"K\n\rDetachRequest\x12\x1e\n\nattachment\x18\x01 \x01(\tR\nattachment\x12\x1a\n\x08received\x18\x02 \x01(\x04R\x08received"\x10\n\x0eDetachResponse"_\n\x14LookUpSharderRequest\x12\x10\n\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n\x0bfor_reading\x18\x03 \x01(\x08R\nforReading"L\n\x15LookUpSharderResponse\x123\n\x07members\x18\x01 \x03(\x0b2\x19.hedgerow.v1.MemberStatusR\x07members"\xfc\x01\n\x0bErrorDetail\x12\x12\n\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n\x06leader\x18\x02 \x01(\tR\x06leader\x12\x14\n\x05token\x18\x03 \x01(\x04R\x05token\x12$\n\x0eretry_delay_ms\x18\x04 \x01(\rR\x0cretryDelayMs\x12\x1a\n\x08released\x18\x05 \x01(\x08R\x08released\x12\x1d\n\x07current\x18\x06 \x01(\tH\x00R\x07current\x88\x01\x01\x12,\n\x04lost\x18\x07 \x01(\x0b2\x18.hedgerow.v1.LostRecordsR\x04lost\x12\x10\n\x03key\x18\x08 \x01(\tR\x03keyB\n\n\x08_current"1\n\x0bLostRecords\x12\x12\n\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n\x02to\x18\x02 \x01(\x04R\x02to*y\n\x0cDeliveryKind\x12\x1d\n\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n\x11DELIVERY_KIND_KEY\x10\x032\xdd\x1e\n\x0fHedgerowService\x12A\n\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n\x08Transact\x12\x1c.hedgerow.v1.TransactRequest\x1a\x1d.hedgerow.v1.TransactResponse\x12A\n\x06Delete\x12\x1a.hedgerow.v1.DeleteRequest\x1a\x1b.hedgerow.v1.DeleteResponse\x12>\n\x05Purge\x12\x19.hedgerow.v1.PurgeRequest\x1a\x1a.hedgerow.v1.PurgeResponse\x128\n\x03Get\x12\x17.hedgerow.v1.GetRequest\x1a\x18.hedgerow.v1.GetResponse\x12;\n\x04Keys\x12\x18.hedgerow.v1.KeysRequest\x1a\x19.hedgerow.v1.KeysResponse\x12;\n\x04List\x12\x18.hedgerow.v1.ListRequest\x1a\x19.hedgerow.v1.ListResponse\x12;\n\x04Send\x12\x18.hedgerow.v1.SendRequest\x1a\x19.hedgerow.v1.SendResponse\x12>\n\x05Owner\x12\x19.hedgerow.v1.OwnerRequest\x1a\x1a.hedgerow.v1.OwnerResponse\x12P\n\x0bSendToOwner\x12\x1f.hedgerow.v1.SendToOwnerRequest\x1a .hedgerow.v1.SendToOwnerResponse\x12L\n\tBroadcast\x12\x1d.hedgerow.v1.BroadcastRequest\x1a\x1e.hedgerow.v1.BroadcastResponse0\x01\x12]\n\x0eStreamToLeader\x12".hedgerow.v1.StreamToLeaderRequest\x1a#.hedgerow.v1.StreamToLeaderResponse(\x010\x01\x12`\n\x0fStreamBroadcast\x12#.hedgerow.v1.StreamBroadcastRequest\x1a$.hedgerow.v1.StreamBroadcastResponse(\x010\x01\x12U\n\x0cWatchMembers\x12 .hedgerow.v1.WatchMembersRequest\x1a!.hedgerow.v1.WatchMembersResponse0\x01\x12I\n\x08WatchLog\x12\x1c.hedgerow.v1.WatchLogRequest\x1a\x1d.hedgerow.v1.WatchLogResponse0\x01\x12R\n\x0bWatchPrefix\x12\x1f.hedgerow.v1.WatchPrefixRequest\x1a .hedgerow.v1.WatchPrefixResponse0\x01\x12I\n\x08HoldLock\x12\x1c.hedgerow.v1.HoldLockRequest\x1a\x1d.hedgerow.v1.HoldLockResponse0\x01\x12X\n\rHoldSemaphore\x12!.hedgerow.v1.HoldSemaphoreRequest\x1a".hedgerow.v1.HoldSemaphoreResponse0\x01\x12G\n\x08KeepHold\x12\x1c.hedgerow.v1.KeepHoldRequest\x1a\x1d.hedgerow.v1.KeepHoldResponse\x12P\n\x0bAcquireLock\x12\x1f.hedgerow.v1.AcquireLockRequest\x1a .hedgerow.v1.AcquireLockResponse\x12P\n\x0bReleaseLock\x12\x1f.hedgerow.v1.ReleaseLockRequest\x1a .hedgerow.v1.ReleaseLockResponse\x12_\n\x10AcquireSemaphore\x12$.hedgerow.v1.AcquireSemaphoreRequest\x1a%.hedgerow.v1.AcquireSemaphoreResponse\x12_\n\x10ReleaseSemaphore\x12$.hedgerow.v1.ReleaseSemaphoreRequest\x1a%.hedgerow.v1.ReleaseSemaphoreResponse\x12M\n\nCancelWait\x12\x1e.hedgerow.v1.CancelWaitRequest\x1a\x1f.hedgerow.v1.CancelWaitResponse\x12A\n\x06Claims\x12\x1a.hedgerow.v1.ClaimsRequest\x1a\x1b.hedgerow.v1.ClaimsResponse\x12M\n\nRevokeLock\x12\x1e.hedgerow.v1.RevokeLockRequest\x1a\x1f.hedgerow.v1.RevokeLockResponse\x12S\n\x0cRevokePermit\x12 .hedgerow.v1.RevokePermitRequest\x1a!.hedgerow.v1.RevokePermitResponse\x12G\n\x08StepDown\x12\x1c.hedgerow.v1.StepDownRequest\x1a\x1d.hedgerow.v1.StepDownResponse\x12A\n\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12J\n\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n\x0cScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n\x0bRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12Y\n\x0eDeleteSchedule\x12".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n\nAcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n\x08RenewRun\x12\x1c.hedgerow.v1.RenewRunRequest\x1a\x1d.hedgerow.v1.RenewRunResponse\x12J\n\tFinishRun\x12\x1d.hedgerow.v1.FinishRunRequest\x1a\x1e.hedgerow.v1.FinishRunResponse\x12O\n\nSpillWrite\x12\x1e.hedgerow.v1.SpillWriteRequest\x1a\x1f.hedgerow.v1.SpillWriteResponse(\x01\x12L\n\tSpillRead\x12\x1d.hedgerow.v1.SpillReadRequest\x1a\x1e.hedgerow.v1.SpillReadResponse0\x01\x12M\n\nSpillClose\x12\x1e.hedgerow.v1.SpillCloseRequest\x1a\x1f.hedgerow.v1.SpillCloseResponse\x12M\n\nSpillStats\x12\x1e.hedgerow.v1.SpillStatsRequest\x1a\x1f.hedgerow.v1.SpillStatsResponse\x12O\n\nBatchReads\x12\x1e.hedgerow.v1.BatchReadsRequest\x1a\x1f.hedgerow.v1.BatchReadsResponse0\x01\x12R\n\x0bBatchWrites\x12\x1f.hedgerow.v1.BatchWritesRequest\x1a .hedgerow.v1.BatchWritesResponse0\x01\x12R\n\x0bBatchClaims\x12\x1f.hedgerow.v1.BatchClaimsRequest\x1a .hedgerow.v1.BatchClaimsResponse0\x01\x12A\n\x06Attach\x12\x1a.hedgerow.v1.AttachRequest\x1a\x1b.hedgerow.v1.AttachResponse\x12\\\n\x0fRenewAttachment\x12#.hedgerow.v1.RenewAttachmentRequest\x1a$.hedgerow.v1.RenewAttachmentResponse\x12^\n\x0fWatchAttachment\x12#.hedgerow.v1.WatchAttachmentRequest\x1a$.hedgerow.v1.WatchAttachmentResponse0\x01\x12_\n\x10FinishDeliveries\x12$.hedgerow.v1.FinishDeliveriesRequest\x1a%.hedgerow.v1.FinishDeliveriesResponse\x12A\n\x06Detach\x12\x1a.hedgerow.v1.DetachRequest\x1a\x1b.hedgerow.v1.DetachResponse\x12V\n\rLookUpSharder\x12!.hedgerow.v1.LookUpSharderRequest\x1a".hedgerow.v1.LookUpSharderResponseb\x06proto3',
     [
         duration_pb.desc(),
         timestamp_pb.desc(),
@@ -5517,8 +6362,25 @@ _DESC = file_desc(
         "BatchedCall": BatchedCall,
         "BatchedResult": BatchedResult,
         "BatchedError": BatchedError,
+        "AttachRequest": AttachRequest,
+        "AttachResponse": AttachResponse,
+        "RenewAttachmentRequest": RenewAttachmentRequest,
+        "RenewAttachmentResponse": RenewAttachmentResponse,
+        "Grants": Grants,
+        "ProcessRoles": ProcessRoles,
+        "WatchAttachmentRequest": WatchAttachmentRequest,
+        "WatchAttachmentResponse": WatchAttachmentResponse,
+        "Delivery": Delivery,
+        "FinishDeliveriesRequest": FinishDeliveriesRequest,
+        "DeliveryResult": DeliveryResult,
+        "FinishDeliveriesResponse": FinishDeliveriesResponse,
+        "DetachRequest": DetachRequest,
+        "DetachResponse": DetachResponse,
+        "LookUpSharderRequest": LookUpSharderRequest,
+        "LookUpSharderResponse": LookUpSharderResponse,
         "ErrorDetail": ErrorDetail,
         "LostRecords": LostRecords,
+        "DeliveryKind": DeliveryKind,
     },
 )
 

@@ -15,6 +15,11 @@ export interface Group {
 export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
   serve: { summary: "run one node in the foreground", load: () => import("./serve/serve.ts") },
   dev: { summary: "run a local cluster of real processes", load: () => import("./dev/dev.ts") },
+  "test-node": {
+    summary:
+      "run a temporary node for a test: print its URL, and stop when stdin has a line or ends",
+    load: () => import("./commands/test-node.ts"),
+  },
   drill: {
     summary: "show how owners of keys behave while pods start, stop and crash",
     load: () => import("./drill/drill.ts"),

@@ -40,16 +40,13 @@ export default command({
   },
   warn: (context, config, warning) => stderrLog(context, config).warn(warning),
   run: stoppable(async (context, config) => {
-    const ended = Promise.withResolvers<void>();
-    ended.promise.catch(() => {}); // thrown where it is awaited, which may be later
-    context.stop.addEventListener("abort", () => ended.resolve(), { once: true });
-    if (context.stop.aborted) ended.resolve();
+    const ended = endOf(context);
     const stdin = config.stopWithStdin ? context.stdin().getReader() : null;
     const isolation = stdin === null ? undefined : new Isolation();
     if (stdin !== null && isolation !== undefined)
       void runNodeCommands(stdin, isolation).then(ended.resolve, ended.resolve);
     try {
-      await serve(context, config, ended, isolation);
+      await serve(context, config, { ended, isolation });
     } finally {
       await stdin?.cancel(); // an open reader would keep the process
     }
@@ -62,6 +59,32 @@ const SETTLED_MS = 200;
 /** The end of a running node: resolved by a stop, rejected by a fatal error. */
 type End = PromiseWithResolvers<void>;
 
+/** Called when the node takes calls at `url`. A rejection stops the node. */
+type OnServing = (url: string, node: Pick<HedgerowNode, "ready">) => Promise<void>;
+
+interface Controls {
+  readonly ended: End;
+  readonly isolation?: Isolation | undefined;
+  readonly onServing?: OnServing;
+}
+
+/** Runs a node for another command, until `context.stop` aborts. */
+export function runNode(
+  context: CliContext,
+  config: ServeConfig,
+  onServing: OnServing,
+): Promise<void> {
+  return serve(context, config, { ended: endOf(context), onServing });
+}
+
+function endOf({ stop }: CliContext): End {
+  const ended = Promise.withResolvers<void>();
+  ended.promise.catch(() => {}); // thrown where it is awaited, which may be later
+  stop.addEventListener("abort", () => ended.resolve(), { once: true });
+  if (stop.aborted) ended.resolve();
+  return ended;
+}
+
 function stderrLog({ runtime, stderr }: CliContext, config: ServeConfig): Logger {
   const { logLevel: level, logFormat: format } = config;
   return createLogger({ clock: runtime.clock, level, format, write: boundedWrite(stderr) });
@@ -71,8 +94,7 @@ function stderrLog({ runtime, stderr }: CliContext, config: ServeConfig): Logger
 async function serve(
   context: CliContext,
   config: ServeConfig,
-  ended: End,
-  isolation: Isolation | undefined,
+  { ended, isolation, onServing }: Controls,
 ): Promise<void> {
   const { clock } = context.runtime;
   await checkListeners(config);
@@ -133,6 +155,7 @@ async function serve(
   const spare = keepSpareDescriptors(clock, listeners.all, logger);
   closing.defer(() => spare.cancel());
   closing.use(collectUnderStreams(EventLoopBudget.ofStreams(clock), processUsage, fullGC));
+  onServing?.(listeners.url, node.core).catch(ended.reject);
   await ended.promise;
   logger.info("stopping");
 }

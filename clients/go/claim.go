@@ -170,8 +170,11 @@ func (cl *claim) errLocked() error {
 	return context.Cause(cl.ctx)
 }
 
-// workErr is like err, and also reports an interruption.
+// workErr is like err, and also reports an interruption. cl is nil in a zero Held or Permit.
 func (cl *claim) workErr() error {
+	if cl == nil {
+		return nil
+	}
 	return cmp.Or(cl.err(), context.Cause(cl.workCtx))
 }
 
@@ -245,6 +248,9 @@ func (cl *claim) bind(ctx context.Context) (context.Context, context.CancelCause
 }
 
 func (cl *claim) context() context.Context {
+	if cl == nil {
+		return context.Background()
+	}
 	cl.hasWork.Store(true)
 	return claimContext{cl.workCtx, cl.interrupt, cl}
 }

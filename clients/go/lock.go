@@ -14,6 +14,8 @@ import (
 )
 
 // Held is a lock that this client has acquired, and renews until it is released or lost.
+//
+// A unit test can pass the zero value to a job: its Context never ends, and its Err is nil. Nodes refuse it as a [Fence].
 type Held struct {
 	Name string
 	// Fencing token: a decimal number that grows with each holder. [Fence] sends it with a write.

@@ -19,7 +19,8 @@ type Semaphore struct {
 	limit  int
 }
 
-// Permit is one unit of a [Semaphore], which this client renews until it is released or lost.
+// Permit is one unit of a [Semaphore], which this client renews until it is released or lost. The zero
+// value behaves like that of [Held].
 type Permit struct {
 	Semaphore, Owner string
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-import threading
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
@@ -12,6 +10,9 @@ from ._arguments import Seconds
 from ._errors import HedgerowError
 
 if TYPE_CHECKING:
+    import asyncio
+    import threading
+
     import typing_extensions
 
     Event = typing_extensions.TypeVar("Event", threading.Event, asyncio.Event, default=threading.Event)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"runtime"
 	"slices"
@@ -227,4 +228,19 @@ func TestJobInItsGraceKeepsAndAcquiresLocks(t *testing.T) {
 	}, hedgerow.Grace(patience))
 	until(t, "the run begins", func() bool { return errOf(other.RunSchedule(ctx, "graceful")) == nil })
 	expect(t, receive(t, ended), nil)
+}
+
+func TestWaitAtHangingNodeMovesLaterWaitsToTheNext(t *testing.T) {
+	ctx, _ := begin(t)
+	hanging := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer hanging.Close()
+	client := connect(t, hedgerow.Config{Addresses: []string{"http://" + hanging.Addr().String(), addresses[0]}})
+	short, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+	defer cancel()
+	expectError(t, errOf(client.Lock(short, "hanging")), hedgerow.ErrTimeout, "")
+	time.Sleep(1500 * time.Millisecond) // CancelWait times out
+	// At the hanging node the attempt would last until this deadline.
+	next, cancelNext := context.WithTimeout(ctx, 2*time.Second)
+	defer cancelNext()
+	must(client.Lock(next, "hanging")).Release()
 }

@@ -185,6 +185,17 @@ def test_a_hanging_first_address_is_left_within_the_deadline(
             call(cluster)
 
 
+def test_at_a_hanging_address_a_wait_ends_soon_after_its_timeout_and_later_waits_use_the_next(node: Node) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as hanging:
+        addresses = [f"http://127.0.0.1:{hanging.getsockname()[1]}", node.url]
+        with hedgerow.connect(addresses) as cluster:
+            with raises("timeout", "no node has responded"), cluster.lock("hanging", timeout=0.2):
+                pass
+            time.sleep(1.5)  # CancelWait times out
+            with cluster.lock("hanging", timeout=0.2) as held:
+                assert held.token
+
+
 def test_at_a_paused_node_a_put_times_out_a_lock_is_lost_and_close_ends_the_calls(own_node: Node) -> None:
     with connect(own_node.url) as cluster, ThreadPoolExecutor() as pool:
         with raises("claim_lost", "did not respond"), cluster.lock("l", lease=LEASE // 2) as held:

@@ -330,3 +330,19 @@ test("the program of reference/clients.md ends cleanly at SIGTERM while it waits
   const child = startProcess(["--input-type=module", "-e", signaled], root, {}, ["node"]);
   expect([await child.ended(), child.stderr, child.stdout]).toEqual([0, "", ""]);
 });
+
+test("at a hanging address a wait ends soon after its timeout, and later waits use the next address", async () => {
+  await using hanging = await TcpProxy.before(new URL(other.httpUrl ?? "").host);
+  const addresses = [`http://${hanging.host}`, other.httpUrl ?? ""];
+  await using client = connect(addresses, { logger: silentLogger });
+  await client.get("hanging");
+  hanging.blackHole();
+  const acquire = () => client.lock("hanging").acquire({ timeoutMs: 200 });
+  expect(await failureOf(acquire())).toMatchObject({
+    code: "timeout",
+    message: expect.stringContaining("the node has not responded"),
+  });
+  await setTimeout(1_500); // CancelWait times out
+  await using held = await acquire();
+  expect(held.name).toBe("hanging");
+});

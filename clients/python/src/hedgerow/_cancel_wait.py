@@ -22,5 +22,8 @@ async def cancel_wait(calls: Calls, wait_id: str, request: asyncio.Task[Response
     sending = asyncio.create_task(send())
     try:
         return await asyncio.wait_for(request, CANCELED_OPEN)
+    except TimeoutError:
+        await sending  # its timeout moves the client to the next address, which the canceled request does not
+        raise
     finally:
         sending.cancel()

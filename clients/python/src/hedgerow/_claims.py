@@ -30,6 +30,10 @@ _MAX_WAIT = 8
 """Maximum seconds that one call waits. Proxies end requests that are idle for longer."""
 _RESPONSE_TIMEOUT = 5
 """Seconds after the end of the wait within which a node must respond."""
+_DEADLINE_GRACE = 0.25
+"""Seconds for which a wait outlasts its timeout, since the node's response may be on its way."""
+_MIN_RESPONSE_TIMEOUT = 1
+"""Minimum seconds for a node to respond. So even a very short wait gets a free lock."""
 _CANCELED_QUEUED = CANCELED_OPEN + 1
 """Seconds for which a canceled request may keep its owner in the leader's queue."""
 _WORK_STOP_TIMEOUT = 5
@@ -211,8 +215,14 @@ class Claims:
                     await queue.acquire()
             except TimeoutError:
                 raise _wait_timeout_error(what, seconds) from None
+            # The node ends the wait at the deadline. If it does not respond, the client cancels the wait.
+            limit = max(_MIN_RESPONSE_TIMEOUT, seconds + _DEADLINE_GRACE) - (now() - since)
             try:
-                return await self._await_claim(what, lock, request_grant, since, since + seconds)
+                async with asyncio.timeout(None if math.isinf(limit) else limit):
+                    return await self._await_claim(what, lock, request_grant, since, since + seconds)
+            except TimeoutError:
+                problem = f"{what}: no node has responded within {seconds} s"
+                raise HedgerowError("timeout", f"{problem}: try again, or raise the timeout") from None
             except HedgerowError as error:
                 if error.code in ("not_acquired", "taken", "claim_lost"):
                     raise _wait_timeout_error(what, seconds) from error

@@ -19,9 +19,9 @@ export class CancelableWait implements Disposable {
     if (canceled.aborted) abort();
     this.#unfollow = onAbort(canceled, () => {
       this.#timer = clock.schedule(CANCELED_OPEN_MS, abort);
-      const call = { signal: this.signal, timeoutMs: CANCELED_OPEN_MS };
-      // After a failure, as at a node of an older release, the timer ends the request.
-      client.cancelWait({ waitId }, call).catch(() => {});
+      // After a failure, as at a node of an older release, the timer ends the request. A timeout also moves the client
+      // to its next address, which the aborted request would not.
+      client.cancelWait({ waitId }, { timeoutMs: CANCELED_OPEN_MS }).catch(() => {});
     });
   }
 

@@ -4,7 +4,7 @@ import { endWork } from "../../../portable/end-work.ts";
 import type * as api from "../../../api/index.ts";
 import { checkArguments, OPTIONS_OF } from "../../../api/checks/arguments.ts";
 import type { Logger } from "../../../observe/logger.ts";
-import { anySignal, onAbort } from "../../../runtime/abort.ts";
+import { onAbort } from "../../../runtime/abort.ts";
 import { Operation } from "../../../runtime/operation.ts";
 import type { CallOptions } from "../../../runtime/runtime.ts";
 import {
@@ -18,6 +18,11 @@ import { withFix } from "../../transport/connection.ts";
 import { type ClaimCalls, type ClaimClients, lockCalls, permitCalls } from "./claim-calls.ts";
 import type { ClientClaim } from "./client-claim.ts";
 import { acquireClaim } from "./acquire-claim.ts";
+
+/** Milliseconds for which a wait outlasts its timeout, since the node's response may be on its way. */
+const DEADLINE_GRACE_MS = 250;
+/** Minimum milliseconds for a node to respond. So even a very short wait gets a free lock. */
+const MIN_RESPONSE_MS = 1_000;
 
 export interface ClientClaimsOptions extends ClaimClients {
   /** For acquisitions that do not wait. It repeats a call until its timeout. */
@@ -162,9 +167,11 @@ export class ClientClaims {
     const since = clock.now();
     using operation = new Operation(clock, what, call, Infinity, this.#stopped.signal);
     operation.check();
-    // The deadline aborts no request. The node ends the wait itself, so no grant is lost on its way.
-    const joint = call.signal && anySignal(call.signal, this.#stopped.signal);
-    const signal = joint?.signal ?? this.#stopped.signal;
+    // The node ends the wait at the deadline. If it does not respond, the client cancels the wait.
+    const limitMs = Math.max(MIN_RESPONSE_MS, operation.remainingMs() + DEADLINE_GRACE_MS);
+    const limits = { signal: call.signal, timeoutMs: limitMs };
+    using request = new Operation(clock, what, limits, Infinity, this.#stopped.signal);
+    const { signal } = request;
     try {
       const turn = await this.#queues.take(queue, operation);
       const acquisition = acquireClaim(this.options, calls, {
@@ -179,7 +186,9 @@ export class ClientClaims {
         signal,
       );
     } catch (error) {
-      if (signal.aborted) throw operation.ended;
+      if (HedgerowError.is(signal.reason, "timeout") && !call.signal?.aborted)
+        throw waitTimeoutError(what, call, "the node has not responded", error);
+      if (signal.aborted) throw signal.reason;
       if (error === operation.ended)
         throw waitTimeoutError(what, call, "another call of this client waits for it", error);
       if (!HedgerowError.is(error, "not_acquired", "taken", "claim_lost")) throw error;
@@ -189,8 +198,6 @@ export class ClientClaims {
         /\((.*)\)$/.exec(error.message)?.[1] ?? error.message,
         error,
       );
-    } finally {
-      joint?.leave();
     }
   }
 

@@ -73,7 +73,7 @@ spec:
               app.kubernetes.io/instance: hedgerow
       containers:
         - name: hedgerow
-          image: "hedgerow:0.4.0"
+          image: "hedgerow:0.5.0"
           args: ["serve", "--peer-addr", "$(POD_IP):8080", "--http-addr", ":9090"]
           env:
             - name: POD_IP

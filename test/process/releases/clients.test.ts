@@ -7,14 +7,14 @@ import { temporaryFolder } from "../../kit/at-end.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { allOk, clientsOf, runCases } from "../../kit/cluster-suite/run-cases.ts";
 import { installPythonClient } from "../../kit/python.ts";
-import { RELEASE_57A2479A, RELEASE_C50DFAC6 } from "../../kit/released.ts";
+import { RELEASE_57A2479A, RELEASE_83E23D28, RELEASE_C50DFAC6 } from "../../kit/released.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
 const TIMEOUT_MS = 300_000;
 /** The first case needs the handlers of a program on the library. The second compares texts of errors, which may change. */
 const LEFT_OUT = /^messages reach the leader|^a wrong argument fails/;
 
-const PAIRS = [RELEASE_57A2479A, RELEASE_C50DFAC6].flatMap((release) => [
+const PAIRS = [RELEASE_57A2479A, RELEASE_C50DFAC6, RELEASE_83E23D28].flatMap((release) => [
   [release.name, "released", "current", release] as const,
   [release.name, "current", "released", release] as const,
 ]);

@@ -8,7 +8,7 @@ import {
   type Release,
   RELEASE_104A0BD9,
   RELEASE_57A2479A,
-  RELEASE_C50DFAC6,
+  RELEASE_83E23D28,
 } from "../../kit/released.ts";
 import type { PodActions, PodEvent, PodMessage, PodRequest } from "./pod-program.ts";
 
@@ -16,7 +16,7 @@ const PROGRAM = join(import.meta.dir, "pod-program.ts");
 const CURRENT_LIBRARY = join(import.meta.dir, "../../../src/index.ts");
 
 /** One release of each stored format that has shards and schedules, and the newest release, on each store that needs no emulator. */
-export const UPGRADES = [RELEASE_104A0BD9, RELEASE_57A2479A, RELEASE_C50DFAC6].flatMap((release) =>
+export const UPGRADES = [RELEASE_104A0BD9, RELEASE_57A2479A, RELEASE_83E23D28].flatMap((release) =>
   [SQLITE, POSTGRES].map((kind) => ({ release, kind })),
 );
 

@@ -29,7 +29,7 @@ test.skipIf(findPostgres() === null || Bun.which("kubectl") === null)(
       `hedgerow() { '${process.execPath}' '${older}' "$@"; }
       ${blockWith(DEPLOY, "export HEDGEROW_STORE", examples)}
       ${blockWith(DEPLOY, "secret generic hedgerow-clients")}
-      ${blockWith(DEPLOY, "--image registry.example", { "0.4.0": "0.2.0" })}
+      ${blockWith(DEPLOY, "--image registry.example", { "0.5.0": "0.2.0" })}
       ${IN_POD} put before old ${TOKEN}`,
     );
     expect(await namespace.run(blockWith(PAGE, "--version"))).toStartWith("0.2.0\n");
@@ -40,7 +40,7 @@ test.skipIf(findPostgres() === null || Bun.which("kubectl") === null)(
     await until("format 2", async () => /^log +format 2$/m.test(await status()), 60_000);
     const checked = await namespace.run(blockWith(PAGE, "/hedgerow status"));
     expect(checked.match(/ participant +\d+ +0\.4\.0$/gm)).toHaveLength(3);
-    expect(checked).toContain("0.4.0 everywhere");
+    expect(checked).toContain("0.5.0 everywhere");
     await namespace.run(`${IN_POD} put after new --ttl 1h ${TOKEN}`);
 
     await namespace.run(blockWith(PAGE, "rollout undo"));

@@ -4,6 +4,7 @@ import {
   RELEASE_3CA1CB9,
   RELEASE_104A0BD9,
   RELEASE_57A2479A,
+  RELEASE_83E23D28,
   RELEASE_C50DFAC6,
   type Release,
 } from "../../kit/released.ts";
@@ -34,6 +35,7 @@ export function releasedPrograms(): Record<string, string> {
     ...examplesOf(RELEASE_104A0BD9, ["README.md", ...RELEASE_104A0BD9.files("docs")], 20),
     ...examplesOf(RELEASE_57A2479A, ["README.md", ...RELEASE_57A2479A.files("docs")], 28),
     ...examplesOf(RELEASE_C50DFAC6, ["README.md", ...RELEASE_C50DFAC6.files("docs")], 18),
+    ...examplesOf(RELEASE_83E23D28, ["README.md", ...RELEASE_83E23D28.files("docs")], 18),
   ];
   return {
     ...Object.fromEntries(examples.map((text, i) => [`released/example-${i}.ts`, text])),
@@ -43,6 +45,7 @@ export function releasedPrograms(): Record<string, string> {
     }),
     ...clusterSubstitutionOf(RELEASE_57A2479A),
     ...clusterSubstitutionOf(RELEASE_C50DFAC6),
+    ...clusterSubstitutionOf(RELEASE_83E23D28),
   };
 }
 

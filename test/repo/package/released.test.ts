@@ -8,6 +8,7 @@ import {
   RELEASE_3CA1CB9,
   RELEASE_104A0BD9,
   RELEASE_57A2479A,
+  RELEASE_83E23D28,
   RELEASE_C50DFAC6,
   type Release,
 } from "../../kit/released.ts";
@@ -22,6 +23,7 @@ const TOURS: readonly (readonly [release: Release, page: string, line: string])[
   [RELEASE_104A0BD9, "docs/LIBRARY.md", "one of three permits: exports"],
   [RELEASE_57A2479A, "docs/LIBRARY.md", "one of three permits: exports"],
   [RELEASE_C50DFAC6, "docs/reference/library.md", "one of three permits: exports"],
+  [RELEASE_83E23D28, "docs/reference/library.md", "one of three permits: exports"],
 ];
 
 /** Output of a page's first example, with ADDRESS and TIME instead of addresses and times. */

@@ -62,6 +62,8 @@ type Client struct {
 	worker    string // HOST/PID
 	keyCalls  chan struct{}
 	waiters   keyedMutex
+	updates   keyedMutex
+	pacer     updatePacer
 	logTime   logTime
 	ephemeral ephemeralLock
 	claims    sync.Map // the set of each *claim that is neither lost nor released

@@ -5,7 +5,21 @@ from typing import TYPE_CHECKING
 
 from ._errors import HedgerowError
 from ._signature import verify_callback
-from ._types import Batch, Entry, Fence, Held, Member, Permit, Reply, Run, RunInfo, ScheduleInfo, Value, Written
+from ._types import (
+    Batch,
+    Entry,
+    Fence,
+    Held,
+    Member,
+    Permit,
+    Reply,
+    Run,
+    RunInfo,
+    ScheduleInfo,
+    Updated,
+    Value,
+    Written,
+)
 
 if TYPE_CHECKING:
     from ._async_cluster import AsyncCluster, connect_async
@@ -52,6 +66,7 @@ __all__ = [
     "Run",
     "RunInfo",
     "ScheduleInfo",
+    "Updated",
     "Value",
     "Watch",
     "Written",

@@ -27,7 +27,22 @@ from ._schedule import Schedule, local_time_zone
 from ._service import Response, Service
 from ._single_use import async_single_use
 from ._tasks import Background, BackgroundGroup, run_while_locked
-from ._types import Batch, Entry, Fence, Held, Member, Permit, Reply, Run, RunInfo, ScheduleInfo, Value, Written
+from ._types import (
+    Batch,
+    Entry,
+    Fence,
+    Held,
+    Member,
+    Permit,
+    Reply,
+    Run,
+    RunInfo,
+    ScheduleInfo,
+    Updated,
+    Value,
+    Written,
+)
+from ._updates import Update, Updates
 from ._watches import AsyncWatch, KeyWatch, PrefixWatch
 from ._wire_errors import stream_errors
 
@@ -77,6 +92,7 @@ class AsyncCluster:
     def __init__(self, calls: Calls, on_ephemeral_lost: Callable[[], object] | None) -> None:
         self._calls = calls
         self._claims = Claims(calls)
+        self._updates = Updates(self, calls)
         self._tasks = BackgroundGroup()
         self._schedules = BackgroundGroup()
         self._support = BackgroundGroup()
@@ -134,6 +150,30 @@ class AsyncCluster:
             return await self._transact(transaction, fence, direct_write, timeout)
         request = pb.PutRequest(key=key, value=value, if_version=if_version, id=id, no_append=no_append)
         return written_of(await self._write(Service.put, request, fence, direct_write, timeout))
+
+    async def update(
+        self,
+        key: str,
+        change: Callable[[str | None], str | Awaitable[str | None] | None],
+        *,
+        ttl: Seconds | None = None,
+        ephemeral: bool = False,
+        fence: Fence | None = None,
+        direct_write: bool = False,
+        timeout: Seconds | None = None,
+    ) -> Updated:
+        """Changes a key's value at most once, as `Cluster.update` does. An async `change` is canceled at the timeout.
+
+        Example:
+            visits = await cluster.update("visits", lambda count: str(int(count or 0) + 1))
+        """
+        check_callable(change=change)
+        update = Update(self._updates, key, ttl, ephemeral, fence, direct_write, timeout)
+        async with self._updates.turn(update):
+            while True:
+                await update.read()
+                if updated := await update.write(await update.call_async(change)):
+                    return updated
 
     async def transaction(
         self,

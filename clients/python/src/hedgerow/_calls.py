@@ -70,7 +70,7 @@ class Calls:
         timeout: Seconds | None = None,
     ) -> Response:
         """Repeats the call until its timeout, where that is safe."""
-        seconds = self.timeout if timeout is None else seconds_of("timeout", timeout, maximum=_MAX_TIMEOUT)
+        seconds = self.timeout_of(timeout)
         if idempotency == "at_most_once":
             await enter_loop()  # its only attempt may be long
         self._in_progress.add(call := object())
@@ -80,6 +80,9 @@ class Calls:
             return await send(method, request, idempotency, now() + seconds)
         finally:
             self._in_progress.discard(call)
+
+    def timeout_of(self, given: Seconds | None) -> float:
+        return self.timeout if given is None else seconds_of("timeout", given, maximum=_MAX_TIMEOUT)
 
     async def attempt(self, method: Method[Request, Awaitable[Response]], request: Request, timeout: float) -> Response:
         """Calls the current address once. Fails over to the next address after a transient error."""

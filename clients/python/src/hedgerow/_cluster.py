@@ -20,7 +20,8 @@ from ._signal import Signal
 from ._single_use import single_use
 from ._tasks import Background
 from ._threads import Latch, keep_hub_running, work_starter
-from ._types import Batch, Entry, Held, Permit, Run
+from ._types import Batch, Entry, Fence, Held, Permit, Run, Updated
+from ._updates import Update
 from ._watches import AsyncWatch, Item
 
 _Arguments = ParamSpec("_Arguments")
@@ -152,6 +153,41 @@ class Cluster:
     send_to_owner = _blocking(AsyncCluster.send_to_owner)
     broadcast = _blocking(AsyncCluster.broadcast)
     list_members = _blocking(AsyncCluster.list_members)
+
+    def update(
+        self,
+        key: str,
+        change: Callable[[str | None], str | None],
+        *,
+        ttl: Seconds | None = None,
+        ephemeral: bool = False,
+        fence: Fence | None = None,
+        direct_write: bool = False,
+        timeout: Seconds | None = None,
+    ) -> Updated:
+        """Reads a key, calls `change`, and writes the result unless another write came first. It then starts again.
+
+        The change is applied at most once. A client's updates of one key take turns. Nothing was written after
+        `conflict` (other writes came first until the timeout) and `overloaded` (no turn in time). After `timeout`,
+        `outcome_unknown` and `stopped` the change may have been applied.
+
+        Example:
+            visits = cluster.update("visits", lambda count: str(int(count or 0) + 1))
+
+        Args:
+            change: Gets the value, or None for an absent key. Returns the new value, or None to write nothing. It runs
+                on the caller's thread, perhaps several times. Its exception ends the update.
+            ttl: As in `put`, like the other options. Without `ttl` and `ephemeral` the key keeps its ttl, which starts
+                again, and an ephemeral key is refused.
+        """
+        check_blocking(change=change)
+        updates = self._async._updates
+        update = Update(updates, key, ttl, ephemeral, fence, direct_write, timeout)
+        with self._loop.enter(updates.turn(update)):
+            while True:
+                self._loop.run_eagerly(update.read())
+                if updated := self._loop.run(update.write(update.call(change))):
+                    return updated
 
     def watch(self, key: str, *, from_id: str | None = None, until: threading.Event | None = None) -> Watch[Entry]:
         """Yields each new version of a key once. It starts after the version `from_id`, or for "" at the oldest.

@@ -82,6 +82,18 @@ class Written:
 
 
 @dataclass(frozen=True, slots=True)
+class Updated:
+    """A key after an update."""
+
+    value: str | None
+    """None if the key is still absent."""
+    version: str
+    """Empty if the key is still absent."""
+    changed: bool
+    """False if the change returned None."""
+
+
+@dataclass(frozen=True, slots=True)
 class Entry:
     """One version of a key."""
 

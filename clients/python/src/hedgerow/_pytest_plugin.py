@@ -1,0 +1,26 @@
+"""The fixture `hedgerow_node`. pytest imports this module in every run, so the client loads only at first use."""
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+import pytest
+
+if TYPE_CHECKING:
+    from .testing import Node
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "hedgerow(attach=False, flags=()): options of the fixture hedgerow_node")
+
+
+@pytest.fixture
+def hedgerow_node(request: pytest.FixtureRequest) -> Iterator["Node"]:
+    """A real Hedgerow node for this test, with `address`, `client` and `revoke_lock(name)`.
+
+    `@pytest.mark.hedgerow(...)` takes the options of `hedgerow.testing.start_node`.
+    """
+    from .testing import start_node
+
+    marker = request.node.get_closest_marker("hedgerow")
+    with start_node(*marker.args, **marker.kwargs) if marker else start_node() as node:
+        yield node

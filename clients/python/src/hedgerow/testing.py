@@ -1,0 +1,105 @@
+"""Real nodes for tests. With pytest, use the fixture `hedgerow_node`."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import urllib.error
+import urllib.request
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+
+from ._arguments import texts_of
+from ._cluster import Cluster, connect
+from ._errors import HedgerowError
+
+__all__ = ["Node", "start_node"]
+
+_ATTACH_FLAGS = ("--attach", "--shards", "251")
+_REVOKE_TIMEOUT = 10
+
+
+@dataclass(frozen=True)
+class Node:
+    """A node with a port and a store of its own."""
+
+    address: str
+    """URL of the node, for `connect`, `connect_async` and `attach`."""
+    client: Cluster
+    """A client of the node. It closes before the node stops."""
+
+    def revoke_lock(self, name: str) -> None:
+        """Takes a lock from its holder. Raises `not_found` if the lock is not held.
+
+        Writes with the lock's fence fail at once. The holder notices the loss within an eighth of its lease.
+        """
+        url = f"{self.address}/hedgerow.v1.HedgerowService/RevokeLock"
+        request = urllib.request.Request(url, json.dumps({"name": name}).encode(), {"Content-Type": "application/json"})
+        without_proxy = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        try:
+            without_proxy.open(request, timeout=_REVOKE_TIMEOUT).close()
+        except urllib.error.HTTPError as response:
+            with response:
+                error = json.load(response)
+            raise HedgerowError(error["code"], error["message"]) from None
+
+
+@contextmanager
+def start_node(*, attach: bool = False, flags: Sequence[str] = ()) -> Iterator[Node]:
+    """Runs a node during a `with` block. Raises `RuntimeError` with the node's error if it does not start.
+
+    The node stops and deletes its files at the end of the block, and when this process dies. It runs the binary that
+    `HEDGEROW_BINARY` names, or else the `hedgerow` on the `PATH`.
+
+    Example:
+        with hedgerow.testing.start_node() as node:
+            node.client.put("greeting", "hello")
+
+    Args:
+        attach: Whether a service can attach to the node, lead, and own the keys of 251 shards.
+        flags: Flags of `hedgerow serve`, such as `["--keep-versions", "1"]`.
+    """
+    command = [*_find_command(), "test-node", *(_ATTACH_FLAGS if attach else ()), *texts_of("flags", flags)]
+    with _run_process(command) as address, connect(address) as client:
+        yield Node(address, client)
+
+
+@contextmanager
+def _run_process(command: list[str]) -> Iterator[str]:
+    """Yields the URL that the node prints when it is ready. The node's log goes to stderr at the end."""
+    with tempfile.TemporaryFile("w+", errors="replace") as log_file:
+        # In its own session the node outlives a SIGKILL of the test's process group, and deletes its files.
+        process = subprocess.Popen(
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log_file, text=True, start_new_session=True
+        )
+        assert process.stdout is not None
+        try:
+            address = process.stdout.readline().strip()
+            if has_started := address.startswith("http"):
+                yield address
+        finally:
+            process.communicate("\n")  # closing stdin is not enough, since forks of this process keep the pipe open
+            log_file.seek(0)
+            log = log_file.read()
+            sys.stderr.write(log)
+    problem = log.strip() or f"{command[0]} ended with {process.returncode}"
+    if not has_started:
+        raise RuntimeError(f"the test node did not start: {problem}")
+    if process.returncode != 0:
+        raise RuntimeError(f"the test node has failed: {problem}")
+
+
+def _find_command() -> list[str]:
+    """The program that runs `hedgerow`, with its first arguments."""
+    given = os.environ.get("HEDGEROW_BINARY")
+    if path := shutil.which(given or "hedgerow"):
+        return [path]
+    if given:
+        raise RuntimeError(f"HEDGEROW_BINARY={given} is not a program: give the absolute path of the hedgerow binary")
+    raise RuntimeError(
+        "hedgerow is not on the PATH: build it in a clone with `npx -y bun@1.5.0 install && "
+        "npx -y bun@1.5.0 run build`, and set HEDGEROW_BINARY to the path of dist/hedgerow"
+    )

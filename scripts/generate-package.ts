@@ -1,6 +1,6 @@
 // Writes the package's files for compilers other than Bun's: `bun scripts/generate-package.ts [FOLDER]`. These are declarations,
-// the client as JavaScript, a module that tells Node's users to install Bun, and the command. The files are committed, because
-// Bun runs no scripts of a package that it installs from a git URL.
+// the client and the test helper as JavaScript, a module that tells Node's users to install Bun, and the command. The files are
+// committed, because Bun runs no scripts of a package that it installs from a git URL.
 import { chmod, mkdir, rm } from "node:fs/promises";
 import { builtinModules } from "node:module";
 import { dirname, join } from "node:path";
@@ -9,7 +9,11 @@ import { rollup } from "rollup";
 import { dts } from "rollup-plugin-dts";
 
 const root = join(import.meta.dir, "..");
-const entries = { index: "src/index.ts", client: "src/client/index.ts" };
+const entries = {
+  index: "src/index.ts",
+  client: "src/client/index.ts",
+  testing: "src/testing/index.ts",
+};
 const out = join(process.argv[2] ?? root, "src/gen/package");
 const declarations = join(root, "dist/declarations");
 
@@ -63,8 +67,23 @@ async function writeClient(): Promise<void> {
     Bun.build({ ...forNode, naming: "client-node.js", format: "esm" }),
     Bun.build({ ...forNode, naming: "client-node.cjs", format: "cjs" }),
   ]);
-  // TypeScript before 5.8 reports this import of an ES module, but resolves it.
-  await Bun.write(join(out, "client.d.cts"), '// @ts-ignore\nexport * from "./client.js";\n');
+  await writeCommonJsDeclarations("client");
+}
+
+/** Writes `hedgerow/testing` as an ES module and as CommonJS. */
+async function writeTesting(): Promise<void> {
+  const entrypoints = [join(root, entries.testing)];
+  const common = { entrypoints, outdir: out, packages: "external", target: "node" } as const;
+  await Promise.all([
+    Bun.build({ ...common, naming: "testing.js", format: "esm" }),
+    Bun.build({ ...common, naming: "testing.cjs", format: "cjs" }),
+    writeCommonJsDeclarations("testing"),
+  ]);
+}
+
+/** TypeScript before 5.8 reports this import of an ES module, but resolves it. */
+async function writeCommonJsDeclarations(entry: keyof typeof entries): Promise<void> {
+  await Bun.write(join(out, `${entry}.d.cts`), `// @ts-ignore\nexport * from "./${entry}.js";\n`);
 }
 
 /** Writes a module with all exports of the library, since Node reports missing exports before it runs the module. */
@@ -134,11 +153,17 @@ async function writeDeclarations(): Promise<void> {
   });
   await bundle.write({
     dir: out,
-    chunkFileNames: "cluster.d.ts", // the declarations that both entries share
+    chunkFileNames: "cluster.d.ts", // the declarations that the library and the client share
     // Programs that compile for ES2022 lack AsyncDisposable.
     banner: '/// <reference lib="esnext.disposable" />',
   });
 }
 
 await rm(out, { recursive: true, force: true });
-await Promise.all([writeClient(), writeLibraryForNode(), writeCommand(), writeDeclarations()]);
+await Promise.all([
+  writeClient(),
+  writeTesting(),
+  writeLibraryForNode(),
+  writeCommand(),
+  writeDeclarations(),
+]);

@@ -38,6 +38,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   "src/runtime/web.ts": BANNED,
   "src/http/dashboard/browser/time.ts": ["Date.now", "setTimeout", "AbortSignal.timeout"],
   "src/runtime/process-zone.ts": ["process.env"],
+  "src/testing/start-node.ts": ["process.env"],
   "src/main.ts": ["process.env"],
   "src/process.ts": BANNED,
 };

@@ -29,7 +29,7 @@ const RANKS: readonly (readonly string[])[] = [
   ["node"],
   ["http", "hedge-peers"],
   ["client"],
-  ["hedgerow.ts"],
+  ["hedgerow.ts", "testing"],
   ["sidecar"],
   ["cli"],
   ["index.ts", "process.ts"],

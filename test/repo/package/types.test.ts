@@ -6,12 +6,16 @@ import { releasedPrograms } from "./released-programs.ts";
 const ROOT = join(import.meta.dir, "../../..");
 const CLIENT = `
 import { createClient, type Entry, HedgerowError } from "hedgerow/client";
+import { startNode, type TestNode } from "hedgerow/testing";
 const client = createClient({ addresses: "http://127.0.0.1:9090" });
 export const entries: Entry[] = (await client.get({ key: "k", limit: 3n })).entries;
+export const testNode: Promise<TestNode> = startNode({ attach: true });
 export const codeOf = (error: HedgerowError): string => error.code;
 `;
 const COMMON_JS = `
 import { type Cluster, connect } from "hedgerow/client";
+import { startNode } from "hedgerow/testing";
+export const ofTest: Promise<Cluster> = startNode().then((node) => node.client);
 const cluster: Cluster = connect("http://127.0.0.1:9090");
 export const token: Promise<string> = cluster.withLock("orders", (held) => held.token);
 `;

@@ -49,9 +49,9 @@ async function checkGenerated(language: string, generator: Generator): Promise<O
 /** Checks format, lint and types of the Python client, and of the programs that use it. */
 async function checkPython(): Promise<Outcome> {
   const programs = [
-    ...new Bun.Glob("{bench/contenders,examples/sidecar,test/interop/client-trial}/*.py").scanSync(
-      root,
-    ),
+    ...new Bun.Glob(
+      "{bench/contenders,examples/sidecar,test/interop/client-trial,test/interop/test-nodes}/*.py",
+    ).scanSync(root),
   ];
   const paths = ["src", "tests", ...programs.map((path) => join(root, path))];
   const outcomes = [

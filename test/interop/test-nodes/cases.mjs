@@ -1,0 +1,60 @@
+// A user's tests for Vitest, Jest and Bun. ../test-nodes.test.ts runs them, also with `require` for each import.
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
+import { connect, HedgerowError } from "hedgerow/client";
+import { startNode } from "hedgerow/testing";
+
+let node;
+beforeAll(async () => {
+  node = await startNode({ flags: ["--name", "mine"] });
+});
+afterAll(() => node.stop());
+
+test("two nodes have their own stores, and a stopped node takes no calls", async () => {
+  const other = await startNode();
+  await node.client.put("greeting", "hello");
+  expect(await other.client.get("greeting")).toHaveLength(0);
+  const client = connect(node.address);
+  expect(await client.get("greeting")).toHaveLength(1);
+  await Promise.all([client.close(), other.stop(), other.stop()]);
+  await expect(fetch(other.address)).rejects.toThrow();
+});
+
+test("a holder notices a revoked lock", async () => {
+  const error = await node.revokeLock("orders").catch((error) => error);
+  expect([error.constructor, error.code]).toEqual([HedgerowError, "not_found"]);
+  const work = node.client.withLock("orders", ({ signal }) =>
+    Promise.all([once(signal, "abort"), node.revokeLock("orders")]),
+  );
+  await expect(work).rejects.toThrow("revoked");
+});
+
+test("flags reach the node", async () => {
+  expect(await node.client.listMembers()).toMatchObject([{ name: "mine" }]);
+});
+
+test("a failed start has the error of the node, or names the wrong option", async () => {
+  await expect(startNode({ flags: ["--lease", "x"] })).rejects.toThrow(
+    "did not start: hedgerow test-node: --lease x",
+  );
+  await expect(startNode({ shards: 7 })).rejects.toThrow('no option "shards"');
+  await expect(startNode({ flags: "--shards 7" })).rejects.toThrow("not an array");
+});
+
+test("the variable beats the PATH, and a missing binary has a fix", async () => {
+  const { PATH } = process.env;
+  process.env.HEDGEROW_BINARY = "/bin/false";
+  await expect(startNode()).rejects.toThrow("/bin/false ended with 1");
+  process.env.HEDGEROW_BINARY = "/missing";
+  await expect(startNode()).rejects.toThrow("HEDGEROW_BINARY=/missing is not a program");
+  Object.assign(process.env, { HEDGEROW_BINARY: "", PATH: "/missing" });
+  await expect(startNode()).rejects.toThrow(/^hedgerow is not on the PATH: build it .*$/);
+  process.env.PATH = PATH;
+});
+
+test("hangs", async () => {
+  if (process.env.TEST_HANGS === undefined) return;
+  writeFileSync("hangs", "");
+  await setTimeout(120_000);
+});

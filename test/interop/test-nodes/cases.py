@@ -1,0 +1,81 @@
+"""A user's tests with the fixture. ../test-nodes.test.ts runs them."""
+
+import os
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+import hedgerow
+from hedgerow.testing import Node, start_node
+
+
+def test_two_nodes_have_their_own_stores(hedgerow_node: Node) -> None:
+    hedgerow_node.client.put("greeting", "hello")
+    with start_node() as other, hedgerow.connect(hedgerow_node.address) as client:
+        assert other.client.get("greeting") is None
+        assert client.get("greeting") is not None
+
+
+def test_a_holder_notices_a_revoked_lock(hedgerow_node: Node) -> None:
+    with pytest.raises(hedgerow.HedgerowError, match="is not held") as caught:
+        hedgerow_node.revoke_lock("orders")
+    assert caught.value.code == "not_found"
+
+    def work() -> None:
+        with hedgerow_node.client.lock("orders") as held:
+            hedgerow_node.revoke_lock("orders")
+            held.lost.wait()
+
+    with pytest.raises(hedgerow.HedgerowError, match="revoked"):
+        work()
+
+
+@pytest.mark.hedgerow(flags=["--name", "mine"])
+def test_flags_reach_the_node(hedgerow_node: Node) -> None:
+    assert [member.name for member in hedgerow_node.client.list_members()] == ["mine"]
+
+
+def test_a_node_stops_while_a_fork_has_its_pipe() -> None:
+    reader, writer = os.pipe()
+    with start_node():
+        if (child := os.fork()) == 0:
+            os.close(writer)
+            os.read(reader, 1)
+            os._exit(0)
+    os.close(writer)
+    os.waitpid(child, 0)
+
+
+def test_a_failed_start_has_the_error_of_the_node() -> None:
+    with pytest.raises(RuntimeError, match="did not start: hedgerow test-node: --lease x"):
+        start_node(flags=["--lease", "x"]).__enter__()
+
+
+def test_the_variable_beats_the_path_and_a_missing_binary_has_a_fix(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HEDGEROW_BINARY", "/bin/false")
+    with pytest.raises(RuntimeError, match="/bin/false ended with 1"):
+        start_node().__enter__()
+    monkeypatch.setenv("HEDGEROW_BINARY", "/missing")
+    with pytest.raises(RuntimeError, match="HEDGEROW_BINARY=/missing is not a program"):
+        start_node().__enter__()
+    monkeypatch.delenv("HEDGEROW_BINARY")
+    monkeypatch.setenv("PATH", "/missing")
+    with pytest.raises(RuntimeError, match=r"^hedgerow is not on the PATH: build it .* set HEDGEROW_BINARY .*$"):
+        start_node().__enter__()
+
+
+def test_the_plugin_loads_no_other_package_and_not_asyncio() -> None:
+    source = "import sys, pytest; old = {*sys.modules}; import hedgerow._pytest_plugin; print(*{*sys.modules} - old)"
+    loaded = {name.split(".")[0] for name in subprocess.check_output([sys.executable, "-c", source], text=True).split()}
+    assert loaded - sys.stdlib_module_names == {"hedgerow"}
+    assert "asyncio" not in loaded
+
+
+@pytest.mark.usefixtures("hedgerow_node")
+def test_hangs() -> None:
+    if "TEST_HANGS" in os.environ:
+        Path("hangs").touch()
+        time.sleep(120)

@@ -1,0 +1,100 @@
+// A user's tests with hedgerowtest. ../test-nodes.test.ts runs them.
+package app
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"hedgerow"
+	"hedgerow/hedgerowtest"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// recorder keeps a failure from the real test.
+type recorder struct {
+	testing.TB
+	failure string
+}
+
+func (r *recorder) Errorf(format string, args ...any) { r.failure = fmt.Sprintf(format, args...) }
+func (r *recorder) Fatal(args ...any)                 { r.failure = fmt.Sprint(args...); runtime.Goexit() }
+
+func expectFailure(t *testing.T, want string, test func(testing.TB)) {
+	t.Helper()
+	r, done := &recorder{TB: t}, make(chan struct{})
+	go func() { defer close(done); test(r) }()
+	<-done
+	if !strings.Contains(r.failure, want) || strings.Contains(r.failure, "\n") {
+		t.Fatalf("the failure is %q, want one line with %q", r.failure, want)
+	}
+}
+
+func TestParallelNodesHaveTheirOwnStores(t *testing.T) {
+	for range 4 {
+		t.Run("", func(t *testing.T) {
+			t.Parallel()
+			_, err := hedgerowtest.Start(t).Client.Put(t.Context(), "greeting", "hello", hedgerow.IfVersion(""))
+			check(t, err)
+		})
+	}
+}
+
+func TestAHolderNoticesARevokedLock(t *testing.T) {
+	node := hedgerowtest.Start(t)
+	held, err := node.Client.Lock(t.Context(), "orders")
+	check(t, err)
+	node.RevokeLock("orders")
+	<-held.Context().Done()
+	if err := held.Err(); !errors.Is(err, hedgerow.ErrClaimLost) || !strings.Contains(err.Error(), "revoked") {
+		t.Fatal(err)
+	}
+	expectFailure(t, "is not held", func(t testing.TB) { hedgerowtest.Start(t).RevokeLock("orders") })
+}
+
+func TestZeroClaimsLastForeverAndAreNoFence(t *testing.T) {
+	var held hedgerow.Held
+	var permit hedgerow.Permit
+	held.Release()
+	permit.Release()
+	check(t, errors.Join(held.Err(), held.Context().Err(), permit.Err(), permit.Context().Err()))
+	_, err := hedgerowtest.Start(t).Client.Put(t.Context(), "greeting", "hello", hedgerow.Fence(held))
+	if !errors.Is(err, hedgerow.ErrInvalidArgument) {
+		t.Fatal(err)
+	}
+}
+
+func TestAFailedStartHasTheErrorOfTheNode(t *testing.T) {
+	expectFailure(t, "did not start: hedgerow test-node: --lease x", func(t testing.TB) {
+		hedgerowtest.Start(t, hedgerowtest.Flags("--lease", "x"))
+	})
+}
+
+func TestTheVariableBeatsThePathAndAMissingBinaryHasAFix(t *testing.T) {
+	start := func(t testing.TB) { hedgerowtest.Start(t) }
+	t.Setenv("HEDGEROW_BINARY", "/bin/false")
+	expectFailure(t, "/bin/false printed no URL (exit status 1)", start)
+	t.Setenv("HEDGEROW_BINARY", "/missing")
+	expectFailure(t, "HEDGEROW_BINARY=/missing is not a program", start)
+	t.Setenv("HEDGEROW_BINARY", "")
+	t.Setenv("PATH", "/missing")
+	expectFailure(t, "hedgerow is not on the PATH: build it", start)
+}
+
+func Test_hangs(t *testing.T) {
+	if os.Getenv("TEST_HANGS") != "" {
+		hedgerowtest.Start(t)
+		check(t, os.WriteFile("hangs", nil, 0o600))
+		time.Sleep(2 * time.Minute)
+	}
+}

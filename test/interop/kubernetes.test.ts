@@ -60,6 +60,10 @@ test.each([
     ["--store", STORE, "--grpc", "--new-tokens", "--service-monitor", "--namespace", "ours"],
   ],
   ["for a sidecar", ["--mode", "sidecar", "--new-tokens", "--service-monitor"]],
+  [
+    "for an attached service",
+    ["--mode", "attach", "--shards", "251", "--new-tokens", "--grpc", "--service-monitor"],
+  ],
   ["for a library", ["--mode", "library", "--store", "postgres://db/a", "--service-monitor"]],
   [
     "with another name",
@@ -72,7 +76,7 @@ test.each([
   expect(await forbiddenIn(stdout)).toBe("");
 });
 
-test.each(["kubernetes", "sidecar", "library", "sharded", "envoy", "istio"])(
+test.each(["kubernetes", "attach", "sidecar", "library", "sharded", "envoy", "istio"])(
   "deploy/%s is valid, and its pods are restricted",
   async (name) => {
     const resources = (await kustomize(join(deploy, name))).split(/^---$/m);

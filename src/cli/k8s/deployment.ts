@@ -1,7 +1,7 @@
 import { scryptSync } from "node:crypto";
 import { mayHavePassword } from "../../store/open.ts";
 import { headOf, type Names, SECRET_KEYS, storeValue } from "./names.ts";
-import { type ManifestConfig, servesClients } from "./options.ts";
+import { type ManifestConfig, PORTS, servesClients } from "./options.ts";
 
 const SECRET_FOLDER = "/etc/hedgerow/clients";
 /** Address at which a service beside its node receives the cluster's messages. */
@@ -43,7 +43,7 @@ ${storeAnnotation(config)}${istioAnnotations(config)}
         seccompProfile:
           type: RuntimeDefault
       topologySpreadConstraints:
-${spread("topology.kubernetes.io/zone", names)}${spread("kubernetes.io/hostname", names)}      containers:
+${spread("topology.kubernetes.io/zone", names)}${spread("kubernetes.io/hostname", names)}${initContainers(config, names)}      containers:
 ${containers(config, names)}${servesClients(config) ? volumes(config, names) : ""}`;
 }
 
@@ -88,9 +88,15 @@ function spread(topologyKey: string, { labels }: Names): string {
 `;
 }
 
+/** The node of an attached service is a native sidecar. */
+function initContainers(config: ManifestConfig, names: Names): string {
+  return config.mode === "attach" ? `      initContainers:\n${nodeContainer(config, names)}` : "";
+}
+
 /** The pod's containers: the node, the user's service, or both. */
 function containers(config: ManifestConfig, names: Names): string {
   if (config.mode === "binary") return nodeContainer(config, names);
+  if (config.mode === "attach") return attachedContainer(config, names);
   if (config.mode === "library")
     return config.http ? libraryWithHttpContainer(config, names) : libraryContainer(config, names);
   return nodeContainer(config, names) + besideNodeContainer(config);
@@ -118,12 +124,13 @@ ${clusterVariables(config, names)}
             - name: HEDGEROW_SPILL_MEMORY
               value: 128MiB
 ${clientVariables(config)}
-${config.mode === "sidecar" ? CALLBACK_VARIABLES : ""}          ports:
-${port("peer", 8080)}
-${port("http", 9090)}${config.grpc ? `\n${port("grpc", 8081)}` : ""}
+${shardsVariable(config)}${config.mode === "sidecar" ? CALLBACK_VARIABLES : ""}          ports:
+${port("peer", PORTS.peer)}
+${port("http", PORTS.http)}${config.grpc ? `\n${port("grpc", PORTS.grpc)}` : ""}
 ${probe("liveness", "http")}
 ${probe("readiness", "http")}
-${PAUSE_AND_RESOURCES}
+${config.mode === "attach" ? NATIVE_SIDECAR : PAUSE}
+${RESOURCES}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -144,13 +151,14 @@ function libraryContainer(config: ManifestConfig, names: Names): string {
           env:
 ${clusterVariables(config, names)}
           ports:
-${port("peer", 8080)}
+${port("peer", PORTS.peer)}
 ${port("service", 3000)}
           # Returns 200 while the process runs. Do not check the database here: Kubernetes restarts pods that fail.
 ${probe("liveness", "service")}
           # Returns 200 if node.ready() resolves, otherwise 503.
 ${probe("readiness", "service")}
-${PAUSE_AND_RESOURCES}
+${PAUSE}
+${RESOURCES}
 ${SERVICE_RIGHTS}
 `;
 }
@@ -165,12 +173,13 @@ ${NAMESPACE_VARIABLE}
 ${clusterVariables(config, names)}
 ${clientVariables(config)}
           ports:
-${port("peer", 8080)}
-${port("http", 9090)}
+${port("peer", PORTS.peer)}
+${port("http", PORTS.http)}
 ${port("service", 3000)}
 ${probe("liveness", "http")}
 ${probe("readiness", "http")}
-${PAUSE_AND_RESOURCES}
+${PAUSE}
+${RESOURCES}
 ${SERVICE_RIGHTS}
           volumeMounts:
 ${CLIENTS_MOUNT}
@@ -192,6 +201,38 @@ ${port("service", 3000)}
 ${SERVICE_RIGHTS}
           volumeMounts:
 ${CLIENTS_MOUNT}
+`;
+}
+
+/** A service that attaches to the node of its pod. */
+function attachedContainer({ serviceImage }: ManifestConfig, { secret }: Names): string {
+  return `        # Your service, which passes these two variables to attach.
+        - name: service
+          image: ${JSON.stringify(serviceImage)}
+          env:
+            - name: HEDGEROW_SERVER
+              value: http://127.0.0.1:${PORTS.http}
+            - name: HEDGEROW_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: ${secret}
+                  key: ${SECRET_KEYS.serviceToken}
+          ports:
+${port("service", 3000)}
+          # Listen on this port after attach has returned. Remove the probe if your service has no port.
+          readinessProbe:
+            tcpSocket:
+              port: service
+            periodSeconds: 2
+${PAUSE}
+${SERVICE_RIGHTS}
+`;
+}
+
+function shardsVariable({ shards }: ManifestConfig): string {
+  if (shards === null) return "";
+  return `            - name: HEDGEROW_SHARDS
+              value: "${shards}"
 `;
 }
 
@@ -234,13 +275,23 @@ function probe(kind: "liveness" | "readiness", port: string): string {
             failureThreshold: ${isLive ? 3 : 2}`;
 }
 
-/** Lines of all containers with a node. */
-const PAUSE_AND_RESOURCES = `          lifecycle:
+const NATIVE_SIDECAR = `          # A native sidecar: the node starts before your service, and stops after it.
+          restartPolicy: Always
+          startupProbe:
+            httpGet:
+              path: /livez
+              port: http
+            periodSeconds: 1
+            timeoutSeconds: 2
+            failureThreshold: 120`;
+
+const PAUSE = `          lifecycle:
             preStop:
               # The Service stops sending requests before the node stops.
               sleep:
-                seconds: 5
-          resources:
+                seconds: 5`;
+
+const RESOURCES = `          resources:
             requests:
               cpu: 100m
               memory: 128Mi
@@ -282,9 +333,10 @@ const CALLBACK_VARIABLES = `            # URLs at which your service receives me
               value: ${SECRET_FOLDER}/${SECRET_KEYS.callbackKey}
 `;
 
-function args({ grpc }: ManifestConfig): string {
+function args({ grpc, mode }: ManifestConfig): string {
   const all = ["serve", "--peer-addr", "$(POD_IP):8080", "--http-addr", ":9090"];
   if (grpc) all.push("--grpc-addr", ":8081");
+  if (mode === "attach") all.push("--attach");
   return `[${all.map((word) => JSON.stringify(word)).join(", ")}]`;
 }
 

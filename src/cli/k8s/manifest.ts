@@ -22,15 +22,20 @@ export default command({
 });
 
 /** Throws `invalid_argument` for flags that mean nothing in the mode. */
-function checkMode({ mode, http, grpc, newTokens, serviceImage }: ManifestConfig): void {
+function checkMode({ mode, http, grpc, newTokens, serviceImage, shards }: ManifestConfig): void {
   if (mode === "binary" && serviceImage !== SERVICE_TO_EDIT) {
-    const fix = "whose pods run no service: give --mode sidecar or library";
+    const fix = "whose pods run no service: give --mode attach, sidecar or library";
     throw usageError(`--service-image does not fit --mode binary, ${fix}`);
   }
   if (mode !== "library") {
     if (!http) return;
     throw usageError(
       `--http does not fit --mode ${mode}, which always has that listener: leave it out`,
+    );
+  }
+  if (shards !== null) {
+    throw usageError(
+      "--shards does not fit --mode library: pass the option shards to Hedgerow.start",
     );
   }
   if (grpc) {

@@ -2,11 +2,12 @@ import { mayHavePassword } from "../../store/open.ts";
 import type { ManifestConfig } from "./options.ts";
 
 /**
- * Keys of the Secrets: the client tokens, the read-only one for Prometheus, the key that signs messages to a service
+ * Keys of the Secrets: the client tokens, the one for an attached service, the read-only one for Prometheus, the key that signs messages to a service
  * beside its node, and the URL of PostgreSQL.
  */
 export const SECRET_KEYS = {
   tokens: "tokens",
+  serviceToken: "service-token",
   metricsToken: "metrics-token",
   callbackKey: "callback-key",
   storeUrl: "url",

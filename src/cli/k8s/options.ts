@@ -44,15 +44,15 @@ const googleAccount = matching(
 export const MANIFEST_FLAGS = {
   ...typedFlags("Manifest", {
     mode: {
-      ...values.word("MODE", ["binary", "sidecar", "library"]),
+      ...values.word("MODE", ["binary", "attach", "sidecar", "library"]),
       fallback: "binary",
-      help: "what a pod runs: binary, which clients call; sidecar, the binary beside your service; library, your service with the library in it",
+      help: "what a pod runs: binary, which clients call; attach, the binary beside your service, which attaches to it; sidecar, the same with HTTP callbacks; library, your service with the library in it",
     },
     image: { ...image, fallback: `hedgerow:${version}`, help: "image of the binary" },
     serviceImage: {
       ...image,
       fallback: SERVICE_TO_EDIT,
-      help: "image of your service, with --mode sidecar and library",
+      help: "image of your service, with --mode attach, sidecar and library",
     },
   }),
   ...inSection("Manifest", {
@@ -72,6 +72,10 @@ export const MANIFEST_FLAGS = {
     http: {
       ...values.SWITCH,
       help: "with --mode library: your program has the option http at port 9090, which answers clients, probes and Prometheus; without it port 3000 answers the probes",
+    },
+    shards: {
+      ...values.optionalShards,
+      help: "number of shards, a prime, such as 251 for up to 25 pods; empty: keys have no owners",
     },
     grpc: { ...values.SWITCH, help: "serve native gRPC too, at port 8081" },
     newTokens: {
@@ -98,6 +102,13 @@ export type ManifestConfig = Config<typeof MANIFEST_FLAGS>;
 /** Whether the pods have a listener for clients, at port 9090. */
 export function servesClients({ mode, http }: ManifestConfig): boolean {
   return mode !== "library" || http;
+}
+
+export const PORTS = { peer: 8080, http: 9090, grpc: 8081 } as const;
+
+/** How other resources refer to a port of the node. Not all of Kubernetes resolves the names of an init container's ports. */
+export function portReference({ mode }: ManifestConfig, name: keyof typeof PORTS): string | number {
+  return mode === "attach" ? PORTS[name] : name;
 }
 
 /** The problem of a store that pods cannot share, with its fix; null if there is none. */

@@ -3,7 +3,7 @@ import { usageError } from "../../errors.ts";
 import { findAdapter, mayHavePassword } from "../../store/open.ts";
 import { deployment } from "./deployment.ts";
 import { headOf, type Names, namesOf, SECRET_KEYS } from "./names.ts";
-import { type ManifestConfig, servesClients } from "./options.ts";
+import { type ManifestConfig, PORTS, portReference, servesClients } from "./options.ts";
 
 /** The default manifest is also deploy/kubernetes/hedgerow.yaml. A test compares them. */
 export function manifestOf(config: ManifestConfig): string {
@@ -50,19 +50,21 @@ function accountOf({ store, name }: ManifestConfig): string | null {
 
 function service(config: ManifestConfig, { metadata, labels }: Names): string {
   const { mode, grpc } = config;
+  const nodePort = (name: "http" | "grpc") =>
+    portOf(name, PORTS[name], portReference(config, name));
   return `# For clients. The nodes find each other through the database.
 ${headOf("v1", "Service", metadata)}
 spec:
   selector:
     ${labels(4)}
   ports:
-${servesClients(config) ? portOf("http", 9090) : ""}${grpc ? `${portOf("grpc", 8081)}      appProtocol: grpc\n` : ""}${mode === "binary" ? "" : portOf("service", 80)}`;
+${servesClients(config) ? nodePort("http") : ""}${grpc ? `${nodePort("grpc")}      appProtocol: grpc\n` : ""}${mode === "binary" ? "" : portOf("service", 80)}`;
 }
 
-function portOf(name: string, port: number): string {
+function portOf(name: string, port: number, target: string | number = name): string {
   return `    - name: ${name}
       port: ${port}
-      targetPort: ${name}
+      targetPort: ${target}
 `;
 }
 
@@ -93,30 +95,30 @@ spec:
             matchLabels:
               ${labels(14)}
       ports:
-        - port: peer
+        - port: ${portReference(config, "peer")}
 ${AMBIENT_PORT}${hasClients ? clientRules(config) : ""}${config.mode === "binary" ? "" : SERVICE_RULE}${AMBIENT_PROBES_RULE}`;
 }
 
-function clientRules({ grpc, serviceMonitor }: ManifestConfig): string {
+function clientRules(config: ManifestConfig): string {
+  const portLine = (name: "http" | "grpc") => `        - port: ${portReference(config, name)}\n`;
+  const prometheus = `${FROM_PROMETHEUS}${portLine("http")}${AMBIENT_PORT}`;
   return `    - from:
         - podSelector: {}
       ports:
-        - port: http
-${grpc ? "        - port: grpc\n" : ""}${AMBIENT_PORT}${serviceMonitor ? PROMETHEUS_RULE : ""}`;
+${portLine("http")}${config.grpc ? portLine("grpc") : ""}${AMBIENT_PORT}${config.serviceMonitor ? prometheus : ""}`;
 }
 
 /** In Istio's ambient mode all traffic of the mesh arrives through a tunnel at this port. */
 const AMBIENT_PORT = "        - port: 15008 # Istio's ambient mode\n";
 
-const PROMETHEUS_RULE = `    # Prometheus, in any namespace.
+const FROM_PROMETHEUS = `    # Prometheus, in any namespace.
     - from:
         - namespaceSelector: {}
           podSelector:
             matchLabels:
               app.kubernetes.io/name: prometheus
       ports:
-        - port: http
-${AMBIENT_PORT}`;
+`;
 
 const SERVICE_RULE = `    # All clients reach your service.
     - ports:
@@ -160,13 +162,13 @@ stringData:
 /** Two new tokens, and the key for messages to a service beside its node. */
 function clientTokens({ mode }: ManifestConfig, { secret, metadataOf }: Names): string {
   const token = () => randomBytes(32).toString("hex");
-  const readOnly = token();
+  const [readWrite, readOnly] = [token(), token()];
   return `# Each run prints new tokens. Applying them replaces the tokens of the clients.
 ${headOf("v1", "Secret", metadataOf(secret))}
 stringData:
   ${SECRET_KEYS.tokens}: |
-    rw ${token()}
+    rw ${readWrite}
     ro ${readOnly}
   ${SECRET_KEYS.metricsToken}: ${JSON.stringify(readOnly)}
-${mode === "sidecar" ? `  ${SECRET_KEYS.callbackKey}: ${JSON.stringify(token())}\n` : ""}`;
+${mode === "attach" ? `  ${SECRET_KEYS.serviceToken}: ${JSON.stringify(readWrite)}\n` : ""}${mode === "sidecar" ? `  ${SECRET_KEYS.callbackKey}: ${JSON.stringify(token())}\n` : ""}`;
 }

@@ -54,6 +54,7 @@ function configOf(resources: Resources) {
 // Fix: bun src/main.ts k8s manifest --mode MODE > deploy/FOLDER/hedgerow.yaml
 test.each([
   ["kubernetes", "binary", [STORE_HINT]],
+  ["attach", "attach", [STORE_HINT, SERVICE_HINT]],
   ["sidecar", "sidecar", [STORE_HINT, SERVICE_HINT]],
   ["library", "library", [STORE_HINT, SERVICE_HINT]],
 ])("deploy/%s/hedgerow.yaml is what the command prints in mode %s", async (folder, mode, hints) => {
@@ -86,6 +87,33 @@ test("--mode sidecar runs the service beside a node that delivers signed message
   );
   const open: unknown = resources.NetworkPolicy.spec.ingress.at(-2);
   expect(open).toEqual({ ports: [{ port: "service" }, TUNNEL] });
+});
+
+test("--mode attach runs the node as a native sidecar, and gives the service its address and a token that may write", async () => {
+  const flags = ["--shards", "251", "--new-tokens", "--grpc", "--service-monitor"];
+  const resources = await manifest("--mode", "attach", ...flags, ...SERVICE);
+  const { pod, container: service, env } = podOf(resources);
+  expect(pod.containers).toHaveLength(1);
+  expect(pod.initContainers).toMatchObject([
+    {
+      restartPolicy: "Always",
+      startupProbe: { httpGet: { path: "/livez" } },
+      args: expect.arrayContaining(["--attach"]),
+      env: expect.arrayContaining([{ name: "HEDGEROW_SHARDS", value: "251" }]),
+    },
+  ]);
+  expect(JSON.stringify(pod)).not.toMatch(/HEDGEROW_ON_|callback/);
+  expect(env.HEDGEROW_SERVER).toBe("http://127.0.0.1:9090");
+  const { name, key = "" } = service.env.at(-1)?.valueFrom?.secretKeyRef ?? {};
+  const { metadata, stringData } = resources.Secret;
+  expect(name).toBe(metadata.name);
+  expect(stringData.tokens).toContain(`rw ${stringData[key]}\n`);
+  const targets: unknown = resources.Service.spec.ports.map(({ targetPort }) => targetPort);
+  expect(targets).toEqual([9090, 8081, "service"]);
+  const admitted = resources.NetworkPolicy.spec.ingress.flatMap(({ ports = [] }) => ports);
+  expect(new Set(admitted.map(({ port }) => port))).toEqual(
+    new Set([8080, 9090, 8081, "service", TUNNEL.port]),
+  );
 });
 
 test("--mode library runs the service alone, with the peer port closed to others", async () => {
@@ -382,7 +410,9 @@ test.each([
   [["--image", "hedgerow@sha256:00"], "give an image"],
   [["--gcp-service-account", "someone"], "give NAME@PROJECT"],
   [["--replicas", "0"], "give a whole number from 1 to 1000"],
-  [["--mode", "pod"], "give binary, sidecar or library"],
+  [["--mode", "pod"], "give binary, attach, sidecar or library"],
+  [["--shards", "250"], "give a prime"],
+  [["--shards", "251", "--mode", "library"], "pass the option shards"],
   [["--service-image", "a"], "whose pods run no service"],
   [["--http"], "which always has that listener"],
   [["--grpc", "--mode", "library"], "which has no listener for gRPC"],

@@ -28,7 +28,7 @@ async function deploy(namespace: LoopbackNamespace, start: string): Promise<stri
 if (hasTools) {
   testProgram(PAGE, "client", "steps 2 to 7 end with the service's value", async (page) => {
     const namespace = await LoopbackNamespace.create();
-    const status = await deploy(namespace, blockWith(PAGE, "--image registry.example"));
+    const status = await deploy(namespace, blockWith(PAGE, "my-namespace --image"));
     expect(status.match(/ (leader|follower) +participant /g)).toHaveLength(3);
 
     const { env } = Bun.YAML.parse(blockWith(PAGE, "key: service-token")) as Container;
@@ -60,7 +60,7 @@ test.skipIf(!hasTools)(
       join(folder, "ours/kustomization.yaml"),
       blockWith(PAGE, "kind: Kustomization"),
     );
-    const check = blockWith(PAGE, "--image registry.example").replace(/^hedgerow k8s .*/, "");
+    const check = blockWith(PAGE, "my-namespace --image").replace(/^hedgerow k8s .*/, "");
     const status = await deploy(namespace, blockWith(PAGE, "apply -k") + check);
     expect(status.match(/ (leader|follower) +participant /g)).toHaveLength(3);
   },

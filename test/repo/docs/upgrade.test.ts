@@ -29,7 +29,7 @@ test.skipIf(findPostgres() === null || Bun.which("kubectl") === null)(
       `hedgerow() { '${process.execPath}' '${older}' "$@"; }
       ${blockWith(DEPLOY, "export HEDGEROW_STORE", examples)}
       ${blockWith(DEPLOY, "secret generic hedgerow-clients")}
-      ${blockWith(DEPLOY, "--image registry.example", { "0.5.0": "0.2.0" })}
+      ${blockWith(DEPLOY, "my-namespace --image", { "0.5.0": "0.2.0" })}
       ${IN_POD} put before old ${TOKEN}`,
     );
     expect(await namespace.run(blockWith(PAGE, "--version"))).toStartWith("0.2.0\n");

@@ -69,6 +69,8 @@ export const ERROR_CODES = {
   other_cluster: { connect: Code.FailedPrecondition, http: 409 },
   /** This node's settings differ from its cluster's. Nothing was done. */
   wrong_cluster: { connect: Code.FailedPrecondition, http: 409 },
+  /** The attachment belongs to another node. Nothing was done. */
+  wrong_node: { connect: Code.FailedPrecondition, http: 409 },
   /** The store returned an error. Nothing was done. */
   store_failed: { connect: Code.Internal, http: 503 },
   /** The listener requires a token, and the request has no valid one. Nothing was done. */

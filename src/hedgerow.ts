@@ -38,7 +38,7 @@ import {
   type HedgerowOptions,
 } from "./node/options/options.ts";
 import { passiveError } from "./node/passive.ts";
-import { type NodeParts, startNode } from "./node/start.ts";
+import { type NodeParts, type ServeOptions, startNode } from "./node/start.ts";
 import { startLog } from "./node/start-log.ts";
 import { traceStream } from "./node/tracing.ts";
 import type { RunInfo, ScheduledJob, ScheduleInfo, ScheduleOptions } from "./api/schedules.ts";
@@ -92,8 +92,7 @@ export class Hedgerow implements api.HedgerowNode {
   }
 
   /**
-   * As `start`, for `hedgerow serve`, which calls `startLog` itself. `isolation` can cut the node off. `demoHandlers`
-   * names the built-in handlers of the demo.
+   * As `start`, for `hedgerow serve`, which calls `startLog` itself. `isolation` can cut the node off.
    *
    * @internal
    */
@@ -101,10 +100,10 @@ export class Hedgerow implements api.HedgerowNode {
     options: HedgerowOptions,
     call: CallOptions,
     isolation: Isolation | undefined,
-    demoHandlers?: readonly string[],
+    serveOptions: ServeOptions = {},
   ): Promise<Hedgerow> {
     const checked = checkOptions(options);
-    const starting = { ...checked, demoHandlers, openGoNodes: goNodesOpener(checked) };
+    const starting = { ...checked, ...serveOptions, openGoNodes: goNodesOpener(checked) };
     return startNode(starting, call, (parts) => new Hedgerow(parts), isolation);
   }
 

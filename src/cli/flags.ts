@@ -57,6 +57,10 @@ export const SERVE_FLAGS = {
     },
   }),
   ...inSection("Sidecar", {
+    attach: {
+      ...values.SWITCH,
+      help: "the service beside this node attaches with a client, and then leads, owns keys and handles messages in the node's place",
+    },
     onSend: {
       ...values.callbackUrl,
       similarOption: "onSend",

@@ -1,3 +1,4 @@
+import type { AttachServer } from "../attach/attach-server.ts";
 import { HedgerowError, messageOf } from "../errors.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import { LeaderDirectory } from "../leader/directory.ts";
@@ -65,6 +66,8 @@ export interface NodeDependencies {
   readonly scratch?: ScratchFiles | undefined;
   /** Reads the resource limits of the process. Absent: unknown. */
   readonly limits?: (() => ProcessLimits) | undefined;
+  /** Creates the part that serves attached processes, which loads late. Absent: no process may attach. */
+  readonly createAttachServer?: ((node: Core, runtime: Runtime) => AttachServer) | undefined;
 }
 
 /** The routes that Core collects from a part, and the events that it passes on in the order of the parts' creation. */
@@ -87,6 +90,7 @@ const LOG_FEATURES: Readonly<Record<string, string>> = {
 /** The parts that the client API uses beside the library's methods. */
 export interface ClientParts extends Pick<
   Core,
+  | "attachServer"
   | "batchSizes"
   | "claims"
   | "handover"
@@ -130,6 +134,8 @@ export class Core {
   readonly waits: ClientWaits;
   readonly reporter: ClusterReporter;
   readonly joining: SeedJoiner;
+  /** null: no process may attach. */
+  readonly attachServer: AttachServer | null;
   readonly batchSizes = new BatchSizes();
   readonly #parts: NodePart[] = [];
   readonly #owners: Owners | null;
@@ -341,6 +347,7 @@ export class Core {
         onGoMembersChange: (joined, left) => this.#onGoMembersChange(joined, left),
       });
     }
+    this.attachServer = dependencies.createAttachServer?.(this, runtime) ?? null;
 
     this.routes = this.#parts.flatMap((part) => part.routes ?? []);
     this.streamRoutes = this.#parts.flatMap((part) => part.streamRoutes ?? []);
@@ -596,6 +603,7 @@ export class Core {
     await using steps = new AsyncDisposableStack();
     const stopped = new HedgerowError("stopped", "the node is stopping");
     steps.defer(() => this.#shutdown.abort(stopped));
+    steps.defer(() => this.attachServer?.close());
     steps.defer(() => this.#gossip.leave());
     steps.defer(() => this.joining.stop());
     steps.defer(() => this.spill.stop());

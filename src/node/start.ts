@@ -16,7 +16,7 @@ import type { HedgerowNode } from "../api/node.ts";
 import { checkArguments, OPTIONS_OF } from "../api/checks/arguments.ts";
 import { findCluster } from "./find-cluster.ts";
 import type { NodeConfig } from "./config.ts";
-import { type ClientParts, Core } from "./core.ts";
+import { type ClientParts, Core, type NodeDependencies } from "./core.ts";
 import { NodeCounts } from "./counts.ts";
 import type { GoNodes, GoNodesOptions } from "./go-nodes.ts";
 import type { CheckedOptions } from "./options/options.ts";
@@ -54,7 +54,11 @@ export interface NodeParts {
   readonly opened: AsyncDisposableStack;
 }
 
-interface StartOptions extends CheckedOptions, Pick<NodeConfig, "demoHandlers"> {
+/** Options that only `hedgerow serve` sets. */
+export type ServeOptions = Pick<NodeConfig, "demoHandlers"> &
+  Pick<NodeDependencies, "createAttachServer">;
+
+interface StartOptions extends CheckedOptions, ServeOptions {
   /** Whether to omit advice on settings that work: the library prints nothing at a healthy start. Default false. */
   readonly isQuiet?: boolean;
   /** Opens the listener of the option `http`. */
@@ -147,6 +151,7 @@ export async function startNode<N extends { stop(): Promise<void> }>(
     resolve: network === undefined ? resolveAll : undefined,
     scratch: systemScratch(checked.spill.folder),
     limits: processLimits,
+    createAttachServer: checked.createAttachServer,
   });
   const { route } = checked;
   const nodeRoute = route && new NodeRoute({ ...known, route, owners: core.owners, peers });

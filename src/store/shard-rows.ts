@@ -4,13 +4,14 @@ import { SHARD_ROW_PREFIX } from "./reserved-names.ts";
 export class ShardRowNames {
   /** Prefix of all session rows. */
   readonly sessions: string;
-  readonly #shards: string;
+  /** Prefix of all shard rows. */
+  readonly shardPrefix: string;
 
   constructor(lockName: string) {
     // Without the escape, one cluster's prefix could begin another cluster's.
     const cluster = encodeURIComponent(lockName);
     this.sessions = `hedge/spindle/session/${cluster}/`;
-    this.#shards = `${SHARD_ROW_PREFIX}${cluster}/`;
+    this.shardPrefix = `${SHARD_ROW_PREFIX}${cluster}/`;
   }
 
   session(id: string): string {
@@ -22,6 +23,6 @@ export class ShardRowNames {
   }
 
   shard(shard: number): string {
-    return `${this.#shards}${shard}`;
+    return `${this.shardPrefix}${shard}`;
   }
 }

@@ -21,6 +21,7 @@ import { CONTROL_VARIABLE, runNodeCommands } from "../dev/node-commands.ts";
 import { stoppable } from "../exit.ts";
 import { flagName } from "../flag.ts";
 import { CLIENT_FLAGS, SERVE_FLAGS, type ServeConfig, typedFlags, values } from "../flags.ts";
+import { loadAttachServer } from "./attach.ts";
 import { collectUnderStreams, collectAfterBursts } from "./garbage-collection.ts";
 import { checkListeners, warnOfOpenListeners } from "./listeners.ts";
 import { openSidecar } from "./sidecar.ts";
@@ -109,13 +110,15 @@ async function serve(
   for (const warning of variableWarnings(context.environment, known)) logger.warn(warning);
   warnOfOpenListeners(config, logger);
   const started = Promise.withResolvers<HedgerowNode>();
+  const createAttachServer = await loadAttachServer(config);
   const sidecar = await openSidecar(config, started.promise, { runtime: context.runtime, logger });
   closing.defer(() => sidecar.close());
   const host = hostname();
   let address = config.peerAddr;
-  const demo = config.passive
-    ? {}
-    : demoHandlers({ hostname: host, address: () => address, clock }, config.shards !== null);
+  const demo =
+    config.passive || config.attach
+      ? {}
+      : demoHandlers({ hostname: host, address: () => address, clock }, config.shards !== null);
   const options = {
     ...optionsOf(config),
     route: routeOf(config, logger),
@@ -129,7 +132,8 @@ async function serve(
   // If the store does not respond, a canceled start cannot close its resources. The end of the process does.
   using starting = new Operation(clock, "serve", { signal: context.stop }, Infinity);
   const demoNames = Object.keys(demo).filter((name) => !(name in sidecar.handlers));
-  const start = Hedgerow.startIsolable(options, { signal: context.stop }, isolation, demoNames);
+  const serveOptions = { demoHandlers: demoNames, createAttachServer };
+  const start = Hedgerow.startIsolable(options, { signal: context.stop }, isolation, serveOptions);
   const node = await starting.race(start).catch((error: unknown) => {
     throw withPeerFlag(error, config.peerAddr);
   });

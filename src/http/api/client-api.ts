@@ -25,6 +25,7 @@ import { DEFAULT_LIMITS } from "../../node/config.ts";
 import { withCallersHeader } from "../../owners/callers.ts";
 import type { KeyOwner } from "../../owners/owners.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
+import { memberToWire } from "../../rpc/member-wire.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { replyReservationOf, UnsentReplies } from "../../rpc/unsent-replies.ts";
 import type { Clock } from "../../runtime/runtime.ts";
@@ -38,6 +39,7 @@ import {
 } from "../access/client-address.ts";
 import type { BatchKind } from "../batch/call-batch.ts";
 import { batchKinds, batchResults } from "../batch/batch-methods.ts";
+import { attachmentRoutes, watchAttachment } from "./attachments.ts";
 import { batchedClaimRoutes, claimRoutes } from "./claims.ts";
 import { holdLock, holdSemaphore, keepHoldRoute } from "./older-holds.ts";
 import { checkReadiness } from "../health.ts";
@@ -50,7 +52,7 @@ import { scheduleRoutes } from "./schedules.ts";
 import { spillRead, spillStats, spillWrite } from "./spill.ts";
 import { streamBroadcast, streamToLeader } from "./streams.ts";
 import { timestampOf } from "../../rpc/timestamp.ts";
-import { memberToWire, watchLog, watchMembers, watchPrefix } from "./watches.ts";
+import { watchLog, watchMembers, watchPrefix } from "./watches.ts";
 
 const { method: methods } = HedgerowService;
 const { status, get, keys, list, send, owner, sendToOwner, spillClose } = methods;
@@ -137,6 +139,7 @@ export function createClientApi(
     }),
     serve(methods.spillStats, async (request) => spillStats(node, request)),
     ...operatorRoutes(parts, (call) => callerOf(call, limits)),
+    ...attachmentRoutes(node, parts),
     ...claimRoutes(node.address, parts),
     ...scheduleRoutes(parts.schedules, parts.waits, (call) => callerOf(call, limits)),
   ].map(gate);
@@ -157,6 +160,7 @@ export function createClientApi(
     watchMembers: (request, context) => watchMembers(node, clock, request, context),
     watchLog: (request, context) => watchLog(node, clock, request, context),
     watchPrefix: (request, context) => watchPrefix(node, clock, request, context),
+    watchAttachment: (request, context) => watchAttachment(parts, clock, request, context),
     holdLock: (request, context) => holdLock(node, clock, holds, request, context),
     holdSemaphore: (request, context) => holdSemaphore(node, clock, holds, request, context),
     spillRead: (request, context) => spillRead(node, request, context),

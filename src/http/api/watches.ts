@@ -12,6 +12,7 @@ import type {
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { PAGE_SIZE } from "../../keys/read/page.ts";
 import type { HedgerowNode } from "../../api/node.ts";
+import { memberToWire } from "../../rpc/member-wire.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import { entryBytes, fillPage } from "../../store/store-rules.ts";
 import { watchedToWire } from "./watched-entries.ts";
@@ -107,18 +108,6 @@ export function watchMembers(
     throwIfEnded(signal);
   }
   return heartbeats ? withHeartbeats(clock, lists(), () => last) : lists();
-}
-
-export function memberToWire(member: MemberInfo) {
-  const { address, name, incarnation, state, suspect, release = "", passive = false } = member;
-  return {
-    address,
-    name,
-    release,
-    passive,
-    incarnation: BigInt(incarnation),
-    state: suspect ? "suspect" : state,
-  };
 }
 
 /**

@@ -18,6 +18,7 @@ export function loneHolds(clock: Clock): HoldDirectory {
 /** The parts of a node that knows no other node, and has no store. */
 export function loneParts(clock: Clock): ClientParts {
   return {
+    attachServer: null,
     batchSizes: new BatchSizes(),
     holds: loneHolds(clock),
     waits: new ClientWaits({} as Peers, () => []),

@@ -26,6 +26,7 @@ const RANKS: readonly (readonly string[])[] = [
   ["router"],
   ["schedules"],
   ["spill"],
+  ["attach"],
   ["node"],
   ["http", "hedge-peers"],
   ["client"],

@@ -29,6 +29,7 @@ const READING: ReadonlySet<Method> = new Set([
   "spillRead",
   "spillStats",
   "batchReads",
+  "lookUpSharder",
 ]);
 const READING_PATHS = [
   "/get",

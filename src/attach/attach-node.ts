@@ -1,0 +1,30 @@
+import type { MemberInfo } from "../api/members.ts";
+import type { Election } from "../leader/election.ts";
+import type { Logger } from "../observe/logger.ts";
+import type { Owners } from "../owners/owners.ts";
+import type { Sharding } from "../owners/sharding.ts";
+import type { StreamLimits } from "../peers/link/limits.ts";
+
+/** The parts of a node that serve its attached processes. `Core` has them. */
+export interface AttachNode {
+  readonly config: {
+    readonly logger: Logger;
+    readonly address: string;
+    readonly name: string;
+    readonly incarnation: number;
+    readonly lockName: string;
+    readonly leaseMs: number;
+    readonly protections: boolean;
+    /** Absent: keys have no owners. */
+    readonly sharding?: Sharding | undefined;
+    readonly limits?: StreamLimits | undefined;
+  };
+  /** null without a store. */
+  readonly election: Election | null;
+  /** Throws `not_supported` if keys have no owners. */
+  readonly owners: Owners;
+  /** Address of the known leader; null if none is known. */
+  readonly leader: string | null;
+  members(): MemberInfo[];
+  observe(observer: (members: readonly MemberInfo[]) => void): () => void;
+}

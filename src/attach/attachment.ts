@@ -1,0 +1,87 @@
+import { HedgerowError } from "../errors.ts";
+import type { ProcessRoles } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Clock, Timer } from "../runtime/runtime.ts";
+import { Outbox } from "./outbox.ts";
+
+/** The work that a process offers. */
+export type Roles = Readonly<Omit<ProcessRoles, "$typeName" | "$unknown">>;
+
+export type AttachmentEnd = "expired" | "detached";
+
+const NO_ROLES: Roles = {
+  leads: false,
+  owns: false,
+  handlesSend: false,
+  handlesBroadcast: false,
+  handlesKey: false,
+};
+
+interface AttachmentOptions {
+  readonly id: string;
+  readonly process: string;
+  readonly leaseMs: number;
+  readonly clock: Clock;
+  /** Called once, when the lease has run out. */
+  readonly onExpired: () => void;
+}
+
+/** The node's record of one attached process: its lease, its roles, and its outbox. */
+export class Attachment {
+  readonly id: string;
+  /** The name that the process has given itself. */
+  readonly process: string;
+  readonly leaseMs: number;
+  readonly outbox: Outbox;
+  #roles = NO_ROLES;
+  #sequence = 0n;
+  #expiresAt = 0;
+  #expiry: Timer | null = null;
+
+  constructor(private readonly options: AttachmentOptions) {
+    this.id = options.id;
+    this.process = options.process;
+    this.leaseMs = options.leaseMs;
+    this.outbox = new Outbox(options.clock);
+    this.#extendLease();
+  }
+
+  /** The roles in the newest renewal. */
+  get roles(): Roles {
+    return this.#roles;
+  }
+
+  /** End of the lease, by the node's clock. */
+  get expiresAt(): number {
+    return this.#expiresAt;
+  }
+
+  /** Extends the lease, and replaces the roles. Throws `conflict` for a request that another one has overtaken. */
+  renew(sequence: bigint, roles: Roles = NO_ROLES): void {
+    if (sequence <= this.#sequence) {
+      const problem = `renewal ${sequence} is not after renewal ${this.#sequence}`;
+      throw new HedgerowError("conflict", `${problem}: give each renewal a greater sequence`);
+    }
+    this.#sequence = sequence;
+    const { leads, owns, handlesSend, handlesBroadcast, handlesKey } = roles;
+    this.#roles = { leads, owns, handlesSend, handlesBroadcast, handlesKey };
+    this.#extendLease();
+  }
+
+  /** Asks the process to renew at once. Without an open stream, the next stream asks. */
+  requestRenewal(): void {
+    this.outbox.requestRenewal();
+  }
+
+  /** Ends the lease, the stream and the deliveries. `received`: see `Outbox.close`. */
+  close(reason: HedgerowError, received?: bigint): void {
+    this.#expiry?.cancel();
+    this.outbox.close(reason, received);
+  }
+
+  #extendLease(): void {
+    const { clock, onExpired } = this.options;
+    this.#expiry?.cancel();
+    this.#expiresAt = clock.now() + this.leaseMs;
+    this.#expiry = clock.schedule(this.leaseMs, onExpired);
+  }
+}

@@ -1,0 +1,107 @@
+import { HedgerowError, usageError } from "../errors.ts";
+import type { Logger } from "../observe/logger.ts";
+import type { Runtime } from "../runtime/runtime.ts";
+import { Attachment, type AttachmentEnd } from "./attachment.ts";
+
+/** Maximum attachments of a node. */
+export const MAX_ATTACHMENTS = 256;
+/** Maximum bytes of the name of a process. */
+const MAX_PROCESS_BYTES = 256;
+/** An id has the node's incarnation, a unique part, and the node's address. */
+const ID = /^\d+\.\w+@(\S{1,300})$/;
+
+interface AttachmentsOptions {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+  /** `host:port` of this node's peer listener. */
+  readonly address: string;
+  readonly incarnation: number;
+  readonly leaseMs: number;
+  /** Called once for each attachment that has expired or detached. */
+  readonly onEnd: (attachment: Attachment, how: AttachmentEnd) => void;
+}
+
+/** The live attachments of a node, by id. */
+export class Attachments {
+  readonly leaseMs: number;
+  readonly #live = new Map<string, Attachment>();
+
+  constructor(private readonly options: AttachmentsOptions) {
+    this.leaseMs = options.leaseMs;
+  }
+
+  /** Oldest first. */
+  all(): IteratorObject<Attachment> {
+    return this.#live.values();
+  }
+
+  has(id: string): boolean {
+    return this.#live.has(id);
+  }
+
+  /** Throws `too_large` for a long name, and `overloaded`. */
+  add(process: string): Attachment {
+    const { runtime, logger, address, incarnation, leaseMs } = this.options;
+    if (Buffer.byteLength(process) > MAX_PROCESS_BYTES) {
+      const problem = `the name of the process has over ${MAX_PROCESS_BYTES} bytes`;
+      throw new HedgerowError("too_large", `${problem}: give a shorter one`);
+    }
+    if (this.#live.size >= MAX_ATTACHMENTS) {
+      const problem = `${MAX_ATTACHMENTS} processes are attached to this node already`;
+      throw new HedgerowError("overloaded", `${problem}: attach once per process`);
+    }
+    const id = `${incarnation}.${runtime.random.id()}@${address}`;
+    const onExpired = () => this.#end(attachment, "expired");
+    const attachment = new Attachment({ id, process, leaseMs, clock: runtime.clock, onExpired });
+    this.#live.set(id, attachment);
+    logger.info("process attached", { process });
+    return attachment;
+  }
+
+  /** Throws `claim_lost` if the attachment has ended, and `wrong_node` if it belongs to another node. */
+  get(id: string): Attachment {
+    const attachment = this.#find(id);
+    if (attachment === undefined) throw attachmentEndedError();
+    return attachment;
+  }
+
+  /** Ends the attachment, if it is live. Throws `wrong_node`. */
+  detach(id: string, received: bigint): void {
+    const attachment = this.#find(id);
+    if (attachment !== undefined) this.#end(attachment, "detached", received);
+  }
+
+  /** Ends all attachments, when the node has stopped. */
+  close(reason: HedgerowError): void {
+    for (const attachment of this.all()) attachment.close(reason);
+    this.#live.clear();
+  }
+
+  #find(id: string): Attachment | undefined {
+    const attachment = this.#live.get(id);
+    if (attachment !== undefined) return attachment;
+    const { address } = this.options;
+    const [, node] = ID.exec(id) ?? [];
+    if (node === undefined)
+      throw usageError("the attachment is malformed: send the id from Attach");
+    if (node === address) return undefined;
+    const problem = `the process is attached to ${node}, but its call reached ${address}`;
+    const fix = "attach to the address of one node, not of a load balancer or a Kubernetes Service";
+    throw new HedgerowError("wrong_node", `${problem}: ${fix}`);
+  }
+
+  #end(attachment: Attachment, how: AttachmentEnd, received?: bigint): void {
+    const { logger, onEnd } = this.options;
+    const { id, process } = attachment;
+    this.#live.delete(id);
+    if (how === "detached") logger.info("process detached", { process });
+    else logger.warn("an attached process stopped renewing: see its log", { process });
+    attachment.close(attachmentEndedError(), received);
+    onEnd(attachment, how);
+  }
+}
+
+function attachmentEndedError(): HedgerowError {
+  const problem = "the attachment has ended, or the node has restarted";
+  return new HedgerowError("claim_lost", `${problem}: attach again`);
+}

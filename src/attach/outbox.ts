@@ -1,0 +1,243 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { HedgerowError } from "../errors.ts";
+import type {
+  DeliveryResult,
+  DeliverySchema,
+  WatchAttachmentRequest,
+  WatchAttachmentResponseSchema,
+} from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { onAbort } from "../runtime/abort.ts";
+import type { Clock } from "../runtime/runtime.ts";
+
+/** Bytes after which a response takes no further delivery. */
+const RESPONSE_BYTES = 256 * 1024;
+/** Estimated bytes of a delivery beside its data. */
+const OVERHEAD_BYTES = 256;
+
+type WireDelivery = MessageInitShape<typeof DeliverySchema>;
+export type OutboxResponse = MessageInitShape<typeof WatchAttachmentResponseSchema>;
+
+/** A message for a process. */
+export interface OutgoingMessage {
+  /** The fields of its delivery, except for the number and the timeout. */
+  readonly fields: WireDelivery & { readonly data: Uint8Array };
+  /** When the sender stops waiting. */
+  readonly deadline: number;
+  /** Aborts when the sender has left. */
+  readonly signal: AbortSignal;
+  /** Whether the process gets the message even after its sender has left. */
+  readonly outlivesSender: boolean;
+}
+
+/** The process's result, or: the process certainly never got the delivery; the process was lost and may have got it. */
+export type DeliveryOutcome =
+  | Exclude<DeliveryResult["result"], { case: undefined }>
+  | { readonly case: "undelivered" }
+  | { readonly case: "lost" };
+
+interface OpenDelivery {
+  readonly number: bigint;
+  readonly message: OutgoingMessage;
+  readonly settle: (outcome: DeliveryOutcome) => void;
+}
+
+/** One call of WatchAttachment. */
+interface OpenStream {
+  /** Continues the stream's loop, if that waits. */
+  wake: (() => void) | null;
+  /** The error that ends the stream; null while it is the outbox's stream. */
+  error: HedgerowError | null;
+}
+
+/**
+ * Everything that a node has to tell one process, and the deliveries that await a result. It outlasts the process's
+ * streams. A stream takes all that has gathered whenever it can send, so a busy process gets batches.
+ */
+export class Outbox {
+  /** Deliveries without a result, in the order of their numbers. */
+  readonly #open = new Map<bigint, OpenDelivery>();
+  /** The open deliveries that no stream has taken. Empty without a stream. */
+  readonly #unsent = new Set<OpenDelivery>();
+  #lastNumber = 0n;
+  #canceled: bigint[] = [];
+  #members: NonNullable<OutboxResponse["members"]> = [];
+  #renewNow = false;
+  #gap = false;
+  #stream: OpenStream | null = null;
+  #streamSequence = -1n;
+  #changed = Promise.withResolvers<void>();
+
+  constructor(private readonly clock: Clock) {}
+
+  get hasStream(): boolean {
+    return this.#stream !== null;
+  }
+
+  /** Whether no delivery awaits its result. */
+  get isIdle(): boolean {
+    return this.#open.size === 0;
+  }
+
+  /** Resolves when a stream opens, or the outbox closes. */
+  changed(): Promise<void> {
+    return this.#changed.promise;
+  }
+
+  /** Hands a message to the process. Resolves only at the outcome, even if the sender leaves before. */
+  deliver(message: OutgoingMessage): Promise<DeliveryOutcome> {
+    const isAbandoned = message.signal.aborted && !message.outlivesSender;
+    if (this.#stream === null || isAbandoned) return Promise.resolve({ case: "undelivered" });
+    return new Promise((resolve) => {
+      const number = ++this.#lastNumber;
+      const settle = (outcome: DeliveryOutcome) => {
+        this.#open.delete(number);
+        this.#unsent.delete(delivery);
+        unfollow();
+        resolve(outcome);
+      };
+      const delivery = { number, message, settle };
+      this.#open.set(number, delivery);
+      this.#unsent.add(delivery);
+      const unfollow = onAbort(message.signal, () => this.#cancel(delivery));
+      this.#wake();
+    });
+  }
+
+  /** Applies results of the process. Ignores those of unknown deliveries. */
+  finish(results: readonly DeliveryResult[]): void {
+    for (const { number, result } of results) {
+      const outcome = result.case === undefined ? EMPTY_REPLY : result;
+      this.#open.get(number)?.settle(outcome);
+    }
+  }
+
+  sendMembers(members: NonNullable<OutboxResponse["members"]>): void {
+    this.#members = members;
+    this.#wake();
+  }
+
+  requestRenewal(): void {
+    this.#renewNow = true;
+    this.#wake();
+  }
+
+  /** Tells the process that it may have missed a broadcast. */
+  reportGap(): void {
+    this.#gap = true;
+    this.#wake();
+  }
+
+  /** Replaces the stream. It ends when `signal` aborts. Throws `conflict` if a later stream has been opened. */
+  openStream(
+    { sequence, received }: WatchAttachmentRequest,
+    signal: AbortSignal,
+  ): AsyncIterable<OutboxResponse> {
+    if (sequence <= this.#streamSequence) {
+      const problem = `stream ${sequence} is not after stream ${this.#streamSequence}`;
+      throw new HedgerowError("conflict", `${problem}: give each stream a greater sequence`);
+    }
+    this.#streamSequence = sequence;
+    this.#endStream(new HedgerowError("conflict", "the attachment has a later stream: read that"));
+    this.#takeBackAfter(received);
+    // The previous stream may have lost cancellations.
+    const abandoned = this.#open.values().filter(({ message }) => message.signal.aborted);
+    this.#canceled = abandoned.map(({ number }) => number).toArray();
+    const stream: OpenStream = { wake: null, error: null };
+    this.#stream = stream;
+    const end = () => {
+      if (this.#stream === stream)
+        this.#endStream(new HedgerowError("canceled", "the caller left"));
+    };
+    if (signal.aborted) end();
+    else signal.addEventListener("abort", end, { once: true });
+    this.#notify();
+    return this.#responses(stream, signal);
+  }
+
+  /** Ends the stream with `reason`, and all deliveries. The process never got those after `received`. */
+  close(reason: HedgerowError, received: bigint = this.#lastNumber): void {
+    this.#endStream(reason);
+    this.#takeBackAfter(received);
+    for (const { settle } of this.#open.values()) settle({ case: "lost" });
+    this.#notify();
+  }
+
+  async *#responses(stream: OpenStream, signal: AbortSignal): AsyncGenerator<OutboxResponse> {
+    while (stream.error === null) {
+      if (this.#hasNews) yield this.#takeResponse();
+      else {
+        await new Promise<void>((resolve) => (stream.wake = resolve));
+        // The other requests of this turn of the event loop share the response.
+        await new Promise<void>((resolve) => this.clock.schedule(0, resolve));
+      }
+    }
+    if (!signal.aborted) throw stream.error;
+  }
+
+  get #hasNews(): boolean {
+    const count = this.#unsent.size + this.#canceled.length + this.#members.length;
+    return count > 0 || this.#renewNow || this.#gap;
+  }
+
+  #takeResponse(): OutboxResponse {
+    const response = {
+      deliveries: this.#takeDeliveries(),
+      canceled: this.#canceled,
+      members: this.#members,
+      renewNow: this.#renewNow,
+      gap: this.#gap,
+    };
+    this.#canceled = [];
+    this.#members = [];
+    this.#renewNow = false;
+    this.#gap = false;
+    return response;
+  }
+
+  #takeDeliveries(): WireDelivery[] {
+    const now = this.clock.now();
+    const taken: WireDelivery[] = [];
+    let bytes = 0;
+    for (const delivery of this.#unsent) {
+      const { fields, deadline } = delivery.message;
+      bytes += fields.data.length + OVERHEAD_BYTES;
+      if (bytes > RESPONSE_BYTES && taken.length > 0) break;
+      this.#unsent.delete(delivery);
+      const timeoutMs = Math.min(Math.max(1, Math.floor(deadline - now)), 2 ** 31 - 1);
+      taken.push({ ...fields, number: delivery.number, timeoutMs });
+    }
+    return taken;
+  }
+
+  #cancel(delivery: OpenDelivery): void {
+    if (!this.#unsent.has(delivery)) {
+      this.#canceled.push(delivery.number);
+      this.#wake();
+    } else if (!delivery.message.outlivesSender) delivery.settle({ case: "undelivered" });
+  }
+
+  #takeBackAfter(received: bigint): void {
+    for (const { number, settle } of this.#open.values()) {
+      if (number > received) settle({ case: "undelivered" });
+    }
+  }
+
+  #endStream(error: HedgerowError): void {
+    if (this.#stream === null) return;
+    this.#stream.error = error;
+    this.#wake();
+    this.#stream = null;
+    for (const { settle } of this.#unsent) settle({ case: "undelivered" });
+  }
+
+  #wake(): void {
+    this.#stream?.wake?.();
+  }
+
+  #notify(): void {
+    this.#changed.resolve();
+    this.#changed = Promise.withResolvers();
+  }
+}
+
+const EMPTY_REPLY: DeliveryOutcome = { case: "reply", value: new Uint8Array() };

@@ -1,0 +1,27 @@
+import { usageError } from "../../errors.ts";
+import type { NodeDependencies } from "../../node/core.ts";
+import { flagName } from "../flag.ts";
+import type { ServeConfig } from "../flags.ts";
+
+/** Loads the part that serves attached processes; undefined without `--attach`. Throws `invalid_argument`. */
+export async function loadAttachServer(
+  config: ServeConfig,
+): Promise<NodeDependencies["createAttachServer"]> {
+  if (!config.attach) return undefined;
+  refuseExcludedFlags(config);
+  const { AttachServer } = await import("../../attach/attach-server.ts");
+  return (node, runtime) => new AttachServer(node, runtime);
+}
+
+function refuseExcludedFlags({ onSend, onBroadcast, onKey, route, passive }: ServeConfig): void {
+  if (passive) {
+    throw usageError(
+      "--attach excludes --passive, whose node neither leads nor owns: give only one",
+    );
+  }
+  for (const [key, value] of Object.entries({ onSend, onBroadcast, onKey, route })) {
+    if (value === null) continue;
+    const problem = `--attach excludes ${flagName(key)}, since the attached process does that work`;
+    throw usageError(`${problem}: give only one`);
+  }
+}

@@ -1,0 +1,58 @@
+import type { HandlerContext } from "@connectrpc/connect";
+import type { HedgerowNode } from "../../api/node.ts";
+import type { AttachServer } from "../../attach/attach-server.ts";
+import type { OutboxResponse } from "../../attach/outbox.ts";
+import { HedgerowError } from "../../errors.ts";
+import { HedgerowService, type WatchAttachmentRequest } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { ClientParts } from "../../node/core.ts";
+import { memberToWire } from "../../rpc/member-wire.ts";
+import { type PeerRoute, serve } from "../../rpc/port.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import { throwIfEnded } from "../stream-terminator.ts";
+import { withHeartbeats } from "./watches.ts";
+
+const { method } = HedgerowService;
+
+/** Interval of heartbeats in an attachment's stream, in milliseconds. */
+const ATTACHMENT_HEARTBEAT_MS = 1_000;
+
+/** Handlers for the unary calls of attached processes. */
+export function attachmentRoutes(node: HedgerowNode, parts: ClientParts): PeerRoute[] {
+  return [
+    serve(method.attach, async (request) => serverOf(parts).attach(request)),
+    serve(method.renewAttachment, async (request) => serverOf(parts).renew(request)),
+    serve(method.finishDeliveries, async (request) => {
+      serverOf(parts).finish(request);
+      return {};
+    }),
+    serve(method.detach, async (request) => {
+      serverOf(parts).detach(request);
+      return {};
+    }),
+    serve(method.lookUpSharder, async ({ key, count, forReading }) => {
+      const members = node.sharder.lookup(key, count || 1, forReading ? "read" : "readWrite");
+      return { members: members.map(memberToWire) };
+    }),
+  ];
+}
+
+/** Yields the messages for an attached process. */
+export function watchAttachment(
+  parts: ClientParts,
+  clock: Clock,
+  request: WatchAttachmentRequest,
+  { signal }: HandlerContext,
+): AsyncIterable<OutboxResponse> {
+  async function* responses() {
+    yield* serverOf(parts).watch(request, signal);
+    throwIfEnded(signal);
+  }
+  return withHeartbeats(clock, responses(), () => ({}), ATTACHMENT_HEARTBEAT_MS);
+}
+
+function serverOf({ attachServer }: ClientParts): AttachServer {
+  if (attachServer !== null) return attachServer;
+  const message =
+    "this node accepts no attached processes: start it with `hedgerow serve --attach`";
+  throw new HedgerowError("not_supported", message);
+}

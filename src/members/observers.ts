@@ -1,94 +1,10 @@
-import { DURATION_BOUNDS, Histogram } from "../observe/call-counts.ts";
+import { MemberObservers } from "../portable/member-observers.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { type MemberRecord, PeerState } from "./member.ts";
 
-/** Called with all present members, including this node. Returning false ends the observation. */
-type Observer = (members: readonly MemberRecord[]) => unknown;
-
-interface Registration {
-  readonly callback: Observer;
-  readonly participantsOnly: boolean;
-  /** Participants as of the last call. */
-  participants: string;
-  /** Whether a call is in progress, and whether the members have changed during that call. */
-  busy: boolean;
-  behind: boolean;
-}
-
-/**
- * Calls observers in the background, in order of registration. Each gets only the latest state, so a slow observer
- * skips intermediate states and delays no other.
- */
-export class Observers {
-  /** Durations of the calls, in seconds. */
-  readonly durations = new Histogram(DURATION_BOUNDS);
-  readonly #registrations = new Set<Registration>();
-  #members: readonly MemberRecord[] = [];
-  #due = false;
-
-  /** `onError` gets the errors that observers throw. An observer that throws stays registered. */
-  constructor(
-    private readonly clock: Pick<Clock, "now">,
-    private readonly onError: (error: unknown) => void,
-  ) {}
-
-  get size(): number {
-    return this.#registrations.size;
+/** The observers of a node's member table. */
+export class Observers extends MemberObservers<MemberRecord> {
+  constructor(clock: Pick<Clock, "now">, onError: (error: unknown) => void) {
+    super(clock, onError, ({ state }) => state === PeerState.PARTICIPANT);
   }
-
-  get busy(): boolean {
-    return [...this.#registrations].some(({ busy }) => busy);
-  }
-
-  /** Adds an observer. `participantsOnly` ignores changes of other members. The returned function removes it. */
-  observe(callback: Observer, participantsOnly: boolean): () => void {
-    const participants = participantsOf(this.#members);
-    const registration = { callback, participantsOnly, participants, busy: false, behind: false };
-    this.#registrations.add(registration);
-    return () => this.#registrations.delete(registration);
-  }
-
-  notify(members: readonly MemberRecord[]): void {
-    this.#members = members;
-    if (this.#due) return;
-    this.#due = true;
-    queueMicrotask(() => {
-      this.#due = false;
-      for (const registration of this.#registrations) void this.#call(registration);
-    });
-  }
-
-  async #call(registration: Registration): Promise<void> {
-    registration.behind = true;
-    if (registration.busy) return;
-    while (registration.behind && this.#registrations.has(registration)) {
-      registration.behind = false;
-      if (!this.#concerns(registration)) return;
-      registration.busy = true;
-      const startedAt = this.clock.now();
-      try {
-        if ((await registration.callback(this.#members)) === false)
-          this.#registrations.delete(registration);
-      } catch (error) {
-        this.onError(error);
-      }
-      registration.busy = false;
-      this.durations.observe((this.clock.now() - startedAt) / 1e3);
-    }
-  }
-
-  #concerns(registration: Registration): boolean {
-    if (!registration.participantsOnly) return true;
-    const participants = participantsOf(this.#members);
-    if (participants === registration.participants) return false;
-    registration.participants = participants;
-    return true;
-  }
-}
-
-function participantsOf(members: readonly MemberRecord[]): string {
-  return members
-    .filter(({ state }) => state === PeerState.PARTICIPANT)
-    .map(({ name, address }) => `${name} ${address}`)
-    .join("\n");
 }

@@ -8,7 +8,10 @@ import { Operation } from "../runtime/operation.ts";
 import { thenNow } from "../runtime/ready-value.ts";
 import { kindOf } from "../runtime/value-kinds.ts";
 import { checkBytes, MAX_MESSAGE_BYTES } from "../limits.ts";
-import { AbandonedHandlers, type AbandonedHandlersOptions } from "./abandoned-handlers.ts";
+import {
+  AbandonedHandlers,
+  type AbandonedHandlersOptions,
+} from "../portable/abandoned-handlers.ts";
 import type { Bytes, MessageHandler, StreamHandler } from "../api/messages.ts";
 
 /** A message between nodes. */

@@ -7,7 +7,7 @@ import {
   AbandonedHandlers,
   type AbandonedHandlersOptions,
   runTask,
-} from "../messaging/abandoned-handlers.ts";
+} from "../portable/abandoned-handlers.ts";
 import type { Owners } from "../owners/owners.ts";
 import { WORK_GRACE_MS } from "../owners/shard-claim.ts";
 import { checkOnRead } from "../runtime/abort.ts";

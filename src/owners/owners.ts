@@ -1,8 +1,9 @@
-import type { KeyHandler, KeySet, OwnedObserver } from "../api/owners.ts";
-import { HedgerowError, messageOf } from "../errors.ts";
+import type { KeyHandler, OwnedObserver } from "../api/owners.ts";
+import { HedgerowError } from "../errors.ts";
 import { OwnerService } from "../gen/hedgerow/v1/owners_pb.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import { type LeaseTiming, leaderCallTimeoutMs } from "../lease/timing.ts";
+import { OwnedObservers } from "../portable/owned-observers.ts";
 import { type PeerRoute, serve } from "../rpc/port.ts";
 import type { Fence, Store } from "../store/ports.ts";
 import { ShardRowNames } from "../store/shard-rows.ts";
@@ -12,7 +13,6 @@ import { ShardHolder } from "./shard-holder.ts";
 import type { Participant } from "./participants.ts";
 import { KeyShards, ShardPlacement } from "./shard-placement.ts";
 import type { Sharding } from "./sharding.ts";
-import type { ShardClaim } from "./shard-claim.ts";
 
 interface OwnersOptions
   extends Sharding, Pick<LeaderAccess, "runtime" | "logger" | "peers" | "shutdown"> {
@@ -63,7 +63,7 @@ export class Owners {
   readonly routes: readonly PeerRoute[];
   readonly #placement: ShardPlacement;
   readonly #rowNames: ShardRowNames;
-  readonly #observers = new Set<OwnedObserver>();
+  readonly #observers: OwnedObservers;
   #endpoint: string | null;
   #mayOwn = false;
   #isHandingOver = false;
@@ -73,6 +73,7 @@ export class Owners {
     const { runtime, logger, shutdown, timing } = options;
     this.#endpoint = options.endpoint;
     this.keyShards = new KeyShards(shards);
+    this.#observers = new OwnedObservers(logger, (key) => this.keyShards.shardOf(key));
     this.#placement = new ShardPlacement(shards, placement);
     this.#rowNames = new ShardRowNames(lockName);
     const { releaseShards, deliverToOwner } = OwnerService.method;
@@ -88,8 +89,8 @@ export class Owners {
       agree: () => this.agree(),
       placement: this.#placement,
       self: { address, endpoint: null, incarnation },
-      onGained: (claims) => this.#notify(claims, []),
-      onLost: (claims) => this.#notify([], claims),
+      onGained: (claims) => this.#observers.notify(claims, []),
+      onLost: (claims) => this.#observers.notify([], claims),
       ask: async (holder, given, call) =>
         (await peers.unary(holder, releaseShards, { shards: [...given] }, call)).released,
     });
@@ -193,22 +194,6 @@ export class Owners {
 
   /** Calls `observer` when this node gains or loses keys, until the caller calls the returned function. */
   observe(observer: OwnedObserver): () => void {
-    this.#observers.add(observer);
-    return () => void this.#observers.delete(observer);
-  }
-
-  #notify(gained: readonly ShardClaim[], lost: readonly ShardClaim[]): void {
-    const change = { gained: this.#keySet(gained), lost: this.#keySet(lost) };
-    for (const observer of this.#observers) {
-      void (async () => observer(change))().catch((error: unknown) => {
-        const { logger } = this.options;
-        logger.error("callback failed", { name: "observeOwned", error: messageOf(error) });
-      });
-    }
-  }
-
-  #keySet(claims: readonly ShardClaim[]): KeySet {
-    const shards = new Set(claims.map(({ shard }) => shard));
-    return { has: (key) => shards.has(this.keyShards.shardOf(key)) };
+    return this.#observers.observe(observer);
   }
 }

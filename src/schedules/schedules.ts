@@ -2,7 +2,7 @@ import { HedgerowError, messageOf } from "../errors.ts";
 import { CALL_BOUNDS, CallLimiter } from "../concurrency/call-limiter.ts";
 import type { Leadership } from "../lease/lease.ts";
 import type { Log } from "../keys/log.ts";
-import { AbandonedHandlers, runTask } from "../messaging/abandoned-handlers.ts";
+import { AbandonedHandlers, runTask } from "../portable/abandoned-handlers.ts";
 import { LINGER_MS } from "../portable/call-job.ts";
 import { untilEnded } from "../portable/held-task.ts";
 import type { PeerRoute } from "../rpc/port.ts";

@@ -1,8 +1,8 @@
-import type { LeaderRole } from "../leader/call-leader.ts";
-import type { LogFields } from "../observe/logger.ts";
+import type { LogFields, Logger } from "../observe/logger.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { onAbort } from "../runtime/abort.ts";
 import { Operation } from "../runtime/operation.ts";
+import type { Runtime } from "../runtime/runtime.ts";
 
 /** Milliseconds after which an abandoned handler counts as stuck. */
 const STUCK_AFTER_MS = 5_000;
@@ -10,7 +10,9 @@ const STUCK_AFTER_MS = 5_000;
 const MAX_NAMED = 32;
 const STUCK = `a handler still runs ${STUCK_AFTER_MS} ms after its signal aborted: end it when the signal aborts`;
 
-export interface AbandonedHandlersOptions extends Pick<LeaderRole, "runtime" | "logger"> {
+export interface AbandonedHandlersOptions {
+  readonly runtime: Runtime;
+  readonly logger: Logger;
   readonly shutdown: AbortSignal;
 }
 

@@ -1,7 +1,7 @@
 import { HedgerowError, type LeaderHint, messageOf } from "../errors.ts";
 import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import { besideGo } from "../lease/go-timing.ts";
-import { Lease } from "../lease/lease.ts";
+import { Lease, type LeaseOptions } from "../lease/lease.ts";
 import { lockRowName } from "../lease/row-name.ts";
 import { leaseTiming, withoutDeadline } from "../lease/timing.ts";
 import { hintToWire } from "../rpc/leader-hint.ts";
@@ -9,6 +9,7 @@ import type { Address } from "../rpc/port.ts";
 import { isAddress } from "../runtime/hosts.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { Fence, LockRow, LockStore } from "../store/ports.ts";
+import type { LeaderDirectory } from "./directory.ts";
 import { LeaderHandover, type LeaderHandoverOptions } from "./leader-handover.ts";
 import { LeaderMonitor } from "./leader-monitor.ts";
 import { GoTermDiscovery } from "./go-term-discovery.ts";
@@ -35,6 +36,10 @@ export interface ElectionOptions extends Omit<LeaderHandoverOptions, "leadership
   readonly onOtherLeader: (address: Address, isCertain: boolean) => void;
   /** Called with the address of a Hedgerow node that the store names, while Go's hedge leads. */
   readonly onNodeFound: (address: Address) => void;
+  /** Milliseconds for which this node must leave a free lock to members with an attached process. Default 0. */
+  readonly stayOutMs?: (() => number) | undefined;
+  /** See `LeaseOptions.endGrant`. */
+  readonly endGrant?: LeaseOptions["endGrant"];
   /** Called once when this node gains the lease, and once when it loses the lease. */
   readonly onLeaderChange: (leads: boolean) => void;
 }
@@ -50,6 +55,7 @@ export interface ElectionOptions extends Omit<LeaderHandoverOptions, "leadership
 export class Election {
   /** Passed as `leadership` to the components that do the leader's work. */
   readonly lease: Lease;
+  readonly directory: LeaderDirectory;
   readonly handover: LeaderHandover;
   readonly discovery: GoTermDiscovery;
   readonly #monitor: LeaderMonitor;
@@ -59,6 +65,7 @@ export class Election {
 
   constructor(private readonly options: ElectionOptions) {
     const { store, runtime, logger, self, leaseMs, lockName, protections, directory } = options;
+    this.directory = directory;
     const own = leaseTiming(leaseMs, options.assumedLeaseMs);
     const timing = options.peers.speaksHedge === true ? besideGo(own) : own;
     this.lease = new Lease({
@@ -72,13 +79,14 @@ export class Election {
       onRow: (row) => this.#onRow(row),
       onMiss: () => this.#endFirstAttempt(),
       mustYield: (call) => this.#mustYield(call),
-      stayOutMs: () => (options.passive === true ? Infinity : this.handover.stayOutMs()),
+      stayOutMs: () => this.#stayOutMs(),
+      endGrant: options.endGrant,
       fenced: protections,
     });
     this.handover = new LeaderHandover({
       ...options,
       leadership: this.lease,
-      release: async () => this.#announceRelease(await this.lease.release("asked to step down")),
+      release: () => this.release("asked to step down"),
     });
     // A node contends at once when it learns that the lease is free.
     directory.onChange(() => {
@@ -111,6 +119,12 @@ export class Election {
 
   get isLeader(): boolean {
     return this.lease.heldLease() !== null;
+  }
+
+  /** Whether another member may lead, and has an attached process for that or runs without `--attach`. */
+  get hasSuccessorWithProcess(): boolean {
+    const { candidates, self } = this.options;
+    return candidates().some(({ address, lacksProcess }) => address !== self && !lacksProcess);
   }
 
   /** Whether any node asked this one to yield, as of its last renewal as the leader. */
@@ -185,6 +199,16 @@ export class Election {
   /** Stops contending. A leader releases its lease and notifies the members. */
   async resign(): Promise<void> {
     await this.#announceRelease(await this.lease.stop());
+  }
+
+  /** Releases the lease, notifies the members, and contends again. */
+  async release(why: string): Promise<void> {
+    await this.#announceRelease(await this.lease.release(why));
+  }
+
+  #stayOutMs(): number {
+    const { passive, stayOutMs } = this.options;
+    return passive === true ? Infinity : Math.max(this.handover.stayOutMs(), stayOutMs?.() ?? 0);
   }
 
   async #announceRelease(token: number | null): Promise<void> {

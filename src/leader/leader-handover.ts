@@ -17,13 +17,15 @@ import {
 const { resignLeader, preferSuccessor } = PeerService.method;
 
 /** Milliseconds for which the other nodes leave the free lock to the preferred successor. */
-const HEAD_START_MS = 1_000;
+export const HEAD_START_MS = 1_000;
 const NOTIFY_TIMEOUT_MS = 500;
 
 /** A member that may lead. */
 interface Candidate {
   readonly name: string;
   readonly address: Address;
+  /** Set if the member runs with `--attach`, and no process offers to lead there. */
+  readonly lacksProcess?: true | undefined;
 }
 
 /** A period in which this node does not contend for the lock. */
@@ -145,12 +147,17 @@ export class LeaderHandover {
 
   /** The preferred successor; null: any. Throws if there is none. */
   #findSuccessor(to: string): Address | null {
-    const candidates = this.options.candidates();
+    const all = this.options.candidates();
+    // A member without a process would step down again for a member that has one.
+    const withProcess = all.filter(({ lacksProcess }) => lacksProcess !== true);
+    const candidates = withProcess.length > 0 ? withProcess : all;
     const named = candidates.find(({ name, address }) => to === name || to === address);
     if (named !== undefined) return named.address;
     const others = candidates.filter(({ address }) => address !== this.options.self);
     if (others.length === 0) {
-      const message = "no other member may lead: start another node, without --passive";
+      const message = all.some(({ address }) => address !== this.options.self)
+        ? "no other member has a process that leads: attach one to another node"
+        : "no other member may lead: start another node, without --passive";
       throw new HedgerowError("not_enough_nodes", message);
     }
     if (to === "") return null;

@@ -46,6 +46,11 @@ export interface LeaseOptions {
   readonly mustYield?: (options: CallOptions) => Promise<boolean>;
   /** Milliseconds for which this node must leave a free lock to others. Default 0. */
   readonly stayOutMs?: () => number;
+  /**
+   * Ends the use of the lease by another process, before each release. Resolves when that process no longer counts on
+   * any token of this node. Returns null if there is nothing to wait for.
+   */
+  readonly endGrant?: (() => Promise<void> | null) | undefined;
   /** false only in the control binary: the database checks no token. */
   readonly fenced: boolean;
   /** Ends when the lease is lost, instead of contending again. Default false. */
@@ -76,7 +81,7 @@ export class Lease implements Leadership {
   readonly #renewals = new Set<Promise<void>>();
   /** Whether this node leaves the lock to others. */
   #yields = false;
-  #isReleasing = false;
+  #releasing: Promise<number | null> | null = null;
   /** Events since the node's start. `failures` are failed calls to the store, `iterations` passes of the loop. */
   readonly stats = { iterations: 0, gains: 0, losses: 0, renewals: 0, failures: 0 };
   #hasEnded = false;
@@ -103,7 +108,7 @@ export class Lease implements Leadership {
   heldLease(): HeldLease | null {
     const state = this.#state;
     if (state.kind !== "leading" || this.#stopping || this.#yields) return null;
-    if (this.#isReleasing) return null;
+    if (this.#releasing !== null) return null;
     if (this.#now() >= state.deadline) return null;
     const { fenced, rowName } = this.options;
     return { token: state.token, fence: fenced ? { name: rowName, token: state.token } : null };
@@ -166,7 +171,7 @@ export class Lease implements Leadership {
 
   /**
    * Ends the loop, waits for calls in progress, and releases the lease if held. Resolves to the released token, or
-   * null. Takes at most twice STOP_CALL_MS.
+   * null. Takes at most twice STOP_CALL_MS, and the time of `endGrant`.
    */
   async stop(): Promise<number | null> {
     this.#stopping = true;
@@ -183,16 +188,28 @@ export class Lease implements Leadership {
   }
 
   /** Releases the lease, and contends again. Resolves to the released token, or null. */
-  async release(why: string): Promise<number | null> {
-    this.#isReleasing = true;
-    const released = await this.#release(why);
-    this.#isReleasing = false;
-    this.#wake?.();
-    return released;
+  release(why: string): Promise<number | null> {
+    this.#releasing ??= this.#release(why).finally(() => {
+      this.#releasing = null;
+      this.#wake?.();
+    });
+    return this.#releasing;
+  }
+
+  /**
+   * Ends the term of this token, and takes the lock over from it. The lock is not free in between. No other process may
+   * count on the token any more.
+   */
+  async replaceToken(token: number, why: string): Promise<void> {
+    if (this.heldLease()?.token !== token) return;
+    this.#lose(why);
+    await this.takeOverFrom(token);
   }
 
   /** Releases the lease if this node holds it. Resolves to the released token, or null. */
   async #release(why: string): Promise<number | null> {
+    const grantEnded = this.options.endGrant?.();
+    if (grantEnded) await grantEnded;
     await Promise.all(this.#renewals); // a renewal after the release would count as a lost lease
     const held = this.#state.kind === "leading" ? this.#state.token : null;
     if (held === null) return null;
@@ -239,7 +256,9 @@ export class Lease implements Leadership {
       const attempt = passed
         ? leaseState.takeOverPassed(passed.token)
         : (released ?? (await this.#read()));
-      const mayTake = attempt !== null && !this.#stopping && !(await this.#staysOut());
+      // A lock that is passed to this contender is not free for others.
+      const mayTake =
+        attempt !== null && !this.#stopping && (passed !== null || !(await this.#staysOut()));
       if (mayTake && (await this.#takeOver(attempt))) {
         passed?.resolve(true);
         this.#refusePassed();
@@ -303,7 +322,11 @@ export class Lease implements Leadership {
   async #askWhetherToYield(token: number): Promise<void> {
     try {
       const yields = await this.#mustYield();
-      if (yields && this.#leading(token) !== null) this.#yields = true;
+      if (!yields || this.#leading(token) === null) return;
+      // The node still leads meanwhile, so the other process can finish its writes.
+      const grantEnded = this.options.endGrant?.();
+      if (grantEnded) await grantEnded;
+      if (this.#leading(token) !== null) this.#yields = true;
     } catch (error) {
       this.#report("yield", error);
     }

@@ -137,6 +137,12 @@ export class Gossip {
     this.#onTableChange();
   }
 
+  /** Announces whether an attached process offers to lead at this node. */
+  setHasProcess(hasProcess: boolean): void {
+    this.#table.setHasProcess(hasProcess, this.#now());
+    this.#onTableChange();
+  }
+
   /**
    * Publishes `body` to all members, within about a second. The new notice replaces the previous one. May send
    * additional messages. Maximum 64 bytes, otherwise throws `too_large`.

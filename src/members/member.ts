@@ -25,6 +25,8 @@ export interface MemberRecord {
   readonly release?: string | undefined;
   /** Set if the member never leads. Older releases drop the field when they forward a record. */
   readonly passive?: true | undefined;
+  /** Set while the member runs with `--attach`, and no process offers to lead there. Older releases drop it, too. */
+  readonly lacksProcess?: true | undefined;
 }
 
 /** Upper limit against forged values. Wall clocks reach it in the year 10889. */
@@ -80,6 +82,7 @@ export function toWire(record: MemberRecord): Member {
     accusers: [...(record.accusers ?? [])],
     release: record.release ?? "",
     passive: record.passive ?? false,
+    lacksProcess: record.lacksProcess ?? false,
   });
   wire.set(record, message);
   return message;
@@ -105,7 +108,8 @@ export function fromWire(member: Member): MemberRecord {
   const { address, version, liveness, state, accusers } = member;
   const release = member.release.slice(0, MAX_RELEASE_LENGTH) || undefined;
   const name = member.name || address;
-  const own = { release, ...(member.passive && { passive: member.passive }) };
+  const { passive, lacksProcess } = member;
+  const own = { release, ...(passive && { passive }), ...(lacksProcess && { lacksProcess }) };
   const record = { name, address, incarnation, version, liveness, state, ...own };
   return isAccused(record) ? { ...record, accusers } : record;
 }

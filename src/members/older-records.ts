@@ -1,10 +1,17 @@
 // Needed for older releases, which drop the fields that they do not know when they forward a member's record: 0.1.0
-// (3ca1cb9) drops `release`, and all up to 0.2.0 (11ad47b6) drop `passive`.
+// (3ca1cb9) drops `release`, all up to 0.2.0 (11ad47b6) drop `passive`, and all up to 0.4.0 drop `lacksProcess`.
 import type { MemberRecord } from "./member.ts";
 
 /** Adds the dropped fields from another record of the same process. Returns `record` itself if none is missing. */
 export function withDroppedFields(record: MemberRecord, other: MemberRecord): MemberRecord {
   const { release = other.release, passive = other.passive } = record;
-  if (release === record.release && passive === record.passive) return record;
-  return { ...record, release, ...(passive && { passive }) };
+  // This field changes, so only a record of the same version has the dropped value.
+  const { lacksProcess = other.version === record.version ? other.lacksProcess : undefined } =
+    record;
+  const isComplete =
+    release === record.release &&
+    passive === record.passive &&
+    lacksProcess === record.lacksProcess;
+  if (isComplete) return record;
+  return { ...record, release, ...(passive && { passive }), ...(lacksProcess && { lacksProcess }) };
 }

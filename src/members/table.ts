@@ -203,6 +203,11 @@ export class MemberTable {
     this.#updateSelf({ state }, now);
   }
 
+  /** Sets whether an attached process offers to lead at this node. */
+  setHasProcess(hasProcess: boolean, now: number): void {
+    this.#updateSelf({ lacksProcess: hasProcess ? undefined : true }, now);
+  }
+
   leave(now: number): void {
     this.#updateSelf({ liveness: Liveness.LEFT }, now);
   }

@@ -19,6 +19,8 @@ export interface NodeSessionOptions extends Pick<LeaderRole, "runtime" | "logger
   readonly onSessions: (sessions: readonly SessionRow[]) => void;
   /** Called with the shards that this node no longer holds. */
   readonly onLost: (shards: readonly number[]) => void;
+  /** Resolves when no attached process counts on a lost shard any more. Returns null if none does. */
+  readonly grantsEnded: () => Promise<unknown> | null;
 }
 
 /** Opens and renews the node's session. Opens a new session if the current one has ended. */
@@ -49,14 +51,14 @@ export class NodeSession {
     return this.#queued;
   }
 
-  /** Gives up all shards at once by opening a new session. */
+  /** Gives up all shards at once by opening a new session, as soon as their grants have ended. */
   replace(): void {
     const { ownership } = this.options;
     this.#lose(ownership.ended());
     void this.refresh();
   }
 
-  /** Ends the session, which frees all shards of this node. Stops the renewals. */
+  /** Stops the renewals. Ends the session, which frees all shards of this node, as soon as their grants have ended. */
   async close(): Promise<void> {
     this.#stopped = true;
     this.#timer?.cancel();
@@ -67,6 +69,8 @@ export class NodeSession {
     const shards = ownership.ended();
     if (shards.length > 0) this.options.onLost(shards);
     if (sessionId === null) return;
+    const grantsEnded = this.options.grantsEnded();
+    if (grantsEnded !== null) await grantsEnded;
     try {
       await store.close(sessionId, { timeoutMs: timing.leaseMs });
     } catch (error) {
@@ -107,6 +111,8 @@ export class NodeSession {
     // A response after the lease is worthless, so the call ends with the lease.
     const call = { timeoutMs: timing.leaseMs };
     if (ownership.sessionId === null) {
+      const grantsEnded = this.options.grantsEnded();
+      if (grantsEnded !== null) await grantsEnded;
       const id = random.id();
       const sentAt = clock.now();
       await store.open({ id, info: info() }, this.#latestId, call);

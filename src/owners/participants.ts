@@ -13,17 +13,20 @@ export interface Participant {
   readonly incarnation: number;
   /** Addresses of nodes that renew their sessions but do not respond to this one. */
   readonly missing: readonly string[];
+  /** Set if the node grants its shards to attached processes, which may outlive it. */
+  readonly grants?: true | undefined;
 }
 
 export function encodeParticipant(participant: Participant): string {
-  const { address, endpoint, incarnation, missing } = participant;
-  return JSON.stringify({ address, endpoint, incarnation, missing });
+  const { address, endpoint, incarnation, missing, grants } = participant;
+  return JSON.stringify({ address, endpoint, incarnation, missing, grants });
 }
 
 /** Returns null if the text describes no participant. */
 export function decodeParticipant(info: string): Participant | null {
   try {
-    const { address, endpoint, incarnation, missing } = JSON.parse(info) as Partial<Participant>;
+    const fields = JSON.parse(info) as Partial<Participant>;
+    const { address, endpoint, incarnation, missing, grants } = fields;
     const isValid =
       typeof address === "string" &&
       typeof incarnation === "number" &&
@@ -31,7 +34,8 @@ export function decodeParticipant(info: string): Participant | null {
       Array.isArray(missing) &&
       missing.every((each) => typeof each === "string") &&
       (endpoint === null || typeof endpoint === "string");
-    return isValid ? { address, endpoint, incarnation, missing } : null;
+    if (!isValid) return null;
+    return { address, endpoint, incarnation, missing, ...(grants === true && { grants }) };
   } catch {
     return null; // not JSON
   }

@@ -10,6 +10,7 @@ export class ShardClaim implements ShardToken {
   readonly #end = new AbortController();
   readonly #idle: (() => void)[] = [];
   #running = 0;
+  #granted: Promise<void> | null = null;
   #endedAt = Number.POSITIVE_INFINITY;
 
   /** `expire` ends the claim if its lease is over. Each read of the signal calls it. */
@@ -26,9 +27,27 @@ export class ShardClaim implements ShardToken {
     return this.#end.signal;
   }
 
-  /** Whether the next claim may begin: all work has ended, or its grace period is over. */
+  /** Resolves when no attached process counts on this claim any more; null if none does. */
+  get granted(): Promise<void> | null {
+    return this.#granted;
+  }
+
+  /** Whether the next claim may begin: no grant is open, and all work has ended or its grace period is over. */
   isOver(now: number): boolean {
+    if (this.#granted !== null) return false;
     return this.#running === 0 || now - this.#endedAt >= WORK_GRACE_MS;
+  }
+
+  /** Records the claim's one grant to an attached process. No grace period ends it: the caller disposes the result. */
+  grant(): Disposable {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#granted = promise;
+    return {
+      [Symbol.dispose]: () => {
+        this.#granted = null;
+        resolve();
+      },
+    };
   }
 
   /** Begins work for one of the shard's keys. Dispose the result when the work has ended. */
@@ -42,7 +61,9 @@ export class ShardClaim implements ShardToken {
     };
   }
 
+  /** Resolves when the grant and all work have ended. */
   idle(): Promise<void> {
+    if (this.#granted !== null) return this.#granted.then(() => this.idle());
     if (this.#running === 0) return Promise.resolve();
     return new Promise((resolve) => void this.#idle.push(resolve));
   }

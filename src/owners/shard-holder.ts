@@ -18,6 +18,8 @@ const CHECK_EVERY_MS = 1_000;
 /** Milliseconds until the next check if a take got only some of the requested shards. */
 const CHECK_AGAIN_MS = 50;
 const ASK_TIMEOUT_MS = 3_000;
+/** Milliseconds for which a request for shards waits for their grants, after the work's grace period. */
+const CONFIRM_MS = 1_000;
 /** Milliseconds for which a stopping node waits until other nodes have taken its shards. */
 const HAND_OVER_MS = 2_000;
 
@@ -32,7 +34,7 @@ export interface ShardStats {
 
 interface ShardHolderOptions extends Omit<
   NodeSessionOptions,
-  "ownership" | "info" | "onSessions" | "onLost"
+  "ownership" | "info" | "onSessions" | "onLost" | "grantsEnded"
 > {
   readonly shards: number;
   readonly placement: ShardPlacement;
@@ -79,6 +81,11 @@ export class ShardHolder {
   #self: Omit<Participant, "missing">;
   /** Whether more nodes fail to reach this node than it reaches. This node then leaves its shards to the others. */
   #isCutOff = false;
+  /**
+   * Whether an earlier node at this address still has a session whose shards it granted to attached processes; null
+   * before the first renewal.
+   */
+  #followsGranter: boolean | null = null;
   readonly #moved = { gained: 0, lost: 0 };
   #addresses: readonly string[] = [];
   #change = Promise.withResolvers<void>();
@@ -115,14 +122,23 @@ export class ShardHolder {
         this.#endClaims(shards);
         this.#checkNow();
       },
+      grantsEnded: () => {
+        const open = [...this.#claims.values()].flatMap(({ granted }) => granted ?? []);
+        return open.length === 0 ? null : Promise.all(open);
+      },
     });
   }
 
   /** Lets this node own shards under an endpoint; null: hands all shards over. The first call opens the session. */
   async participate(endpoint: string | null): Promise<void> {
-    this.#self = { ...this.#self, endpoint };
+    this.#self = { ...this.#self, endpoint: this.#stopping ? null : endpoint };
     await this.#session.refresh();
     this.#notifyOthers();
+  }
+
+  /** Records in the session that attached processes get this node's shards. Call it before `participate`. */
+  markAsGranter(): void {
+    this.#self = { ...this.#self, grants: true };
   }
 
   get stats(): ShardStats {
@@ -137,6 +153,11 @@ export class ShardHolder {
     return this.#ownership.holds(shard, clock.now()) ? (this.#claims.get(shard) ?? null) : null;
   }
 
+  /** All claims that this node holds. */
+  claims(): ShardClaim[] {
+    return [...this.#ownership.shards].flatMap((shard) => this.claim(shard) ?? []);
+  }
+
   /** This node's claim to a shard. Waits for it if this node should hold the shard; null if it should not. */
   async ownClaim(shard: number, operation: Operation): Promise<ShardClaim | null> {
     for (;;) {
@@ -149,8 +170,12 @@ export class ShardHolder {
 
   /** Milliseconds until a claim expires without a renewal; 0 after the end of the claim. */
   heldForMs(claim: ShardClaim): number {
-    if (this.claim(claim.shard) !== claim) return 0;
-    return this.#ownership.deadline - this.options.runtime.clock.now();
+    return this.claim(claim.shard) === claim ? this.sessionHeldForMs : 0;
+  }
+
+  /** Milliseconds until all claims expire without a renewal. */
+  get sessionHeldForMs(): number {
+    return Math.max(0, this.#ownership.deadline - this.options.runtime.clock.now());
   }
 
   ownerOf(shard: number): Participant | null {
@@ -170,10 +195,15 @@ export class ShardHolder {
   }
 
   /** Ends the claim with this token, which the shard's row no longer has. The node then takes the shard again. */
-  invalidate({ shard, token }: ShardToken): void {
-    if (this.claim(shard)?.token !== token) return;
-    this.#ownership.drop(shard);
-    this.#endClaims([shard]);
+  invalidate(token: ShardToken): void {
+    this.replaceTokens([token]);
+  }
+
+  /** Ends the claims with these tokens. The node takes their shards again when their grants and work have ended. */
+  replaceTokens(tokens: readonly ShardToken[]): void {
+    const held = tokens.filter(({ shard, token }) => this.claim(shard)?.token === token);
+    if (held.length === 0) return;
+    this.#endClaims(held.map(({ shard }) => shard).filter((each) => this.#ownership.drop(each)));
     this.#checkNow();
   }
 
@@ -188,7 +218,8 @@ export class ShardHolder {
       await this.#session.refresh();
       await this.#participants.settled();
     }
-    const given = shards.filter(({ shard }) => !this.isOwn(shard));
+    if (this.#followsGranter === null) await this.#session.refresh();
+    const given = shards.filter((each) => !this.isOwn(each.shard) && this.#mayRelease(each));
     this.#endClaims(given.map(({ shard }) => shard).filter((each) => this.#ownership.drop(each)));
     // A row has the token of this node's last claim, if that claim is newer than the other node's request.
     const released = (await this.#idleShards(given)).map(({ shard, token }) => ({
@@ -201,7 +232,7 @@ export class ShardHolder {
       this.#releases.push({ shards: released, done });
       this.#workNow();
     });
-    return released.filter(({ shard }) => this.claim(shard) === null);
+    return released.filter(({ shard }) => this.#isUnused(shard));
   }
 
   /** Hands all shards over to other nodes, and ends the session. */
@@ -224,6 +255,16 @@ export class ShardHolder {
     return { ...this.#self, endpoint, missing: this.#reachability.missing };
   }
 
+  /** The shards of an earlier node at this address stay until its session ends, if its processes may still hold them. */
+  #mayRelease({ shard, token }: ShardToken): boolean {
+    return this.#followsGranter === false || token <= (this.#claims.get(shard)?.token ?? -1);
+  }
+
+  /** Whether neither this node nor an attached process holds the shard. */
+  #isUnused(shard: number): boolean {
+    return this.claim(shard) === null && !this.#claims.get(shard)?.granted;
+  }
+
   #onSessions(sessions: readonly SessionRow[]): void {
     const { sessionId } = this.#ownership;
     const others = sessions
@@ -231,6 +272,7 @@ export class ShardHolder {
       .flatMap(({ info }) => decodeParticipant(info) ?? []);
     this.#addresses = others.map(({ address }) => address);
     const { self, isPassive = () => false } = this.options;
+    this.#followsGranter = others.some(({ address, grants }) => grants && address === self.address);
     const voters = isPassive(self.address)
       ? []
       : others.filter(({ address }) => !isPassive(address));
@@ -265,6 +307,9 @@ export class ShardHolder {
     const { clock } = this.options.runtime;
     const ends = shards.map(({ shard }) => this.#claims.get(shard)?.idle());
     await Promise.race([sleep(clock, WORK_GRACE_MS), ...ends]);
+    // The confirmation of a process whose work took its whole second is about to arrive.
+    const grants = shards.flatMap(({ shard }) => this.#claims.get(shard)?.granted ?? []);
+    if (grants.length === shards.length) await Promise.race([sleep(clock, CONFIRM_MS), ...grants]);
     return shards.filter(({ shard }) => this.#isOver(shard));
   }
 
@@ -330,7 +375,7 @@ export class ShardHolder {
     // A take may have completed since the other node's request.
     const shards = releases
       .flatMap((release) => release.shards)
-      .filter(({ shard }) => this.claim(shard) === null);
+      .filter(({ shard }) => this.#isUnused(shard));
     try {
       if (shards.length > 0) await this.options.store.release(shards);
     } finally {

@@ -1,4 +1,5 @@
 import type { MemberInfo } from "../api/members.ts";
+import type { Log } from "../keys/log.ts";
 import type { Election } from "../leader/election.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Owners } from "../owners/owners.ts";
@@ -25,6 +26,12 @@ export interface AttachNode {
   readonly owners: Owners;
   /** Address of the known leader; null if none is known. */
   readonly leader: string | null;
+  /** Its members throw `not_supported` without a store. */
+  readonly log: Pick<Log, "expiry">;
+  /** Announces to the members whether an attached process offers to lead here. */
+  announceProcess(hasProcess: boolean): void;
+  /** Releases the leadership and the shards for a stop, after the end of their grants. Idempotent. */
+  resign(): Promise<void>;
   members(): MemberInfo[];
   observe(observer: (members: readonly MemberInfo[]) => void): () => void;
 }

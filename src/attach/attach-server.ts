@@ -2,6 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import { HedgerowError } from "../errors.ts";
 import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { lockRowName } from "../lease/row-name.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import { memberToWire } from "../rpc/member-wire.ts";
 import type { Runtime } from "../runtime/runtime.ts";
@@ -65,7 +66,7 @@ export class AttachServer {
       node: address,
       name,
       lease: durationFromMs(leaseMs),
-      leaderLock: hasStore ? lockName : "",
+      leaderLock: hasStore ? lockRowName(lockName) : "",
       shards: sharding?.shards ?? 0,
       shardLockPrefix: sharding === undefined ? "" : new ShardRowNames(lockName).shardPrefix,
       maxMessageBytes: limits?.maxMessageBytes ?? MAX_MESSAGE_BYTES,

@@ -8,6 +8,19 @@ import type { Runtime } from "../runtime/runtime.ts";
 import type { AttachNode } from "./attach-node.ts";
 import type { Attachment, AttachmentEnd } from "./attachment.ts";
 import type { Attachments } from "./attachments.ts";
+import { type GrantableClaim, MIN_CLOCK_RATE } from "./grant-ledger.ts";
+import { GrantedLeadership } from "./granted-leadership.ts";
+import type { GrantedRole } from "./granted-role.ts";
+import { GrantedShards } from "./granted-shards.ts";
+
+/** Minimum `renew_after` in milliseconds. */
+const MIN_RENEW_AFTER_MS = 200;
+/** A process renews this many times within the time of its grants. */
+const RENEWALS_PER_GRANT = 4;
+/** The handler that belongs to each role. */
+const HANDLERS = { leads: "handlesSend", owns: "handlesKey" } as const;
+
+type RoleName = keyof typeof HANDLERS;
 
 interface GrantsOptions {
   readonly node: AttachNode;
@@ -21,44 +34,172 @@ export interface ListedGrant {
   readonly token: string;
 }
 
-/** Passes the node's leadership and shards to its attached processes. */
-export class Grants {
-  readonly #changed = Promise.withResolvers<void>();
+/** One role's part of a response. */
+interface Listing {
+  readonly claims: readonly GrantableClaim[];
+  readonly forMs: number;
+  /** Milliseconds within which the role needs the next request. */
+  readonly renewAfterMs: number;
+}
 
-  constructor(private readonly options: GrantsOptions) {}
+const NO_LISTING: Listing = { claims: [], forMs: 0, renewAfterMs: Infinity };
+
+/**
+ * Passes the node's leadership and shards to its attached processes.
+ *
+ * Chooses the active process of each role, and turns renewals into calls of the role's `GrantLedger`.
+ * `GrantedLeadership` and `GrantedShards` connect the ledgers with the node's lease and session.
+ */
+export class Grants {
+  /** null without a store. */
+  readonly leadership: GrantedLeadership<Attachment> | null;
+  /** null if keys have no owners. */
+  readonly #shards: GrantedShards<Attachment> | null;
+  readonly #roles = new Map<RoleName, GrantedRole<Attachment>>();
+  /** Roles whose processes were found to have different handlers. */
+  readonly #warned = new Set<RoleName>();
+  #change: PromiseWithResolvers<void> | null = null;
+
+  constructor(private readonly options: GrantsOptions) {
+    const { node, runtime, attachments } = options;
+    const { election, config } = node;
+    const shared = {
+      clock: runtime.clock,
+      protections: config.protections,
+      self: config.address,
+      onChange: () => this.#signalChange(),
+    };
+    this.leadership =
+      election &&
+      new GrantedLeadership({
+        ...shared,
+        logger: config.logger,
+        election,
+        announce: (hasProcess) => node.announceProcess(hasProcess),
+        finishTerm: () => node.log.expiry?.finishTerm() ?? null,
+      });
+    const hasShards = election !== null && config.sharding !== undefined;
+    this.#shards = hasShards ? new GrantedShards({ ...shared, owners: node.owners }) : null;
+    if (this.leadership !== null) this.#roles.set("leads", this.leadership);
+    if (this.#shards !== null) this.#roles.set("owns", this.#shards);
+    election?.directory.onChange(() => {
+      for (const attachment of attachments.all()) attachment.requestRenewal();
+      this.#signalChange();
+    });
+  }
 
   /** Applies a renewal whose sequence is new, and returns its response. */
   renew(
     attachment: Attachment,
-    _request: RenewAttachmentRequest,
+    request: RenewAttachmentRequest,
   ): MessageInitShape<typeof RenewAttachmentResponseSchema> {
-    const renewAfter = durationFromMs(Math.floor(attachment.leaseMs / 3));
-    return { held: {}, renewAfter, leader: this.options.node.leader ?? "" };
+    const { inUse, applied, sequence } = request;
+    // First, so the node takes no new token for a process that has just dropped its role.
+    this.#chooseActive(attachment);
+    this.leadership?.ledger.confirm(attachment, applied, () => inUse?.leaderToken);
+    this.#shards?.ledger.confirm(attachment, applied, (shard) => inUse?.shardTokens[shard]);
+    const leader = this.#list(this.leadership, attachment, sequence);
+    const shards = this.#list(this.#shards, attachment, sequence);
+    const afterMs = Math.min(attachment.leaseMs / 3, leader.renewAfterMs, shards.renewAfterMs);
+    const shardTokens = shards.claims.map(({ shard, token }) => [shard, String(token)] as const);
+    return {
+      held: {
+        leaderToken: leader.claims[0]?.token.toString() ?? "",
+        shardTokens: Object.fromEntries(shardTokens),
+      },
+      leaderLease: durationFromMs(leader.forMs),
+      shardsLease: durationFromMs(shards.forMs),
+      renewAfter: durationFromMs(Math.max(MIN_RENEW_AFTER_MS, Math.floor(afterMs))),
+      leader: this.options.node.leader ?? "",
+    };
   }
 
   /** Called once, when an attachment has ended. Only "detached" confirms the end of its grants. */
-  end(_attachment: Attachment, _how: AttachmentEnd): void {}
+  end(attachment: Attachment, how: AttachmentEnd): void {
+    this.#chooseActive(null);
+    if (how !== "detached") return;
+    for (const { ledger } of this.#roles.values()) ledger.confirmAll(attachment);
+  }
 
-  /** Ends all grants. Resolves when the processes have confirmed that, or the granted time is over. Idempotent. */
-  async stop(): Promise<void> {}
+  /** Begins the node's stop, which ends all grants in its order. Resolves when they have ended. Idempotent. */
+  stop(): Promise<void> {
+    return this.options.node.resign();
+  }
 
   /** The grant under which messages to the leader are delivered; null if there is none. */
   leaderGrant(): ListedGrant | null {
-    return null;
+    return listedGrant(this.leadership, this.leadership?.claims()[0] ?? null);
   }
 
   /** The grant under which messages for a shard's keys are delivered; null if there is none. */
-  shardGrant(_shard: number): ListedGrant | null {
-    return null;
+  shardGrant(shard: number): ListedGrant | null {
+    return listedGrant(this.#shards, this.#shards?.claim(shard) ?? null);
   }
 
-  /** Resolves at the next change of `leaderGrant` or `shardGrant`. */
+  /** Resolves at the next change of `leaderGrant`, `shardGrant` or `isActive`. */
   changed(): Promise<void> {
-    return this.#changed.promise;
+    this.#change ??= Promise.withResolvers();
+    return this.#change.promise;
   }
 
   /** The roles for which the attachment is this node's active process. */
-  isActive(_attachment: Attachment): { readonly leads: boolean; readonly owns: boolean } {
-    return { leads: false, owns: false };
+  isActive(attachment: Attachment): Readonly<Record<RoleName, boolean>> {
+    return {
+      leads: this.leadership?.active === attachment,
+      owns: this.#shards?.active === attachment,
+    };
   }
+
+  /** A process stays active while it has the role. Then the oldest one follows. `renewing` is about to get a response. */
+  #chooseActive(renewing: Attachment | null): void {
+    for (const [name, role] of this.#roles) {
+      const able = [...this.options.attachments.all().filter(({ roles }) => roles[name])];
+      const active = able.find((each) => each === role.active) ?? able[0] ?? null;
+      if (active !== null) this.#compareHandlers(name, active, able);
+      if (active === role.active) continue;
+      role.activate(active);
+      role.ledger.withdrawAll();
+      if (active !== renewing) active?.requestRenewal();
+      this.#signalChange();
+    }
+  }
+
+  #compareHandlers(role: RoleName, active: Attachment, able: readonly Attachment[]): void {
+    const handler = HANDLERS[role];
+    const standby = able.find(({ roles }) => roles[handler] !== active.roles[handler]);
+    if (standby === undefined || this.#warned.has(role)) return;
+    this.#warned.add(role);
+    const what = role === "leads" ? "the leadership" : "keys";
+    const problem = `a standby process has other handlers for ${what} than the active one`;
+    const fields = { active: active.process, standby: standby.process };
+    this.options.node.config.logger.warn(`${problem}: give both the same handlers`, fields);
+  }
+
+  #list(role: GrantedRole<Attachment> | null, attachment: Attachment, sequence: bigint): Listing {
+    if (role === null) return NO_LISTING;
+    const attachedMs = attachment.expiresAt - this.options.runtime.clock.now();
+    const offered = role.active === attachment ? role.claims() : [];
+    const forMs = Math.max(0, Math.floor(Math.min(role.heldForMs, attachedMs * MIN_CLOCK_RATE)));
+    const claims = role.ledger.list(attachment, sequence, offered, forMs);
+    const listing =
+      claims.length === 0
+        ? NO_LISTING
+        : { claims, forMs, renewAfterMs: forMs / RENEWALS_PER_GRANT };
+    // A process that never saw a withdrawn grant has no other cause to confirm its end soon.
+    return role.ledger.awaits(attachment) ? { ...listing, renewAfterMs: 0 } : listing;
+  }
+
+  #signalChange(): void {
+    this.#change?.resolve();
+    this.#change = null;
+  }
+}
+
+function listedGrant(
+  role: GrantedRole<Attachment> | null,
+  claim: GrantableClaim | null,
+): ListedGrant | null {
+  if (role === null || claim === null) return null;
+  const attachment = role.ledger.userOf(claim);
+  return attachment && { attachment, token: String(claim.token) };
 }

@@ -1,4 +1,6 @@
 import type { AttachServer } from "../attach/attach-server.ts";
+import type { GrantedLeadership } from "../attach/granted-leadership.ts";
+import type { Grantee } from "../attach/granted-role.ts";
 import { HedgerowError, messageOf } from "../errors.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import { LeaderDirectory } from "../leader/directory.ts";
@@ -183,7 +185,7 @@ export class Core {
         ...access,
         timing: config.gossip,
         cluster: { label, leaseMs },
-        self: newRecord(config),
+        self: { ...newRecord(config), ...(this.#grantsClaims && { lacksProcess: true }) },
         onChange: (change) => this.#onMembersChange(change),
         onNotice: (address, body, stamp) => this.spill.receiveCapacity(address, body, stamp),
         onFatal,
@@ -210,7 +212,9 @@ export class Core {
         members,
         reached: () => groups.voters(),
         candidates: () => groups.candidates(),
-        endLeaderWork: () => this.tasks.endTerm(),
+        endLeaderWork: () => this.#grantedLeadership?.endGrant() ?? this.tasks.endTerm(),
+        endGrant: () => this.#grantedLeadership?.endGrant() ?? null,
+        stayOutMs: () => this.#grantedLeadership?.stayOutMs() ?? 0,
         onOtherLeader: (leader, isCertain) => gossip.rejoin(leader, isCertain),
         onNodeFound: (node) => gossip.rejoin(node, false),
         onLeaderChange: (leads) => this.#onLeaderChange(leads),
@@ -376,13 +380,27 @@ export class Core {
         onKey: config.onKey,
         onFatal: (error) => this.#onFatal(error),
         timing: config.protections ? timing : withoutDeadline(timing),
-        // Only nodes with a route know whether the application accepts requests, and where.
-        endpoint: config.route === undefined ? config.address : null,
+        // With a route or attached processes, the node owns keys only while its application is there.
+        endpoint: config.route === undefined && !this.#grantsClaims ? config.address : null,
         reached: () => this.#groups.voters(),
         isPassive: (at) => this.#groups.isPassive(at),
         maxMessageBytes: config.limits?.maxMessageBytes,
       }),
     );
+  }
+
+  /** Whether attached processes lead and own keys in this node's place. */
+  get #grantsClaims(): boolean {
+    return this.dependencies.createAttachServer !== undefined && this.dependencies.store !== null;
+  }
+
+  get #grantedLeadership(): GrantedLeadership<Grantee> | null {
+    return this.attachServer?.grants.leadership ?? null;
+  }
+
+  /** Announces to the members whether an attached process offers to lead here. */
+  announceProcess(hasProcess: boolean): void {
+    this.#gossip.setHasProcess(hasProcess);
   }
 
   /** Throws `not_supported` if keys have no owners. */
@@ -562,17 +580,18 @@ export class Core {
     // A leader's tasks continue while it waits for its jobs, since no other node can run them meanwhile.
     if (jobsEnded !== null) await jobsEnded;
     const leadsUntil = clock.now() + WORK_GRACE_MS;
+    const grantEnded = this.#grantedLeadership?.stop();
     const tasksEnded = this.tasks.stop();
     if (tasksEnded !== null) await tasksEnded;
+    if (grantEnded) await grantEnded;
+    // Without a next leader, an attached owner of keys needs this one for its last writes.
+    if (this.#grantsClaims && !this.#hasSuccessor) await handedOver;
     const workEnded = this.#endWork();
     let resigned: Promise<void> | undefined;
     if (workEnded !== null) {
       await untilEnded(clock, [workEnded], Math.max(0, leadsUntil - clock.now()));
       // Slow work does not delay the next leader. Without one, the work needs this leader for its writes and permits.
-      const hasSuccessor = this.#groups
-        .candidates()
-        .some(({ address }) => address !== this.config.address);
-      if (hasSuccessor && this.#claimsHeld.some(({ hasWork }) => hasWork))
+      if (this.#hasSuccessor && this.#claimsHeld.some(({ hasWork }) => hasWork))
         resigned = election.resign();
       await workEnded;
     }
@@ -583,6 +602,10 @@ export class Core {
     if (resigned === undefined) await this.log.expiry?.finishTerm();
     await (resigned ?? election.resign());
     await Promise.all([unlocked, withdrawn, handedOver]);
+  }
+
+  get #hasSuccessor(): boolean {
+    return this.#groups.candidates().some(({ address }) => address !== this.config.address);
   }
 
   get #claimsHeld(): HeldClaim[] {

@@ -99,7 +99,8 @@ export async function startNode<N extends { stop(): Promise<void> }>(
   const known = { ...checked, address, incarnation, runtime, signal };
   const tracer = await openTracer({ ...known, instance: address }, opening);
   const counts = new NodeCounts(runtime.clock, tracer);
-  const heldLocks = processNode.locks;
+  // Attached processes outlive this program, so a program that replaces it must not release its lease.
+  const heldLocks = checked.createAttachServer === undefined ? processNode.locks : new Map();
   const store = await openNodeStore({ ...known, counts, heldLocks, isolation });
   opening.defer(() => store?.close());
   const { settings, cluster } = await starting.race(findCluster(checked, store, runtime.clock));

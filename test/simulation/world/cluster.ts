@@ -1,3 +1,4 @@
+import { AttachServer } from "../../../src/attach/attach-server.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { FAST_PROFILE } from "../../../src/members/timing.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
@@ -48,6 +49,8 @@ export interface ClusterOptions {
   readonly stored?: boolean | undefined;
   /** Wraps the nodes' clocks, for controls. */
   readonly clock?: ((clock: Clock) => Clock) | undefined;
+  /** Whether a node runs with `--attach`. Default: none does. */
+  readonly attach?: ((address: string) => boolean) | undefined;
   /** Additional configuration of a node. */
   readonly configure?: (address: string) => Partial<NodeConfig>;
 }
@@ -187,6 +190,9 @@ export class SimulatedCluster {
       runtime: { clock: clock(machine), random: this.prng.fork() },
       store: this.options.stored === false ? null : link.store(),
       peers: this.network.peersOf(address, machine),
+      createAttachServer: this.options.attach?.(address)
+        ? (node, runtime) => new AttachServer(node, runtime)
+        : undefined,
     });
     this.network.listen(address, machine, core.routes, core.streamRoutes);
     // Nodes start at different moments.

@@ -1,0 +1,151 @@
+import { messageOf } from "../errors.ts";
+import type { Election } from "../leader/election.ts";
+import { HEAD_START_MS } from "../leader/leader-handover.ts";
+import type { Logger } from "../observe/logger.ts";
+import type { Timer } from "../runtime/runtime.ts";
+import { type GrantableClaim, GrantLedger, type GrantLedgerOptions } from "./grant-ledger.ts";
+import type { GrantedRole, Grantee } from "./granted-role.ts";
+
+/** Milliseconds between the looks at the member list while this node leads without a process. */
+const CHECK_EVERY_MS = 250;
+/** Milliseconds until the next step-down while no other node takes over. The pause doubles each time. */
+const BACK_OFF_MS = { min: 5_000, max: 300_000 } as const;
+
+export interface GrantedLeadershipOptions extends Omit<GrantLedgerOptions, "onEnded"> {
+  readonly logger: Logger;
+  readonly self: string;
+  readonly election: Pick<Election, "lease" | "directory" | "release" | "hasSuccessorWithProcess">;
+  /** Announces to the members whether this node has an active process. */
+  readonly announce: (hasProcess: boolean) => void;
+  /** Does the due expiry and erasure before a short term ends. Returns null if there is nothing to wait for. */
+  readonly finishTerm: () => Promise<void> | null;
+}
+
+/**
+ * The node's leadership, as granted to its active process. Replaces a token whose grant has ended. Without a process,
+ * leaves the leadership to members that have one.
+ */
+export class GrantedLeadership<Process extends Grantee> implements GrantedRole<Process> {
+  readonly ledger: GrantLedger<Process>;
+  #active: Process | null = null;
+  /** Token of the term that this node is about to release. */
+  #endingToken: number | null = null;
+  /** The head start that this node gives to others, for the lock that the term of `token` has left free. */
+  #headStart = { token: -1, until: 0 };
+  #backOff = { ms: 0, until: 0 };
+  #timer: Timer | null = null;
+  #isChanging = false;
+  #isStopped = false;
+
+  constructor(private readonly options: GrantedLeadershipOptions) {
+    const { directory } = options.election;
+    this.ledger = new GrantLedger({ ...options, onEnded: () => this.#onGrantEnded() });
+    directory.onChange(() => {
+      if (directory.newest?.address !== options.self) this.#backOff = { ms: 0, until: 0 };
+      this.#review();
+    });
+  }
+
+  get active(): Process | null {
+    return this.#active;
+  }
+
+  get heldForMs(): number {
+    return this.options.election.lease.heldForMs;
+  }
+
+  claims(): GrantableClaim[] {
+    const token = this.options.election.lease.heldLease()?.token;
+    const isGrantable = token !== undefined && token !== this.#endingToken && !this.#isStopped;
+    return isGrantable ? [{ shard: 0, token }] : [];
+  }
+
+  activate(process: Process | null): void {
+    const { announce, election } = this.options;
+    const hadProcess = this.#active !== null;
+    this.#active = process;
+    if (this.#isStopped) return;
+    if (hadProcess !== (process !== null)) announce(process !== null);
+    if (!hadProcess && election.directory.leader === null) election.lease.checkNow();
+    this.#review();
+  }
+
+  /** Called when the lock is free. Returns for how many milliseconds this node must still leave it to others. */
+  stayOutMs(): number {
+    const { clock, election } = this.options;
+    if (this.#active !== null || !election.hasSuccessorWithProcess) return 0;
+    const token = election.directory.newest?.token ?? 0;
+    if (token !== this.#headStart.token) {
+      this.#headStart = { token, until: clock.now() + HEAD_START_MS };
+    }
+    return Math.max(0, this.#headStart.until - clock.now());
+  }
+
+  /**
+   * Withdraws the grant before a release. The current term is not granted again. Resolves when no process counts on any
+   * term of this node. Returns null if none does.
+   */
+  endGrant(): Promise<void> | null {
+    this.#endingToken = this.options.election.lease.heldLease()?.token ?? this.#endingToken;
+    for (const process of this.ledger.withdrawAll()) process.requestRenewal();
+    return this.ledger.emptied();
+  }
+
+  /** Like `endGrant`, but no later term is granted either. */
+  stop(): Promise<void> | null {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    return this.endGrant();
+  }
+
+  #onGrantEnded(): void {
+    // A later term may have waited for the end of this grant.
+    if (this.claims().some((claim) => !this.ledger.isSpent(claim))) this.#active?.requestRenewal();
+    this.#review();
+  }
+
+  /** Replaces the token or steps down, if either is due. */
+  #review(): void {
+    const { clock, election } = this.options;
+    this.#timer?.cancel();
+    const [claim] = this.claims();
+    if (claim === undefined || this.#isChanging) return;
+    if (this.#active !== null) {
+      if (this.ledger.isSpent(claim)) void this.#change(() => this.#replaceToken(claim.token));
+    } else if (clock.now() >= this.#backOff.until && election.hasSuccessorWithProcess) {
+      void this.#change(() => this.#stepDown(claim.token));
+    } else {
+      this.#timer = clock.schedule(CHECK_EVERY_MS, () => this.#review());
+    }
+  }
+
+  async #change(work: () => Promise<void>): Promise<void> {
+    this.#isChanging = true;
+    try {
+      await work();
+    } catch (error) {
+      this.options.logger.error("cannot end the term", { error: messageOf(error) });
+      return;
+    } finally {
+      this.#isChanging = false;
+    }
+    this.#review();
+  }
+
+  async #replaceToken(token: number): Promise<void> {
+    const { finishTerm, election } = this.options;
+    await finishTerm();
+    if (this.claims()[0]?.token !== token) return;
+    await election.lease.replaceToken(token, "the grant of an attached process has ended");
+  }
+
+  async #stepDown(token: number): Promise<void> {
+    const { clock, finishTerm, election } = this.options;
+    await this.endGrant();
+    await finishTerm();
+    if (election.lease.heldLease()?.token !== token || this.#isStopped) return;
+    const ms = Math.min(BACK_OFF_MS.max, Math.max(BACK_OFF_MS.min, 2 * this.#backOff.ms));
+    this.#backOff = { ms, until: clock.now() + ms };
+    await election.release("no attached process leads here, and another member has one");
+  }
+}

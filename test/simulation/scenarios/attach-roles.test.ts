@@ -1,0 +1,177 @@
+// Which process of which node leads and owns keys.
+import { expect, spyOn, test } from "bun:test";
+import { silentLogger } from "../../../src/observe/logger.ts";
+import type { LogStore } from "../../../src/store/ports.ts";
+import type { AttachedProcess } from "../world/attached-process.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { AttachStory, SHARDING, SHARDS } from "./attach-kit.ts";
+import { LEASE_MS } from "./world.ts";
+
+function terms(story: AttachStory): number {
+  return story.cluster.nodes.reduce(
+    (sum, { core }) => sum + (core.election?.lease.stats.gains ?? 0),
+    0,
+  );
+}
+
+function expectNewTokens(next: AttachedProcess, former: AttachedProcess): void {
+  for (const { what, token } of former.gained) {
+    expect(Number(next.token(what))).toBeGreaterThan(Number(token));
+  }
+}
+
+test.each([
+  ["detaches", 200, (process: AttachedProcess) => process.close()],
+  ["drops its roles", 1_200, (process: AttachedProcess) => process.setRoles({})],
+  ["is killed", LEASE_MS + 200, (process: AttachedProcess) => process.machine.kill()],
+  ["is paused", LEASE_MS + 200, (process: AttachedProcess) => process.machine.pause()],
+])("when the active process %s, the oldest standby gets new tokens within %d ms", (_, ms, end) => {
+  const story = new AttachStory({ nodes: 1 });
+  const active = story.attachAll({ workMs: 1_000 });
+  const [standby, younger] = [story.attach(active.node), story.attach(active.node)];
+  story.pass(3_000);
+  expect([standby.gained, younger.gained]).toEqual([[], []]);
+  end(active);
+  story.untilServed([standby], ms);
+  expectNewTokens(standby, active);
+  expect([...story.overlaps, ...younger.gained, ...story.wrong]).toEqual([]);
+});
+
+test("an older process that gets a role stands by, and each role has its own active process", () => {
+  const story = new AttachStory({ nodes: 1 });
+  const node = story.settledLeader();
+  const older = story.attach(node, { roles: { owns: true } });
+  const leader = story.attach(node, { roles: { leads: true } });
+  story.untilServed([older, leader], 1_000);
+  older.setRoles({ leads: true, owns: true });
+  story.pass(5_000);
+  expect([older.shards.length, leader.uses]).toEqual([SHARDS, ["leader"]]);
+});
+
+test("a process whose time has run out gets new tokens on the same attachment", () => {
+  const story = new AttachStory({ nodes: 1, leaseMs: 10_000 });
+  const process = story.attachAll({ rate: 1.05 });
+  const before = [...process.gained];
+  process.isCutOff = true;
+  story.until("the loss", 10_000, () => process.uses.length === 0);
+  process.isCutOff = false;
+  story.untilServed([process], 500);
+  for (const { what, token } of before) expect(Number(process.token(what))).toBeGreaterThan(+token);
+});
+
+test("a standby with other handlers causes one warning", () => {
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
+  const story = new AttachStory({ nodes: 1, configure: () => ({ logger, sharding: SHARDING }) });
+  const { node } = story.attachAll();
+  story.attach(node);
+  story.pass(3_000);
+  expect(warnings).toEqual([]);
+  story.attach(node, { roles: { owns: true, handlesKey: true } });
+  story.pass(3_000);
+  expect(warnings).toEqual([expect.stringContaining("other handlers for keys")]);
+});
+
+test.each([2_000, 5_000])(
+  "after a kill of a process, others serve within two leases of %d ms",
+  (leaseMs) => {
+    const story = new AttachStory({ leaseMs });
+    const process = story.attachAll();
+    process.machine.kill();
+    story.untilServed(story.except(process), 2 * leaseMs);
+    expect(process.node.core.owners.shardHolder.stats.held).toBe(0);
+  },
+);
+
+test("without any process, one node leads in one term, and no node owns keys", () => {
+  const story = new AttachStory();
+  story.settledLeader();
+  story.pass(60_000);
+  const held = story.cluster.nodes.map(({ core }) => core.owners.shardHolder.stats.held);
+  expect([story.cluster.leaders().length, terms(story), held]).toEqual([1, 1, [0, 0, 0]]);
+});
+
+test("a leader without a process steps down once, for the member that has one", () => {
+  const story = new AttachStory({ nodes: 5 });
+  story.settledLeader();
+  const process = story.attach(story.follower());
+  story.untilServed([process], 1_500);
+  story.pass(60_000);
+  expect([story.leading, terms(story)]).toEqual([process, 2]);
+});
+
+test("a member without --attach counts as having a process", () => {
+  const story = new AttachStory({ nodes: 2, attach: (address) => address !== "10.0.0.3:8080" });
+  story.settledLeader();
+  const plain = story.cluster.add("10.0.0.3:8080");
+  story.until("the new node leads", 1_500, () => plain.core.isLeader);
+  story.pass(60_000);
+  expect([plain.core.isLeader, terms(story)]).toEqual([true, 2]);
+});
+
+test("if the member with a process never takes over, the leader returns after a second, and backs off", () => {
+  const story = new AttachStory({ nodes: 2 });
+  const [leader, other] = story.leaderFirst();
+  using _ = spyOn(other.core.handover, "stayOutMs").mockReturnValue(Infinity);
+  story.attach(other);
+  story.until("the step-down", 1_500, () => !leader.core.isLeader);
+  expect(story.until("the return", 1_500, () => leader.core.isLeader)).toBeGreaterThanOrEqual(990);
+  story.pass(600_000);
+  expect(terms(story)).toBeLessThan(10);
+});
+
+test("a step-down is refused if only the leader has a process", () => {
+  const story = new AttachStory();
+  const leader = story.settledLeader();
+  story.attach(leader);
+  story.pass(2_000);
+  const { error } = story.outcome(leader.core.handover.stepDown());
+  expect([error?.code, error?.message]).toEqual([
+    "not_enough_nodes",
+    "no other member has a process that leads: attach one to another node",
+  ]);
+});
+
+test.each([2_000, 5_000])(
+  "idle processes renew at most 5 times a second and cause no queries, with a lease of %d ms",
+  (leaseMs) => {
+    const queries = (story: AttachStory) => {
+      story.pass(60_000);
+      story.recordTrace();
+      story.pass(120_000);
+      return story.count(/store (?!.* answer$)/);
+    };
+    const story = new AttachStory({ leaseMs });
+    story.attachAll();
+    const gained = story.processes.map((process) => process.gained.length);
+    const library = queries(new AttachStory({ leaseMs, attach: () => false }));
+    // Each node's loops may have one more turn within the period.
+    expect(queries(story)).toBeLessThanOrEqual(library + 6);
+    expect(story.processes.map((process) => process.gained.length)).toEqual(gained);
+    for (const { renewals } of story.processes) expect(renewals).toBeLessThan(5 * 180);
+  },
+);
+
+/** The values of a purged key and of a key with a ttl, after a process has restarted every `termMs` for 150 s. */
+function afterCrashLoop(termMs: number): string[] {
+  const story = new AttachStory({ nodes: 1 });
+  let process = story.attachAll();
+  const node: SimulatedNode = process.node;
+  const { log } = node.core;
+  story.value(log.put("purged", "secret"));
+  story.value(log.writer.remove("purge", "purged"));
+  story.value(log.put("expiring", "secret", { ttl: "10s" }));
+  for (const end = story.now + 150_000; story.now < end; story.pass(termMs)) {
+    process.close();
+    story.processes.length = 0;
+    process = story.attach(node);
+  }
+  expect(terms(story)).toBeGreaterThan(100_000 / termMs);
+  const store = story.cluster.database.connect().log as LogStore;
+  const rows = ["purged", "expiring"].flatMap((key) => story.value(store.read(key, 0)));
+  return rows.map(({ value }) => value).filter((value) => value !== "");
+}
+
+test.each([100, 3_000])("terms of %d ms do not hold up expiry and erasure", (termMs) => {
+  expect(afterCrashLoop(termMs)).toEqual([]);
+});

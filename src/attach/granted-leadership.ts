@@ -5,15 +5,18 @@ import type { Logger } from "../observe/logger.ts";
 import type { Timer } from "../runtime/runtime.ts";
 import { type GrantableClaim, GrantLedger, type GrantLedgerOptions } from "./grant-ledger.ts";
 import type { GrantedRole, Grantee } from "./granted-role.ts";
+import { TermPacer } from "./term-pacer.ts";
 
-/** Milliseconds between the looks at the member list while this node leads without a process. */
+/** Milliseconds between checks whether the term may end, while no process can get it. A check needs no I/O. */
 const CHECK_EVERY_MS = 250;
 /** Milliseconds until the next step-down while no other node takes over. The pause doubles each time. */
 const BACK_OFF_MS = { min: 5_000, max: 300_000 } as const;
 
 export interface GrantedLeadershipOptions extends Omit<GrantLedgerOptions, "onEnded"> {
   readonly logger: Logger;
+  /** `host:port` of this node's peer listener. */
   readonly self: string;
+  readonly leaseMs: number;
   readonly election: Pick<Election, "lease" | "directory" | "release" | "hasSuccessorWithProcess">;
   /** Announces to the members whether this node has an active process. */
   readonly announce: (hasProcess: boolean) => void;
@@ -27,6 +30,7 @@ export interface GrantedLeadershipOptions extends Omit<GrantLedgerOptions, "onEn
  */
 export class GrantedLeadership<Process extends Grantee> implements GrantedRole<Process> {
   readonly ledger: GrantLedger<Process>;
+  readonly #pacer: TermPacer;
   #active: Process | null = null;
   /** Token of the term that this node is about to release. */
   #endingToken: number | null = null;
@@ -40,7 +44,9 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
   constructor(private readonly options: GrantedLeadershipOptions) {
     const { directory } = options.election;
     this.ledger = new GrantLedger({ ...options, onEnded: () => this.#onGrantEnded() });
+    this.#pacer = new TermPacer(options.clock, options.leaseMs);
     directory.onChange(() => {
+      this.#pacer.observe(directory.newest?.token ?? 0);
       if (directory.newest?.address !== options.self) this.#backOff = { ms: 0, until: 0 };
       this.#review();
     });
@@ -110,9 +116,15 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
     this.#timer?.cancel();
     const [claim] = this.claims();
     if (claim === undefined || this.#isChanging) return;
-    if (this.#active !== null) {
-      if (this.ledger.isSpent(claim)) void this.#change(() => this.#replaceToken(claim.token));
-    } else if (clock.now() >= this.#backOff.until && election.hasSuccessorWithProcess) {
+    if (this.#active !== null && !this.ledger.isSpent(claim)) return;
+    const { mayEndTerm } = this.#pacer;
+    if (mayEndTerm && this.#active !== null) {
+      void this.#change(() => this.#replaceToken(claim.token));
+    } else if (
+      mayEndTerm &&
+      clock.now() >= this.#backOff.until &&
+      election.hasSuccessorWithProcess
+    ) {
       void this.#change(() => this.#stepDown(claim.token));
     } else {
       this.#timer = clock.schedule(CHECK_EVERY_MS, () => this.#review());

@@ -74,6 +74,7 @@ export class Grants {
       new GrantedLeadership({
         ...shared,
         logger: config.logger,
+        leaseMs: config.leaseMs,
         election,
         announce: (hasProcess) => node.announceProcess(hasProcess),
         finishTerm: () => node.log.expiry?.finishTerm() ?? null,

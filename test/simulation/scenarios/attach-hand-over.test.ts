@@ -95,15 +95,20 @@ describe.each([...PATHS])("$name", ({ moves, begin }) => {
 
 describe("a node that no other node reaches", () => {
   function cutOff(protections: boolean): string[] {
-    const story = new AttachStory({ protections, leaseMs: 5_000 });
-    const process = story.attachAll({ workMs: 1_000 });
+    const story = new AttachStory({ protections, leaseMs: 10_000 });
+    // The process never confirms in time, so each grant ends by its time.
+    const process = story.attachAll({ workMs: 60_000 });
     story.cluster.partition([process.node], false);
-    story.untilServed(story.except(process), 30_000);
+    story.untilServed(story.except(process), 60_000);
     return kinds(story.overlaps);
   }
 
-  test("yields and replaces its session only after the work of its process", () => {
+  test("yields and replaces its session only after the granted time", () => {
     expect(cutOff(true)).toEqual([]);
+  });
+
+  test("control: without the wait, two processes hold one grant", () => {
+    expect(cutOff(false)).toEqual(["leader", "shard"]);
   });
 });
 

@@ -1,5 +1,6 @@
 // Which process of which node leads and owns keys.
 import { expect, spyOn, test } from "bun:test";
+import { TermPacer } from "../../../src/attach/term-pacer.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import type { LogStore } from "../../../src/store/ports.ts";
 import type { AttachedProcess } from "../world/attached-process.ts";
@@ -152,26 +153,55 @@ test.each([2_000, 5_000])(
   },
 );
 
-/** The values of a purged key and of a key with a ttl, after a process has restarted every `termMs` for 150 s. */
-function afterCrashLoop(termMs: number): string[] {
-  const story = new AttachStory({ nodes: 1 });
-  let process = story.attachAll();
-  const node: SimulatedNode = process.node;
+/** Replaces the process of a node every `termMs`, for 150 s. */
+function restartInLoop(story: AttachStory, node: SimulatedNode, termMs: number): void {
+  const before = terms(story);
+  for (const end = story.now + 150_000; story.now < end; story.pass(termMs)) {
+    for (const process of story.processes.splice(0)) process.close();
+    story.attach(node);
+  }
+  expect(terms(story) - before).toBeGreaterThan(100_000 / termMs);
+}
+
+test.each([
+  { termMs: 250, postgres: false },
+  { termMs: 1_500, postgres: true },
+])("short terms do not hold up expiry and erasure: %j", ({ termMs, postgres }) => {
+  // Without the help of a long term.
+  using _ = spyOn(TermPacer.prototype, "observe").mockImplementation(() => {});
+  const story = new AttachStory({ nodes: 2, postgres });
+  const [node, other] = story.leaderFirst();
   const { log } = node.core;
   story.value(log.put("purged", "secret"));
   story.value(log.writer.remove("purge", "purged"));
   story.value(log.put("expiring", "secret", { ttl: "10s" }));
-  for (const end = story.now + 150_000; story.now < end; story.pass(termMs)) {
-    process.close();
-    story.processes.length = 0;
-    process = story.attach(node);
-  }
-  expect(terms(story)).toBeGreaterThan(100_000 / termMs);
+  story.value(other.core.log.put("ephemeral", "secret", { ephemeral: true }));
+  story.cluster.crash(other);
+  restartInLoop(story, node, termMs);
   const store = story.cluster.database.connect().log as LogStore;
-  const rows = ["purged", "expiring"].flatMap((key) => story.value(store.read(key, 0)));
-  return rows.map(({ value }) => value).filter((value) => value !== "");
+  const rows = ["purged", "expiring", "ephemeral"].flatMap((key) =>
+    story.value(store.read(key, 0)),
+  );
+  expect(rows.map(({ value }) => value)).toEqual(["", "", ""]);
+});
+
+/** Whether a waiter gets the permit of a crashed holder while the process of the leader keeps restarting. */
+function getsPermit(): boolean {
+  const story = new AttachStory({ nodes: 2 });
+  const [node, other] = story.leaderFirst();
+  const acquire = ({ core }: SimulatedNode) => core.semaphores.semaphore("jobs", 1).acquire();
+  story.value(acquire(other));
+  story.cluster.crash(other);
+  const waiter = story.waiter(node, "jobs", acquire(node));
+  restartInLoop(story, node, 1_000);
+  return waiter.claim !== null;
 }
 
-test.each([100, 3_000])("terms of %d ms do not hold up expiry and erasure", (termMs) => {
-  expect(afterCrashLoop(termMs)).toEqual([]);
+test("among short terms one lasts until the permit of a crashed holder has expired", () => {
+  expect(getsPermit()).toBe(true);
+});
+
+test("control: in short terms alone that permit never expires", () => {
+  using _ = spyOn(TermPacer.prototype, "observe").mockImplementation(() => {});
+  expect(getsPermit()).toBe(false);
 });

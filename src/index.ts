@@ -78,6 +78,7 @@ export type {
   NodeStatus,
 } from "./api/node.ts";
 export type { Cluster } from "./api/cluster.ts";
+export type { ClusterMember } from "./api/cluster-member.ts";
 export { Hedgerow } from "./hedgerow.ts";
 export type {
   Mirror,

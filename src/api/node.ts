@@ -1,13 +1,7 @@
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { ClaimListOptions, ClaimsInfo, Revocation, RevokeLockOptions } from "./claim-admin.ts";
-import type { LeaderTerm, StepDownOptions, StepDownResult } from "./leader.ts";
-import type {
-  MemberInfo,
-  MemberSharder,
-  MembersObserver,
-  ObserveOptions,
-  PeerStateName,
-} from "./members.ts";
+import type { StepDownOptions, StepDownResult } from "./leader.ts";
+import type { MemberInfo, MemberSharder, PeerStateName } from "./members.ts";
 import type {
   BroadcastOptions,
   BroadcastReply,
@@ -19,18 +13,10 @@ import type {
 } from "./messages.ts";
 import type { KeyOwners } from "./owners.ts";
 import type { SpillLimits, SpillStore } from "./spill.ts";
-import type { Cluster } from "./cluster.ts";
+import type { ClusterMember } from "./cluster-member.ts";
 
 /** A node of the cluster. */
-export interface HedgerowNode extends Cluster, KeyOwners, ClusterTasks {
-  /** Name of the node; its address unless the option `name` is set. */
-  readonly name: string;
-  /** `host:port` of the peer listener, as other nodes reach it. */
-  readonly address: string;
-  /** Whether this node is the leader now. Needs no I/O. */
-  readonly isLeader: boolean;
-  /** Address of the leader that this node knows; null if it knows none. */
-  readonly leader: string | null;
+export interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
   /** Fencing token of that leader: decimal microseconds since the epoch; null if this node knows no leader. */
   readonly token: string | null;
   /** State that this node announced last. Other nodes may still see an older state. */
@@ -153,23 +139,6 @@ export interface HedgerowNode extends Cluster, KeyOwners, ClusterTasks {
    */
   spillStores(): SpillStore[];
   /**
-   * Returns the members that this node knows, including itself, sorted by address.
-   *
-   * @example
-   * for (const { address, state, suspect } of node.members()) console.log(address, state, suspect);
-   */
-  members(): MemberInfo[];
-  /**
-   * Calls `observer` with all members when a member joins, leaves, changes its state, or starts or stops being suspect.
-   * Observers run in the background, in order of registration, and get only the latest state. Observation ends when the
-   * observer returns false, or when you call the returned function. Throws `stopped`.
-   *
-   * @example
-   * const stopObserving = node.observe((members) => console.log(members.length, "members"));
-   * stopObserving();
-   */
-  observe(observer: MembersObserver, options?: ObserveOptions): () => void;
-  /**
    * Returns the handler for requests from other nodes, for use in your own server. With `listen: false` the node
    * opens no port of its own. Mount the handler first, then call `join`. In a
    * `new Hono<{ Bindings: Bun.Server<undefined> }>()`, mount it by `app.all(route, (c) => fetch(c.req.raw, c.env))`.
@@ -259,19 +228,15 @@ export interface HedgerowNode extends Cluster, KeyOwners, ClusterTasks {
 
 /** Work that exactly one node of the cluster does. Call these methods on all nodes. */
 export interface ClusterTasks extends Pick<
-  Cluster,
-  "whileLocked" | "schedule" | "schedules" | "runs" | "runSchedule" | "deleteSchedule"
-> {
-  /**
-   * Runs `task` on the leader while it leads. Retries and ends like `whileOwner`.
-   *
-   * @example
-   * node.whileLeader(async (term) => {
-   *   await node.put("leader", node.name, { fence: term }); // `fenced` once another node leads
-   * });
-   */
-  whileLeader(task: (term: LeaderTerm) => unknown): () => void;
-}
+  ClusterMember,
+  | "whileLeader"
+  | "whileLocked"
+  | "schedule"
+  | "schedules"
+  | "runs"
+  | "runSchedule"
+  | "deleteSchedule"
+> {}
 
 export interface NodeStatus {
   /** `host:port` of the peer listener. */

@@ -263,4 +263,38 @@ type MethodExamples = {
    * const { stores } = await client.spillStats({ name: "orders" });
    */
   spillStats: Methods["spillStats"];
+  /**
+   * @example
+   * const { attachment, shards } = await client.attach({ process: "orders/1" }); // `attach` does all this for you
+   */
+  attach: Methods["attach"];
+  /**
+   * @example
+   * const { attachment } = await client.attach({});
+   * const { held, renewAfter } = await client.renewAttachment({ attachment, sequence: 1n, roles: { leads: true } });
+   */
+  renewAttachment: Methods["renewAttachment"];
+  /**
+   * @example
+   * const { attachment } = await client.attach({});
+   * for await (const { members } of client.watchAttachment({ attachment, sequence: 1n })) console.log(members.length);
+   */
+  watchAttachment: Methods["watchAttachment"];
+  /**
+   * @example
+   * const { attachment } = await client.attach({});
+   * await client.finishDeliveries({ attachment, results: [{ number: 1n, result: { case: "refused", value: true } }] });
+   */
+  finishDeliveries: Methods["finishDeliveries"];
+  /**
+   * @example
+   * const { attachment } = await client.attach({});
+   * await client.detach({ attachment });
+   */
+  detach: Methods["detach"];
+  /**
+   * @example
+   * const { members } = await client.lookUpSharder({ key: "tenant-1", count: 2 });
+   */
+  lookUpSharder: Methods["lookUpSharder"];
 };

@@ -55,22 +55,24 @@ export interface Platform {
 }
 
 /** The fix in an error, and the test for a valid value. */
-type Rule = readonly [fix: string, is: (given: unknown) => boolean];
+export type OptionRule = readonly [fix: string, is: (given: unknown) => boolean];
+type Rules = Readonly<Record<string, OptionRule>>;
 
 const isText = (given: unknown) => typeof given === "string";
 const isFunction = (given: unknown) => typeof given === "function";
-const isArrayOf = (is: Rule[1], given: unknown) => Array.isArray(given) && given.every(is);
-const BOOLEAN: Rule = ["true or false", (given) => typeof given === "boolean"];
-const PEM: Rule = [
+const isArrayOf = (is: OptionRule[1], given: unknown) => Array.isArray(given) && given.every(is);
+export const CALLBACK_RULE: OptionRule = ["a function", isFunction];
+const ADDRESSES: OptionRule = [
+  'a URL such as "http://127.0.0.1:9090", or an array of URLs',
+  (given) => isText(given) || isArrayOf(isText, given),
+];
+const BOOLEAN: OptionRule = ["true or false", (given) => typeof given === "boolean"];
+const PEM: OptionRule = [
   'the text of a PEM file, such as readFileSync(path, "utf8")',
   (given) => (isText(given) || isBytes(given)) && `${given}`.includes("-----BEGIN "),
 ];
 
-const OPTIONS: Readonly<Record<keyof ConnectOptions, Rule>> = {
-  addresses: [
-    'a URL such as "http://127.0.0.1:9090", or an array of URLs',
-    (given) => isText(given) || isArrayOf(isText, given),
-  ],
+const OPTIONS: Readonly<Record<Exclude<keyof ConnectOptions, "addresses">, OptionRule>> = {
   token: [
     "a string, or a function that returns one",
     (given) => isText(given) || isFunction(given),
@@ -81,13 +83,13 @@ const OPTIONS: Readonly<Record<keyof ConnectOptions, Rule>> = {
     "an object with debug, info, warn and error",
     (given) => ["debug", "info", "warn", "error"].every((name) => isFunction(Object(given)[name])),
   ],
-  onEphemeralLost: ["a function", isFunction],
+  onEphemeralLost: CALLBACK_RULE,
   interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
-  fetch: ["a function", isFunction],
+  fetch: CALLBACK_RULE,
   shareRequests: BOOLEAN,
 };
 
-const TLS_OPTIONS: Readonly<Record<keyof ConnectTls, Rule>> = {
+const TLS_OPTIONS: Readonly<Record<keyof ConnectTls, OptionRule>> = {
   ca: PEM,
   cert: PEM,
   key: PEM,
@@ -99,27 +101,37 @@ export function connectOptionsOf(first: unknown, second: unknown = {}): ConnectO
   if (!isObject(second)) throw usageError(`connect: options are ${kindOf(second)}: give an object`);
   const given = isObject(first) && !(first instanceof URL) ? first : { addresses: first };
   const options = { ...given, ...second } as ConnectOptions;
-  checkAll("", OPTIONS, options);
-  checkOne("addresses", OPTIONS.addresses, options.addresses);
-  const { tls, fetch, addresses } = options;
-  if (tls === undefined) return options;
-  checkAll("tls.", TLS_OPTIONS, tls);
-  if (fetch !== undefined) throw usageError("connect: tls and fetch exclude each other: drop one");
-  if (![addresses].flat().some((url) => url.includes("https://")))
-    throw usageError("connect: tls has no effect on http addresses: use https, or drop tls");
+  checkClientKinds("connect", options, [options.addresses].flat(), { addresses: ADDRESSES });
+  checkOne("connect", "addresses", ADDRESSES, options.addresses);
   return options;
 }
 
-function checkAll(path: string, rules: Readonly<Record<string, Rule>>, given: object): void {
+/** Checks the options that all clients have, and those of `ownRules`. `what` names the function in errors. */
+export function checkClientKinds(
+  what: string,
+  options: Partial<ConnectOptions>,
+  addresses: readonly unknown[],
+  ownRules: Rules,
+): void {
+  checkAll(what, "", { ...ownRules, ...OPTIONS }, options);
+  const { tls, fetch } = options;
+  if (tls === undefined) return;
+  checkAll(what, "tls.", TLS_OPTIONS, tls);
+  if (fetch !== undefined) throw usageError(`${what}: tls and fetch exclude each other: drop one`);
+  if (addresses.every((url) => isText(url) && !url.includes("https://")))
+    throw usageError(`${what}: tls has no effect on http addresses: use https, or drop tls`);
+}
+
+function checkAll(what: string, path: string, rules: Rules, given: object): void {
   for (const [name, value] of Object.entries(given)) {
     if (!Object.hasOwn(rules, name)) {
       const names = Object.keys(rules).join(", ");
-      throw usageError(`connect: no option ${JSON.stringify(path + name)}: there are ${names}`);
+      throw usageError(`${what}: no option ${JSON.stringify(path + name)}: there are ${names}`);
     }
-    if (value !== undefined) checkOne(path + name, rules[name] as Rule, value);
+    if (value !== undefined) checkOne(what, path + name, rules[name] as OptionRule, value);
   }
 }
 
-function checkOne(name: string, [fix, is]: Rule, given: unknown): void {
-  if (!is(given)) throw usageError(`connect: ${name} is ${kindOf(given)}: give ${fix}`);
+function checkOne(what: string, name: string, [fix, is]: OptionRule, given: unknown): void {
+  if (!is(given)) throw usageError(`${what}: ${name} is ${kindOf(given)}: give ${fix}`);
 }

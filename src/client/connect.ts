@@ -3,7 +3,7 @@ import { usageError } from "../errors.ts";
 import { RemoteCluster } from "./cluster/remote-cluster.ts";
 import { type ConnectOptions, connectOptionsOf, type Platform } from "./connect-options.ts";
 
-const WEB: Platform = {
+export const WEB_PLATFORM: Platform = {
   worker: "",
   processZone: (runtimeZone) => runtimeZone,
   openHttp(_, tls) {
@@ -24,5 +24,5 @@ export function connect(
   addresses: ConnectOptions | ConnectOptions["addresses"],
   options?: Omit<ConnectOptions, "addresses">,
 ): ClusterClient {
-  return new RemoteCluster(connectOptionsOf(addresses, options), WEB);
+  return new RemoteCluster(connectOptionsOf(addresses, options), WEB_PLATFORM);
 }

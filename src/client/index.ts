@@ -14,8 +14,17 @@ export type {
   TransactionOptions,
   VersionPage,
 } from "../api/keys.ts";
-export type { MemberInfo } from "../api/members.ts";
-export type { BroadcastOptions, BroadcastReply } from "../api/messages.ts";
+export type { AttachedNode, AttachedSharder, AttachHandlers } from "../api/attached-node.ts";
+export type { ClusterMember } from "../api/cluster-member.ts";
+export type { LeaderTerm } from "../api/leader.ts";
+export type { MemberInfo, MembersObserver, ObserveOptions } from "../api/members.ts";
+export type { KeyHandler, KeySet, OwnedChange, OwnedKey, OwnedObserver } from "../api/owners.ts";
+export type {
+  BroadcastOptions,
+  BroadcastReply,
+  MessageContext,
+  MessageHandler,
+} from "../api/messages.ts";
 export { type ErrorCode, HedgerowError, type LeaderHint } from "../errors.ts";
 // Messages, and the service definition for use with your own transport.
 export * from "../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -45,6 +54,8 @@ export type {
   ScheduleInfo,
   ScheduleOptions,
 } from "../api/schedules.ts";
+export { attach } from "./attach.ts";
+export type { AttachOptions } from "./attach-options.ts";
 export { createClient, type HedgerowClient } from "./client.ts";
 export { connect } from "./connect.ts";
 export type { ConnectOptions, ConnectTls } from "./connect-options.ts";

@@ -1,6 +1,8 @@
-// The entry of `hedgerow/client` for Node and Bun. Only its `connect` differs from that of index.ts.
+// The entry of `hedgerow/client` for Node and Bun. Only its `connect` and `attach` differ from those of index.ts.
 import { hostname } from "node:os";
 import { processZone } from "../runtime/process-zone.ts";
+import type { attach as attachByFetch } from "./attach.ts";
+import { AttachedCluster } from "./attach/attached-cluster.ts";
 import type { connect as connectByFetch } from "./connect.ts";
 import { connectOptionsOf, type Platform } from "./connect-options.ts";
 import { NodeHttp } from "./transport/node-http.ts";
@@ -16,3 +18,6 @@ const NODE: Platform = {
 
 export const connect: typeof connectByFetch = (addresses, options) =>
   new RemoteCluster(connectOptionsOf(addresses, options), NODE);
+
+export const attach: typeof attachByFetch = (address, options) =>
+  AttachedCluster.open(address, options, NODE);

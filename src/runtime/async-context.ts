@@ -3,7 +3,10 @@ import type { AsyncLocalStorage } from "node:async_hooks";
 /** Maximum async functions between a caller and the function that `isAwaitedBy` looks for. */
 const MAX_FRAMES = 64;
 
-/** A value that follows the running code across awaits. Loads node:async_hooks at the first `run`, not at the start. */
+/**
+ * A value that follows the running code across awaits. Loads node:async_hooks at the first `run`, not at the start.
+ * Where that is impossible, as in browsers and before Node 20.16, the value is always undefined.
+ */
 export class AsyncContext<T> {
   #storage: AsyncLocalStorage<T> | null = null;
 
@@ -13,7 +16,11 @@ export class AsyncContext<T> {
   }
 
   run<R>(value: T, work: () => R): R {
-    this.#storage ??= new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)();
+    if (this.#storage === null) {
+      const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
+      if (hooks === undefined) return work();
+      this.#storage = new hooks.AsyncLocalStorage();
+    }
     return this.#storage.run(value, work);
   }
 }

@@ -51,7 +51,7 @@ export function memberFromWire(member: wire.MemberStatus): MemberInfo {
   const suspect = member.state === "suspect";
   const state = suspect ? "participant" : (member.state as PeerStateName);
   const known = { name, address, incarnation: Number(incarnation), state, suspect };
-  return { ...known, release: release || undefined };
+  return { ...known, release: release || undefined, ...(member.passive && { passive: true }) };
 }
 
 export function scheduleFromWire(schedule: wire.ScheduleStatus): ScheduleInfo {

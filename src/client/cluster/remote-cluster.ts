@@ -29,12 +29,25 @@ import type { ConnectOptions, OpenHttp, Platform } from "../connect-options.ts";
 import { withFix } from "../transport/connection.ts";
 import { memberFromWire, replyFromWire, runFromWire, scheduleFromWire } from "./from-wire.ts";
 import { checkClientOptions } from "../client-options.ts";
+import type { HttpClient } from "../transport/http-client.ts";
 import { RequestChecker } from "../transport/request-checker.ts";
 
 /** Additional milliseconds for the node's own error, which is more specific than a timeout. */
 const GRACE_MS = 250;
 /** Maximum milliseconds that `close` waits for calls in progress. */
 const DRAIN_MS = 2_000;
+
+/** The part of a client of `attach` that its other calls must know. */
+interface AttachedPart {
+  /** Id for the header `hedgerow-attachment`; null while there is no attachment. */
+  readonly attachmentId: string | null;
+  /** The callers of a message that the running code sends. */
+  readonly callers: string | undefined;
+  /** Called when the database has refused a fence. */
+  invalidate(fence: { readonly name: string; readonly token: string }): void;
+  /** Called first when the client closes. */
+  close(): Promise<void>;
+}
 
 const utf8 = new TextEncoder();
 
@@ -44,6 +57,14 @@ const utf8 = new TextEncoder();
  * methods are bound, and have their types from `Cluster`.
  */
 export class RemoteCluster implements ClusterClient {
+  /** Set by `AttachedCluster`, which builds it from `parts`. */
+  protected readonly attached: AttachedPart | null = null;
+  protected readonly parts: {
+    readonly runtime: Runtime;
+    readonly logger: Logger;
+    readonly calls: Calls;
+    readonly client: HedgerowClient;
+  };
   readonly #runtime: Runtime = leaseRuntime();
   readonly #logger: Logger;
   readonly #timeoutMs: number;
@@ -72,7 +93,7 @@ export class RemoteCluster implements ClusterClient {
     this.#timeoutMs = checked.timeoutMs;
     this.#http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
     const calls = new Calls(
-      { ...checked, http: this.#http?.send ?? checked.http },
+      { ...checked, http: this.#withAttachment(this.#http?.send ?? checked.http) },
       runtime,
       shutdown,
     );
@@ -83,6 +104,7 @@ export class RemoteCluster implements ClusterClient {
     const holding = clientWith({ graceMs: 0 });
     const warner = new RateLimitedWarner(clock, logger);
     this.#client = client;
+    this.parts = { runtime, logger, calls, client };
     this.#claims = new ClientClaims({
       ...{ runtime, logger, holding, trying: client, timeoutMs: checked.timeoutMs },
       acquiring: clientWith({ retries: checked.urls.length - 1 }),
@@ -109,7 +131,10 @@ export class RemoteCluster implements ClusterClient {
       clock,
       reportingClient: (onRetry) => clientWith({ onRetry }),
       ephemeralFence: (what, call) => ephemeralLock.held(what, call),
-      onFenced: (fence) => this.#claims.invalidate(fence),
+      onFenced: (fence) => {
+        this.#claims.invalidate(fence);
+        this.attached?.invalidate(fence);
+      },
     });
     this.#tasks = new LockedTasks({ runtime, logger });
     this.#schedules = new ClientSchedules({
@@ -125,7 +150,7 @@ export class RemoteCluster implements ClusterClient {
   }
 
   readonly put: Cluster["put"] = (key, value, options) =>
-    this.#call(() => {
+    this.call(() => {
       checkArguments("put", { key, value }, options, OPTIONS_OF.put);
       return this.#keys.put(key, value, options);
     });
@@ -134,31 +159,31 @@ export class RemoteCluster implements ClusterClient {
   readonly purge = this.#removal("purge");
 
   readonly transaction: Cluster["transaction"] = (transaction, options) =>
-    this.#call(() => {
+    this.call(() => {
       checkTransaction(transaction, options);
       return this.#keys.transact(transaction, options);
     });
 
   readonly get: Cluster["get"] = (key, options) =>
-    this.#call(() => {
+    this.call(() => {
       checkArguments("get", { key }, options, OPTIONS_OF.get);
       return this.#keys.get(key, options);
     });
 
   readonly getPage: Cluster["getPage"] = (key, options) =>
-    this.#call(() => {
+    this.call(() => {
       checkArguments("getPage", { key }, options, OPTIONS_OF.getPage);
       return this.#keys.getPage(key, options);
     });
 
   readonly keys: Cluster["keys"] = (options) =>
-    this.#call(() => {
+    this.call(() => {
       checkArguments("keys", {}, options, OPTIONS_OF.keys);
       return this.#keys.keys(options);
     });
 
   readonly list: Cluster["list"] = (options) =>
-    this.#call(() => {
+    this.call(() => {
       checkArguments("list", {}, options, OPTIONS_OF.keys);
       return this.#keys.list(options);
     });
@@ -171,7 +196,7 @@ export class RemoteCluster implements ClusterClient {
   }) as Cluster["watch"];
 
   readonly mirror: Cluster["mirror"] = (prefix, options) =>
-    this.#call(() => {
+    this.call(() => {
       checkArguments("mirror", { prefix }, options, OPTIONS_OF.mirror);
       const source: MirrorSource = {
         runtime: this.#runtime,
@@ -184,19 +209,20 @@ export class RemoteCluster implements ClusterClient {
     });
 
   readonly send: Cluster["send"] = (data, options) =>
-    this.#call(async () => {
+    this.call(async () => {
       checkArguments("send", { data }, options, OPTIONS_OF.call);
       return (await this.#client.send({ data: bytesOf(data) }, callOf(options))).data;
     });
 
   readonly sendToOwner: Cluster["sendToOwner"] = (key, data, options) =>
-    this.#call(async () => {
+    this.call(async () => {
       checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.call);
-      return (await this.#client.sendToOwner({ key, data: bytesOf(data) }, callOf(options))).data;
+      const request = { key, data: bytesOf(data), callers: this.attached?.callers };
+      return (await this.#client.sendToOwner(request, callOf(options))).data;
     });
 
   readonly broadcast: Cluster["broadcast"] = (data, options) =>
-    this.#call(async () => {
+    this.call(async () => {
       checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
       const { skipSelf = false, onlySendTo, signal, timeoutMs = this.#timeoutMs } = options ?? {};
       const replies: api.BroadcastReply[] = [];
@@ -208,7 +234,7 @@ export class RemoteCluster implements ClusterClient {
     });
 
   readonly listMembers: Cluster["listMembers"] = (options) =>
-    this.#call(async () => {
+    this.call(async () => {
       checkArguments("listMembers", {}, options, OPTIONS_OF.call);
       return (await this.#client.status({}, callOf(options))).members.map(memberFromWire);
     });
@@ -230,33 +256,33 @@ export class RemoteCluster implements ClusterClient {
   };
 
   readonly whileLocked: Cluster["whileLocked"] = (name, task, options) => {
-    if (this.#closing !== null) throw closedError();
+    this.checkOpen();
     checkArguments("whileLocked", { name, task }, options, OPTIONS_OF.lock);
     return this.#tasks.add(this.#claims.lock(name, options), task);
   };
 
   readonly schedule: Cluster["schedule"] = (name, cron, job, options) => {
-    if (this.#closing !== null) throw closedError();
+    this.checkOpen();
     checkArguments("schedule", { name, cron, job }, options, OPTIONS_OF.schedule);
     return this.#schedules.add(name, cron, job, options);
   };
 
   readonly schedules: Cluster["schedules"] = (options) =>
-    this.#call(async () => {
+    this.call(async () => {
       checkArguments("schedules", {}, options, OPTIONS_OF.call);
       await this.#schedules.declared();
       return (await this.#client.schedules({}, callOf(options))).schedules.map(scheduleFromWire);
     });
 
   readonly runs: Cluster["runs"] = (name, options) =>
-    this.#call(async () => {
+    this.call(async () => {
       checkArguments("runs", { name }, options, OPTIONS_OF.call);
       await this.#schedules.declared();
       return (await this.#client.scheduleRuns({ name }, callOf(options))).runs.map(runFromWire);
     });
 
   readonly runSchedule: Cluster["runSchedule"] = (name, options) =>
-    this.#call(async () => {
+    this.call(async () => {
       checkArguments("runSchedule", { name }, options, OPTIONS_OF.call);
       await this.#schedules.declared();
       const { run } = await this.#client.runSchedule({ name }, callOf(options));
@@ -265,7 +291,7 @@ export class RemoteCluster implements ClusterClient {
     });
 
   readonly deleteSchedule: Cluster["deleteSchedule"] = (name, options) =>
-    this.#call(async () => {
+    this.call(async () => {
       checkArguments("deleteSchedule", { name }, options, OPTIONS_OF.call);
       await this.#client.deleteSchedule({ name }, callOf(options));
     });
@@ -281,6 +307,7 @@ export class RemoteCluster implements ClusterClient {
 
   async #close(): Promise<void> {
     const reason = closedError();
+    if (this.attached !== null) await this.attached.close();
     void this.#tasks.stop(); // `endWork` waits for the tasks
     await this.#schedules.stop(reason); // a job may use locks until its grace is over
     await this.#claims.endWork(reason);
@@ -291,9 +318,17 @@ export class RemoteCluster implements ClusterClient {
     this.#http?.close();
   }
 
+  #withAttachment(send: HttpClient): HttpClient {
+    return (request, isStreamed) => {
+      const id = this.attached?.attachmentId;
+      if (id) request.header.set("hedgerow-attachment", id);
+      return send(request, isStreamed);
+    };
+  }
+
   #removal(method: "delete" | "purge"): Cluster["delete"] {
     const remove = (target: string | api.KeyPrefix, options?: api.DeleteOptions) =>
-      this.#call<unknown>(() => {
+      this.call<unknown>(() => {
         checkRemoval(method, target, options);
         return typeof target === "string"
           ? this.#keys.remove(method, target, options)
@@ -302,7 +337,12 @@ export class RemoteCluster implements ClusterClient {
     return remove as Cluster["delete"];
   }
 
-  async #call<T>(call: () => Promise<T>): Promise<T> {
+  /** Throws `stopped` once the client has begun to close. */
+  protected checkOpen(): void {
+    if (this.#closing !== null) throw closedError();
+  }
+
+  protected async call<T>(call: () => Promise<T>): Promise<T> {
     if (!this.#takesCalls) throw closedError();
     const leave = this.#inFlight.enter();
     try {

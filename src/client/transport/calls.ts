@@ -85,11 +85,17 @@ const LIMITED: ReadonlySet<DescMethodUnary> = new Set([
   HedgerowService.method.sendToOwner,
 ]);
 
-/** Streams for which the client always asks for heartbeats. */
+/** Streams that always have heartbeats. */
 const WITH_HEARTBEATS: ReadonlySet<DescMethod> = new Set([
   HedgerowService.method.watchLog,
   HedgerowService.method.watchPrefix,
+  HedgerowService.method.watchAttachment,
 ]);
+
+interface StreamCallOptions extends CallOptions {
+  /** Milliseconds without a byte after which a stream with heartbeats is broken. Default 12,000. */
+  readonly idleMs?: number;
+}
 
 /** How a call is repeated. */
 interface AttemptRules {
@@ -189,7 +195,7 @@ export class Calls {
   async *stream<I extends DescMessage, O extends DescMessage>(
     method: DescMethodStreaming<I, O>,
     requests: AsyncIterable<MessageInitShape<I>> | readonly MessageInitShape<I>[],
-    options: CallOptions,
+    options: StreamCallOptions,
     defaultRetries?: number,
   ): AsyncGenerator<MessageShape<O>, void, undefined> {
     const operation = this.#begin(method.name, options, Infinity);
@@ -238,9 +244,9 @@ export class Calls {
     request: MessageInitShape<I>,
     signal: AbortSignal,
     headers: Headers,
-    options: CallOptions,
+    options: StreamCallOptions,
   ): Promise<PlainResponse<AsyncIterable<MessageShape<O>>> & { trailer?: Headers }> {
-    const http = withIdleTimeout(this.options.http, this.runtime.clock);
+    const http = withIdleTimeout(this.options.http, this.runtime.clock, options.idleMs);
     const connection = { ...this.options, url, http };
     if (!this.#isPlain(options)) {
       const input = fromArray([request]);

@@ -10,10 +10,14 @@ export const IDLE_TIMEOUT_MS = 12_000;
  * An HTTP client for streams with heartbeats, which fails with `timeout` if the node falls silent. It counts bytes,
  * since a large message may take longer on a slow network. Time in which the caller does not read does not count.
  */
-export function withIdleTimeout(http: HttpClient, clock: Clock): HttpClient {
+export function withIdleTimeout(
+  http: HttpClient,
+  clock: Clock,
+  idleMs = IDLE_TIMEOUT_MS,
+): HttpClient {
   function unlessIdle<T>(url: string, arrival: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const timer = clock.schedule(IDLE_TIMEOUT_MS, () => reject(idleError(url)));
+      const timer = clock.schedule(idleMs, () => reject(idleError(url, idleMs)));
       const cancel = () => timer.cancel();
       arrival.then(cancel, cancel);
       arrival.then(resolve, reject);
@@ -33,7 +37,7 @@ export function withIdleTimeout(http: HttpClient, clock: Clock): HttpClient {
   };
 }
 
-function idleError(url: string): HedgerowError {
-  const problem = `${shownUrl(new URL(url).origin)} has sent nothing for ${IDLE_TIMEOUT_MS / 1_000} s`;
+function idleError(url: string, idleMs: number): HedgerowError {
+  const problem = `${shownUrl(new URL(url).origin)} has sent nothing for ${idleMs / 1_000} s`;
   return new HedgerowError("timeout", `${problem}: check the node and the network`);
 }

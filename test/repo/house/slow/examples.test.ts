@@ -18,6 +18,8 @@ const GLOBALS = `
 declare const node: import("hedgerow").Hedgerow;
 declare const cluster: import("hedgerow").Cluster;
 declare const connect: typeof import("hedgerow/client").connect;
+declare const attach: typeof import("hedgerow/client").attach;
+declare const attached: import("hedgerow/client").AttachedNode;
 declare const store: import("hedgerow").SpillStore;
 declare const sharder: import("hedgerow").Sharder;
 declare const client: import("hedgerow/client").HedgerowClient;

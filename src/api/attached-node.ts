@@ -1,0 +1,62 @@
+import type { ShardView } from "../hashing/node.ts";
+import type { CallOptions } from "../runtime/runtime.ts";
+import type { ClusterClient } from "./cluster.ts";
+import type { ClusterMember } from "./cluster-member.ts";
+import type { MemberInfo } from "./members.ts";
+import type { MessageHandler } from "./messages.ts";
+import type { KeyHandler } from "./owners.ts";
+
+/**
+ * A process that `attach` has attached to its node. `name` and `address` are the node's. The process can lead while it
+ * has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`, a `whileOwner` task or an `observeOwned`
+ * observer. Of several such processes at one node, one is active and the others stand by.
+ *
+ * `close` first gives up the leadership and the keys, and waits up to 5 s for handlers and tasks.
+ */
+export interface AttachedNode extends ClusterMember, ClusterClient {
+  /**
+   * Asks the node which member should own a key; null if it knows none. Throws `not_supported` without `--shards`.
+   *
+   * @example
+   * console.log((await attached.ownerOf("document-1"))?.address ?? "no owner yet");
+   */
+  ownerOf(key: string, options?: CallOptions): Promise<MemberInfo | null>;
+  /** Maps keys to members, by the node's `--sharder`. Needs no store, and gives no lock. */
+  readonly sharder: AttachedSharder;
+}
+
+/** Asks the node's sharder. Participants own keys; for the view `read`, terminating members do too. */
+export interface AttachedSharder {
+  /**
+   * Returns the owner of a key, by default for reading and writing. Throws `not_enough_nodes`.
+   *
+   * @example
+   * const isLocal = (await attached.sharder.owner("tenant-1")).address === attached.address;
+   */
+  owner(key: string, view?: ShardView, options?: CallOptions): Promise<MemberInfo>;
+  /**
+   * Returns `count` distinct owners of a key, in order of preference. Throws `not_enough_nodes`, and `invalid_argument`
+   * for an invalid count.
+   *
+   * @example
+   * const [primary, backup] = await attached.sharder.lookup("tenant-1", 2);
+   */
+  lookup(
+    key: string,
+    count: number,
+    view?: ShardView,
+    options?: CallOptions,
+  ): Promise<MemberInfo[]>;
+}
+
+/** The handlers of an attached process. If one throws, the message's sender gets `handler_failed`. */
+export interface AttachHandlers {
+  /** Handles `send` while this process leads. */
+  readonly onSend?: MessageHandler | undefined;
+  /** Handles `broadcast`, in every process that has this handler. */
+  readonly onBroadcast?: MessageHandler | undefined;
+  /** Handles `sendToOwner` for the keys that this process owns, one message of a key at a time. */
+  readonly onKey?: KeyHandler | undefined;
+  /** Called when this process may have missed a broadcast. Drop your caches here. */
+  readonly onGap?: (() => unknown) | undefined;
+}

@@ -1,0 +1,46 @@
+import type { AttachHandlers } from "../api/attached-node.ts";
+import { usageError } from "../errors.ts";
+import type { CallOptions } from "../runtime/runtime.ts";
+import { isObject, kindOf } from "../runtime/value-kinds.ts";
+import {
+  CALLBACK_RULE,
+  type ConnectOptions,
+  checkClientKinds,
+  type OptionRule,
+} from "./connect-options.ts";
+
+export interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"> {
+  /** Milliseconds that `attach` waits for a node that is starting. Default 60,000. */
+  readonly waitMs?: number | undefined;
+  /** Ends that wait with `canceled`. Has no effect once `attach` has returned. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+const OPTIONS: Readonly<Record<Exclude<keyof AttachOptions, keyof ConnectOptions>, OptionRule>> = {
+  onSend: CALLBACK_RULE,
+  onBroadcast: CALLBACK_RULE,
+  onKey: CALLBACK_RULE,
+  onGap: CALLBACK_RULE,
+  waitMs: ["a number of milliseconds above 0", (given) => typeof given === "number" && given > 0],
+  signal: ["an AbortSignal", (given) => given instanceof AbortSignal],
+};
+
+/** Checks the arguments of `attach`, and groups its options. Throws `invalid_argument`. */
+export function attachOptionsOf(
+  address: unknown,
+  options: unknown = {},
+): { client: ConnectOptions; handlers: AttachHandlers; wait: CallOptions } {
+  if (typeof address !== "string") {
+    const fix = 'give one URL, of the node beside this process, such as "http://127.0.0.1:9090"';
+    throw usageError(`attach: the address is ${kindOf(address)}: ${fix}`);
+  }
+  if (!isObject(options))
+    throw usageError(`attach: options are ${kindOf(options)}: give an object`);
+  checkClientKinds("attach", options, [address], OPTIONS);
+  const { onSend, onBroadcast, onKey, onGap, waitMs, signal, ...client }: AttachOptions = options;
+  return {
+    client: { ...client, addresses: address },
+    handlers: { onSend, onBroadcast, onKey, onGap },
+    wait: { timeoutMs: waitMs, signal },
+  };
+}

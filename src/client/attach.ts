@@ -1,0 +1,25 @@
+import type { AttachedNode } from "../api/attached-node.ts";
+import { AttachedCluster } from "./attach/attached-cluster.ts";
+import type { AttachOptions } from "./attach-options.ts";
+import { WEB_PLATFORM } from "./connect.ts";
+
+/**
+ * Attaches this process to the node beside it, which runs with `--attach`. The process then leads, owns keys and
+ * handles messages in the node's place. It outlasts the node's restarts, and stays alive until you close the result.
+ * No handler runs before this call has returned.
+ *
+ * Waits for a node that is starting. Throws `invalid_argument`, `unavailable`, `unauthenticated`, `forbidden`,
+ * `wrong_node`, and `not_supported` for a node without the flag, or without the store or shards that a handler needs.
+ *
+ * @example
+ * const attached = await attach("http://127.0.0.1:9090", {
+ *   async onKey(line, owned) {
+ *     await attached.put(owned.key, new TextDecoder().decode(line), { fence: owned });
+ *     return "saved";
+ *   },
+ * });
+ * process.once("SIGTERM", () => attached.close());
+ */
+export function attach(address: string, options?: AttachOptions): Promise<AttachedNode> {
+  return AttachedCluster.open(address, options, WEB_PLATFORM);
+}

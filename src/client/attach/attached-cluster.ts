@@ -1,0 +1,116 @@
+import type { AttachedNode, AttachedSharder } from "../../api/attached-node.ts";
+import { checkArguments, OPTIONS_OF } from "../../api/checks/arguments.ts";
+import type { MemberInfo } from "../../api/members.ts";
+import { usageError } from "../../errors.ts";
+import { type AttachOptions, attachOptionsOf } from "../attach-options.ts";
+import { callOf } from "../cluster/client-keys.ts";
+import { memberFromWire } from "../cluster/from-wire.ts";
+import { RemoteCluster } from "../cluster/remote-cluster.ts";
+import type { Platform } from "../connect-options.ts";
+import { AttachedMember } from "./attached-member.ts";
+import { attachmentCallsOf } from "./attachment-calls.ts";
+
+/** A `RemoteCluster` with an `AttachedMember`. It checks arguments as a node does. Its methods are bound. */
+export class AttachedCluster extends RemoteCluster implements AttachedNode {
+  protected override readonly attached: AttachedMember;
+
+  /** Implements `attach`. */
+  static async open(address: string, given: AttachOptions | undefined, platform: Platform) {
+    const options = attachOptionsOf(address, given);
+    const cluster = new AttachedCluster(options, platform);
+    try {
+      await cluster.attached.start(options.wait);
+      return cluster;
+    } catch (error) {
+      await cluster.close();
+      throw error;
+    }
+  }
+
+  private constructor(
+    { client, handlers }: ReturnType<typeof attachOptionsOf>,
+    platform: Platform,
+  ) {
+    super(client, platform);
+    const { runtime, logger, calls } = this.parts;
+    this.attached = new AttachedMember({
+      ...{ runtime, logger, handlers, process: platform.worker || "client" },
+      calls: attachmentCallsOf(calls),
+    });
+  }
+
+  get name(): string {
+    return this.attached.node.name;
+  }
+
+  get address(): string {
+    return this.attached.node.node;
+  }
+
+  get isLeader(): boolean {
+    return this.attached.isLeader;
+  }
+
+  get leader(): string | null {
+    return this.attached.leader;
+  }
+
+  readonly whileLeader: AttachedNode["whileLeader"] = (task) => {
+    this.checkOpen();
+    checkArguments("whileLeader", { task });
+    return this.attached.whileLeader(task);
+  };
+
+  readonly whileOwner: AttachedNode["whileOwner"] = (key, task) => {
+    this.checkOpen();
+    checkArguments("whileOwner", { key, task });
+    return this.attached.whileOwner(key, task);
+  };
+
+  readonly owned: AttachedNode["owned"] = (key) => {
+    checkArguments("owned", { key });
+    return this.attached.owned(key);
+  };
+
+  readonly observeOwned: AttachedNode["observeOwned"] = (observer) => {
+    checkArguments("observeOwned", { observer });
+    return this.attached.observeOwned(observer);
+  };
+
+  readonly members: AttachedNode["members"] = () => this.attached.members();
+
+  readonly observe: AttachedNode["observe"] = (observer, options) => {
+    this.checkOpen();
+    checkArguments("observe", { observer }, options, OPTIONS_OF.observe);
+    return this.attached.observe(observer, options);
+  };
+
+  readonly ownerOf: AttachedNode["ownerOf"] = (key, options) =>
+    this.call(async () => {
+      checkArguments("ownerOf", { key }, options, OPTIONS_OF.call);
+      const { owner } = await this.parts.client.owner({ key }, callOf(options));
+      const isOwner = ({ address }: MemberInfo) => address === owner;
+      if (owner === "") return null;
+      // The stream may not have reported a new member yet.
+      return (
+        this.members().find(isOwner) ?? (await this.listMembers(options)).find(isOwner) ?? null
+      );
+    });
+
+  readonly sharder: AttachedSharder = {
+    owner: async (key, view, options) =>
+      (await this.sharder.lookup(key, 1, view, options))[0] as MemberInfo,
+    lookup: (key, count, view = "readWrite", options = {}) =>
+      this.call(async () => {
+        checkArguments("sharder", { key }, options, OPTIONS_OF.call);
+        if (!Number.isInteger(count) || count < 0)
+          throw usageError(`sharder: count ${count}: give a whole number, minimum 0`);
+        if (view !== "read" && view !== "readWrite")
+          throw usageError('sharder: no such view: give "read" or "readWrite"');
+        if (count === 0) return []; // in a request it would mean one
+        const request = { key, count, forReading: view === "read" };
+        const { members } = await this.parts.client.lookUpSharder(request, callOf(options));
+        return members.map(memberFromWire);
+      }),
+  };
+}

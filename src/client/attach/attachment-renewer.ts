@@ -1,0 +1,87 @@
+import { HedgerowError } from "../../errors.ts";
+import type { ProcessRoles } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { onAbort } from "../../runtime/abort.ts";
+import type { Clock, Timer } from "../../runtime/runtime.ts";
+import type { AttachmentLink } from "./attachment-calls.ts";
+import { type GrantTable, leaseMsOf } from "./grant-table.ts";
+
+/** Minimum milliseconds between two renewals without a change. */
+const MIN_RENEW_AFTER_MS = 10;
+
+export type RenewalRoles = Omit<ProcessRoles, "$typeName">;
+
+export interface AttachmentRenewerOptions {
+  readonly clock: Clock;
+  readonly link: AttachmentLink;
+  readonly grants: GrantTable;
+  readonly roles: () => RenewalRoles;
+  /** Called after each applied response. */
+  readonly onRenewed: () => void;
+}
+
+/** Sends the renewals of an attachment until it ends: rule 4 of "Attaching" in ../DESIGN.md. */
+export class AttachmentRenewer {
+  /** Sequence of the newest request. */
+  #sequence = 0n;
+  /** Sequence of the first request that carries the newest change. */
+  #needed = 0n;
+  /** Whether the newest request is in flight. */
+  #isWaiting = false;
+  #renewAfterMs: number;
+  #timer: Timer | null = null;
+  #leader = "";
+  #expiresAt = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly options: AttachmentRenewerOptions) {
+    this.#renewAfterMs = options.link.leaseMs / 4;
+    onAbort(options.link.signal, () => this.#timer?.cancel());
+  }
+
+  /** Address of the leader that the node knows; null if it knows none, or has not responded for a lease. */
+  get leader(): string | null {
+    const { clock, link } = this.options;
+    return clock.now() < this.#expiresAt && !link.signal.aborted ? this.#leader || null : null;
+  }
+
+  /** Renews now, or after the request in flight. Calls before that renewal share it. */
+  renewSoon(): void {
+    if (this.#needed > this.#sequence) return;
+    this.#needed = this.#sequence + 1n;
+    if (!this.#isWaiting) this.#renewIn(0);
+  }
+
+  #renewIn(ms: number): void {
+    const { clock, link } = this.options;
+    this.#timer?.cancel();
+    if (!link.signal.aborted) this.#timer = clock.schedule(ms, () => void this.#renew());
+  }
+
+  async #renew(): Promise<void> {
+    const { clock, link, grants, roles, onRenewed } = this.options;
+    const { id: attachment, leaseMs, signal } = link;
+    const state = { ...grants.report(), roles: roles() };
+    const sequence = ++this.#sequence;
+    const sentAt = clock.now();
+    this.#isWaiting = true;
+    this.#renewIn(this.#renewAfterMs / 4); // beside this request, unless it succeeds before
+    try {
+      const request = { attachment, sequence, ...state };
+      const response = await link.calls.renewAttachment(request, {
+        timeoutMs: leaseMs / 2,
+        signal,
+      });
+      if (signal.aborted || !grants.apply(sequence, sentAt, response)) return;
+      this.#leader = response.leader;
+      this.#expiresAt = sentAt + leaseMs;
+      this.#renewAfterMs = Math.max(MIN_RENEW_AFTER_MS, leaseMsOf(response.renewAfter));
+      if (sequence >= this.#needed) this.#renewIn(sentAt + this.#renewAfterMs - clock.now());
+      link.onSuccess("renewAttachment");
+      onRenewed();
+    } catch (error) {
+      if (!HedgerowError.is(error, "conflict")) link.onFailure("renewAttachment", error);
+    } finally {
+      if (sequence === this.#sequence) this.#isWaiting = false;
+      if (this.#needed > this.#sequence) this.#renewIn(0);
+    }
+  }
+}

@@ -1,0 +1,158 @@
+import { HedgerowError } from "../../errors.ts";
+import type {
+  AttachResponse,
+  Delivery,
+  DeliveryResult,
+  MemberStatus,
+  WatchAttachmentResponse,
+} from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { Operation } from "../../runtime/operation.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
+import type { AttachmentCalls, AttachmentLink } from "./attachment-calls.ts";
+import { AttachmentRenewer, type RenewalRoles } from "./attachment-renewer.ts";
+import { GrantTable, type GrantTableOptions, leaseMsOf } from "./grant-table.ts";
+import { ResultSender } from "./result-sender.ts";
+import { retryPause } from "./retry-pause.ts";
+
+/** Milliseconds for the last results and `Detach` together. */
+const DETACH_MS = 2_000;
+
+export interface ClientAttachmentOptions
+  extends
+    Pick<GrantTableOptions, "onGained" | "onLost">,
+    Pick<AttachmentLink, "calls" | "onSuccess" | "onFailure"> {
+  readonly runtime: Runtime;
+  readonly node: AttachResponse;
+  readonly roles: () => RenewalRoles;
+  /** Resolves when the program's handlers may run. */
+  readonly ready: Promise<void>;
+  readonly onMembers: (members: readonly MemberStatus[]) => void;
+  /** Called at the first response of each stream, after `onMembers`. */
+  readonly onStreamOpened: () => void;
+  /** Called when a stream breaks, and when the node reports a missed broadcast. */
+  readonly onGap: () => void;
+  /** Handles a delivery until the end of its handler. `canceled` aborts when the sender has left. Never rejects. */
+  readonly handle: (delivery: Delivery, canceled: AbortSignal) => Promise<DeliveryResult["result"]>;
+}
+
+/** One attachment at the node, from `Attach` to its loss or `Detach`. It renews, reads the stream, and sends results. */
+export class ClientAttachment {
+  readonly node: AttachResponse;
+  readonly grants: GrantTable;
+  readonly renewer: AttachmentRenewer;
+  readonly #link: AttachmentLink;
+  readonly #results: ResultSender;
+  readonly #end = new AbortController();
+  readonly #streamEnd = new AbortController();
+  /** The deliveries without a result by number, each with the controller that cancels it. */
+  readonly #open = new Map<bigint, AbortController>();
+  #received = 0n;
+  #isWatching = false;
+
+  /** Begins to renew. The stream opens after the first renewal, when the node knows the roles. */
+  constructor(private readonly options: ClientAttachmentOptions) {
+    const { runtime, calls, node, roles, onGained, onLost, onSuccess } = options;
+    const { clock } = runtime;
+    const link: AttachmentLink = {
+      ...{ calls, id: node.attachment, leaseMs: leaseMsOf(node.lease), onSuccess },
+      signal: this.#end.signal,
+      onFailure: (method, error) => this.#fail(method, error),
+    };
+    const onUseChanged = () => this.renewer.renewSoon();
+    const grants = new GrantTable({ clock, lockNames: node, onGained, onLost, onUseChanged });
+    const onRenewed = () => {
+      if (!this.#isWatching) void this.#watch();
+    };
+    this.node = node;
+    this.grants = grants;
+    this.renewer = new AttachmentRenewer({ clock, link, grants, roles, onRenewed });
+    this.#link = link;
+    this.#results = new ResultSender(runtime, link);
+    this.renewer.renewSoon();
+  }
+
+  /** Aborts when the attachment is lost or detached. */
+  get signal(): AbortSignal {
+    return this.#end.signal;
+  }
+
+  /** Aborts the signals of all handlers that run or wait. */
+  cancelDeliveries(reason: HedgerowError): void {
+    for (const cancel of this.#open.values()) cancel.abort(reason);
+  }
+
+  /** Ends the attachment. Call it when no grant is in use, since it confirms the end of all. */
+  async detach(reason: HedgerowError): Promise<void> {
+    const { calls, id: attachment, signal } = this.#link;
+    using operation = new Operation(this.options.runtime.clock, "detach", {}, DETACH_MS);
+    this.#streamEnd.abort(reason);
+    await this.#results.flushed(DETACH_MS / 2);
+    if (signal.aborted) return;
+    const call = { timeoutMs: operation.remainingMs(), signal: operation.signal };
+    await calls
+      .detach({ attachment, received: this.#received }, call)
+      .catch((error: unknown) => this.options.onFailure("detach", error));
+    this.#end.abort(reason);
+  }
+
+  #fail(method: keyof AttachmentCalls, error: unknown): void {
+    if (this.signal.aborted) return;
+    this.options.onFailure(method, error);
+    if (!HedgerowError.is(error, "claim_lost", "wrong_node")) return;
+    const reason = new HedgerowError("claim_lost", `the attachment is lost: ${error.message}`);
+    this.#end.abort(reason);
+    this.#streamEnd.abort(reason);
+    void this.grants.close();
+    this.cancelDeliveries(reason);
+  }
+
+  /** Reads one stream after another: rules 13 and 14 of "Attaching" in ../DESIGN.md. */
+  async #watch(): Promise<void> {
+    const { runtime, ready, onMembers, onStreamOpened, onGap } = this.options;
+    const { calls, id: attachment, leaseMs: idleMs, onSuccess } = this.#link;
+    const { signal } = this.#streamEnd;
+    this.#isWatching = true;
+    for (let sequence = 1n, failures = 0; !signal.aborted; sequence++, failures++) {
+      let isOpen = false;
+      try {
+        const request = { attachment, received: this.#received, sequence };
+        for await (const response of calls.watchAttachment(request, { idleMs, signal })) {
+          if (signal.aborted) break;
+          if (response.members.length > 0) onMembers(response.members);
+          if (!isOpen) {
+            [isOpen, failures] = [true, 0];
+            onSuccess("watchAttachment");
+            onStreamOpened();
+            await ready;
+          }
+          if (!signal.aborted) this.#accept(response);
+        }
+      } catch (error) {
+        if (!signal.aborted) this.#fail("watchAttachment", error);
+      }
+      if (isOpen) onGap();
+      await retryPause(runtime, failures, signal);
+    }
+  }
+
+  #accept({ deliveries, canceled, renewNow, gap }: WatchAttachmentResponse): void {
+    if (renewNow) this.renewer.renewSoon();
+    if (gap) this.options.onGap();
+    for (const delivery of deliveries) {
+      if (delivery.number > this.#received) void this.#deliver(delivery);
+    }
+    for (const number of canceled) {
+      this.#open.get(number)?.abort(new HedgerowError("canceled", "the sender no longer waits"));
+    }
+  }
+
+  async #deliver(delivery: Delivery): Promise<void> {
+    const { number } = delivery;
+    const cancel = new AbortController();
+    this.#received = number;
+    this.#open.set(number, cancel);
+    const result = await this.options.handle(delivery, cancel.signal);
+    this.#open.delete(number);
+    this.#results.add({ number, result });
+  }
+}

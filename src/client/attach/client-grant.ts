@@ -1,0 +1,56 @@
+import type { OwnedKey } from "../../api/owners.ts";
+import { CallGate } from "../../concurrency/call-gate.ts";
+import { HedgerowError } from "../../errors.ts";
+import { checkOnRead } from "../../runtime/abort.ts";
+
+/** The number that stands for the leadership among the numbers of shards. */
+export const LEADERSHIP = -1;
+
+/** The leadership or a shard under one fencing token. A lost grant is never held again. */
+export class ClientGrant {
+  /** The handlers and tasks that run under this grant. */
+  readonly work = new CallGate();
+  readonly #end = new AbortController();
+
+  constructor(
+    /** Number of the shard, or LEADERSHIP. */
+    readonly shard: number,
+    /** Name of the lock, for a fence. */
+    readonly name: string,
+    readonly token: string,
+    /** Compares the clock. Returns 0 for a lost grant. */
+    private readonly remainingMs: (grant: ClientGrant) => number,
+  ) {
+    checkOnRead(this.#end.signal, () => this.heldForMs > 0 || this.abort());
+  }
+
+  /** Milliseconds until the grant ends unless it is renewed; 0 once it is lost. */
+  get heldForMs(): number {
+    return this.remainingMs(this);
+  }
+
+  /** Aborts when the grant is lost. Reading it compares the clock, so it is correct after a pause. */
+  get signal(): AbortSignal {
+    return this.#end.signal;
+  }
+
+  /** Adds the ownership of one of the shard's keys to an object that has a signal. */
+  ownedKey<Context extends { readonly signal: AbortSignal }>(
+    key: string,
+    context: Context,
+  ): Context & OwnedKey {
+    const owned = Object.assign(context, { key, name: this.name, token: this.token });
+    const heldForMs = { enumerable: true, get: () => this.heldForMs };
+    return Object.defineProperty(owned, "heldForMs", heldForMs) as Context & OwnedKey;
+  }
+
+  abort(): void {
+    this.#end.abort(grantLostError(this.shard));
+  }
+}
+
+export function grantLostError(shard: number): HedgerowError {
+  return shard === LEADERSHIP
+    ? new HedgerowError("not_leader", "this process no longer leads")
+    : new HedgerowError("moved", "this process no longer owns the key");
+}

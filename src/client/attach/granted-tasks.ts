@@ -1,0 +1,72 @@
+import type { LeaderTerm } from "../../api/leader.ts";
+import type { OwnedKey } from "../../api/owners.ts";
+import type { CallGate } from "../../concurrency/call-gate.ts";
+import {
+  AbandonedHandlers,
+  type AbandonedHandlersOptions,
+  runTask,
+} from "../../portable/abandoned-handlers.ts";
+import { HeldTask } from "../../portable/held-task.ts";
+import { type ClientGrant, grantLostError, LEADERSHIP } from "./client-grant.ts";
+
+export interface GrantedTasksOptions extends AbandonedHandlersOptions {
+  /** Counts the running tasks. */
+  readonly work: CallGate;
+  readonly shardOf: (key: string) => number;
+  /** The grant of a shard or of LEADERSHIP; null if the process does not hold it now. */
+  readonly held: (shard: number) => ClientGrant | null;
+}
+
+/** The tasks of `whileLeader` and `whileOwner` of an attached process. A task without its grant has no timer. */
+export class GrantedTasks {
+  /** Each task with a function that returns its shard, since a restarted node may have another number of shards. */
+  readonly #tasks = new Map<HeldTask, () => number>();
+  readonly #abandoned: AbandonedHandlers;
+
+  constructor(private readonly options: GrantedTasksOptions) {
+    this.#abandoned = new AbandonedHandlers(options);
+  }
+
+  /** The returned function ends the task. */
+  whileLeader(task: (term: LeaderTerm) => unknown): () => void {
+    const run = ({ name, token }: ClientGrant, signal: AbortSignal) =>
+      task({ name, token, signal });
+    return this.#add("whileLeader", () => LEADERSHIP, run);
+  }
+
+  /** The returned function ends the task. */
+  whileOwner(key: string, task: (owned: OwnedKey) => unknown): () => void {
+    const run = (grant: ClientGrant, signal: AbortSignal) => task(grant.ownedKey(key, { signal }));
+    return this.#add(`whileOwner ${key}`, () => this.options.shardOf(key), run);
+  }
+
+  /** Starts the tasks of new grants. */
+  begin(gained: readonly ClientGrant[]): void {
+    const byShard = new Map(gained.map((grant) => [grant.shard, grant]));
+    for (const [task, shard] of this.#tasks) {
+      const grant = byShard.get(shard());
+      if (grant !== undefined) void task.begin(grant.signal);
+    }
+  }
+
+  #add(
+    name: string,
+    shard: () => number,
+    run: (grant: ClientGrant, signal: AbortSignal) => unknown,
+  ): () => void {
+    const { work, held } = this.options;
+    const task = new HeldTask(name, this.options, (signal) => {
+      const grant = held(shard());
+      if (grant === null) throw grantLostError(shard());
+      const start = () => runTask(this.#abandoned, name, signal, () => run(grant, signal));
+      return work.run(() => grant.work.run(start));
+    });
+    this.#tasks.set(task, shard);
+    const grant = held(shard());
+    if (grant !== null) void task.begin(grant.signal);
+    return () => {
+      this.#tasks.delete(task);
+      task.end();
+    };
+  }
+}

@@ -1,0 +1,90 @@
+import type { AttachHandlers } from "../../api/attached-node.ts";
+import { HedgerowError } from "../../errors.ts";
+import type { AttachResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Logger } from "../../observe/logger.ts";
+import type { RenewalRoles } from "./attachment-renewer.ts";
+
+export type RoleName = "leads" | "owns";
+
+const WITHOUT_ROLE: Readonly<Record<RoleName, string>> = {
+  leads: "isLeader stays false in a process without work for the leader: add whileLeader or onSend",
+  owns: "owned stays null in a process without work for keys: add observeOwned, whileOwner or onKey",
+};
+
+const UNSUPPORTED: Readonly<Record<RoleName, string>> = {
+  leads: "a node without a store never leads: start it with --store",
+  owns: "keys have no owners: start the nodes with --shards, such as 251",
+};
+
+/** The work that an attached process offers to its node: rule 8 of "Attaching" in ../DESIGN.md. */
+export class OfferedRoles {
+  /** Number of handlers, tasks and observers for each role. */
+  readonly #users: Record<RoleName, number>;
+  readonly #warned = new Set<RoleName>();
+  #isWithdrawn = false;
+
+  constructor(
+    private readonly handlers: AttachHandlers,
+    private readonly logger: Logger,
+    private readonly onChange: () => void,
+  ) {
+    this.#users = { leads: handlers.onSend ? 1 : 0, owns: handlers.onKey ? 1 : 0 };
+  }
+
+  /** The roles of a renewal. Omits those that the node lacks, as after its restart with other flags. */
+  offerTo(node: AttachResponse): RenewalRoles {
+    const { onSend, onBroadcast, onKey } = this.handlers;
+    const offers = (role: RoleName) =>
+      !this.#isWithdrawn && this.#users[role] > 0 && supports(node, role);
+    const [leads, owns] = [offers("leads"), offers("owns")];
+    return {
+      ...{ leads, handlesSend: leads && onSend !== undefined },
+      ...{ owns, handlesKey: owns && onKey !== undefined },
+      handlesBroadcast: !this.#isWithdrawn && onBroadcast !== undefined,
+    };
+  }
+
+  /** `not_supported` if some work of the process can never run at this node; else null. */
+  unsupportedError(node: AttachResponse): HedgerowError | null {
+    const roles = ["leads", "owns"] as const;
+    const role = roles.find((each) => this.#users[each] > 0 && !supports(node, each));
+    return role === undefined ? null : unsupportedRoleError("attach", role);
+  }
+
+  /** Offers a role for a task or observer. The returned function calls `end`, and withdraws this offer. */
+  add(role: RoleName, end: () => void): () => void {
+    let isAdded = true;
+    if (++this.#users[role] === 1) this.onChange();
+    return () => {
+      if (!isAdded) return;
+      isAdded = false;
+      end();
+      if (--this.#users[role] === 0) this.onChange();
+    };
+  }
+
+  /** Warns once if the program asks for a grant that it can never get. */
+  warnUnlessOffered(role: RoleName): void {
+    if (this.#users[role] > 0 || this.#warned.has(role)) return;
+    this.#warned.add(role);
+    this.logger.warn(WITHOUT_ROLE[role]);
+  }
+
+  withdrawAll(): void {
+    this.#isWithdrawn = true;
+    this.onChange();
+  }
+}
+
+/** Throws `not_supported` if the node lacks the role. `what` names the call. */
+export function checkRole(what: string, node: AttachResponse, role: RoleName): void {
+  if (!supports(node, role)) throw unsupportedRoleError(what, role);
+}
+
+function supports({ leaderLock, shards }: AttachResponse, role: RoleName): boolean {
+  return role === "leads" ? leaderLock !== "" : shards > 0;
+}
+
+function unsupportedRoleError(what: string, role: RoleName): HedgerowError {
+  return new HedgerowError("not_supported", `${what}: ${UNSUPPORTED[role]}`);
+}

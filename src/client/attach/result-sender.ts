@@ -1,0 +1,78 @@
+import { CallGate } from "../../concurrency/call-gate.ts";
+import { HedgerowError } from "../../errors.ts";
+import type { DeliveryResult } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Runtime } from "../../runtime/runtime.ts";
+import type { AttachmentLink } from "./attachment-calls.ts";
+import { retryPause } from "./retry-pause.ts";
+
+const MAX_IN_FLIGHT = 2;
+/** Maximum results of one request, and maximum bytes of its replies unless it has only one. */
+const MAX_RESULTS = 256;
+const MAX_BYTES = 262_144;
+
+type NumberedResult = Omit<DeliveryResult, "$typeName">;
+
+/** Reports the results of an attachment's deliveries: rule 12 of "Attaching" in ../DESIGN.md. */
+export class ResultSender {
+  readonly #waiting: NumberedResult[] = [];
+  readonly #senders = new CallGate();
+  /** Whether a sender has yet to take its first results. */
+  #isStarting = false;
+
+  constructor(
+    private readonly runtime: Runtime,
+    private readonly link: AttachmentLink,
+  ) {}
+
+  add(result: NumberedResult): void {
+    if (this.link.signal.aborted) return;
+    this.#waiting.push(result);
+    if (this.#isStarting || this.#senders.count >= MAX_IN_FLIGHT) return;
+    void this.#sendWaiting();
+  }
+
+  /** Resolves when all results are sent, or after `limitMs`. */
+  flushed(limitMs: number): Promise<void> {
+    return this.#senders.drained(this.runtime.clock, limitMs);
+  }
+
+  async #sendWaiting(): Promise<void> {
+    const leave = this.#senders.enter();
+    this.#isStarting = true;
+    await null; // handlers that end together share a request; a timer would cost a millisecond
+    this.#isStarting = false;
+    while (this.#waiting.length > 0) await this.#send(this.#takeBatch());
+    leave();
+  }
+
+  #takeBatch(): NumberedResult[] {
+    let bytes = 0;
+    const end = this.#waiting.findIndex(({ result }, index) => {
+      if (result.case === "reply") bytes += result.value.length;
+      return index === MAX_RESULTS || (index > 0 && bytes > MAX_BYTES);
+    });
+    return this.#waiting.splice(0, end === -1 ? MAX_RESULTS : end);
+  }
+
+  async #send(batch: NumberedResult[]): Promise<void> {
+    const { link } = this;
+    const { id: attachment, leaseMs: timeoutMs, signal } = link;
+    for (let failures = 0, results = batch; !signal.aborted; failures++) {
+      try {
+        await link.calls.finishDeliveries({ attachment, results }, { timeoutMs, signal });
+        return link.onSuccess("finishDeliveries");
+      } catch (error) {
+        link.onFailure("finishDeliveries", error);
+        if (HedgerowError.is(error, "too_large")) results = results.map(withoutReply);
+      }
+      await retryPause(this.runtime, failures, signal);
+    }
+  }
+}
+
+/** A request that a proxy refuses for its size would never succeed, and would delay all later results. */
+function withoutReply({ number, result }: NumberedResult): NumberedResult {
+  if (result.case !== "reply") return { number, result };
+  const value = "the reply is too large for a proxy before the node: attach without the proxy";
+  return { number, result: { case: "failure", value } };
+}

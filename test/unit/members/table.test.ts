@@ -201,3 +201,17 @@ test("a member's release stays known when a node of the first release sends a re
   table.merge(record("b", { incarnation: 2_000 }), 0);
   expect(release()).toBeUndefined();
 });
+
+test("the mark of a member without a process belongs to one version, and returns after an older release has dropped it", () => {
+  const table = tableOf();
+  const mark = () => table.find("b")?.lacksProcess;
+  const marked = fromWire(toWire(record("b", { version: 1, lacksProcess: true })));
+  table.merge(record("b", { version: 1 }), 0);
+  table.merge(marked, 0);
+  expect(mark()).toBe(true);
+  table.merge(record("b", { version: 1, liveness: Liveness.SUSPECT }), 0);
+  expect(mark()).toBe(true);
+  table.merge(record("b", { version: 2 }), 0);
+  table.merge(marked, 0);
+  expect(mark()).toBeUndefined();
+});

@@ -47,6 +47,7 @@ export default command({
       keepAge: SERVE_FLAGS.keepAge,
       shards: SERVE_FLAGS.shards,
       placement: SERVE_FLAGS.placement,
+      attach: SERVE_FLAGS.attach,
       spillMemory: {
         ...SERVE_FLAGS.spillMemory,
         help: "memory of each node for spilled records; empty: an equal share of half of the free memory",

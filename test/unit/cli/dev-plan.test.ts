@@ -10,6 +10,7 @@ const shared = {
   placement: "maglev",
   spillMemory: 64_000_000,
   spillDisk: 0,
+  attach: false,
 } as const;
 
 test.each([
@@ -36,3 +37,9 @@ test.each([
     }
   },
 );
+
+test("dev --attach passes the flag to its nodes", () => {
+  const node = { number: 1, httpPort: 9090, peerPort: 8080, grpcPort: null };
+  const settings = { ...shared, keepVersions: null, keepAge: null, peerPort: 8080, attach: true };
+  expect(serveArguments(node, settings)).toContain("--attach");
+});

@@ -1,5 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import type { MemberInfo } from "../api/members.ts";
 import { HedgerowError } from "../errors.ts";
 import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { lockRowName } from "../lease/row-name.ts";
@@ -11,10 +12,15 @@ import type { AttachNode } from "./attach-node.ts";
 import type { Roles } from "./attachment.ts";
 import { Attachments } from "./attachments.ts";
 import { Grants } from "./grants.ts";
+import { MessageRelay } from "./message-relay.ts";
 import type { OutboxResponse } from "./outbox.ts";
 
 /** Lease of an attachment on a node without a store, in milliseconds. */
 const NO_STORE_LEASE_MS = 5_000;
+/** Milliseconds for which a stopping node waits for the results of deliveries, after its grants have ended. */
+const LAST_RESULTS_MS = 1_000;
+/** A joining member that is older than this many milliseconds has run without this node. */
+const NEW_MEMBER_MS = 5_000;
 
 /** An attached process, for the node's status. */
 export interface AttachedProcess {
@@ -27,17 +33,19 @@ export interface AttachedProcess {
 /**
  * The node's side of `attach`: serves the calls of attached processes.
  *
- * `Attachments` has the processes and their leases. `Grants` passes the leadership and the shards to them.
+ * `Attachments` has the processes and their leases. `Grants` passes the leadership and the shards to them, and the
+ * `MessageRelay` the messages.
  */
 export class AttachServer {
   readonly grants: Grants;
+  readonly relay: MessageRelay;
   readonly #attachments: Attachments;
   #isStopping = false;
 
   /** All other parts of `node` must exist. */
   constructor(
     private readonly node: AttachNode,
-    runtime: Runtime,
+    private readonly runtime: Runtime,
   ) {
     const { logger, address, incarnation, leaseMs } = node.config;
     const attachments = new Attachments({
@@ -50,6 +58,7 @@ export class AttachServer {
     });
     this.#attachments = attachments;
     this.grants = new Grants({ node, runtime, attachments });
+    this.relay = new MessageRelay({ node, runtime, attachments, grants: this.grants });
     node.observe((members) => {
       const list = members.map(memberToWire);
       for (const { outbox } of attachments.all()) outbox.sendMembers(list);
@@ -86,6 +95,7 @@ export class AttachServer {
     const { outbox } = this.#attachments.get(request.attachment);
     const responses = outbox.openStream(request, signal);
     outbox.sendMembers(this.node.members().map(memberToWire));
+    this.relay.wakeWaiters();
     return responses;
   }
 
@@ -97,6 +107,21 @@ export class AttachServer {
     this.#attachments.detach(attachment, received);
   }
 
+  /** Whether an attachment with this id is live. */
+  isAttached(id: string): boolean {
+    return this.#attachments.has(id);
+  }
+
+  onLeaderChange(): void {
+    this.relay.wakeWaiters();
+  }
+
+  /** A member that has run without this node, as in a partition, has not sent it its broadcasts. */
+  onMembersJoined(joined: readonly Pick<MemberInfo, "incarnation">[]): void {
+    const newSince = this.runtime.clock.wallMicros() / 1e3 - NEW_MEMBER_MS;
+    if (joined.some(({ incarnation }) => incarnation < newSince)) this.relay.reportGap();
+  }
+
   /** The attached processes, oldest first. */
   processes(): AttachedProcess[] {
     return Array.from(this.#attachments.all(), (attachment) => ({
@@ -106,10 +131,11 @@ export class AttachServer {
     }));
   }
 
-  /** Refuses new attachments, and resolves when the processes have let go of their grants. */
+  /** Refuses new attachments, and resolves when the processes have let go of their grants and messages. */
   async release(): Promise<void> {
     this.#isStopping = true;
     await this.grants.stop();
+    await this.relay.drained(LAST_RESULTS_MS);
   }
 
   /** Ends all attachments, as the last step of the node's stop. */

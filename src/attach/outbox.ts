@@ -19,7 +19,7 @@ export type OutboxResponse = MessageInitShape<typeof WatchAttachmentResponseSche
 
 /** A message for a process. */
 export interface OutgoingMessage {
-  /** The fields of its delivery, except for the number and the timeout. */
+  /** The fields of its delivery, except for the number, the token and the timeout. */
   readonly fields: WireDelivery & { readonly data: Uint8Array };
   /** When the sender stops waiting. */
   readonly deadline: number;
@@ -38,6 +38,8 @@ export type DeliveryOutcome =
 interface OpenDelivery {
   readonly number: bigint;
   readonly message: OutgoingMessage;
+  /** Token of the grant under which the process gets the message. */
+  readonly token: string;
   readonly settle: (outcome: DeliveryOutcome) => void;
 }
 
@@ -65,7 +67,6 @@ export class Outbox {
   #gap = false;
   #stream: OpenStream | null = null;
   #streamSequence = -1n;
-  #changed = Promise.withResolvers<void>();
 
   constructor(private readonly clock: Clock) {}
 
@@ -73,18 +74,8 @@ export class Outbox {
     return this.#stream !== null;
   }
 
-  /** Whether no delivery awaits its result. */
-  get isIdle(): boolean {
-    return this.#open.size === 0;
-  }
-
-  /** Resolves when a stream opens, or the outbox closes. */
-  changed(): Promise<void> {
-    return this.#changed.promise;
-  }
-
   /** Hands a message to the process. Resolves only at the outcome, even if the sender leaves before. */
-  deliver(message: OutgoingMessage): Promise<DeliveryOutcome> {
+  deliver(message: OutgoingMessage, token = ""): Promise<DeliveryOutcome> {
     const isAbandoned = message.signal.aborted && !message.outlivesSender;
     if (this.#stream === null || isAbandoned) return Promise.resolve({ case: "undelivered" });
     return new Promise((resolve) => {
@@ -95,7 +86,7 @@ export class Outbox {
         unfollow();
         resolve(outcome);
       };
-      const delivery = { number, message, settle };
+      const delivery = { number, message, token, settle };
       this.#open.set(number, delivery);
       this.#unsent.add(delivery);
       const unfollow = onAbort(message.signal, () => this.#cancel(delivery));
@@ -150,7 +141,6 @@ export class Outbox {
     };
     if (signal.aborted) end();
     else signal.addEventListener("abort", end, { once: true });
-    this.#notify();
     return this.#responses(stream, signal);
   }
 
@@ -159,7 +149,6 @@ export class Outbox {
     this.#endStream(reason);
     this.#takeBackAfter(received);
     for (const { settle } of this.#open.values()) settle({ case: "lost" });
-    this.#notify();
   }
 
   async *#responses(stream: OpenStream, signal: AbortSignal): AsyncGenerator<OutboxResponse> {
@@ -204,7 +193,7 @@ export class Outbox {
       if (bytes > RESPONSE_BYTES && taken.length > 0) break;
       this.#unsent.delete(delivery);
       const timeoutMs = Math.min(Math.max(1, Math.floor(deadline - now)), 2 ** 31 - 1);
-      taken.push({ ...fields, number: delivery.number, timeoutMs });
+      taken.push({ ...fields, number: delivery.number, token: delivery.token, timeoutMs });
     }
     return taken;
   }
@@ -232,11 +221,6 @@ export class Outbox {
 
   #wake(): void {
     this.#stream?.wake?.();
-  }
-
-  #notify(): void {
-    this.#changed.resolve();
-    this.#changed = Promise.withResolvers();
   }
 }
 

@@ -17,6 +17,7 @@ import { drainBody, readText } from "./body.ts";
 import type { ClientApi } from "./api/client-api.ts";
 import { CONTROL_PATH, isForDashboard, relayControl } from "./dashboard/requests.ts";
 import { demoRoutes } from "./demo.ts";
+import { ATTACHMENT_HEADER } from "./dismissal.ts";
 import { expose, guard, type GuardRules, isPreflight, preflight } from "./access/guard.ts";
 import { healthRoutes } from "./health.ts";
 import { apiBytesFor, textBytesFor } from "./limits.ts";
@@ -82,7 +83,7 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
   const { node, api, logger, clock, rules, tokens = null, controlUrl } = options;
   const app = new Hono<Env>();
   const { maxMessageBytes = MAX_MESSAGE_BYTES } = options;
-  const ends = new StreamTerminator(tokens);
+  const ends = new StreamTerminator(tokens, api.dismissal);
   const shutdown = ends.stopped;
   const shared = {
     logger,
@@ -94,7 +95,10 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
       withClientAddress(server.requestIP?.(request)?.address),
     reservationOf: reservationsByAddress(api.unsent),
     endOf: ({ headers, url }: Request) =>
-      ends.signalFor({ path: pathOfUrl(url), authorization: headers.get("authorization") }),
+      ends.signalFor(
+        { path: pathOfUrl(url), authorization: headers.get("authorization") },
+        headers.get(ATTACHMENT_HEADER),
+      ),
   };
   const streams = connectHandlers(api.register, shared);
   const { routes, timeoutMs } = api;
@@ -140,7 +144,9 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
     const listed = origin !== null && rules.origins.includes(origin);
     if (listed && isPreflight(request)) return preflight(origin);
     const authorization = request.headers.get("authorization");
-    const denied = accessRefusal(tokens, { path: c.req.path, authorization });
+    const denied =
+      accessRefusal(tokens, { path: c.req.path, authorization }) ??
+      api.dismissal.refusal(c.req.path, request.headers.get(ATTACHMENT_HEADER));
     if (denied === null) await next();
     else c.res = refuse(request, denied);
     if (listed) expose(c.res, origin);

@@ -9,6 +9,7 @@ import type { Clock } from "../runtime/runtime.ts";
 import { findAdapter, shownStore } from "../store/open.ts";
 import type { ClientTokens } from "./access/access.ts";
 import type { ClientLimits } from "./access/client-address.ts";
+import type { Dismissal } from "./dismissal.ts";
 import type { GrpcListener } from "./grpc/listener.ts";
 import { HttpListener, type ListenerTls } from "./listener.ts";
 import type { SettingNames } from "./setting-names.ts";
@@ -60,6 +61,7 @@ export class ClientListeners implements AsyncDisposable {
   /** URL of the HTTP listener, such as `http://127.0.0.1:9090`. */
   readonly url: string;
   readonly all: readonly (HttpListener | GrpcListener)[];
+  #dismissal: Dismissal | null = null;
   #askingToClose: Promise<void> | null = null;
 
   private constructor(
@@ -102,6 +104,7 @@ export class ClientListeners implements AsyncDisposable {
     const { clock, logger, names } = this.context;
     const { http, grpc, tokens, services } = this.opened;
     const api = services.createClientApi(node, clock, config, parts, reportedSettings(config));
+    this.#dismissal = api.dismissal;
     const served = { node, api, tokens, maxMessageBytes: config.maxMessage, logger, clock };
     const host = hostname();
     const hosts = [host.toLowerCase(), ...config.httpHosts];
@@ -119,6 +122,11 @@ export class ClientListeners implements AsyncDisposable {
   askClientsToClose(): Promise<void> {
     this.#askingToClose ??= this.opened.http.askClientsToClose();
     return this.#askingToClose;
+  }
+
+  /** From now on serves only attached processes, until `drain`. */
+  dismissOtherClients(): void {
+    this.#dismissal?.begin();
   }
 
   /** See `HttpListener.drain`. */

@@ -1,5 +1,6 @@
 import { ConnectError } from "@connectrpc/connect";
 import { toConnectError } from "../rpc/errors.ts";
+import type { Dismissal } from "./dismissal.ts";
 import { stoppedReason } from "./connect/handlers.ts";
 import {
   accessRefusal,
@@ -10,18 +11,27 @@ import {
   type ClientTokens,
 } from "./access/access.ts";
 
-/** Ends all streams when the listener stops, and the streams of a token when that loses its permission. */
+/**
+ * Ends all streams when the listener stops, and the streams of a token when that loses its permission. A dismissal ends
+ * the streams of all clients but the attached processes.
+ */
 export class StreamTerminator {
   readonly #stop = new AbortController();
-  /** One signal, and its first call, for all streams with the same token and required permission. */
+  /** Aborts at the dismissal, or at the stop. */
+  readonly #dismiss = new AbortController();
+  /** One signal, and its first call, for all streams with the same token and required permission that end together. */
   readonly #opened = new Map<
     string,
-    { readonly end: AbortController; readonly call: ClientCall }
+    { readonly end: AbortController; readonly call: ClientCall; readonly isSpared: boolean }
   >();
   readonly #unfollow: () => void;
 
   /** Without `tokens`, streams end only when the listener stops. */
-  constructor(private readonly tokens: ClientTokens | null) {
+  constructor(
+    private readonly tokens: ClientTokens | null,
+    private readonly dismissal?: Dismissal,
+  ) {
+    dismissal?.signal.addEventListener("abort", () => this.#endStreams(false));
     this.#unfollow = tokens?.onChange(() => this.#endUnpermitted()) ?? (() => {});
   }
 
@@ -31,10 +41,12 @@ export class StreamTerminator {
   }
 
   /** A signal that aborts with a ConnectError as its reason. Only for accepted calls. */
-  signalFor(call: ClientCall): AbortSignal {
-    if (this.tokens === null || this.stopped.aborted || isOpen(call.path)) return this.stopped;
-    const key = `${permissionFor(call.path)} ${bearerToken(call.authorization)}`;
-    const opened = this.#opened.get(key) ?? { end: new AbortController(), call };
+  signalFor(call: ClientCall, attachment?: string | null): AbortSignal {
+    const isSpared = this.dismissal?.spares(attachment) === true;
+    const { signal } = isSpared ? this.#stop : this.#dismiss;
+    if (this.tokens === null || signal.aborted || isOpen(call.path)) return signal;
+    const key = `${isSpared} ${permissionFor(call.path)} ${bearerToken(call.authorization)}`;
+    const opened = this.#opened.get(key) ?? { end: new AbortController(), call, isSpared };
     this.#opened.set(key, opened);
     return opened.end.signal;
   }
@@ -42,8 +54,16 @@ export class StreamTerminator {
   stop(): void {
     this.#unfollow();
     this.#stop.abort(stoppedReason());
-    for (const { end } of this.#opened.values()) end.abort(this.#stop.signal.reason);
-    this.#opened.clear();
+    this.#endStreams(true);
+  }
+
+  #endStreams(includesSpared: boolean): void {
+    this.#dismiss.abort(this.stopped.reason ?? stoppedReason());
+    for (const [key, { end, isSpared }] of this.#opened) {
+      if (isSpared && !includesSpared) continue;
+      this.#opened.delete(key);
+      end.abort(this.#dismiss.signal.reason);
+    }
   }
 
   #endUnpermitted(): void {

@@ -162,6 +162,7 @@ export async function callLeader<T>(
       }
       hasUnknownOutcome ||= isUnknown;
       if (isUnknown) repeats++;
+      if (unavailableForMs(failure) > operation.remainingMs()) break;
       if (failure.code !== "overloaded") access.onLeaderUnreachable();
     }
   }
@@ -173,6 +174,11 @@ export async function callLeader<T>(
   if (ended?.code !== "timeout") throw unknownOutcomeError(operation.what, failure);
   if (failure.message === ended.message) throw ended;
   throw new HedgerowError(ended.code, `${ended.message} (${failure.message})`, { cause: failure });
+}
+
+/** Milliseconds for which a node has declared itself unavailable, as it does without an attached process; else 0. */
+export function unavailableForMs({ code, retryDelayMs = 0 }: HedgerowError): number {
+  return code === "unavailable" ? retryDelayMs : 0;
 }
 
 function isRetryable(failure: HedgerowError, repeatable: boolean): boolean {

@@ -65,6 +65,8 @@ export interface GossipRpcOptions {
   readonly health: LocalHealth;
   readonly stats: GossipStats;
   readonly onMerged: () => void;
+  /** Called when this node learns that others have held it suspect or dead. */
+  readonly onAccused?: (() => void) | undefined;
   /** Called when this node's settings differ from the cluster's. The node must stop. */
   readonly onFatal: (error: HedgerowError) => void;
 }
@@ -291,7 +293,9 @@ export class GossipRpc {
       stats.refutations++;
       this.options.notices.repeat();
       // Other nodes got no response from this one in time, so this node may be the slow one.
-      if (isAccused(record)) health.worsen(1);
+      if (!isAccused(record)) continue;
+      health.worsen(1);
+      this.options.onAccused?.();
     }
     for (const notice of notices) {
       if (notice.stamp / 1e3 > latest || !table.has(notice.name)) continue;

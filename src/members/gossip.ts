@@ -76,6 +76,7 @@ export class Gossip {
       health: this.#health,
       stats,
       onMerged: () => this.#onTableChange(),
+      onAccused: options.onAccused,
       onFatal,
     });
     const { sync, ping, pingIndirect } = GossipService.method;

@@ -12,6 +12,7 @@ import {
   AbandonedHandlers,
   type AbandonedHandlersOptions,
 } from "../portable/abandoned-handlers.ts";
+import { RelayError } from "./relay-error.ts";
 import type { Bytes, MessageHandler, StreamHandler } from "../api/messages.ts";
 
 /** A message between nodes. */
@@ -49,6 +50,8 @@ interface HandlerRunnerOptions extends AbandonedHandlersOptions, Pick<LeaderAcce
    * limit.
    */
   readonly maxCalls?: number | undefined;
+  /** Called when a message fails before it has reached the handler. */
+  readonly onDropped?: (() => void) | undefined;
 }
 
 /** A message of this node's application, at its first attempt. Throws `too_large`. */
@@ -100,6 +103,7 @@ export class HandlerRunner {
       operation.check();
     } catch (error) {
       guard?.release();
+      this.options.onDropped?.();
       throw error;
     }
     const context = { signal, timeoutMs: operation.remainingMs(), id, attempt, from };
@@ -111,7 +115,7 @@ export class HandlerRunner {
     } catch (error) {
       // Even a HedgerowError that the handler throws is the handler's failure, and must not be retried.
       if (signal.aborted && error === signal.reason) throw error;
-      throw handlerFailedError(error);
+      throw error instanceof RelayError ? error.error : handlerFailedError(error);
     } finally {
       this.#awaited--;
       if (signal.aborted) void this.#abandon(work, message, guard);

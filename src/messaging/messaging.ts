@@ -34,6 +34,8 @@ export interface MessagingOptions extends LeaderAccess, Handlers {
   readonly limits?: StreamLimits | undefined;
   /** Maximum running handlers of each kind. Default: no limit. */
   readonly maxCalls?: number | undefined;
+  /** Called when a broadcast has reached this node, but not its handler. */
+  readonly onBroadcastDropped?: (() => void) | undefined;
 }
 
 /** Messages to the leader and to all members. */
@@ -68,6 +70,7 @@ export class Messaging {
       ...shared,
       what: "broadcast",
       option: "onBroadcast",
+      onDropped: options.onBroadcastDropped,
     });
   }
 

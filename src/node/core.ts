@@ -83,6 +83,8 @@ interface NodePart {
   memberJoined?(address: string): void;
 }
 
+type MessageHandlers = Pick<NodeConfig, "onSend" | "onBroadcast" | "onKey">;
+
 /** The log's parts, as errors name them on a node without a store. */
 const LOG_FEATURES: Readonly<Record<string, string>> = {
   reader: "a read of keys",
@@ -187,6 +189,7 @@ export class Core {
         cluster: { label, leaseMs },
         self: { ...newRecord(config), ...(this.#grantsClaims && { lacksProcess: true }) },
         onChange: (change) => this.#onMembersChange(change),
+        onAccused: () => this.attachServer?.relay.reportGap(),
         onNotice: (address, body, stamp) => this.spill.receiveCapacity(address, body, stamp),
         onFatal,
       }),
@@ -293,12 +296,14 @@ export class Core {
               leader: () => this.leader,
             }),
           );
-    this.#owners = this.#createOwners(shared);
+    const handlers = dependencies.createAttachServer === undefined ? config : this.#relayHandlers();
+    this.#owners = this.#createOwners(shared, handlers);
 
     const messaging = {
       ...shared,
-      onSend: config.onSend,
-      onBroadcast: config.onBroadcast,
+      onSend: handlers.onSend,
+      onBroadcast: handlers.onBroadcast,
+      onBroadcastDropped: () => this.attachServer?.relay.reportGap(),
       onStream: config.onStream,
       onStreamBroadcast: config.onStreamBroadcast,
       limits: config.limits,
@@ -351,7 +356,8 @@ export class Core {
         onGoMembersChange: (joined, left) => this.#onGoMembersChange(joined, left),
       });
     }
-    this.attachServer = dependencies.createAttachServer?.(this, runtime) ?? null;
+    const attachServer = dependencies.createAttachServer?.(this, runtime);
+    this.attachServer = attachServer === undefined ? null : this.#add(attachServer);
 
     this.routes = this.#parts.flatMap((part) => part.routes ?? []);
     this.streamRoutes = this.#parts.flatMap((part) => part.streamRoutes ?? []);
@@ -362,7 +368,17 @@ export class Core {
     return part;
   }
 
-  #createOwners(access: LeaderAccess): Owners | null {
+  /** The handlers that pass messages to attached processes. The relay is created after the parts that call it. */
+  #relayHandlers(): MessageHandlers {
+    const relay = () => (this.attachServer as AttachServer).relay;
+    return {
+      onSend: (data, context) => relay().onSend(data, context),
+      onBroadcast: (data, context) => relay().onBroadcast(data, context),
+      onKey: (data, context) => relay().onKey(data, context),
+    };
+  }
+
+  #createOwners(access: LeaderAccess, { onKey }: MessageHandlers): Owners | null {
     const { config } = this;
     const { store } = this.dependencies;
     if (store === null || config.sharding === undefined) return null;
@@ -377,7 +393,7 @@ export class Core {
         shards: config.sharding.shards,
         placement: config.sharding.placement,
         maxCalls: config.maxCalls,
-        onKey: config.onKey,
+        onKey,
         onFatal: (error) => this.#onFatal(error),
         timing: config.protections ? timing : withoutDeadline(timing),
         // With a route or attached processes, the node owns keys only while its application is there.
@@ -653,6 +669,7 @@ export class Core {
       for (const part of this.#parts) part.memberJoined?.(address);
     }
     for (const address of change.vacated) this.spill.addressVacated(address);
+    this.attachServer?.onMembersJoined(change.joined);
     this.joining.onMembersChange();
     this.#sharder.update();
     this.#participate();

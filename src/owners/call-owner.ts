@@ -1,4 +1,5 @@
 import { HedgerowError } from "../errors.ts";
+import { unavailableForMs } from "../leader/call-leader.ts";
 import type { Operation } from "../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../runtime/runtime.ts";
 import type { ShardHolder } from "./shard-holder.ts";
@@ -37,7 +38,8 @@ export async function callOwner<T>(
       const failure = HedgerowError.from(error);
       const hasWaited = HedgerowError.is(failure, "timeout");
       pauseMs = hasWaited ? 0 : backoffMs(runtime.random, tries, 10, 500);
-      if (!mayRetry(failure) || pauseMs >= operation.remainingMs()) throw failure;
+      const isLate = pauseMs + unavailableForMs(failure) >= operation.remainingMs();
+      if (!mayRetry(failure) || isLate) throw failure;
     }
     const over = Promise.withResolvers<void>();
     let isOver = false;

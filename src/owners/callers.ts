@@ -60,16 +60,34 @@ export function currentCallersHeader(): string | undefined {
   if (current === undefined || "passedOn" in current) return undefined;
   const callers = callersWith(current, true);
   const awaiting = callers.slice(callers.findLastIndex(({ awaits }) => !awaits) + 1);
-  return awaiting.map(({ key, id }) => new URLSearchParams([[id, key]])).join("&");
+  return callersText(awaiting);
 }
 
-/** Runs a client's call with the callers that the client has passed on. Throws `invalid_argument`. */
-export function withCallersHeader<T>(headers: Headers | undefined, run: () => T): T {
-  const header = headers?.get(CALLERS_HEADER) ?? "";
-  if (header === "") return run();
-  const passedOn = [...new URLSearchParams(header)].map(([id, key]) => ({ key, id, awaits: true }));
+/** `Delivery.callers` for the attached process that does the running handler's work; empty outside of handlers. */
+export function currentCallersField(): string {
+  const { current } = running;
+  if (current === undefined || "passedOn" in current) return "";
+  return callersText(callersWith(current, false));
+}
+
+/**
+ * Runs a client's call with the callers that the client has passed on, in the request's field or in CALLERS_HEADER.
+ * Only those in the header certainly wait. Throws `invalid_argument`.
+ */
+export function withPassedCallers<T>(
+  field: string | undefined,
+  headers: Headers | undefined,
+  run: () => T,
+): T {
+  const text = field || (headers?.get(CALLERS_HEADER) ?? "");
+  if (text === "") return run();
+  const passedOn = [...new URLSearchParams(text)].map(([id, key]) => ({ key, id, awaits: !field }));
   if (passedOn.length > MAX_CALLERS || passedOn.some(({ key }) => key === "")) {
-    throw usageError(`${CALLERS_HEADER} is malformed: pass on the value that --on-key has sent`);
+    throw usageError(
+      field
+        ? "callers is malformed: pass on the value of the delivery"
+        : `${CALLERS_HEADER} is malformed: pass on the value that --on-key has sent`,
+    );
   }
   return running.run({ passedOn }, run);
 }
@@ -89,6 +107,10 @@ export function cycleOf({ callers }: CalledMessage, id: string): readonly Caller
 function callersWith({ message, sender }: RunningHandler, awaits: boolean): Caller[] {
   const earlier = sender.aborted ? [] : message.callers.slice(1 - MAX_CALLERS);
   return [...earlier, { key: shortKey(message.key), id: message.id, awaits }];
+}
+
+function callersText(callers: readonly Caller[]): string {
+  return callers.map(({ key, id }) => new URLSearchParams([[id, key]])).join("&");
 }
 
 function shortKey(key: string): string {

@@ -25,6 +25,9 @@ import type { ShardHolder } from "./shard-holder.ts";
 import type { KeyShards } from "./shard-placement.ts";
 import type { ShardClaim } from "./shard-claim.ts";
 
+/** A message without an owner fails at least this many milliseconds before its deadline. */
+const NO_OWNER_DELAY_MS = 50;
+
 interface KeyMessage extends Message {
   readonly key: string;
   readonly callers: Caller[];
@@ -133,7 +136,7 @@ export class KeyMessages {
         signal: operation.callerSignal,
         what: operation.what,
       };
-      if (owner === null) throw movedError(message.key);
+      if (owner === null) throw noOwnerError(message.key);
       try {
         if (shardHolder.claim(shard) !== null || shardHolder.isOwn(shard)) {
           const own = { ...message, data: new Uint8Array(message.data) };
@@ -195,6 +198,14 @@ function guardOf(turn: KeyTurn, claim: ShardClaim): HandlerGuard {
       turn.release();
     },
   };
+}
+
+function noOwnerError(key: string): HedgerowError {
+  const problem = `sendToOwner: no node owns ${JSON.stringify(key)}`;
+  const fix = "start a node with its service, or see `hedgerow doctor`";
+  return new HedgerowError("unavailable", `${problem}: ${fix}`, {
+    retryDelayMs: NO_OWNER_DELAY_MS,
+  });
 }
 
 /** The error for a message that did not reach a handler. The caller may send the message to another node. */

@@ -1,6 +1,7 @@
 import type { MessageContext } from "../api/messages.ts";
 import type { OwnedKey } from "../api/owners.ts";
 import { HedgerowError } from "../errors.ts";
+import { MAX_ERROR_CHARACTERS, SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { isLoopbackUrl } from "../runtime/hosts.ts";
 import { CALLERS_HEADER, currentCallersHeader } from "../owners/callers.ts";
@@ -44,7 +45,6 @@ interface Delivery {
   readonly callers: string | undefined;
 }
 
-const QUEUE_BOUNDS = { runningBytes: Infinity, waiting: 1_024, waitingBytes: 64 * 1024 * 1024 };
 /** Maximum retries after a refused connection, in case the service is restarting. */
 const RETRIES = 4;
 const PAUSE_MS = { first: 50, longest: 400 };
@@ -54,7 +54,6 @@ const PAUSE_MS = { first: 50, longest: 400 };
  */
 const MAX_IDLE_MS = 1_000;
 const MAX_ERROR_BYTES = 64 * 1024;
-const MAX_ERROR_CHARACTERS = 500;
 /** Minimum milliseconds between warnings about the service. */
 export const WARN_EVERY_MS = 30_000;
 
@@ -78,7 +77,7 @@ export class Callback {
     this.#url = url;
     this.#service = `the service at ${url.origin}${url.pathname}`;
     this.#calls = new CallLimiter(options.runtime.clock, new AbortController().signal, {
-      ...QUEUE_BOUNDS,
+      ...SERVICE_BOUNDS,
       running: options.concurrency,
     });
     this.#session = new Bun.FetchSession({

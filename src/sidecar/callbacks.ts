@@ -1,6 +1,7 @@
 import type { MessageHandler } from "../api/messages.ts";
 import type { KeyHandler } from "../api/owners.ts";
 import { usageError } from "../errors.ts";
+import { SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
 import { isLoopbackUrl } from "../runtime/hosts.ts";
 import { pollForChanges } from "../runtime/poll-for-changes.ts";
 import { readSecretFile } from "../runtime/secret-file.ts";
@@ -11,7 +12,7 @@ const KEY_FLAG = "--callback-key-file";
 /** Interval at which the key file is read again, in milliseconds. */
 export const RELOAD_KEYS_MS = 5_000;
 /** Default concurrent requests. Each key with a slow handler occupies one. */
-const CONCURRENCY = { send: 12, broadcast: 12, key: 256 } as const;
+const CONCURRENCY = { send: 12, broadcast: 12, key: SERVICE_BOUNDS.running } as const;
 
 export interface CallbacksOptions extends Pick<
   CallbackOptions,

@@ -1,5 +1,6 @@
 import { usageError } from "../../errors.ts";
-import type { NodeDependencies } from "../../node/core.ts";
+import type { ClientListeners } from "../../http/client-listeners.ts";
+import type { Core, NodeDependencies } from "../../node/core.ts";
 import { flagName } from "../flag.ts";
 import type { ServeConfig } from "../flags.ts";
 
@@ -11,6 +12,16 @@ export async function loadAttachServer(
   refuseExcludedFlags(config);
   const { AttachServer } = await import("../../attach/attach-server.ts");
   return (node, runtime) => new AttachServer(node, runtime);
+}
+
+/** Serves only the attached processes of a stopping node, until they have let go of their grants and messages. */
+export async function awaitAttachedProcesses(
+  { attachServer }: Core,
+  listeners: ClientListeners,
+): Promise<void> {
+  if (attachServer === null) return;
+  listeners.dismissOtherClients();
+  await attachServer.release().catch(() => {}); // the node's stop reports failures
 }
 
 function refuseExcludedFlags({ onSend, onBroadcast, onKey, route, passive }: ServeConfig): void {

@@ -21,7 +21,7 @@ import { CONTROL_VARIABLE, runNodeCommands } from "../dev/node-commands.ts";
 import { stoppable } from "../exit.ts";
 import { flagName } from "../flag.ts";
 import { CLIENT_FLAGS, SERVE_FLAGS, type ServeConfig, typedFlags, values } from "../flags.ts";
-import { loadAttachServer } from "./attach.ts";
+import { awaitAttachedProcesses, loadAttachServer } from "./attach.ts";
 import { collectUnderStreams, collectAfterBursts } from "./garbage-collection.ts";
 import { checkListeners, warnOfOpenListeners } from "./listeners.ts";
 import { openSidecar } from "./sidecar.ts";
@@ -144,6 +144,7 @@ async function serve(
   // Drains the listeners before the node stops, so a load balancer sends calls to other nodes instead of getting
   // rejections. The node's stop ends calls that take longer, for example because of a silent store.
   closing.defer(() => listeners.drain());
+  closing.defer(() => awaitAttachedProcesses(node.core, listeners));
   // Releases the lease before slow calls have ended, so the other nodes need not wait for a new leader. The node's
   // stop reports failures.
   closing.defer(() => void node.core.resign().catch(() => {}));

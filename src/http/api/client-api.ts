@@ -22,7 +22,7 @@ import { leaderCallTimeoutMs } from "../../lease/timing.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import type { ClientParts } from "../../node/core.ts";
 import { DEFAULT_LIMITS } from "../../node/config.ts";
-import { withCallersHeader } from "../../owners/callers.ts";
+import { withPassedCallers } from "../../owners/callers.ts";
 import type { KeyOwner } from "../../owners/owners.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { memberToWire } from "../../rpc/member-wire.ts";
@@ -42,6 +42,7 @@ import { batchKinds, batchResults } from "../batch/batch-methods.ts";
 import { attachmentRoutes, watchAttachment } from "./attachments.ts";
 import { batchedClaimRoutes, claimRoutes } from "./claims.ts";
 import { holdLock, holdSemaphore, keepHoldRoute } from "./older-holds.ts";
+import { Dismissal } from "../dismissal.ts";
 import { checkReadiness } from "../health.ts";
 import { apiBytesFor } from "../limits.ts";
 import { getSmallVersion, getVersions, listEntries, listKeys } from "./log-reads.ts";
@@ -70,6 +71,8 @@ export interface ClientApi {
   readonly calls: CallGate;
   /** Limits the replies that wait to be sent. */
   readonly unsent: UnsentReplies;
+  /** Sends clients away while a stopping node still serves its attached processes. */
+  readonly dismissal: Dismissal;
   /** Registers the streams, and the unary methods for gRPC and gRPC-Web. */
   register(router: ConnectRouter): void;
 }
@@ -127,8 +130,8 @@ export function createClientApi(
       data: await node.send(data, { timeoutMs, signal }),
     })),
     serve(owner, async ({ key }) => ownerResponse(parts.owners.lookUp(key))),
-    serve(sendToOwner, async ({ key, data }, { timeoutMs, signal, headers }) => ({
-      data: await withCallersHeader(headers, () =>
+    serve(sendToOwner, async ({ key, data, callers }, { timeoutMs, signal, headers }) => ({
+      data: await withPassedCallers(callers, headers, () =>
         node.sendToOwner(key, data, { timeoutMs, signal }),
       ),
     })),
@@ -174,6 +177,7 @@ export function createClientApi(
     timeoutMs: defaultTimeoutMs,
     calls,
     unsent: new UnsentReplies(clock),
+    dismissal: new Dismissal((id) => parts.attachServer?.isAttached(id) === true),
     register(router) {
       for (const { method, handle } of routes) {
         router.rpc(method, async (request, context) => {

@@ -11,6 +11,7 @@ import { MAX_MESSAGE_BYTES } from "../../limits.ts";
 import { accessRefusal } from "../access/access.ts";
 import type { HttpAppOptions } from "../app.ts";
 import { withClientAddress } from "../access/client-address.ts";
+import { ATTACHMENT_HEADER } from "../dismissal.ts";
 import { apiBytesFor } from "../limits.ts";
 import { StreamTerminator } from "../stream-terminator.ts";
 import { CLIENT_WIRES } from "../connect/wires.ts";
@@ -28,7 +29,7 @@ export function createGrpcService(options: GrpcServiceOptions): GrpcServed {
   const { node, api, tokens = null, logger, clock } = options;
   const maxBytes = apiBytesFor(options.maxMessageBytes ?? MAX_MESSAGE_BYTES);
   const callOptions = { clock, logger, maxBytes, wires: CLIENT_WIRES };
-  const ends = new StreamTerminator(tokens);
+  const ends = new StreamTerminator(tokens, api.dismissal);
   const methods = registeredMethods((router) => {
     api.register(router);
     createTools(node, clock).register(router);
@@ -45,14 +46,17 @@ export function createGrpcService(options: GrpcServiceOptions): GrpcServed {
   const serve = async (request: Http2ServerRequest, response: Http2ServerResponse) => {
     const [path = ""] = request.url.split("?", 1);
     const { authorization = null } = request.headers;
-    const refusal = accessRefusal(tokens, { path, authorization }); // checked before the body is read
+    const attachment = request.headers[ATTACHMENT_HEADER]?.toString();
+    // Checked before the body is read.
+    const refusal =
+      accessRefusal(tokens, { path, authorization }) ?? api.dismissal.refusal(path, attachment);
     if (refusal !== null) return refuseCall(response, refusal);
     const spec = methods.get(path);
     if (spec === undefined) {
       throw new HedgerowError("not_supported", `nothing is served at ${path}`);
     }
     const isShort = spec.kind === "unary" || isBatchMethod(spec.method);
-    const end = isShort ? ends.stopped : ends.signalFor({ path, authorization });
+    const end = isShort ? ends.stopped : ends.signalFor({ path, authorization }, attachment);
     const reservation = isShort ? reservationOf(response) : undefined;
     return serveCall(spec, request, response, end, reservation, callOptions);
   };

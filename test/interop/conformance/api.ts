@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { Dismissal } from "../../../src/http/dismissal.ts";
 import type { ClientApi } from "../../../src/http/api/client-api.ts";
 import { CallGate } from "../../../src/concurrency/call-gate.ts";
 import { serve } from "../../../src/rpc/port.ts";
@@ -35,6 +36,7 @@ export function conformanceApi(clock: Clock): ClientApi {
     batches: new Map(),
     timeoutMs: 60_000,
     calls: new CallGate(),
+    dismissal: new Dismissal(() => false),
     unsent: new UnsentReplies(clock),
     // Registers single methods, as a node does. So the suite's method `Unimplemented` is unknown to the listener.
     register(router) {

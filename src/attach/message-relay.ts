@@ -1,0 +1,267 @@
+import type { MessageContext } from "../api/messages.ts";
+import type { OwnedKey } from "../api/owners.ts";
+import { CallGate } from "../concurrency/call-gate.ts";
+import { CallLimiter } from "../concurrency/call-limiter.ts";
+import { HedgerowError } from "../errors.ts";
+import { DeliveryKind } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import { notLeaderError } from "../leader/call-leader.ts";
+import { RelayError } from "../messaging/relay-error.ts";
+import { MAX_ERROR_CHARACTERS, SERVICE_BOUNDS } from "../messaging/service-bounds.ts";
+import { currentTraceHeaders } from "../observe/trace-context.ts";
+import { currentCallersField } from "../owners/callers.ts";
+import { onAbort } from "../runtime/abort.ts";
+import { Operation } from "../runtime/operation.ts";
+import type { Runtime } from "../runtime/runtime.ts";
+import type { AttachNode } from "./attach-node.ts";
+import type { Attachment } from "./attachment.ts";
+import type { Attachments } from "./attachments.ts";
+import type { Grants, ListedGrant } from "./grants.ts";
+import type { DeliveryOutcome, OutgoingMessage } from "./outbox.ts";
+
+/** Share of its timeout for which a message waits for a process. Its sender then still gets the cause in time. */
+const MAX_WAIT_SHARE = 0.9;
+/** Limits of the broadcasts that one process has not finished. */
+const MAX_BROADCASTS = { count: SERVICE_BOUNDS.waiting, bytes: SERVICE_BOUNDS.waitingBytes };
+const EMPTY = new Uint8Array();
+
+interface MessageRelayOptions {
+  readonly node: AttachNode;
+  readonly runtime: Runtime;
+  readonly attachments: Attachments;
+  readonly grants: Grants;
+}
+
+/** How messages of one kind find their process. */
+interface Destination {
+  /** Name of the sender's call, and of the process's handler, in errors. */
+  readonly what: string;
+  readonly handler: string;
+  readonly role: "handlesSend" | "handlesKey";
+  readonly calls: CallLimiter;
+  /** The grant to deliver under; null if no process uses one. Throws if this node has lost the claim. */
+  grant(message: OutgoingMessage): ListedGrant | null;
+  /** The error that makes the sender look for the leader or the owner again. */
+  refusedError(): HedgerowError;
+}
+
+/** A process's outcome of a message that it has got, or may have got. */
+type Handled = Exclude<DeliveryOutcome, { case: "undelivered" | "refused" }>;
+
+/**
+ * The node's handlers with `--attach`: they hand each message to the process that must handle it. A handler settles
+ * only at the process's result or the end of its attachment, so the key's turn lasts that long.
+ */
+export class MessageRelay {
+  readonly #toLeader: Destination;
+  readonly #toOwner: Destination;
+  readonly #inProgress = new CallGate();
+  /** Functions that continue the messages that wait for a process. */
+  readonly #waiters = new Set<() => void>();
+  #followsGrants = false;
+  readonly #openBroadcasts = new WeakMap<Attachment, { count: number; bytes: number }>();
+
+  constructor(private readonly options: MessageRelayOptions) {
+    const { node, runtime, grants } = options;
+    const limiter = () =>
+      new CallLimiter(runtime.clock, new AbortController().signal, SERVICE_BOUNDS);
+    this.#toLeader = {
+      what: "send",
+      handler: "onSend",
+      role: "handlesSend",
+      calls: limiter(),
+      grant() {
+        if (node.election?.isLeader !== true) throw notLeaderError("send: this node does not lead");
+        return grants.leaderGrant();
+      },
+      refusedError: () => notLeaderError("send: the attached process does not lead"),
+    };
+    this.#toOwner = {
+      what: "sendToOwner",
+      handler: "onKey",
+      role: "handlesKey",
+      calls: limiter(),
+      // The loss of the shard aborts the message's signal.
+      grant: ({ fields }) => grants.shardGrant(fields.shard ?? 0),
+      refusedError: () =>
+        new HedgerowError("moved", "sendToOwner: the attached process does not own the key"),
+    };
+  }
+
+  onSend(data: Uint8Array, context: MessageContext): Promise<Uint8Array> {
+    return this.#relay(this.#toLeader, this.#messageOf(DeliveryKind.SEND, data, context));
+  }
+
+  onKey(data: Uint8Array, context: MessageContext & OwnedKey): Promise<Uint8Array> {
+    const message = this.#messageOf(DeliveryKind.KEY, data, context);
+    const { key } = context;
+    const shard = this.options.node.owners.keyShards.shardOf(key);
+    Object.assign(message.fields, { key, shard, callers: currentCallersField() });
+    return this.#relay(this.#toOwner, message);
+  }
+
+  /** Waits for all processes that handle broadcasts. Fails if one has failed; else replies as the oldest one. */
+  async onBroadcast(data: Uint8Array, context: MessageContext): Promise<Uint8Array> {
+    const message = this.#messageOf(DeliveryKind.BROADCAST, data, context);
+    const sent = this.#broadcastReceivers().map((each) => this.#broadcastTo(each, message));
+    const results = await this.#inProgress.run(() => Promise.allSettled(sent));
+    let first: Uint8Array | null = null;
+    for (const result of results) {
+      if (result.status === "rejected") throw new RelayError(HedgerowError.from(result.reason));
+      first ??= result.value;
+    }
+    return first ?? EMPTY;
+  }
+
+  /** Tells the processes that they may have missed a broadcast. */
+  reportGap(): void {
+    for (const { outbox } of this.#broadcastReceivers()) outbox.reportGap();
+  }
+
+  /** Makes the waiting messages look for a process again. Changes of grants do that by themselves. */
+  wakeWaiters(): void {
+    for (const wake of this.#waiters) wake();
+  }
+
+  /** Resolves when no message is in progress, or after `boundMs` milliseconds. */
+  drained(boundMs: number): Promise<void> {
+    return this.#inProgress.drained(this.options.runtime.clock, boundMs);
+  }
+
+  #messageOf(kind: DeliveryKind, data: Uint8Array, context: MessageContext): OutgoingMessage {
+    const { clock, random } = this.options.runtime;
+    const { id, attempt, from, signal, timeoutMs } = context;
+    return {
+      // Nodes of older releases and of Go's hedge may send neither id nor attempt.
+      fields: {
+        kind,
+        data,
+        id: id || random.id(),
+        attempt: attempt || 1,
+        from,
+        ...currentTraceHeaders(),
+      },
+      deadline: clock.now() + timeoutMs,
+      signal,
+      outlivesSender: kind === DeliveryKind.BROADCAST,
+    };
+  }
+
+  async #relay(to: Destination, message: OutgoingMessage): Promise<Uint8Array> {
+    const { clock } = this.options.runtime;
+    const { deadline, signal, fields } = message;
+    const timeoutMs = deadline - clock.now();
+    const waitsUntil = deadline - (1 - MAX_WAIT_SHARE) * timeoutMs;
+    using operation = new Operation(clock, to.what, { signal }, timeoutMs);
+    const leave = this.#inProgress.enter();
+    try {
+      for (;;) {
+        signal.throwIfAborted();
+        if (this.#reachableGrant(to, message) === null) {
+          await this.#waitForChange(to, message, waitsUntil);
+          continue;
+        }
+        const outcome = await to.calls.run(operation, fields.data.length, () =>
+          this.#deliver(to, message),
+        );
+        if (outcome.case === "refused") throw to.refusedError();
+        if (outcome.case !== "undelivered") return this.#replyOf(to.what, outcome);
+      }
+    } catch (error) {
+      throw new RelayError(HedgerowError.from(error));
+    } finally {
+      leave();
+    }
+  }
+
+  /** Looks up the grant again, since the message may have been queued. */
+  #deliver(to: Destination, message: OutgoingMessage): Promise<DeliveryOutcome> {
+    const grant = this.#reachableGrant(to, message);
+    if (grant === null) return Promise.resolve({ case: "undelivered" });
+    return grant.attachment.outbox.deliver(message, grant.token);
+  }
+
+  /** The grant of a process that has an open stream; null if there is none. Throws `no_handler`. */
+  #reachableGrant(to: Destination, message: OutgoingMessage): ListedGrant | null {
+    const grant = to.grant(message);
+    if (grant === null) return null;
+    const { roles, process, outbox } = grant.attachment;
+    if (roles[to.role]) return outbox.hasStream ? grant : null;
+    const { address } = this.options.node.config;
+    const problem = `the process ${JSON.stringify(process)} on ${address} has no message handler`;
+    throw new HedgerowError("no_handler", `${to.what}: ${problem}: attach it with ${to.handler}`);
+  }
+
+  /** Resolves at a change that may give the message a process. Throws `unavailable` at the time `until`. */
+  async #waitForChange(to: Destination, message: OutgoingMessage, until: number): Promise<void> {
+    const { node, runtime } = this.options;
+    const now = runtime.clock.now();
+    if (now >= until) {
+      const problem = `no attached process on ${node.config.address} takes the message`;
+      // The delay keeps the sender from another attempt, which could end in a timeout.
+      throw new HedgerowError("unavailable", `${to.what}: ${problem}: start its service`, {
+        retryDelayMs: Math.max(1, message.deadline - now),
+      });
+    }
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = runtime.clock.schedule(until - now, resolve);
+    const unfollow = onAbort(message.signal, resolve);
+    this.#waiters.add(resolve);
+    void this.#followGrants();
+    await promise;
+    this.#waiters.delete(resolve);
+    unfollow();
+    timer.cancel();
+  }
+
+  /** All waiters share one reaction, since a promise keeps its reactions until it settles. */
+  async #followGrants(): Promise<void> {
+    if (this.#followsGrants) return;
+    this.#followsGrants = true;
+    await this.options.grants.changed();
+    this.#followsGrants = false;
+    this.wakeWaiters();
+  }
+
+  #broadcastReceivers(): Attachment[] {
+    const all = this.options.attachments.all();
+    return all.filter(({ roles }) => roles.handlesBroadcast).toArray();
+  }
+
+  /** The process's reply; null if the process has missed the broadcast, and is told so. */
+  async #broadcastTo(attachment: Attachment, message: OutgoingMessage): Promise<Uint8Array | null> {
+    const { outbox, process } = attachment;
+    const { length } = message.fields.data;
+    const open = this.#openBroadcasts.get(attachment) ?? { count: 0, bytes: 0 };
+    this.#openBroadcasts.set(attachment, open);
+    if (open.count >= MAX_BROADCASTS.count || open.bytes >= MAX_BROADCASTS.bytes) {
+      outbox.reportGap();
+      const problem = `the process ${JSON.stringify(process)} has ${open.count} unfinished broadcasts`;
+      throw new HedgerowError("overloaded", `broadcast: ${problem}: try again later`);
+    }
+    open.count++;
+    open.bytes += length;
+    let outcome: DeliveryOutcome;
+    do outcome = await outbox.deliver(message);
+    while (outcome.case === "undelivered" && outbox.hasStream);
+    open.count--;
+    open.bytes -= length;
+    if (outcome.case !== "undelivered" && outcome.case !== "refused")
+      return this.#replyOf("broadcast", outcome);
+    outbox.reportGap();
+    return null;
+  }
+
+  /** Throws `handler_failed` and `outcome_unknown`. */
+  #replyOf(what: string, outcome: Handled): Uint8Array {
+    if (outcome.case === "reply") return outcome.value;
+    if (outcome.case === "failure") {
+      const text = outcome.value.slice(0, MAX_ERROR_CHARACTERS).toWellFormed();
+      throw new HedgerowError("handler_failed", text || "the handler failed");
+    }
+    const problem = `the attached process on ${this.options.node.config.address} ended without a reply`;
+    throw new HedgerowError(
+      "outcome_unknown",
+      `${what}: ${problem}: check whether the message took effect`,
+    );
+  }
+}

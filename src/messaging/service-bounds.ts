@@ -1,0 +1,12 @@
+import type { CallBounds } from "../concurrency/call-limiter.ts";
+
+/** Limits of the messages of one kind for a service in another process, by HTTP callback or attachment. */
+export const SERVICE_BOUNDS: CallBounds = {
+  running: 256,
+  runningBytes: Infinity,
+  waiting: 1_024,
+  waitingBytes: 64 * 1024 * 1024,
+};
+
+/** Maximum characters of a service's error that the sender gets. */
+export const MAX_ERROR_CHARACTERS = 500;

@@ -1,0 +1,71 @@
+import { expect, test } from "bun:test";
+import { NODE_COMMANDS } from "../../../../src/cli/dev/node-commands.ts";
+import { until } from "../../../kit/wait.ts";
+import { attachingNode, WITHOUT_STORE } from "./nodes.ts";
+import { type Api, bytes, LISTENER, RawProcess, textOf } from "./raw-process.ts";
+
+/** The reply or error of each node. */
+async function broadcast(api: Api, text = "", onlySendTo: string[] = []): Promise<string[]> {
+  const responses = await Array.fromAsync(api.broadcast({ data: bytes(text), onlySendTo }));
+  return responses.map(({ outcome }) =>
+    outcome.case === "data" ? textOf(outcome.value) : `error: ${outcome.value}`,
+  );
+}
+
+test("a broadcast reaches every process that handles broadcasts, and the node replies after the last", async () => {
+  const { api, url } = await attachingNode(WITHOUT_STORE);
+  const other = await RawProcess.attach(url, {});
+  expect(await broadcast(api)).toEqual([""]);
+  const first = await RawProcess.attach(url, LISTENER);
+  const second = await RawProcess.attach(url, LISTENER);
+
+  const replied = broadcast(api);
+  await second.reply(await second.next(), "second");
+  await first.reply(await first.next(), "first");
+  expect(await replied).toEqual(["first"]);
+
+  const failed = broadcast(api);
+  await first.reply(await first.next(), "first");
+  await second.finish(await second.next(), { case: "failure", value: "no cache" });
+  expect(await failed).toEqual(["error: no cache"]);
+  expect([other.deliveries, first.gaps, second.gaps]).toEqual([[], 0, 0]);
+}, 30_000);
+
+test("a process without a stream is not waited for, and its next stream reports a gap", async () => {
+  const { api, url } = await attachingNode(WITHOUT_STORE);
+  const { attachment } = await api.attach({});
+  await api.renewAttachment({ attachment, sequence: 1n, roles: LISTENER });
+  const present = await RawProcess.attach(url, LISTENER);
+  const replied = broadcast(api);
+  await present.reply(await present.next(), "present");
+  expect(await replied).toEqual(["present"]);
+  const { value } = await api.watchAttachment({ attachment })[Symbol.asyncIterator]().next();
+  expect(value).toMatchObject({ gap: true, deliveries: [] });
+}, 30_000);
+
+test("a broadcast that exceeds the node's limit is a gap for its processes", async () => {
+  const node = await attachingNode([...WITHOUT_STORE, "--max-message", "1KiB"]);
+  const sender = await attachingNode([...WITHOUT_STORE, "--join", node.peer]);
+  const process = await RawProcess.attach(node.url, LISTENER);
+  expect(await broadcast(sender.api, "x".repeat(2_000), [node.peer])).toEqual([
+    expect.stringMatching(/^error: /),
+  ]);
+  await until(() => process.gaps > 0);
+}, 30_000);
+
+test("a node that was cut off reports a gap when it is back", async () => {
+  const other = await attachingNode(WITHOUT_STORE);
+  const node = await attachingNode([...WITHOUT_STORE, "--join", other.peer, "--stop-with-stdin"]);
+  const process = await RawProcess.attach(node.url, LISTENER);
+  const command = async (line: string) => {
+    node.process.child.stdin.write(`${line}\n`);
+    await node.process.child.stdin.flush();
+  };
+  await command(NODE_COMMANDS.cutOff);
+  await until(async () =>
+    (await other.api.status({})).members.some(({ state }) => state === "suspect"),
+  );
+  expect(process.gaps).toBe(0);
+  await command(NODE_COMMANDS.reconnect);
+  await until(() => process.gaps > 0);
+}, 60_000);

@@ -1,9 +1,16 @@
-import type { ContextManager, TracerProvider } from "@opentelemetry/api";
+import type {
+  ContextManager,
+  TextMapGetter,
+  TextMapPropagator,
+  TracerProvider,
+} from "@opentelemetry/api";
+import type { TraceHeaders } from "./trace-context.ts";
 
 /** The parts of an SDK that a program has registered with `@opentelemetry/api`. */
 interface ProgramSdk {
   readonly trace?: TracerProvider;
   readonly context?: ContextManager;
+  readonly propagation?: TextMapPropagator;
 }
 
 /** All copies of `@opentelemetry/api` 1.x in a process share the registered parts under this key. */
@@ -15,4 +22,16 @@ const REGISTRY = Symbol.for("opentelemetry.js.api.1");
  */
 export function programSdk(): ProgramSdk | undefined {
   return (globalThis as { [REGISTRY]?: ProgramSdk })[REGISTRY];
+}
+
+/** Runs `run` within the trace of another process, if the program has an SDK. Its spans then continue that trace. */
+export function inProgramTrace<T>({ traceparent, tracestate }: TraceHeaders, run: () => T): T {
+  const { context, propagation } = (traceparent !== "" && programSdk()) || {};
+  if (context === undefined || propagation === undefined) return run();
+  const getter: TextMapGetter<Record<string, string | undefined>> = {
+    keys: Object.keys,
+    get: (headers, name) => headers[name],
+  };
+  const parent = propagation.extract(context.active(), { traceparent, tracestate }, getter);
+  return context.with(parent, run);
 }

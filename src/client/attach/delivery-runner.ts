@@ -9,6 +9,7 @@ import {
   type DeliveryResult,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkBytes } from "../../limits.ts";
+import { inProgramTrace } from "../../observe/program-sdk.ts";
 import { checkOnRead } from "../../runtime/abort.ts";
 import { AsyncContext } from "../../runtime/async-context.ts";
 import { Operation } from "../../runtime/operation.ts";
@@ -68,7 +69,8 @@ export class DeliveryRunner {
     const leaves = [this.work.enter(), grant?.work.enter()];
     const running = { callers: delivery.callers };
     try {
-      const begin = () => handler(delivery.data, contextOf(delivery, operation, grant));
+      const context = contextOf(delivery, operation, grant);
+      const begin = () => inProgramTrace(delivery, () => handler(delivery.data, context));
       const reply = await (running.callers === "" ? begin() : this.#running.run(running, begin));
       return { case: "reply", value: this.#replyBytes(reply, node.maxMessageBytes) };
     } catch (error) {

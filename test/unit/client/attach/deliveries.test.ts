@@ -1,5 +1,9 @@
 import { expect, test } from "bun:test";
+import { context, propagation, trace } from "@opentelemetry/api";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import { W3CTraceContextPropagator } from "@opentelemetry/core";
 import { DeliveryKind } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { atEnd } from "../../../kit/at-end.ts";
 import { Blocker, GRANT_MS, ScriptedNode } from "./scripted-node.ts";
 
 const SEND = { kind: DeliveryKind.SEND };
@@ -110,6 +114,17 @@ test("only the code of a running handler has its callers", async () => {
     undefined,
     undefined,
   ]);
+});
+
+test("with the program's OpenTelemetry SDK a handler continues the sender's trace", async () => {
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
+  propagation.setGlobalPropagator(new W3CTraceContextPropagator());
+  atEnd(() => [context.disable(), propagation.disable()]);
+  const onKey = () => trace.getSpanContext(context.active())?.traceId ?? "no trace";
+  const node = await ScriptedNode.granting({ onKey });
+  const traceId = "ab".repeat(16);
+  await node.deliver({ traceparent: `00-${traceId}-${"cd".repeat(8)}-01` }, {});
+  expect(node.results).toEqual([`1 reply ${traceId}`, "2 reply no trace"]);
 });
 
 test("results share requests, within their limits, and at most two are in flight", async () => {

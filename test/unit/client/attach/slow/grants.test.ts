@@ -150,6 +150,20 @@ test("a process waits for its node, and its task runs again after the node's cra
   expect([node.address, gaps]).toEqual([second.peer, 2]);
 });
 
+test("a stopping node serves the last write of a task", async () => {
+  const { url, process } = await serveAlone();
+  const node = await attachTo(url);
+  const written = Promise.withResolvers<unknown>();
+  node.whileOwner("k", async (owned) => {
+    process.child.kill("SIGTERM");
+    await new Promise((resolve) => owned.signal.addEventListener("abort", resolve));
+    written.resolve(node.put("k", "last", { fence: owned }));
+    await written.promise;
+  });
+  expect(await written.promise).toHaveProperty("version");
+  expect(await process.ended()).toBe(0);
+});
+
 test("each call has the attachment's header, also in a shared request", async () => {
   const proxy = new RecordingProxy((await serveAlone()).url);
   const node = await attachTo(proxy.url);

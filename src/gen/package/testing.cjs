@@ -1,0 +1,151 @@
+var __defProp = Object.defineProperty;
+var __getOwnPropNames = Object.getOwnPropertyNames;
+var __getOwnPropDesc = Object.getOwnPropertyDescriptor;
+var __hasOwnProp = Object.prototype.hasOwnProperty;
+function __accessProp(key) {
+  return this[key];
+}
+var __toCommonJS = (from) => {
+  var entry = (__moduleCache ??= new WeakMap).get(from), desc;
+  if (entry)
+    return entry;
+  entry = __defProp({}, "__esModule", { value: true });
+  if (from && typeof from === "object" || typeof from === "function") {
+    for (var key of __getOwnPropNames(from))
+      if (!__hasOwnProp.call(entry, key))
+        __defProp(entry, key, {
+          get: __accessProp.bind(from, key),
+          enumerable: !(desc = __getOwnPropDesc(from, key)) || desc.enumerable
+        });
+  }
+  __moduleCache.set(from, entry);
+  return entry;
+};
+var __moduleCache;
+var __export = (target, all) => {
+  for (var name in all)
+    __defProp(target, name, {
+      get: all[name],
+      enumerable: true,
+      configurable: true
+    });
+};
+
+// src/testing/index.ts
+var exports_index = {};
+__export(exports_index, {
+  startNode: () => startNode
+});
+module.exports = __toCommonJS(exports_index);
+
+// src/testing/start-node.ts
+var import_client = require("hedgerow/client");
+
+// src/testing/find-command.ts
+var import_node_fs = require("node:fs");
+var import_node_path = require("node:path");
+var HOW_TO_BUILD = "build it in a clone with `npx -y bun@1.5.0 install && npx -y bun@1.5.0 run build`, and set HEDGEROW_BINARY to the path of dist/hedgerow";
+function findCommand(env) {
+  const { HEDGEROW_BINARY: given, PATH = "" } = env;
+  const onPath = (name) => PATH.split(import_node_path.delimiter).filter((folder) => folder !== "").map((folder) => import_node_path.join(folder, name)).filter(isProgram);
+  if (given) {
+    const [path] = given.includes(import_node_path.sep) ? [given].filter(isProgram) : onPath(given);
+    if (path !== undefined)
+      return [path];
+    const fix = "give the absolute path of the hedgerow binary";
+    throw new Error(`HEDGEROW_BINARY=${given} is not a program: ${fix}`);
+  }
+  const hasBun = onPath("bun").length > 0;
+  const path = onPath("hedgerow").find((each) => hasBun || !each.includes(import_node_path.join("node_modules", ".bin")));
+  if (path !== undefined)
+    return [path];
+  throw new Error(`hedgerow is not on the PATH: ${HOW_TO_BUILD}`);
+}
+function isProgram(path) {
+  try {
+    import_node_fs.accessSync(path, import_node_fs.constants.X_OK);
+    return import_node_fs.statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
+
+// src/testing/test-node-process.ts
+var import_node_child_process = require("node:child_process");
+var import_node_readline = require("node:readline");
+var MAX_LOG = 4000;
+
+class TestNodeProcess {
+  #child;
+  #ended;
+  #log = "";
+  constructor([program, ...words], env) {
+    const child = import_node_child_process.spawn(program, words, { env, detached: true });
+    this.#child = child;
+    child.stderr.setEncoding("utf8").on("data", (text) => {
+      this.#log = (this.#log + text).slice(-MAX_LOG);
+      process.stderr.write(text);
+    });
+    this.#ended = new Promise((resolve) => {
+      child.once("error", ({ message }) => resolve(message));
+      child.once("close", (code, signal) => resolve(code === 0 ? null : this.#log.trim() || `${program} ended with ${code ?? signal}`));
+    });
+  }
+  async ready() {
+    const lines = import_node_readline.createInterface(this.#child.stdout);
+    const printed = new Promise((resolve) => lines.once("line", resolve));
+    const line = await Promise.race([printed, this.#ended.then(() => "")]);
+    if (line.startsWith("http")) {
+      for (const handle of this.#handles)
+        handle.unref?.();
+      return line;
+    }
+    const problem = await this.#end() ?? `${this.#child.spawnfile} printed no URL`;
+    throw new Error(`the test node did not start: ${problem}`);
+  }
+  async stop() {
+    const problem = await this.#end();
+    if (problem !== null)
+      throw new Error(`the test node has failed: ${problem}`);
+  }
+  #end() {
+    for (const handle of this.#handles)
+      handle.ref?.();
+    this.#child.stdin.destroy();
+    return this.#ended;
+  }
+  get #handles() {
+    const { stdin, stdout, stderr } = this.#child;
+    return [this.#child, stdin, stdout, stderr];
+  }
+}
+
+// src/testing/start-node.ts
+var ATTACH_FLAGS = ["--attach", "--shards", "251"];
+async function startNode(options = {}) {
+  const flags = flagsOf(options);
+  const env = process.env;
+  const child = new TestNodeProcess([...findCommand(env), "test-node", ...flags], env);
+  const address = await child.ready();
+  const client = import_client.connect(address);
+  const stop = () => client.close().finally(() => child.stop());
+  return {
+    address,
+    client,
+    async revokeLock(name) {
+      await import_client.createClient({ addresses: address }).revokeLock({ name });
+    },
+    stop,
+    [Symbol.asyncDispose]: stop
+  };
+}
+function flagsOf({ attach = false, flags = [], ...others }) {
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined)
+    throw new TypeError(`startNode: no option "${unknown}": there are attach, flags`);
+  if (!Array.isArray(flags))
+    throw new TypeError('startNode: flags is not an array: give one such as ["--keep-versions", "1"]');
+  return [...attach ? ATTACH_FLAGS : [], ...flags];
+}
+// Annotate the CommonJS export names for ESM import in node:
+0 && (module.exports = { startNode: null });

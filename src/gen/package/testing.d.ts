@@ -1,0 +1,35 @@
+/// <reference lib="esnext.disposable" />
+import { ClusterClient } from 'hedgerow/client';
+
+interface TestNodeOptions {
+    /** Whether a service can attach to the node, lead, and own the keys of 251 shards. Default false. */
+    readonly attach?: boolean | undefined;
+    /** Flags of `hedgerow serve`, such as `["--keep-versions", "1"]`. */
+    readonly flags?: readonly string[] | undefined;
+}
+/** A real node with a port and a store of its own. */
+interface TestNode extends AsyncDisposable {
+    /** URL of the node, for `connect` and `attach`. */
+    readonly address: string;
+    /** A client of the node. `stop` closes it. */
+    readonly client: ClusterClient;
+    /**
+     * Takes a lock from its holder. Writes with its fence fail at once, and the holder notices the loss within an eighth
+     * of its lease. Throws `not_found` if the lock is not held.
+     */
+    revokeLock(name: string): Promise<void>;
+    /** Stops the node, which deletes its files. Throws if the node has failed. Idempotent. Disposing does the same. */
+    stop(): Promise<void>;
+}
+/**
+ * Returns a node that is ready, or throws the node's error. It runs the binary that `HEDGEROW_BINARY` names, or else the
+ * `hedgerow` on the `PATH`. Without a call of `stop`, the node stops when this process ends or dies.
+ *
+ * @example
+ * const node = await startNode();
+ * afterAll(node.stop);
+ */
+declare function startNode(options?: TestNodeOptions): Promise<TestNode>;
+
+export { startNode };
+export type { TestNode, TestNodeOptions };

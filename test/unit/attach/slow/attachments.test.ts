@@ -13,13 +13,14 @@ test("a node without --attach refuses an attachment, and names the flag", async 
 });
 
 test.each([
-  ["--on-send", "http://127.0.0.1:1/"],
-  ["--on-broadcast", "http://127.0.0.1:1/"],
-  ["--on-key", "http://127.0.0.1:1/"],
-  ["--route", "127.0.0.1:0"],
-  ["--passive", "true"],
-])("--attach excludes %s", async (flag, value) => {
-  const { code, stderr } = await cli(["serve", ...ANY_PORTS, "--attach", `${flag}=${value}`]);
+  "--on-send=http://127.0.0.1:1/",
+  "--on-broadcast=http://127.0.0.1:1/",
+  "--on-key=http://127.0.0.1:1/",
+  "--route=127.0.0.1:0",
+  "--passive",
+])("--attach excludes %s", async (given) => {
+  const { code, stderr } = await cli(["serve", ...ANY_PORTS, "--attach", given]);
+  const [flag] = given.split("=");
   expect([code, stderr]).toEqual([2, expect.stringContaining(`--attach excludes ${flag}`)]);
 });
 

@@ -10,9 +10,10 @@ async function run(...command: string[]): Promise<void> {
   if ((await child.exited) !== 0) process.exit(child.exitCode ?? 1);
 }
 
-/** Creates the virtual environment, unless it has the present requirements. */
+/** Creates the virtual environment, unless it has the present requirements and the client's present entry points. */
 async function installTools(): Promise<void> {
-  const wanted = await Bun.file(join(folder, "requirements-dev.txt")).text();
+  const read = (name: string) => Bun.file(join(folder, name)).text();
+  const wanted = (await read("requirements-dev.txt")) + (await read("pyproject.toml"));
   const installed = Bun.file(join(folder, ".venv/installed.txt"));
   if ((await installed.exists()) && (await installed.text()) === wanted) return;
   if (Bun.which("python3") === null) {

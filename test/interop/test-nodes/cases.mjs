@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
-import { connect, HedgerowError } from "hedgerow/client";
+import { attach, connect, HedgerowError } from "hedgerow/client";
 import { startNode } from "hedgerow/testing";
 
 let node;
@@ -32,6 +32,15 @@ test("a holder notices a revoked lock", async () => {
 
 test("flags reach the node", async () => {
   expect(await node.client.listMembers()).toMatchObject([{ name: "mine" }]);
+});
+
+test("with attach a service owns keys and leads", async () => {
+  const { address, client, stop } = await startNode({ attach: true });
+  const service = await attach(address, { onKey: (_, owned) => `owner of ${owned.key}` });
+  expect(new TextDecoder().decode(await client.sendToOwner("a", "hello"))).toBe("owner of a");
+  await new Promise((resolve) => service.whileLeader(resolve));
+  await service.close();
+  await stop();
 });
 
 test("a failed start has the error of the node, or names the wrong option", async () => {

@@ -1,10 +1,12 @@
 """A user's tests with the fixture. ../test-nodes.test.ts runs them."""
 
+import json
 import os
 import subprocess
 import sys
 import time
 from pathlib import Path
+from urllib.request import Request, urlopen
 
 import pytest
 
@@ -36,6 +38,13 @@ def test_a_holder_notices_a_revoked_lock(hedgerow_node: Node) -> None:
 @pytest.mark.hedgerow(flags=["--name", "mine"])
 def test_flags_reach_the_node(hedgerow_node: Node) -> None:
     assert [member.name for member in hedgerow_node.client.list_members()] == ["mine"]
+
+
+@pytest.mark.hedgerow(attach=True)
+def test_with_attach_a_process_can_attach_and_the_node_has_shards(hedgerow_node: Node) -> None:
+    url = f"{hedgerow_node.address}/hedgerow.v1.HedgerowService/Attach"
+    with urlopen(Request(url, b'{"process": "test"}', {"Content-Type": "application/json"})) as response:
+        assert json.load(response)["shards"] == 251
 
 
 def test_a_node_stops_while_a_fork_has_its_pipe() -> None:

@@ -4,6 +4,7 @@ package app
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"runtime"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	"hedgerow"
 	"hedgerow/hedgerowtest"
+	pb "hedgerow/hedgerowv1"
 )
 
 func check(t *testing.T, err error) {
@@ -71,6 +73,14 @@ func TestZeroClaimsLastForeverAndAreNoFence(t *testing.T) {
 	_, err := hedgerowtest.Start(t).Client.Put(t.Context(), "greeting", "hello", hedgerow.Fence(held))
 	if !errors.Is(err, hedgerow.ErrInvalidArgument) {
 		t.Fatal(err)
+	}
+}
+
+func TestWithAttachAProcessCanAttachAndTheNodeHasShards(t *testing.T) {
+	api := pb.NewHedgerowServiceClient(http.DefaultClient, hedgerowtest.Start(t, hedgerowtest.Attach()).Address)
+	attached, err := api.Attach(t.Context(), &pb.AttachRequest{Process: "test"})
+	if attached.GetShards() != 251 {
+		t.Fatal(attached, err)
 	}
 }
 

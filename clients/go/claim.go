@@ -281,7 +281,7 @@ func (cl *claim) run(ctx context.Context, work func(context.Context) error) erro
 type claimContext struct {
 	context.Context
 	cancel context.CancelCauseFunc
-	claim  *claim
+	claim  interface{ err() error }
 }
 
 func (c claimContext) Done() <-chan struct{} {

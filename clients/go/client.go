@@ -1,5 +1,7 @@
 // Package hedgerow is the client of a Hedgerow cluster: values, watches, fenced locks, semaphores, schedules and
 // messages. It repeats failed calls where that is safe, and moves to the next node when one fails.
+//
+// [Connect] returns a client. [Attach] returns one that can also lead, own keys and handle messages.
 package hedgerow
 
 import (
@@ -75,6 +77,8 @@ type Client struct {
 	startClose, endClaims, finishClose context.CancelFunc
 	jobs, waits, calls                 gate
 	closeOnce                          sync.Once
+	// First step of Close, for the client of an AttachedNode. Else nil.
+	detach func()
 }
 
 // Connect checks the configuration, and returns a client. The first call opens the first connection.
@@ -129,9 +133,14 @@ func (config Config) check() error {
 // under a lock or permit has 5 seconds to return, or its claim is left to expire: call Close from such work only with
 // `go`. Before that, a job has its [Grace] and 5 seconds, and may use locks. Later calls fail with [ErrStopped].
 //
+// An [AttachedNode] first gives up its leadership and keys, and waits up to 5 seconds for its handlers and tasks.
+//
 // Close is idempotent, and always returns nil: a claim that it cannot release ends with its lease.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
+		if c.detach != nil {
+			c.detach()
+		}
 		c.startClose()
 		<-c.jobs.close()
 		c.endClaims()

@@ -32,6 +32,18 @@ func (g *gate) leave() {
 	}
 }
 
+// spawn runs activity in a goroutine, unless the gate is closed.
+func (g *gate) spawn(activity func()) bool {
+	if !g.enter() {
+		return false
+	}
+	go func() {
+		defer g.leave()
+		activity()
+	}()
+	return true
+}
+
 // close returns a channel that closes when the last activity has left. Call it once.
 func (g *gate) close() <-chan struct{} {
 	g.mu.Lock()
@@ -47,6 +59,86 @@ func (g *gate) closeWithin(limit time.Duration) {
 	select {
 	case <-g.close():
 	case <-time.After(limit):
+	}
+}
+
+// serialQueue runs functions one after another, in a goroutine of its gate that exists only while it has any.
+type serialQueue struct {
+	gate *gate
+
+	mu        sync.Mutex
+	queued    []func()
+	isRunning bool
+}
+
+func (q *serialQueue) add(next func()) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.queued = append(q.queued, next)
+	q.isRunning = q.isRunning || q.gate.spawn(func() {
+		for batch := q.take(); len(batch) > 0; batch = q.take() {
+			for _, each := range batch {
+				each()
+			}
+		}
+	})
+}
+
+func (q *serialQueue) take() (batch []func()) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	batch, q.queued, q.isRunning = q.queued, nil, len(q.queued) > 0
+	return batch
+}
+
+// broadcaster wakes all goroutines that wait for an event. Its user has the lock.
+type broadcaster struct{ waiting chan struct{} }
+
+// next returns a channel that closes at the next event.
+func (b *broadcaster) next() <-chan struct{} {
+	if b.waiting == nil {
+		b.waiting = make(chan struct{})
+	}
+	return b.waiting
+}
+
+func (b *broadcaster) fire() {
+	if b.waiting != nil {
+		close(b.waiting)
+		b.waiting = nil
+	}
+}
+
+var closedChannel = func() chan struct{} {
+	channel := make(chan struct{})
+	close(channel)
+	return channel
+}()
+
+func isClosed(channel <-chan struct{}) bool {
+	select {
+	case <-channel:
+		return true
+	default:
+		return false
+	}
+}
+
+// await returns false if ctx ends before the channel closes.
+func await(ctx context.Context, channel <-chan struct{}) bool {
+	select {
+	case <-channel:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// offer sends to a channel unless its buffer is full.
+func offer[T any](channel chan<- T, value T) {
+	select {
+	case channel <- value:
+	default:
 	}
 }
 

@@ -42,6 +42,8 @@ const (
 	ErrUnauthenticated Code = "unauthenticated"
 	ErrForbidden       Code = "forbidden"
 	ErrInternal        Code = "internal"
+	ErrWrongNode       Code = "wrong_node"
+	ErrNotEnoughNodes  Code = "not_enough_nodes"
 
 	// The wait of one request has ended. Callers see ErrTimeout instead.
 	errNotAcquired Code = "not_acquired"

@@ -32,3 +32,12 @@ func (c *Client) QueuedCalls() (count int) {
 func (c *Client) AgeRefusals() {
 	c.eachQueue(func(q *callQueue) { q.refusedUntil = q.refusedUntil.Add(-refusalTime) })
 }
+
+func ShardOf(key string, shards uint32) uint32 { return uint32(shardOf(key, shards)) }
+
+// Suspend lets the time of all grants pass while no timer is due, as a suspend of the machine does.
+func (n *AttachedNode) Suspend() {
+	n.grants.mu.Lock()
+	defer n.grants.mu.Unlock()
+	n.grants.table.leaderUntil, n.grants.table.shardsUntil = time.Now(), time.Now()
+}

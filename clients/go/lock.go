@@ -3,6 +3,7 @@ package hedgerow
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"math"
 	"slices"
 	"strconv"
@@ -13,7 +14,8 @@ import (
 	pb "hedgerow/hedgerowv1"
 )
 
-// Held is a lock that this client has acquired, and renews until it is released or lost.
+// Held is a lock that this client has acquired, and renews until it is released or lost. For an [AttachedNode] it is also
+// the leadership, or the ownership of a key.
 //
 // A unit test can pass the zero value to a job: its Context never ends, and its Err is nil. Nodes refuse it as a [Fence].
 type Held struct {
@@ -21,22 +23,42 @@ type Held struct {
 	// Fencing token: a decimal number that grows with each holder. [Fence] sends it with a write.
 	Token string
 
+	// At most one is set.
 	claim *claim
+	grant *attachedGrant
 }
 
 // Context ends when the lock is released, and when it is lost, before another process can have it. Its cause is the
 // error of [Held.Err]. It also ends when the client closes: [Client.Close] then waits for [Held.Release].
-func (h Held) Context() context.Context { return h.claim.context() }
+func (h Held) Context() context.Context {
+	if h.grant != nil {
+		return h.grant.context()
+	}
+	return h.claim.context()
+}
 
 // Err returns nil while the lock is held, and [ErrClaimLost] after a loss. It is correct right after a pause of the
 // process.
-func (h Held) Err() error { return h.claim.workErr() }
+func (h Held) Err() error {
+	if h.grant != nil {
+		return h.grant.err()
+	}
+	return h.claim.workErr()
+}
 
 // Release releases the lock. It is idempotent, and does nothing for the zero value that a failed call returns.
-// A failure is only logged, since the lease ends by itself.
+// A failure is only logged, since the lease ends by itself. It does not release the leadership or a key.
 func (h Held) Release() {
 	if h.claim != nil {
 		h.claim.release()
+	}
+}
+
+func (h Held) lose(reason string) {
+	if h.claim != nil {
+		h.claim.lose(reason)
+	} else if h.grant != nil {
+		h.grant.lose(reason)
 	}
 }
 
@@ -95,18 +117,7 @@ func (c *Client) WhileLocked(ctx context.Context, name string, task func(context
 	hasHeld := false
 	runWhileHeld := func(ctx context.Context, held Held) error {
 		hasHeld = true
-		for failures := 0; ctx.Err() == nil; failures++ {
-			err := task(ctx, held)
-			if err == nil || isInterruption(ctx, err) {
-				break
-			}
-			if ctx.Err() != nil {
-				logger.Error("a task has failed after its context ended", "error", err)
-				break
-			}
-			logger.Error("a task has failed: calling it again", "error", err)
-			sleep(ctx, backoff(failures, 200*time.Millisecond, 10*time.Second))
-		}
+		repeatTask(ctx, logger, task, held)
 		<-ctx.Done()
 		return nil
 	}
@@ -127,6 +138,22 @@ func (c *Client) WhileLocked(ctx context.Context, name string, task func(context
 			sleep(ctx, backoff(failures, time.Second, 10*time.Second))
 			failures++
 		}
+	}
+}
+
+// repeatTask calls task until it returns nil or ctx ends.
+func repeatTask(ctx context.Context, logger *slog.Logger, task func(context.Context, Held) error, held Held) {
+	for failures := 0; ctx.Err() == nil; failures++ {
+		err := task(ctx, held)
+		if err == nil || isInterruption(ctx, err) {
+			break
+		}
+		if ctx.Err() != nil {
+			logger.Error("a task has failed after its context ended", "error", err)
+			break
+		}
+		logger.Error("a task has failed: calling it again", "error", err)
+		sleep(ctx, backoff(failures, 200*time.Millisecond, 10*time.Second))
 	}
 }
 

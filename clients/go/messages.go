@@ -33,9 +33,11 @@ func (c *Client) Send(ctx context.Context, data []byte) ([]byte, error) {
 }
 
 // SendToOwner sends a message to the handler of a key's owner, at most once, and returns the reply. The nodes need
-// --shards.
+// --shards. In a [Handler], pass its context on: the node then finds a cycle of keys that wait for each other, and
+// fails it with [ErrConflict] after 9/10 of the timeout.
 func (c *Client) SendToOwner(ctx context.Context, key string, data []byte) ([]byte, error) {
-	response, err := call(ctx, c, policy{what: "SendToOwner", atMostOnce: true}, api.SendToOwner, &pb.SendToOwnerRequest{Key: key, Data: data})
+	request := &pb.SendToOwnerRequest{Key: key, Data: data, Callers: callersOf(ctx)}
+	response, err := call(ctx, c, policy{what: "SendToOwner", atMostOnce: true}, api.SendToOwner, request)
 	return response.GetData(), err
 }
 

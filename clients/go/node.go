@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
@@ -44,6 +45,8 @@ type node struct {
 	transport http.RoundTripper
 	token     string
 	tokenFunc func(context.Context) (string, error)
+	// The attachment of this process to the node, or nil.
+	attachment atomic.Pointer[pb.AttachResponse]
 }
 
 // newTransport speaks HTTP/1.1 with http addresses, which every proxy understands. No call queues behind another.
@@ -117,6 +120,9 @@ func (n *node) Do(request *http.Request) (*http.Response, error) {
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
+	if attachment := n.attachment.Load(); attachment != nil {
+		request.Header.Set("Hedgerow-Attachment", attachment.Attachment)
+	}
 	if err := bufferBody(request); err != nil {
 		return nil, n.connectionError(err)
 	}
@@ -152,18 +158,22 @@ func bufferBody(request *http.Request) error {
 	return err
 }
 
-// openWatch sends a request that ends when the node is silent for watchIdleTimeout.
+// openWatch sends a request that ends when the node is silent for watchIdleTimeout, or for the lease of an attachment.
 func (n *node) openWatch(request *http.Request) (*http.Response, error) {
+	timeout := watchIdleTimeout
+	if attachment := n.attachment.Load(); attachment != nil && strings.HasSuffix(request.URL.Path, "/WatchAttachment") {
+		timeout = attachment.Lease.AsDuration()
+	}
 	ctx, cancel := context.WithCancelCause(request.Context())
-	silence := time.AfterFunc(watchIdleTimeout, func() {
-		cancel(newError(ErrUnavailable, nil, "%s has been silent for %v: check that the node runs", n.url, watchIdleTimeout))
+	silence := time.AfterFunc(timeout, func() {
+		cancel(newError(ErrUnavailable, nil, "%s has been silent for %v: check that the node runs", n.url, timeout))
 	})
 	defer silence.Stop()
 	response, err := n.transport.RoundTrip(request.WithContext(ctx))
 	if err != nil {
 		return nil, err
 	}
-	response.Body = watchBody{response.Body, silence}
+	response.Body = watchBody{response.Body, silence, timeout}
 	return response, nil
 }
 
@@ -171,10 +181,11 @@ func (n *node) openWatch(request *http.Request) (*http.Response, error) {
 type watchBody struct {
 	io.ReadCloser
 	silence *time.Timer
+	timeout time.Duration
 }
 
 func (b watchBody) Read(p []byte) (int, error) {
-	b.silence.Reset(watchIdleTimeout)
+	b.silence.Reset(b.timeout)
 	defer b.silence.Stop()
 	return b.ReadCloser.Read(p)
 }

@@ -128,12 +128,14 @@ type roundTripper func(*http.Request) (*http.Response, error)
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 // bare is the generated client, without this package's rules.
-func bare() pb.HedgerowServiceClient {
+func bare() pb.HedgerowServiceClient { return bareAt(addresses[0]) }
+
+func bareAt(address string) pb.HedgerowServiceClient {
 	withToken := roundTripper(func(r *http.Request) (*http.Response, error) {
 		r.Header.Set("Authorization", "Bearer "+token)
 		return http.DefaultTransport.RoundTrip(r)
 	})
-	return pb.NewHedgerowServiceClient(&http.Client{Transport: withToken}, addresses[0])
+	return pb.NewHedgerowServiceClient(&http.Client{Transport: withToken}, address)
 }
 
 // network is a transport to the real nodes that can lose responses, and be cut.

@@ -168,8 +168,8 @@ func sendWrite[Request any, Response versioned](
 		c.logTime.forget()
 	}
 	c.logTime.update(response.GetTimestamp())
-	if errors.Is(err, ErrFenced) && w.held != nil && w.held.claim != nil {
-		w.held.claim.lose("another caller has taken it")
+	if errors.Is(err, ErrFenced) && w.held != nil {
+		w.held.lose("another caller has taken it")
 	}
 	return response, err
 }

@@ -1,0 +1,196 @@
+package hedgerow
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// Time for which Attach waits for its node, if its context has no deadline.
+const defaultAttachTimeout = time.Minute
+
+// AttachConfig has the settings of an [AttachedNode]. All are optional.
+//
+// A handler may be called before [Attach] has returned, so it must not read the variable that gets the result. It has
+// the node in [Message.Node].
+type AttachConfig struct {
+	// The client's settings, without Addresses. The token must be allowed to write.
+	Config
+	// Handles the messages of [Client.Send] while this process leads. Calls run concurrently.
+	OnSend Handler
+	// Handles the messages of [Client.Broadcast]. Calls run concurrently.
+	OnBroadcast Handler
+	// Handles the messages of [Client.SendToOwner] for the keys that this process owns. Each key has one call at a time,
+	// and different keys run concurrently. The nodes need --shards.
+	OnKey Handler
+	// Called when this process may have missed a broadcast: drop what broadcasts keep current, such as a cache. Calls do
+	// not overlap. The context ends when the node closes.
+	OnGap func(context.Context, *AttachedNode)
+}
+
+// AttachedNode is a client whose process leads, owns keys and handles messages in the place of one node. It outlasts
+// any outage, and attaches again after the node's restart. It is safe for concurrent use.
+//
+// Of the processes that are attached to one node, one can lead and one can own keys. The others stand by. A process is
+// a candidate for the leadership while it has OnSend or a [AttachedNode.WhileLeader] task. It is one for keys while it
+// has OnKey, a [AttachedNode.WhileOwner] task or an [AttachedNode.ObserveOwned] observer.
+//
+// A panic in a handler, task or observer is not recovered, as in any goroutine.
+type AttachedNode struct {
+	*Client
+
+	config      AttachConfig
+	grants      *grantSet
+	members     memberList
+	turns       keyTurns
+	outages     outageLog
+	leads, owns role
+	leader      atomic.Pointer[knownLeader]
+	// Asks for a renewal. Several causes share one.
+	renewNow chan struct{}
+	// Runs OnGap. isGapQueued merges the calls that have not begun.
+	gaps        serialQueue
+	isGapQueued atomic.Bool
+
+	// established closes at the first response of the first stream. A refusal before that goes to refused.
+	established chan struct{}
+	refused     chan *Error
+
+	// leaving ends when Close starts. workEnded closes when the work has ended or had its time, and detached last.
+	leaving             context.Context
+	startLeaving        context.CancelCauseFunc
+	workEnded, detached chan struct{}
+	// The handlers, tasks and observers in progress.
+	work gate
+}
+
+// Attach attaches this process to the node at address, such as "http://127.0.0.1:9090". The node needs the flag
+// --attach. Give the address of one node, not that of a load balancer.
+//
+// Attach waits for a node that is starting: until the deadline of ctx, by default for a minute. ctx limits only that
+// wait, and the attachment lasts until [Client.Close].
+func Attach(ctx context.Context, address string, config AttachConfig) (*AttachedNode, error) {
+	if len(config.Addresses) > 0 {
+		return nil, usageError("AttachConfig has Addresses: remove them, since a process attaches only to the node at address")
+	}
+	config.Addresses = []string{address}
+	client, err := Connect(config.Config)
+	if err != nil {
+		return nil, err
+	}
+	n := newAttachedNode(client, config)
+	go n.stayAttached()
+
+	ctx, cancel := withDefaultTimeout(ctx, defaultAttachTimeout)
+	defer cancel()
+	var failure *Error
+	select {
+	case <-n.established:
+		if len(n.refused) == 0 {
+			return n, nil
+		}
+		failure = <-n.refused
+	case failure = <-n.refused:
+	case <-ctx.Done():
+		failure = contextError(ctx, "Attach", n.outages.lastFailure())
+	}
+	n.Close()
+	return nil, failure
+}
+
+func newAttachedNode(client *Client, config AttachConfig) *AttachedNode {
+	n := &AttachedNode{
+		Client: client, config: config, renewNow: make(chan struct{}, 1), refused: make(chan *Error, 1),
+		established: make(chan struct{}), workEnded: make(chan struct{}), detached: make(chan struct{}),
+	}
+	n.leaving, n.startLeaving = context.WithCancelCause(context.Background())
+	n.grants = newGrantSet(n.requestRenewal, &serialQueue{gate: &n.work})
+	n.members.notifications.gate, n.gaps.gate = &n.work, &n.work
+	n.outages.logger = client.logger
+	if config.OnSend != nil {
+		n.assume(&n.leads)
+	}
+	if config.OnKey != nil {
+		n.assume(&n.owns)
+	}
+	client.detach = n.leave
+	return n
+}
+
+// Name returns the node's name. It is the node's address unless the node has --name.
+func (n *AttachedNode) Name() string { return n.grants.attached().Name }
+
+// Address returns the host:port of the node's peer listener, by which members know the node.
+func (n *AttachedNode) Address() string { return n.grants.attached().Node }
+
+// stayAttached makes one attachment after another, until Close.
+func (n *AttachedNode) stayAttached() {
+	defer close(n.detached)
+	for failures := 0; n.leaving.Err() == nil; failures++ {
+		settings, failure := n.requestAttachment()
+		if failure != nil {
+			n.report(attaching, failure)
+		} else if newAttachment(n, settings).serve() {
+			failures = 0
+		}
+		sleep(n.leaving, backoff(failures, initialBackoff, maxBackoff))
+	}
+}
+
+func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
+	settings, failure := callOnce(n.leaving, n.nodes[0], n.timeout, api.Attach, &pb.AttachRequest{Process: n.worker})
+	if failure != nil {
+		isUnknown := failure.Code == ErrNotSupported || (failure.Code == ErrNotFound && failure.proxyStatus == 0)
+		if isUnknown && !strings.Contains(failure.Message, "--attach") {
+			failure = newError(ErrNotSupported, nil, "%s cannot attach a process: run release 0.5.0 or later, with --attach", n.nodes[0].url)
+		}
+		return nil, failure
+	}
+	if failure := leadingError("OnSend", settings); failure != nil && n.config.OnSend != nil {
+		n.report(attaching, failure)
+	}
+	if failure := owningError("OnKey", settings); failure != nil && n.config.OnKey != nil {
+		n.report(attaching, failure)
+	}
+	return settings, nil
+}
+
+// report handles a failed request of the attachment. A refusal fails Attach, and later it is only logged.
+func (n *AttachedNode) report(source outageSource, failure *Error) {
+	switch {
+	case n.leaving.Err() != nil: // Close reports a failed Detach
+	case isClosed(n.established) || failure.isTransient() || failure.Code == ErrClaimLost:
+		n.outages.fail(source, failure)
+	default:
+		offer(n.refused, failure)
+	}
+}
+
+func (n *AttachedNode) requestRenewal() { offer(n.renewNow, struct{}{}) }
+
+func (n *AttachedNode) reportGap() {
+	if n.config.OnGap == nil || n.leaving.Err() != nil || n.isGapQueued.Swap(true) {
+		return
+	}
+	n.gaps.add(func() {
+		n.isGapQueued.Store(false)
+		n.config.OnGap(n.leaving, n)
+	})
+}
+
+// leave is the first step of Close. The renewals go on until the work has ended, and confirm the end of each grant.
+func (n *AttachedNode) leave() {
+	n.grants.close()
+	n.startLeaving(closedError())
+	n.requestRenewal()
+	select {
+	case <-n.work.close():
+	case <-time.After(closeWorkTimeout):
+		n.logger.Warn("a handler, task or observer outlasts Close: return when the context ends")
+	}
+	close(n.workEnded)
+	<-n.detached
+}

@@ -1,0 +1,373 @@
+package hedgerow
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// Maximum time for which work delays the confirmation that its grant has ended.
+const lostWorkTimeout = time.Second
+
+// attachedGrant is the leadership or a shard under one token.
+type attachedGrant struct {
+	set     *grantSet
+	subject grantSubject
+	held    Held
+	// Ends with the grant. Its cause is the reason.
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	// Closes when the observers have seen the loss of the subject's previous grant. Until then the process may have stale
+	// state, so the grant is not used.
+	usable <-chan struct{}
+	// Number of handlers, tasks and notifications in progress. Guarded by set.mu.
+	users int
+	// For a lost grant with users: closes when the grant is no longer in use.
+	confirmed chan struct{}
+}
+
+// err returns nil while the grant is held. It compares the clock, so it is correct after a pause.
+func (g *attachedGrant) err() error {
+	if g.ctx.Err() == nil {
+		g.set.mu.Lock()
+		g.set.findLocked(g.subject)
+		g.set.mu.Unlock()
+	}
+	return context.Cause(g.ctx)
+}
+
+func (g *attachedGrant) context() context.Context { return claimContext{g.ctx, g.cancel, g} }
+
+// lose ends the grant before its time.
+func (g *attachedGrant) lose(reason string) {
+	if g.ctx.Err() != nil {
+		return
+	}
+	g.set.mu.Lock()
+	defer g.set.mu.Unlock()
+	if g.set.held[g.subject] == g {
+		g.set.table.lose(g.subject)
+		g.set.loseLocked([]grantSubject{g.subject}, lostGrantError(reason))
+	}
+}
+
+// leave ends a use that grantSet.use has begun.
+func (g *attachedGrant) leave() {
+	g.set.mu.Lock()
+	defer g.set.mu.Unlock()
+	if g.users--; g.users == 0 {
+		g.set.confirmLocked(g)
+	}
+}
+
+// grantSet has the grants of an attached process, across its attachments. It follows its grantTable: it ends the work of
+// lost grants, notifies the observers, and lists the grants in use. It never calls the user's code under its lock.
+type grantSet struct {
+	// Called when the grants in use have changed.
+	onChange func()
+	// Runs the observers.
+	notifications *serialQueue
+
+	mu       sync.Mutex
+	settings *pb.AttachResponse
+	table    grantTable
+	// Whether the attachment has ended, or the process closes. It then gains nothing.
+	isDropped, isClosed bool
+	held                map[grantSubject]*attachedGrant
+	// Lost grants that still have users. No subject is both held and ending.
+	ending map[grantSubject]*attachedGrant
+	// For each shard: closes when the observers have seen its last loss.
+	lossObserved map[grantSubject]chan struct{}
+	observers    []*ownedObserver
+	// Fires when a grant is gained.
+	gained broadcaster
+	// Calls expireLocked, for work that only waits.
+	timer *time.Timer
+}
+
+type ownedObserver struct {
+	ctx    context.Context
+	notify func(OwnedChange)
+}
+
+func newGrantSet(onChange func(), notifications *serialQueue) *grantSet {
+	return &grantSet{
+		onChange: onChange, notifications: notifications, held: map[grantSubject]*attachedGrant{},
+		ending: map[grantSubject]*attachedGrant{}, lossObserved: map[grantSubject]chan struct{}{},
+	}
+}
+
+// begin starts an attachment. The previous one must have been dropped.
+func (s *grantSet) begin(settings *pb.AttachResponse) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.settings, s.table, s.isDropped = settings, grantTable{}, s.isClosed
+}
+
+// attached returns the node's response to the last Attach.
+func (s *grantSet) attached() *pb.AttachResponse {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.settings
+}
+
+// hasApplied reports whether the response with this sequence, or a later one, has been applied.
+func (s *grantSet) hasApplied(sequence uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.table.applied >= sequence
+}
+
+func (s *grantSet) apply(sequence uint64, sentAt time.Time, response *pb.RenewAttachmentResponse) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.expireLocked()
+	lost, gained := s.table.apply(sequence, sentAt, response)
+	if !s.isDropped {
+		s.loseLocked(lost, lostGrantError("the node has withdrawn it"))
+		s.gainLocked(gained)
+		s.expireLocked()
+	}
+}
+
+// drop loses all grants of an attachment that has ended, and returns when their work has ended or had its time.
+func (s *grantSet) drop(reason *Error) {
+	s.mu.Lock()
+	s.dropLocked(lostGrantError(reason.Message))
+	ending := slices.Collect(maps.Values(s.ending))
+	s.mu.Unlock()
+	for _, g := range ending {
+		<-g.confirmed
+	}
+}
+
+// close loses all grants, and gains none later.
+func (s *grantSet) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isClosed = true
+	s.dropLocked(func(grantSubject) error { return closedError() })
+}
+
+// inUse returns the fields of a renewal that confirm the end of grants.
+func (s *grantSet) inUse() (applied uint64, grants *pb.Grants) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.expireLocked()
+	grants = &pb.Grants{ShardTokens: make(map[uint32]string, len(s.held))}
+	for _, g := range slices.AppendSeq(slices.Collect(maps.Values(s.held)), maps.Values(s.ending)) {
+		if g.subject == leadership {
+			grants.LeaderToken = g.held.Token
+		} else {
+			grants.ShardTokens[uint32(g.subject)] = g.held.Token
+		}
+	}
+	return s.table.applied, grants
+}
+
+// subjectFunc chooses a subject by the number of shards, which may change with each attachment.
+type subjectFunc func(shards uint32) grantSubject
+
+func theLeadership(uint32) grantSubject { return leadership }
+
+func theShardOf(key string) subjectFunc {
+	return func(shards uint32) grantSubject { return shardOf(key, shards) }
+}
+
+// find returns a grant that is held and usable, or nil.
+func (s *grantSet) find(subject subjectFunc) *attachedGrant {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if g := s.findLocked(subject(s.settings.Shards)); g != nil && isClosed(g.usable) {
+		return g
+	}
+	return nil
+}
+
+// use returns a held grant, which stays in use until its leave. Without one it returns a channel that closes at the
+// next gain.
+func (s *grantSet) use(subject subjectFunc) (*attachedGrant, <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	g := s.findLocked(subject(s.settings.Shards))
+	if g == nil {
+		return nil, s.gained.next()
+	}
+	g.users++
+	return g, nil
+}
+
+// useToken is like use, for the grant with this token. It returns nil if that grant is not held.
+func (s *grantSet) useToken(subject subjectFunc, token string) *attachedGrant {
+	g, _ := s.use(subject)
+	if g != nil && g.held.Token != token {
+		g.leave()
+		return nil
+	}
+	return g
+}
+
+// observe calls notify with the shards that are held now, if any, and with each change until ctx ends.
+func (s *grantSet) observe(ctx context.Context, notify func(OwnedChange)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.expireLocked()
+	observer := &ownedObserver{ctx, notify}
+	s.observers = slices.DeleteFunc(slices.Clone(s.observers), func(each *ownedObserver) bool { return each.ctx.Err() != nil })
+	s.observers = append(s.observers, observer)
+	if held := s.keysLocked(slices.Collect(maps.Keys(s.held))); len(held.subjects) > 0 {
+		s.notifications.add(func() { notifyOwned([]*ownedObserver{observer}, OwnedChange{Gained: held}) })
+	}
+}
+
+func (s *grantSet) findLocked(subject grantSubject) *attachedGrant {
+	if s.held[subject] != nil && s.table.isOver(subject) {
+		s.expireLocked()
+	}
+	return s.held[subject]
+}
+
+// expireLocked loses the grants whose time is over, and sets the timer for its next call.
+func (s *grantSet) expireLocked() {
+	if s.timer != nil {
+		s.timer.Stop()
+	}
+	if s.isDropped {
+		return
+	}
+	s.loseLocked(s.table.expire(), lostGrantError("not renewed in time"))
+	if len(s.held) == 0 {
+		return
+	}
+	pause := maxCheckInterval
+	for subject := range s.held {
+		pause = min(pause, time.Until(s.table.deadline(subject)))
+	}
+	s.timer = time.AfterFunc(pause, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.expireLocked()
+	})
+}
+
+func (s *grantSet) dropLocked(reason func(grantSubject) error) {
+	s.isDropped = true
+	s.loseLocked(slices.Collect(maps.Keys(s.held)), reason)
+	s.expireLocked()
+}
+
+func (s *grantSet) gainLocked(subjects []grantSubject) {
+	if len(subjects) == 0 {
+		return
+	}
+	for _, subject := range subjects {
+		// A request has one token for each subject. The node has ended the previous grant, and must not end the new one.
+		if previous := s.ending[subject]; previous != nil {
+			s.confirmLocked(previous)
+		}
+		g := &attachedGrant{set: s, subject: subject, usable: closedChannel}
+		g.held = Held{Name: s.settings.LeaderLock, Token: s.table.held[subject], grant: g}
+		if subject != leadership {
+			g.held.Name = s.settings.ShardLockPrefix + strconv.Itoa(int(subject))
+		}
+		if observed := s.lossObserved[subject]; observed != nil {
+			g.usable = observed
+		}
+		g.ctx, g.cancel = context.WithCancelCause(context.Background())
+		s.held[subject] = g
+	}
+	if observers, keys := s.observers, s.keysLocked(subjects); len(observers) > 0 && len(keys.subjects) > 0 {
+		s.notifications.add(func() { notifyOwned(observers, OwnedChange{Gained: keys}) })
+	}
+	s.gained.fire()
+	s.onChange()
+}
+
+func (s *grantSet) loseLocked(subjects []grantSubject, reason func(grantSubject) error) {
+	if len(subjects) == 0 {
+		return
+	}
+	for _, subject := range subjects {
+		s.held[subject].cancel(reason(subject))
+	}
+	s.notifyLossLocked(subjects)
+	for _, subject := range subjects {
+		g := s.held[subject]
+		delete(s.held, subject)
+		if g.users > 0 {
+			s.ending[subject], g.confirmed = g, make(chan struct{})
+			time.AfterFunc(lostWorkTimeout, func() {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				s.confirmLocked(g)
+			})
+		}
+	}
+	s.onChange()
+}
+
+// notifyLossLocked queues the calls of the observers. They count as work under the lost grants, and the next grants of
+// these shards wait for them.
+func (s *grantSet) notifyLossLocked(subjects []grantSubject) {
+	observers, keys := s.observers, s.keysLocked(subjects)
+	if len(observers) == 0 || len(keys.subjects) == 0 {
+		return
+	}
+	var lost []*attachedGrant
+	observed := make(chan struct{})
+	for subject := range keys.subjects {
+		s.held[subject].users++
+		s.lossObserved[subject] = observed
+		lost = append(lost, s.held[subject])
+	}
+	s.notifications.add(func() {
+		notifyOwned(observers, OwnedChange{Lost: keys})
+		close(observed)
+		for _, g := range lost {
+			g.leave()
+		}
+	})
+}
+
+// confirmLocked removes a lost grant from those in use.
+func (s *grantSet) confirmLocked(g *attachedGrant) {
+	if s.ending[g.subject] == g {
+		delete(s.ending, g.subject)
+		close(g.confirmed)
+		s.onChange()
+	}
+}
+
+func (s *grantSet) keysLocked(subjects []grantSubject) KeySet {
+	keys := KeySet{shards: s.settings.Shards, subjects: map[grantSubject]bool{}}
+	for _, subject := range subjects {
+		if subject != leadership {
+			keys.subjects[subject] = true
+		}
+	}
+	return keys
+}
+
+func notifyOwned(observers []*ownedObserver, change OwnedChange) {
+	for _, observer := range observers {
+		if observer.ctx.Err() == nil {
+			observer.notify(change)
+		}
+	}
+}
+
+func lostGrantError(reason string) func(grantSubject) error {
+	return func(subject grantSubject) error {
+		what := fmt.Sprint("shard ", subject)
+		if subject == leadership {
+			what = "the leadership"
+		}
+		return newError(ErrClaimLost, nil, "%s is lost: %s", what, reason)
+	}
+}

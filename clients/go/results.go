@@ -1,0 +1,88 @@
+package hedgerow
+
+import (
+	"sync"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// Limits of FinishDeliveries: requests in flight, and the results and bytes of one request.
+const (
+	maxResultRequests = 2
+	maxResults        = 256
+	maxResultBytes    = 256 << 10
+)
+
+// resultSender sends the results of one attachment's deliveries. Results that are ready share a request.
+type resultSender struct {
+	attachment *attachment
+	// The goroutines that send. The last one ends when all results are sent, or the attachment has ended.
+	senders gate
+
+	mu       sync.Mutex
+	queued   []*pb.DeliveryResult
+	inFlight int
+}
+
+func (s *resultSender) add(result *pb.DeliveryResult) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queued = append(s.queued, result)
+	if s.inFlight < maxResultRequests && s.senders.spawn(s.sendAll) {
+		s.inFlight++
+	}
+}
+
+func (s *resultSender) sendAll() {
+	for results := s.take(); len(results) > 0; results = s.take() {
+		s.send(results)
+	}
+}
+
+// take returns the results of the next request. If there are none, the caller must end.
+func (s *resultSender) take() (results []*pb.DeliveryResult) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	bytes := 0
+	for _, result := range s.queued {
+		bytes += len(result.GetReply()) + len(result.GetFailure())
+		if len(results) == maxResults || (len(results) > 0 && bytes > maxResultBytes) {
+			break
+		}
+		results = append(results, result)
+	}
+	clear(s.queued[:len(results)])
+	if s.queued = s.queued[len(results):]; len(results) == 0 {
+		s.inFlight--
+	}
+	return results
+}
+
+// send repeats a request until it succeeds, or the attachment has ended.
+func (s *resultSender) send(results []*pb.DeliveryResult) {
+	a := s.attachment
+	for failures := 0; a.ctx.Err() == nil; failures++ {
+		request := &pb.FinishDeliveriesRequest{Attachment: a.settings.Attachment, Results: results}
+		_, failure := callOnce(a.ctx, a.node, a.settings.Lease.AsDuration(), api.FinishDeliveries, request)
+		if failure == nil {
+			a.process.outages.succeed(finishing)
+			return
+		}
+		a.fail(finishing, failure)
+		if failure.Code == ErrTooLarge {
+			results = withoutReplies(results, failure)
+		}
+		sleep(a.ctx, backoff(failures, initialBackoff, maxBackoff))
+	}
+}
+
+// withoutReplies replaces the replies that a proxy refuses. Repeating them would block all later results.
+func withoutReplies(results []*pb.DeliveryResult, reason *Error) (replaced []*pb.DeliveryResult) {
+	for _, result := range results {
+		if len(result.GetReply()) > 0 {
+			result = failureResult(result.Number, "the reply was not sent: "+reason.Message)
+		}
+		replaced = append(replaced, result)
+	}
+	return replaced
+}

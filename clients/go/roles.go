@@ -1,0 +1,84 @@
+package hedgerow
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	pb "hedgerow/hedgerowv1"
+)
+
+// role is a process's candidacy for the leadership, or for keys.
+type role struct {
+	// Number of handlers, tasks and observers that need the role.
+	users atomic.Int32
+	// Warns of a program that waits for a grant without the role.
+	warning sync.Once
+}
+
+// assume gives the process a role until the returned function is called.
+func (n *AttachedNode) assume(r *role) (resign func()) {
+	if r.users.Add(1) == 1 {
+		n.requestRenewal()
+	}
+	return func() {
+		if r.users.Add(-1) == 0 {
+			n.requestRenewal()
+		}
+	}
+}
+
+func (n *AttachedNode) warnWithout(r *role, warning string) {
+	if r.users.Load() == 0 && n.leaving.Err() == nil {
+		r.warning.Do(func() { n.logger.Warn(warning) })
+	}
+}
+
+// roles returns the work that the process offers, as far as the node can grant it.
+func (n *AttachedNode) roles(settings *pb.AttachResponse) *pb.ProcessRoles {
+	if n.leaving.Err() != nil {
+		return nil
+	}
+	leads := n.leads.users.Load() > 0 && settings.LeaderLock != ""
+	owns := n.owns.users.Load() > 0 && settings.Shards > 0
+	return &pb.ProcessRoles{
+		Leads: leads, Owns: owns, HandlesBroadcast: n.config.OnBroadcast != nil,
+		HandlesSend: leads && n.config.OnSend != nil, HandlesKey: owns && n.config.OnKey != nil,
+	}
+}
+
+// whileGranted runs task under each grant of a subject, until ctx ends or the process closes.
+func (n *AttachedNode) whileGranted(
+	ctx context.Context, r *role, subject subjectFunc, logger *slog.Logger, task func(context.Context, Held) error,
+) {
+	if !n.work.enter() {
+		return
+	}
+	defer n.work.leave()
+	defer n.assume(r)()
+	ctx, stop := untilStopped(ctx, n.leaving)
+	defer stop()
+	for ctx.Err() == nil {
+		g, nextGain := n.grants.use(subject)
+		if g == nil {
+			await(ctx, nextGain)
+			continue
+		}
+		runUnder(ctx, g, logger, task)
+		await(ctx, g.ctx.Done())
+	}
+}
+
+// runUnder repeats task until it returns nil, or ctx or the grant ends. Then it leaves the grant.
+func runUnder(ctx context.Context, g *attachedGrant, logger *slog.Logger, task func(context.Context, Held) error) {
+	defer g.leave()
+	ctx, cancel := context.WithCancelCause(ctx)
+	// The context outlasts a task that has returned nil, for the goroutines that it has started.
+	stopFollowing := context.AfterFunc(g.ctx, func() { cancel(context.Cause(g.ctx)) })
+	context.AfterFunc(ctx, func() { stopFollowing() })
+	ctx = claimContext{ctx, cancel, g}
+	if await(ctx, g.usable) {
+		repeatTask(ctx, logger, task, g.held)
+	}
+}

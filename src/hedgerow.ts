@@ -12,8 +12,10 @@ import type { LockTenure } from "./api/locks.ts";
 import type { OwnedKey, OwnedObserver } from "./api/owners.ts";
 import { HedgerowError } from "./errors.ts";
 import type { Mirror, MirrorOptions, PrefixWatchOptions, WatchBatch } from "./api/watches.ts";
+import { leaderCallTimeoutMs } from "./lease/timing.ts";
 import { outsideTraces } from "./observe/trace-context.ts";
 import { untilEnded } from "./portable/held-task.ts";
+import { KeyUpdater } from "./portable/key-updater.ts";
 import { withLock } from "./portable/with-lock.ts";
 import { PEER_BASE } from "./rpc/base-route.ts";
 import type { Isolation } from "./peers/isolation.ts";
@@ -52,10 +54,13 @@ const WORK_ERROR_DELAY_MS = 1_000;
 export class Hedgerow implements api.HedgerowNode {
   /** @internal */
   readonly core: Core;
+  readonly #updater: KeyUpdater;
   #stopping: Promise<void> | null = null;
 
   private constructor(private readonly parts: NodeParts) {
     this.core = parts.core;
+    const timeoutMs = leaderCallTimeoutMs(this.core.config.leaseMs);
+    this.#updater = new KeyUpdater({ cluster: this, runtime: parts.runtime, timeoutMs });
     outsideTraces(() => parts.http?.serve(this, this.core));
   }
 
@@ -145,6 +150,14 @@ export class Hedgerow implements api.HedgerowNode {
       checkArguments("put", { key, value }, options, OPTIONS_OF.put);
       return this.core.log.put(key, value, options);
     });
+  }
+
+  update<Value extends string | undefined>(
+    key: string,
+    change: api.ValueChange<Value>,
+    options?: api.UpdateOptions,
+  ): Promise<api.UpdateResult<Value>> {
+    return this.#updater.update(key, change, options);
   }
 
   /**

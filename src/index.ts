@@ -26,6 +26,9 @@ export type {
   StoredEntry,
   Transaction,
   TransactionOptions,
+  UpdateOptions,
+  UpdateResult,
+  ValueChange,
   VersionPage,
 } from "./api/keys.ts";
 export type { LeaderTerm, StepDownOptions, StepDownResult } from "./api/leader.ts";

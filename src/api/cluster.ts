@@ -13,6 +13,9 @@ import type {
   PutResult,
   Transaction,
   TransactionOptions,
+  UpdateOptions,
+  UpdateResult,
+  ValueChange,
   VersionPage,
 } from "./keys.ts";
 import type { HeldLock, Lock, LockOptions, LockTenure, Semaphore } from "./locks.ts";
@@ -45,6 +48,23 @@ export interface Cluster extends AsyncDisposable {
    * await cluster.put("session/7", "active", { ttl: "30s" }); // expires unless it is put again
    */
   put(key: string, value: string, options?: PutOptions): Promise<PutResult>;
+  /**
+   * Reads `key`, calls `change`, and writes the result unless another write came first. It then starts again, until
+   * its timeout, by default that of `put`. The change is applied at most once. Updates of one key through this node or
+   * client take turns, so `change` must not wait for another one.
+   *
+   * Throws the error of `change`, and the errors of `put`. Nothing was written after `conflict` (other writes came
+   * first until the timeout) and `overloaded` (no turn in time). After `timeout`, `outcome_unknown`, `canceled` and
+   * `stopped` the change may have been applied.
+   *
+   * @example
+   * const { value } = await cluster.update("visits", (count = "0") => `${Number(count) + 1}`);
+   */
+  update<Value extends string | undefined>(
+    key: string,
+    change: ValueChange<Value>,
+    options?: UpdateOptions,
+  ): Promise<UpdateResult<Value>>;
   /**
    * Deletes a key by writing a version with `deleted: true`, even if the key does not exist. The key's history is kept.
    * Has the default timeout and the errors of `put`.

@@ -64,6 +64,27 @@ export interface DeleteOptions extends TransactionOptions {
   readonly ifVersion?: string | undefined;
 }
 
+/**
+ * Returns a key's new value, or undefined to write nothing. `value` is undefined if the key is absent or deleted. The
+ * function may be called several times, so it should have no other effect.
+ */
+export type ValueChange<Value extends string | undefined = string | undefined> = (
+  value: string | undefined,
+) => Value | Promise<Value>;
+
+/** Without `ttl` and `ephemeral` the key keeps its ttl, which starts again, and an ephemeral key is refused. */
+export interface UpdateOptions extends Omit<TransactionOptions, "id">, Lifetime {}
+
+/** A key after an update. */
+export interface UpdateResult<Value extends string | undefined = string | undefined> {
+  /** Undefined if the key is still absent. */
+  readonly value: string | Value;
+  /** "" if the key is still absent. */
+  readonly version: string;
+  /** False if the change returned undefined. */
+  readonly changed: boolean;
+}
+
 /** Selects all keys that begin with `prefix`, which must not be empty. */
 export interface KeyPrefix {
   readonly prefix: string;

@@ -12,6 +12,9 @@ export type {
   PutResult,
   Transaction,
   TransactionOptions,
+  UpdateOptions,
+  UpdateResult,
+  ValueChange,
   VersionPage,
 } from "../api/keys.ts";
 export type { AttachedNode, AttachedSharder, AttachHandlers } from "../api/attached-node.ts";

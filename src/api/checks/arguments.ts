@@ -24,6 +24,7 @@ const KINDS = {
   addresses: TEXTS,
   attempts: NUMBER,
   catchUp: YES_NO,
+  change: CALLBACK,
   cron: TEXT,
   cursor: TEXT,
   data: ["a string or a Uint8Array", (given) => typeof given === "string" || isBytes(given)],
@@ -109,6 +110,7 @@ const LOCK: Names = ["leaseMs", "label"];
 export const OPTIONS_OF = {
   call: CALL,
   put: [...DELETE, "noAppend", "ttl", "ephemeral"],
+  update: [...CALL, "directWrite", "fence", "ttl", "ephemeral"],
   get: [...CALL, "limit"],
   getPage: [...CALL, "limit", "pageToken"],
   keys: [...CALL, "limit", "pageToken", "prefix"],

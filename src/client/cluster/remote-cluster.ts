@@ -1,6 +1,7 @@
 import { errorFields, HedgerowError } from "../../errors.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
 import { EphemeralLock } from "../../portable/ephemeral-lock.ts";
+import { KeyUpdater } from "../../portable/key-updater.ts";
 import type { PrefixWatchOptions } from "../../api/watches.ts";
 import { type MirrorSource, openMirror } from "../../portable/mirror.ts";
 import type * as api from "../../api/index.ts";
@@ -71,6 +72,7 @@ export class RemoteCluster implements ClusterClient {
   readonly #http: OpenHttp | null;
   readonly #client: HedgerowClient;
   readonly #keys: ClientKeys;
+  readonly #updater: KeyUpdater;
   readonly #claims: ClientClaims;
   readonly #tasks: LockedTasks;
   readonly #schedules: ClientSchedules;
@@ -136,6 +138,7 @@ export class RemoteCluster implements ClusterClient {
         this.attached?.invalidate(fence);
       },
     });
+    this.#updater = new KeyUpdater({ cluster: this, runtime, timeoutMs: checked.timeoutMs });
     this.#tasks = new LockedTasks({ runtime, logger });
     this.#schedules = new ClientSchedules({
       clock,
@@ -154,6 +157,9 @@ export class RemoteCluster implements ClusterClient {
       checkArguments("put", { key, value }, options, OPTIONS_OF.put);
       return this.#keys.put(key, value, options);
     });
+
+  readonly update: Cluster["update"] = (key, change, options) =>
+    this.#updater.update(key, change, options);
 
   readonly delete = this.#removal("delete");
   readonly purge = this.#removal("purge");

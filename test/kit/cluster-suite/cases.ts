@@ -1,6 +1,7 @@
 // The suite of the interface `Cluster`. It imports only types, so it runs on every platform.
 import type { Cluster } from "../../../src/api/cluster.ts";
 import { aborted, fails, same, until } from "./assertions.ts";
+import { UPDATE_CASES } from "./update-cases.ts";
 
 export interface SuiteWorld {
   /** Two nodes or clients of one cluster, whose nodes have the handlers of `SuiteCluster`. */
@@ -40,6 +41,8 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
     await fails(() => a.delete(name, { ifVersion: "other" }), "conflict");
     same((await a.put(name, "3", { ifVersion: version, noAppend: true })).id, "-");
   },
+
+  ...UPDATE_CASES,
 
   async "a transaction writes all or nothing"({ a, b, name }) {
     const [x, y] = [`${name}/x`, `${name}/y`];

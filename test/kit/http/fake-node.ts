@@ -29,6 +29,7 @@ export function fakeNode(replaced: FakeMethods = {}): api.HedgerowNode {
     token: "1735787045123456",
     state: "participant",
     running: true,
+    update: notFaked,
     delete: notFaked,
     purge: notFaked,
     transaction: notFaked,

@@ -14,6 +14,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     "test/process/alerts.test.ts",
     "test/process/faults",
     "test/interop/client-trial.test.ts",
+    "test/interop/update-trial.test.ts",
     "test/process/failover.test.ts",
     "test/unit/owners",
     "test/unit/store/postgres/migration.test.ts",
@@ -49,6 +50,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   schedules: ["test/simulation/slow/schedules.test.ts", "test/interop/cron.test.ts"],
   spill: ["test/process/spill.test.ts", "test/unit/spill/memory.test.ts"],
   streams: ["test/process/streams.test.ts", "test/process/unread.test.ts"],
+  updates: ["test/interop/update-trial.test.ts"],
 };
 
 /** `empty`: all tests of the file were skipped, or none has a matching name. */

@@ -1,0 +1,163 @@
+// Programs on Node, in Python and in Go update one counter on PostgreSQL: update-trial/DRIVER.md.
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Process } from "../kit/cli/process-kit.ts";
+import { startProcess } from "../kit/cli/serve-kit.ts";
+import { installPythonClient } from "../kit/python.ts";
+import { until } from "../kit/wait.ts";
+import { Cluster, LONG, type Node } from "../process/processes.ts";
+import { POSTGRES } from "../process/stores.ts";
+import { buildWithGoClient } from "./go-kit.ts";
+import { LANGUAGES, type Language } from "./watch-trial/programs.ts";
+
+/** The first build compiles Go's standard library. */
+const BUILD_MS = 600_000;
+const PATIENCE_MS = 180_000;
+const KEY = "counter";
+const UNKNOWN_OUTCOMES = ["timeout", "outcome_unknown", "stopped"];
+
+interface Load {
+  readonly callers: number;
+  readonly calls: number;
+  readonly changeMs?: number;
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+interface Call {
+  readonly ms: number;
+  /** `ok`, or the error's code. */
+  readonly outcome: string;
+  readonly value: number;
+}
+
+type Drivers = Readonly<Record<Language, Process>>;
+
+let built: string;
+let commands: Record<Language, readonly string[]>;
+beforeAll(async () => {
+  const here = (file: string) => join(import.meta.dir, "update-trial", file);
+  built = await mkdtemp(join(tmpdir(), "hedgerow-update-trial-"));
+  commands = {
+    Node: ["node", here("driver.mjs")],
+    Python: [await installPythonClient(), here("driver.py")],
+    Go: [await buildWithGoClient(await Bun.file(here("driver.go")).text(), built)],
+  };
+}, BUILD_MS);
+afterAll(() => rm(built, { recursive: true }));
+
+/** Starts the drivers' updates at the same time. Each driver calls the first node, until that fails. */
+async function startDrivers(nodes: readonly Node[], loadOf: (language: Language) => Load) {
+  const urls = nodes.map(({ url }) => url).join();
+  const start = (language: Language) => {
+    const { callers, calls, changeMs = 0, env = {} } = loadOf(language);
+    const argv = [urls, KEY, callers, calls, changeMs].map(String);
+    return startProcess(argv, built, env, commands[language]);
+  };
+  const drivers: Drivers = { Node: start("Node"), Python: start("Python"), Go: start("Go") };
+  for (const driver of Object.values(drivers))
+    await until("a driver is ready", () => linesOf(driver).length > 0, PATIENCE_MS);
+  for (const { child } of Object.values(drivers)) {
+    await child.stdin.write("\n");
+    await child.stdin.end();
+  }
+  return drivers;
+}
+
+/** Throws if the driver has failed. */
+function linesOf(driver: Process): string[] {
+  if (driver.child.exitCode) throw new Error(`a driver has failed: ${driver.stderr}`);
+  return driver.stdout.split("\n").slice(0, -1);
+}
+
+function callsOf(...drivers: readonly Process[]): Call[] {
+  return drivers
+    .flatMap((driver) => linesOf(driver).slice(1))
+    .map((line) => line.split(" "))
+    .map(([ms, outcome = "", value]) => ({ ms: Number(ms), outcome, value: Number(value) }));
+}
+
+const failuresOf = (calls: readonly Call[]) => calls.filter(({ outcome }) => outcome !== "ok");
+
+function report(drivers: Drivers, startedAt: number): void {
+  const lines = LANGUAGES.map((language) => {
+    const calls = callsOf(drivers[language]);
+    const times = calls.map(({ ms }) => ms).sort((a, b) => a - b);
+    const failed = failuresOf(calls).map(({ outcome }) => outcome);
+    const latency = `median ${times[times.length >> 1]} ms, longest ${times.at(-1)} ms`;
+    return `${language}: ${calls.length} calls, ${failed.length} failed [${[...new Set(failed)]}], ${latency}`;
+  });
+  console.log(`after ${Math.round(performance.now() - startedAt)} ms\n  ${lines.join("\n  ")}`);
+}
+
+/** The ways in which the calls and the counter's last value break the promise. */
+function violationsOf(calls: readonly Call[], counter: number): string[] {
+  const values = calls.filter(({ outcome }) => outcome === "ok").map(({ value }) => value);
+  const unknown = calls.filter(({ outcome }) => UNKNOWN_OUTCOMES.includes(outcome)).length;
+  console.log(`${values.length} acknowledged, ${unknown} unknown, the counter is ${counter}`);
+  const checks = {
+    "under 99 % are acknowledged": values.length < 0.99 * calls.length,
+    "an update is lost": counter < values.length,
+    "an update is applied twice, or after its refusal": counter > values.length + unknown,
+    "two updates have one result": new Set(values).size < values.length,
+  };
+  return Object.entries(checks).flatMap(([violation, isFound]) => (isFound ? violation : []));
+}
+
+/** 64 callers make the calls. After a quarter of them the leader, which all drivers call, is killed. */
+async function runThroughCrash(total: number, env: Load["env"] = {}): Promise<string[]> {
+  // The default lease, like the calls' timeout.
+  await using cluster = await Cluster.start({
+    store: await POSTGRES.make(),
+    flags: ["--lease", "5s"],
+  });
+  const nodes = await cluster.leaderAndFollowers();
+  const share = (count: number, language: Language) =>
+    Math.floor((count + LANGUAGES.indexOf(language)) / LANGUAGES.length);
+  const drivers = await startDrivers(nodes, (language) => ({
+    callers: share(64, language),
+    calls: share(total, language),
+    env,
+  }));
+  const startedAt = performance.now();
+  const calls = () => callsOf(...Object.values(drivers));
+  await until("a quarter of the calls", () => calls().length >= total / 4, PATIENCE_MS);
+  nodes[0].signal("SIGKILL");
+  expect(calls().length).toBeLessThan(total);
+  for (const driver of Object.values(drivers)) await driver.ended();
+  report(drivers, startedAt);
+  expect(calls()).toHaveLength(total);
+  const [entry] = await nodes[1].entries(KEY, 0);
+  return violationsOf(calls(), Number(entry?.value));
+}
+
+POSTGRES.describe("updates of one counter", () => {
+  test.each(Array.from({ length: LONG ? 10 : 1 }, (_, i) => i + 1))(
+    "64 callers in three processes make 2,000 through a leader's crash, and each counts once: run %d",
+    async () => expect(await runThroughCrash(2_000)).toEqual([]),
+    PATIENCE_MS,
+  );
+
+  test(
+    "control: one process writes without a condition, and updates are lost",
+    async () => expect(await runThroughCrash(300, { CONTROL: "1" })).toContain("an update is lost"),
+    PATIENCE_MS,
+  );
+
+  test.each<Language>(LONG ? [...LANGUAGES] : ["Python"])(
+    "two processes never stop, and a third in %s with a slow change still meets its deadlines",
+    async (slow) => {
+      await using cluster = await Cluster.start({ store: await POSTGRES.make() });
+      const drivers = await startDrivers(await cluster.leaderAndFollowers(), (language) =>
+        language === slow ? { callers: 8, calls: 40, changeMs: 20 } : { callers: 21, calls: 1e9 },
+      );
+      const startedAt = performance.now();
+      await drivers[slow].ended();
+      report(drivers, startedAt);
+      expect(callsOf(drivers[slow])).toHaveLength(40);
+      expect(failuresOf(callsOf(...Object.values(drivers)))).toEqual([]);
+    },
+    PATIENCE_MS,
+  );
+});

@@ -17,6 +17,11 @@ testProgram(PAGE, "flags", "follows a put and a delete, and ends at SIGTERM", as
   await page.stop(pod);
 });
 
+testProgram(PAGE, "counter", "two pods count two visits", async (page) => {
+  const printed = await Promise.all([page.run(), page.run()]);
+  expect(printed.sort()).toEqual(["visit 1\n", "visit 2\n"]);
+});
+
 testProgram(PAGE, "settings", "no change of two pods is lost", async (page) => {
   const pods = await Promise.all([page.start(), page.start()]);
   const both = pods.map(({ child }) => `"pod-${child.pid}":"started"`);

@@ -42,6 +42,8 @@ def test_what_the_node_has_works_and_the_rest_is_not_supported(tmp_path: Path) -
         ):
             with raises("not_supported", "update"):
                 call()
+        with raises("not_supported", "0.5.0 or later there, with --attach"):
+            hedgerow.attach(node.url)
         assert len(cluster.history("k")) == 2
 
         replaced = cluster.put("replaced", "1", no_append=True)

@@ -1,4 +1,4 @@
-"""Client of a Hedgerow cluster. `connect` is for threads, `connect_async` for asyncio."""
+"""Client of a Hedgerow cluster. `connect` and `attach` are for threads, the `_async` forms for asyncio."""
 
 from importlib import import_module
 from typing import TYPE_CHECKING
@@ -23,6 +23,9 @@ from ._types import (
 
 if TYPE_CHECKING:
     from ._async_cluster import AsyncCluster, connect_async
+    from ._attach.async_cluster import AsyncAttachedCluster, attach_async
+    from ._attach.cluster import AttachedCluster, attach
+    from ._attach.types import KeyMessage, KeySet, Message, Owned, OwnedChange, Term
     from ._cluster import Cluster, Watch, connect
     from ._mirror import Mirror
     from ._tasks import Background
@@ -30,12 +33,22 @@ if TYPE_CHECKING:
 else:
     # These modules load at their first use, so a service that only verifies callbacks loads no transport.
     _MODULES = {
+        "AsyncAttachedCluster": "._attach.async_cluster",
         "AsyncCluster": "._async_cluster",
         "AsyncWatch": "._watches",
+        "AttachedCluster": "._attach.cluster",
         "Background": "._tasks",
         "Cluster": "._cluster",
+        "KeyMessage": "._attach.types",
+        "KeySet": "._attach.types",
+        "Message": "._attach.types",
         "Mirror": "._mirror",
+        "Owned": "._attach.types",
+        "OwnedChange": "._attach.types",
+        "Term": "._attach.types",
         "Watch": "._cluster",
+        "attach": "._attach.cluster",
+        "attach_async": "._attach.async_cluster",
         "connect": "._cluster",
         "connect_async": "._async_cluster",
     }
@@ -50,8 +63,10 @@ else:
 
 
 __all__ = [
+    "AsyncAttachedCluster",
     "AsyncCluster",
     "AsyncWatch",
+    "AttachedCluster",
     "Background",
     "Batch",
     "Cluster",
@@ -59,17 +74,25 @@ __all__ = [
     "Fence",
     "HedgerowError",
     "Held",
+    "KeyMessage",
+    "KeySet",
     "Member",
+    "Message",
     "Mirror",
+    "Owned",
+    "OwnedChange",
     "Permit",
     "Reply",
     "Run",
     "RunInfo",
     "ScheduleInfo",
+    "Term",
     "Updated",
     "Value",
     "Watch",
     "Written",
+    "attach",
+    "attach_async",
     "connect",
     "connect_async",
     "verify_callback",

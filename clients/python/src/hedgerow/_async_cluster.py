@@ -600,8 +600,12 @@ class AsyncCluster:
         except HedgerowError as error:
             if fence is not None and error.code == "fenced":
                 await enter_loop()
-                self._claims.invalidate(fence)
+                self._invalidate(fence)
             raise
+
+    def _invalidate(self, fence: Fence) -> None:
+        """Called when the database rejected a write with this fence."""
+        self._claims.invalidate(fence)
 
 
 @cache

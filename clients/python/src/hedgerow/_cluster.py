@@ -72,7 +72,7 @@ def connect(
 
 
 def _blocking(
-    method: Callable[Concatenate[AsyncCluster, _Arguments], Coroutine[Any, Any, Result]],
+    method: Callable[Concatenate[Any, _Arguments], Coroutine[Any, Any, Result]],
 ) -> Callable[Concatenate["Cluster", _Arguments], Result]:
     def call(self: "Cluster", /, *args: _Arguments.args, **kwargs: _Arguments.kwargs) -> Result:
         return self._loop.run_eagerly(method(self._async, *args, **kwargs))

@@ -60,6 +60,7 @@ class Connection:
         self.address = address.rstrip("/")
         self._token = token
         self._fixed_headers = {} if callable(token) else _headers_of(token)
+        self._attachment_headers: dict[str, str] = {}
         self._shares_requests = share_requests
         self._shared: SharedRequests | None = None
         ca = _pem_of("ca_file", ca_file, "CERTIFICATE")
@@ -108,15 +109,23 @@ class Connection:
     def withdraw(self, wait_id: str) -> bool:
         return self._shared is not None and self._shared.withdraw(wait_id)
 
+    def set_attachment(self, id: str | None) -> None:
+        """A stopping node goes on serving the calls that name an attachment."""
+        self._attachment_headers = {} if id is None else {"hedgerow-attachment": id}
+
     async def stream(
-        self, method: Method[Request, AsyncIterator[Response]], request: Request, first_timeout: float | None
+        self,
+        method: Method[Request, AsyncIterator[Response]],
+        request: Request,
+        first_timeout: float | None,
+        idle_timeout: float = _STREAM_IDLE_TIMEOUT,
     ) -> AsyncGenerator[Response, None]:
         """Yields the responses of a stream with heartbeats. Raises when the stream ends."""
         responses = method(self._open(), request, headers=self._headers(), timeout_ms=None)
-        timeout = first_timeout or _STREAM_IDLE_TIMEOUT
+        timeout = first_timeout or idle_timeout
         try:
             while (response := await self._await_stream(anext(responses, None), timeout)) is not None:
-                timeout = _STREAM_IDLE_TIMEOUT
+                timeout = idle_timeout
                 yield response
         finally:
             if isinstance(responses, AsyncGenerator):
@@ -138,6 +147,10 @@ class Connection:
         return self._service
 
     def _headers(self) -> Mapping[str, str]:
+        headers = self._token_headers()
+        return {**headers, **self._attachment_headers} if self._attachment_headers else headers
+
+    def _token_headers(self) -> Mapping[str, str]:
         if not callable(self._token):
             return self._fixed_headers
         try:

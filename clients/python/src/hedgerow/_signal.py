@@ -12,14 +12,20 @@ from ._errors import HedgerowError
 from ._threads import Latch
 
 _POLL_INTERVAL = 0.1
+_MAX_POLL_INTERVAL = 1
+"""Maximum seconds of a thread's sleep between two polls. A sleep does not count a suspend of the machine."""
 
 
 class Signal(asyncio.Event):
     """An event with a reason. Reading it calls `poll`, so it is correct after a pause, before any timer has run."""
 
-    def __init__(self, poll: Callable[[], HedgerowError | None] = lambda: None) -> None:
+    def __init__(
+        self, poll: Callable[[], HedgerowError | None] | None = None, poll_delay: Callable[[], float] | None = None
+    ) -> None:
         super().__init__()
-        self._poll = poll
+        self.poll_delay = poll_delay or (lambda: math.inf if poll is None else _POLL_INTERVAL)
+        """Returns the seconds for which a waiting thread need not poll."""
+        self._poll = poll or (lambda: None)
         self._reason: HedgerowError | None = None
         self._listeners: set[Callable[[], object]] = set()
         self.for_threads = ThreadSignal(self)
@@ -28,6 +34,11 @@ class Signal(asyncio.Event):
     def reason(self) -> HedgerowError | None:
         """Any thread may read it."""
         return self._reason or self._poll()
+
+    @property
+    def is_aborted(self) -> bool:
+        """Whether the listeners were called. Unlike `is_set`, it does not poll."""
+        return self._reason is not None
 
     def is_set(self) -> bool:
         return self.reason is not None
@@ -44,6 +55,13 @@ class Signal(asyncio.Event):
         self.for_threads.set()
         for listener in list(self._listeners):
             listener()
+
+    def add_listener(self, listener: Callable[[], object]) -> None:
+        """Calls `listener` at a later `abort`."""
+        self._listeners.add(listener)
+
+    def remove_listener(self, listener: Callable[[], object]) -> None:
+        self._listeners.discard(listener)
 
     @contextmanager
     def listening(self, listener: Callable[[], object]) -> Iterator[None]:
@@ -78,14 +96,17 @@ class ThreadSignal(threading.Event):
         """Polls the source, so it notices a loss even while the client's loop is blocked."""
         deadline = math.inf if timeout is None else now() + timeout
         while not self.is_set() and (remaining := deadline - now()) > 0:
-            self._latch.wait(min(remaining, _POLL_INTERVAL))
+            self._latch.wait(min(remaining, self.source.poll_delay(), _MAX_POLL_INTERVAL))
         return self.is_set()
 
 
 @contextmanager
 def any_signal(*sources: Signal) -> Iterator[Signal]:
     """Yields a signal that is set with the first of `sources`."""
-    signal = Signal(lambda: next((reason for source in sources if (reason := source.reason)), None))
+    signal = Signal(
+        lambda: next((reason for source in sources if (reason := source.reason)), None),
+        lambda: min(source.poll_delay() for source in sources),
+    )
 
     def follow() -> None:
         if reason := signal.reason:
@@ -131,10 +152,10 @@ class interrupted_by:  # noqa: N801
     async def __aenter__(self) -> None:
         self._signal.raise_if_set()
         await self._scope.__aenter__()
-        self._signal._listeners.add(self._interrupt)
+        self._signal.add_listener(self._interrupt)
 
     async def __aexit__(self, *failure: Any) -> None:
-        self._signal._listeners.discard(self._interrupt)
+        self._signal.remove_listener(self._interrupt)
         try:
             await self._scope.__aexit__(*failure)
         except TimeoutError:

@@ -83,11 +83,15 @@ async def run_callback(callback: Callable[[], object], stop: Signal, linger: flo
     return task.result()
 
 
+def is_interruption(error: BaseException) -> bool:
+    return isinstance(error, HedgerowError) and error.code in _INTERRUPTION_CODES
+
+
 async def run_until_success(what: str, callback: Callable[[], object], stop: Signal) -> None:
     """Calls a program's function again after each error, until `stop` is set."""
     for failures in itertools.count():
         error = await run_callback(callback, stop)
-        if error is None or (stop.is_set() and isinstance(error, HedgerowError) and error.code in _INTERRUPTION_CODES):
+        if error is None or (stop.is_set() and is_interruption(error)):
             return
         logger.error("%s failed%s", what, "" if stop.is_set() else ", and is called again", exc_info=error)
         await pause(backoff(failures, 0.2, 5), stop)

@@ -1,0 +1,300 @@
+"""The attached client for asyncio. The attached client for threads runs it on a thread of its own."""
+
+import asyncio
+import builtins
+import inspect
+from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
+from typing import Any, Self
+
+from .._arguments import Seconds, bytes_of, check_callable, check_count, check_type, seconds_of
+from .._async_cluster import AsyncCluster
+from .._calls import Calls
+from .._connection import Connection, File, Token
+from .._fork import check_process, is_forked
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._service import Service
+from .._signal import Signal
+from .._tasks import Background
+from .._types import Fence, Member
+from .grant import Grant
+from .handler_call import Handler, current_callers
+from .process import AttachedProcess
+from .runners import HandlerRunner, TaskRunner
+from .sigterm import handling_sigterm
+from .types import KeyMessage, Message, Owned, OwnedChange, Term
+
+HandlerReply = bytes | str | None
+
+_KINDS = {"on_send": pb.DeliveryKind.SEND, "on_broadcast": pb.DeliveryKind.BROADCAST, "on_key": pb.DeliveryKind.KEY}
+
+
+def attach_async(
+    address: str,
+    *,
+    on_send: Callable[[bytes, Message[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
+    on_broadcast: Callable[[bytes, Message[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
+    on_key: Callable[[bytes, KeyMessage[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
+    on_gap: Callable[[], object] | None = None,
+    attach_timeout: Seconds = 60,
+    token: Token = None,
+    timeout: Seconds = 10,
+    ca_file: File | None = None,
+    cert_file: File | None = None,
+    key_file: File | None = None,
+    on_ephemeral_lost: Callable[[], object] | None = None,
+    share_requests: bool = True,
+) -> "AsyncAttachedCluster":
+    """Returns a client for one event loop, which attaches at `async with` or `await`. It has the options of `attach`.
+
+    Each handler is a task. It is canceled when its sender stops waiting, and half a second after the loss of its key or
+    of the leadership. It keeps its key's turn until it has ended. A handler of a broadcast runs to its end.
+
+    Example:
+        async with hedgerow.attach_async("http://127.0.0.1:9090", on_key=on_key) as node:
+            await node.wait_closed()
+    """
+    handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
+    check_callable(**handlers, **given(on_gap=on_gap, on_ephemeral_lost=on_ephemeral_lost))
+    for name, handler in handlers.items():
+        if not is_async(handler):
+            raise TypeError(f"{name} is a plain function, which blocks the loop: use async def, or hedgerow.attach()")
+    connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
+    return AsyncAttachedCluster(connection, timeout, attach_timeout, handlers, on_gap, on_ephemeral_lost, TaskRunner())
+
+
+def given(**functions: Any) -> dict[str, Any]:
+    return {name: function for name, function in functions.items() if function is not None}
+
+
+def is_async(function: Callable[..., object]) -> bool:
+    """Also recognizes a decorated async function, and an object with an async `__call__`."""
+    return any(map(inspect.iscoroutinefunction, (function, inspect.unwrap(function), type(function).__call__)))
+
+
+def connection_to(
+    address: str,
+    token: Token,
+    ca_file: File | None,
+    cert_file: File | None,
+    key_file: File | None,
+    share_requests: bool,
+) -> Connection:
+    if not isinstance(address, str) or "," in address:
+        fix = 'pass only the URL of the node beside this process, such as "http://127.0.0.1:9090"'
+        raise (ValueError if isinstance(address, str) else TypeError)(f"a process attaches to one node: {fix}")
+    check_type(bool, share_requests=share_requests)
+    return Connection(address, token, ca_file, cert_file, key_file, share_requests)
+
+
+class AsyncAttachedCluster(AsyncCluster):
+    """A client that leads, owns keys and handles messages in its node's place. It outlasts restarts of the node.
+
+    The examples of calls that `AttachedCluster` shares omit `await`.
+    """
+
+    def __init__(
+        self,
+        connection: Connection,
+        timeout: Seconds,
+        attach_timeout: Seconds,
+        handlers: Mapping[str, Callable[[bytes, Any], object]],
+        on_gap: Callable[[], object] | None,
+        on_ephemeral_lost: Callable[[], object] | None,
+        runner: HandlerRunner,
+        facade: object = None,
+    ) -> None:
+        """`facade` is the client that the handlers get, if it is not this one."""
+        super().__init__(Calls([connection], timeout), on_ephemeral_lost)
+        self._attach_timeout = seconds_of("attach_timeout", attach_timeout)
+        self._facade = facade or self
+        by_kind = {_KINDS[name]: Handler(name, function) for name, function in handlers.items()}
+        self._process = AttachedProcess(self._facade, self._calls, connection, by_kind, on_gap, runner)
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Self:
+        check_process()
+        try:
+            await self._process.attach(self._attach_timeout)
+        except BaseException:
+            await self.close()
+            raise
+        self._process.start_handlers()  # they run only after the caller has the client
+        return self
+
+    @property
+    def name(self) -> str:
+        """Name of the node."""
+        return self._process.attachment.node.name
+
+    @property
+    def address(self) -> str:
+        """`host:port` of the node's peer listener, as in `members`."""
+        return self._process.attachment.node.node
+
+    @property
+    def is_leader(self) -> bool:
+        """Whether this process leads now. Needs no I/O. Only a process with `on_send` or `while_leader` leads."""
+        self._process.warn_without("leads")
+        return self._process.grant_of(None) is not None
+
+    @property
+    def leader(self) -> str | None:
+        """Address of the node that leads, or None if none is known. Needs no I/O."""
+        return self._process.attachment.leader
+
+    def members(self) -> builtins.list[Member]:
+        """Returns the members that the node has reported last, sorted by address. Needs no I/O.
+
+        Example:
+            addresses = [member.address for member in node.members()]
+        """
+        return list(self._process.members)
+
+    def owned(self, key: str) -> Owned[asyncio.Event] | None:
+        """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
+
+        Only a process with `on_key`, `while_owner` or `observe_owned` owns keys.
+
+        Example:
+            if owned := node.owned("document-1"):
+                node.put("document-1", "text", fence=owned)
+        """
+        check_type(str, key=key)
+        self._process.check_supports("owns", "owned")
+        self._process.warn_without("owns")
+        grant = self._process.grant_of(key)
+        return None if grant is None else Owned[asyncio.Event](grant.name, grant.token, grant.lost, key)
+
+    async def while_leader(self, task: Callable[[Term[asyncio.Event]], object]) -> Background:
+        """Runs `task` in the background in each term of this process. The end of the term cancels it.
+
+        The process goes on leading when the task returns. It calls the task again after an error.
+
+        Example:
+            await node.while_leader(housekeeping)
+        """
+
+        def call(grant: Grant, lost: Signal) -> object:
+            return task(Term[asyncio.Event](grant.name, grant.token, lost))
+
+        check_callable(task=task)
+        return self._process.start_task("the task of while_leader", None, call)
+
+    async def while_owner(self, key: str, task: Callable[[Owned[asyncio.Event]], object]) -> Background:
+        """Runs `task` in the background each time this process gains the key. The loss of the key cancels it.
+
+        The process keeps the key when the task returns. It calls the task again after an error.
+
+        Example:
+            await node.while_owner("tenant-1", follow_orders)
+        """
+
+        def call(grant: Grant, lost: Signal) -> object:
+            return task(Owned[asyncio.Event](grant.name, grant.token, lost, key))
+
+        check_type(str, key=key)
+        check_callable(task=task)
+        key.encode()  # raises here for a key that has no shard
+        return self._process.start_task(f"the task of key {key!r}", key, call)
+
+    async def observe_owned(self, observer: Callable[[OwnedChange], object]) -> Background:
+        """Calls `observer` when this process gains or loses keys, in order and one change at a time.
+
+        Handlers and tasks of gained keys wait for the observer, for up to a second.
+
+        Example:
+            await node.observe_owned(forget_lost_documents)
+        """
+        check_callable(observer=observer)
+        return self._process.observe_owned(observer)
+
+    async def observe(
+        self, observer: Callable[[builtins.list[Member]], object], *, participants_only: bool = False
+    ) -> Background:
+        """Calls `observer` with all members when one joins, leaves or changes its state. A busy one gets the latest.
+
+        With `participants_only`, only a change of the set of participants counts.
+
+        Example:
+            await node.observe(lambda members: print(len(members), "members"))
+        """
+
+        check_callable(observer=observer)
+        check_type(bool, participants_only=participants_only)
+        participants = _participants_of(self._process.members)
+
+        def call(members: Sequence[Member]) -> object:
+            nonlocal participants
+            previous, participants = participants, _participants_of(members)
+            return None if participants_only and participants == previous else observer(list(members))
+
+        return self._process.observe_members(call)
+
+    async def owner_of(self, key: str, *, timeout: Seconds | None = None) -> Member | None:
+        """Asks the node for the member that should own a key. Returns None if it knows none.
+
+        Example:
+            owner = node.owner_of("document-1")
+        """
+        check_type(str, key=key)
+        address = (await self._calls.call(Service.owner, pb.OwnerRequest(key=key), "read", timeout)).owner
+        known = (member for member in self._process.members if member.address == address)
+        return next(known, Member(address, address, "participant")) if address else None
+
+    async def lookup(
+        self, key: str, count: int = 1, *, for_reading: bool = False, timeout: Seconds | None = None
+    ) -> builtins.list[Member]:
+        """Asks the node's sharder for `count` distinct members for a key, in order of preference.
+
+        It needs no store, and gives no lock. `for_reading` includes terminating members. Raises `not_enough_nodes`.
+
+        Example:
+            primary, backup = node.lookup("tenant-1", 2)
+        """
+        check_type(str, key=key)
+        check_count(1, count=count)
+        check_type(bool, for_reading=for_reading)
+        request = pb.LookUpSharderRequest(key=key, count=count, for_reading=for_reading)
+        response = await self._calls.call(Service.look_up_sharder, request, "read", timeout)
+        return [Member(each.name, each.address, each.state) for each in response.members]
+
+    async def send_to_owner(self, key: str, data: bytes | str, *, timeout: Seconds | None = None) -> bytes:
+        """Sends a message to the handler of the key's owner, at most once. The nodes need `--shards`.
+
+        If handlers wait for each other in a cycle, the call fails at its timeout with `conflict`, and names their keys.
+
+        Example:
+            reply = node.send_to_owner("customers/7", "hello")
+        """
+        check_type(str, key=key)
+        request = pb.SendToOwnerRequest(key=key, data=bytes_of(data), callers=current_callers(self._facade) or None)
+        return (await self._calls.call(Service.send_to_owner, request, "at_most_once", timeout)).data
+
+    async def wait_closed(self) -> None:
+        """Waits until the client is closed. If the program has no handler for SIGTERM, that closes it and exits.
+
+        Example:
+            await node.wait_closed()
+        """
+        loop, woken = asyncio.get_running_loop(), asyncio.Event()
+        with self._calls.closed.listening(woken.set), handling_sigterm(lambda: loop.call_soon_threadsafe(woken.set)):
+            await woken.wait()
+        if not self._calls.closed.is_set():
+            await self.close()
+            raise SystemExit
+
+    def _invalidate(self, fence: Fence) -> None:
+        super()._invalidate(fence)
+        self._process.attachment.grants.invalidate(fence.name, fence.token)
+
+    async def _close(self) -> None:
+        if not is_forked():  # a child must not detach its parent
+            await self._process.close()
+            await super()._close()
+
+
+def _participants_of(members: Sequence[Member]) -> set[str]:
+    """A suspect member still owns its keys."""
+    return {member.address for member in members if member.state in ("participant", "suspect")}

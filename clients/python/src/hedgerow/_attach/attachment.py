@@ -1,0 +1,188 @@
+"""The calls of one attachment: its renewals, its stream and its results."""
+
+import asyncio
+from collections.abc import Coroutine, Sequence
+from contextlib import aclosing, suppress
+from typing import Any, Protocol
+
+from .._calls import Calls
+from .._clock import backoff, now
+from .._connection import Connection
+from .._errors import HedgerowError
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._service import Service
+from .._signal import Signal
+from .grant import Grant
+from .grants import Grants
+from .result_sender import ResultSender
+
+_ENDING_CODES = ("claim_lost", "wrong_node")
+_MIN_RENEWAL_INTERVAL = 0.01
+
+
+class AttachmentListener(Protocol):
+    """The process, which outlasts its attachments."""
+
+    def roles(self) -> pb.ProcessRoles: ...
+    def on_grants(self, gained: Sequence[Grant], lost: Sequence[Grant]) -> None: ...
+    def on_members(self, members: Sequence[pb.MemberStatus]) -> None: ...
+    async def on_stream_open(self) -> None: ...
+    def on_deliveries(self, attachment: "Attachment", response: pb.WatchAttachmentResponse) -> None: ...
+    def on_gap(self) -> None: ...
+    def on_error(self, error: HedgerowError) -> None: ...
+    def on_renewed(self) -> None: ...
+
+
+class Attachment:
+    """It runs from its creation until `ended` is set."""
+
+    def __init__(
+        self, calls: Calls, connection: Connection, node: pb.AttachResponse, listener: AttachmentListener
+    ) -> None:
+        self.node = node
+        self.lease = node.lease.to_seconds() if node.lease else 0.0
+        self.ended = Signal()
+        self.is_stream_open = False
+        self.grants = Grants(node, listener.on_grants, self.renew_soon)
+        self.results = ResultSender(self._send_results, self._on_error)
+        self._calls = calls
+        self._connection = connection
+        self._listener = listener
+        self._leader = ""
+        self._renewed_at = now()
+        """Time at which the last successful renewal was sent."""
+        self._renew_after = self.lease / 8
+        self._renewed = asyncio.Event()
+        self._is_renewal_due = asyncio.Event()
+        self._sequence = 0
+        self._received = 0
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._start(self._keep_renewing())
+        self._start(self._keep_watching())
+
+    @property
+    def leader(self) -> str | None:
+        """None also while the node is unreachable for a lease. Any thread may read it."""
+        is_current = not self.ended.is_set() and now() < self._renewed_at + self.lease
+        return self._leader if self._leader and is_current else None
+
+    def renew_soon(self) -> None:
+        self._is_renewal_due.set()
+
+    def end(self, reason: HedgerowError) -> None:
+        self.grants.close(reason.message)
+        self.ended.abort(reason)
+        self.results.close()
+        for task in self._tasks:
+            task.cancel()
+
+    async def detach(self, timeout: float) -> None:
+        """Stops reading the stream, sends the remaining results, and calls Detach. May raise TimeoutError."""
+        async with asyncio.timeout(timeout):
+            for task in self._tasks:
+                task.cancel()
+            await self.results.drain()
+            request = pb.DetachRequest(attachment=self.node.attachment, received=self._received)
+            await self._calls.attempt(Service.detach, request, timeout)
+
+    async def wait_stopped(self) -> None:
+        """Waits for the requests that `end` has canceled."""
+        await self.results.drain()
+        if self._tasks:
+            await asyncio.wait(self._tasks)
+
+    def _start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        task = asyncio.create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+    async def _keep_renewing(self) -> None:
+        """Starts a renewal when one is due. A slow renewal delays the next by at most a quarter of the interval."""
+        while True:
+            self._renewed.clear()
+            self._start(self._renew())
+            if await wait_for_event(self._renewed, max(self._renew_after / 4, _MIN_RENEWAL_INTERVAL)):
+                delay = self._renewed_at + self._renew_after - now()
+                await wait_for_event(self._is_renewal_due, max(delay, _MIN_RENEWAL_INTERVAL))
+
+    async def _renew(self) -> None:
+        self._is_renewal_due.clear()
+        self._sequence += 1
+        request = pb.RenewAttachmentRequest(
+            attachment=self.node.attachment,
+            sequence=self._sequence,
+            applied=self.grants.applied,
+            in_use=self.grants.in_use(),
+            roles=self._listener.roles(),
+        )
+        sent_at = now()
+        try:
+            response = await self._calls.attempt(Service.renew_attachment, request, self.lease / 2)
+        except HedgerowError as error:
+            if error.code in _ENDING_CODES or (error.code != "conflict" and request.sequence > self.grants.applied):
+                self.renew_soon()
+                self._on_error(error)
+            return
+        if self.grants.apply(request.sequence, sent_at, response):
+            self._leader, self._renewed_at = response.leader, sent_at
+            if response.renew_after is not None:
+                self._renew_after = response.renew_after.to_seconds()
+            self._renewed.set()
+            self._listener.on_renewed()
+
+    async def _keep_watching(self) -> None:
+        await self._renewed.wait()  # the node must know the roles
+        sequence = failures = 0
+        while True:
+            sequence += 1
+            request = pb.WatchAttachmentRequest(
+                attachment=self.node.attachment, received=self._received, sequence=sequence
+            )
+            stream = self._connection.stream(Service.watch_attachment, request, self.lease, self.lease)
+            try:
+                async with aclosing(stream):
+                    async for response in stream:
+                        if response.members:
+                            self._listener.on_members(response.members)
+                        if self.is_stream_open:
+                            failures = 0
+                        else:
+                            await self._listener.on_stream_open()
+                            self.is_stream_open = True
+                        self._accept(response)
+            except HedgerowError as error:
+                self._on_error(error)
+            finally:
+                if self.is_stream_open:
+                    self.is_stream_open = False
+                    self._listener.on_gap()
+            await asyncio.sleep(backoff(failures, 0.02, 1))
+            failures += 1
+
+    def _accept(self, response: pb.WatchAttachmentResponse) -> None:
+        if response.renew_now:
+            self.renew_soon()
+        if response.gap:
+            self._listener.on_gap()
+        if response.deliveries:
+            self._received = response.deliveries[-1].number
+        self._listener.on_deliveries(self, response)
+
+    async def _send_results(self, results: list[pb.DeliveryResult]) -> None:
+        request = pb.FinishDeliveriesRequest(attachment=self.node.attachment, results=results)
+        await self._calls.attempt(Service.finish_deliveries, request, self.lease / 2)
+
+    def _on_error(self, error: HedgerowError) -> None:
+        if error.code in _ENDING_CODES:
+            self.end(error)
+        else:
+            self._listener.on_error(error)
+
+
+async def wait_for_event(event: asyncio.Event, timeout: float) -> bool:
+    """Returns whether the event is set."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(timeout):
+            await event.wait()
+    return event.is_set()

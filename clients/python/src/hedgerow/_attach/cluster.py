@@ -1,0 +1,248 @@
+"""The attached client for threads."""
+
+import asyncio
+import builtins
+import inspect
+import sys
+import threading
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Any
+
+from .._arguments import Seconds, check_callable, check_count
+from .._cluster import Cluster, _blocking, _for_threads
+from .._connection import Connection, File, Token
+from .._fork import is_forked
+from .._loop_thread import call_in_thread
+from .._tasks import Background
+from .._threads import has_greenlets
+from .._types import Member
+from .async_cluster import AsyncAttachedCluster, HandlerReply, connection_to, given
+from .runners import ThreadRunner
+from .sigterm import handling_sigterm
+from .thread_pool import ThreadPool
+from .types import KeyMessage, Message, Owned, OwnedChange, Term
+
+_HANDLER_START_DELAY = 0.05
+"""Seconds from the return of `attach` to the first handler, in which the program stores the client in its variable."""
+
+
+def attach(
+    address: str,
+    *,
+    on_send: Callable[[bytes, Message[threading.Event]], HandlerReply] | None = None,
+    on_broadcast: Callable[[bytes, Message[threading.Event]], HandlerReply] | None = None,
+    on_key: Callable[[bytes, KeyMessage[threading.Event]], HandlerReply] | None = None,
+    on_gap: Callable[[], object] | None = None,
+    attach_timeout: Seconds = 60,
+    max_handler_threads: int = 256,
+    token: Token = None,
+    timeout: Seconds = 10,
+    ca_file: File | None = None,
+    cert_file: File | None = None,
+    key_file: File | None = None,
+    on_ephemeral_lost: Callable[[], object] | None = None,
+    share_requests: bool = True,
+) -> "AttachedCluster":
+    """Attaches this process to a node with `--attach`, and returns a client that leads and owns keys in its place.
+
+    A handler gets the message and its context, whose `node` is this client. It returns the reply, and should return
+    when `lost` is set. The options from `token` on are those of `connect`. In a server that forks, call `attach` in
+    each worker, after the fork.
+
+    Example:
+        with hedgerow.attach("http://127.0.0.1:9090", on_key=lambda data, owned: data.upper()) as node:
+            node.wait_closed()
+
+    Args:
+        address: URL of the HTTP listener of the one node beside this process.
+        on_send: Handles the messages to the leader.
+        on_broadcast: Handles the broadcasts. Each attached process gets them.
+        on_key: Handles the messages to the keys that this process owns, one of a key at a time.
+        on_gap: Called when the process may have missed a broadcast: drop your cache.
+        attach_timeout: Maximum wait for a node that is starting.
+        max_handler_threads: Maximum handlers that run at once. Further messages wait. Tasks have their own threads.
+    """
+    handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
+    _check_blocking(**handlers, **given(on_gap=on_gap, on_ephemeral_lost=on_ephemeral_lost))
+    check_count(1, max_handler_threads=max_handler_threads)
+    connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
+    node = AttachedCluster(
+        connection, timeout, attach_timeout, max_handler_threads, handlers, on_gap, on_ephemeral_lost
+    )
+    node._attach()
+    return node
+
+
+def _check_blocking(**functions: Callable[..., object]) -> None:
+    check_callable(**functions)
+    for name, function in functions.items():
+        if inspect.iscoroutinefunction(function):
+            raise TypeError(f"{name} is an async function: pass a plain one, or use hedgerow.attach_async()")
+
+
+class AttachedCluster(Cluster):
+    """A client that leads, owns keys and handles messages in its node's place. It outlasts restarts of the node.
+
+    Handlers, tasks and observers run on threads, and another thread renews the leases.
+    """
+
+    _async: AsyncAttachedCluster
+
+    def __init__(
+        self,
+        connection: Connection,
+        timeout: Seconds,
+        attach_timeout: Seconds,
+        max_handler_threads: int,
+        handlers: dict[str, Callable[[bytes, Any], object]],
+        on_gap: Callable[[], object] | None,
+        on_ephemeral_lost: Callable[[], object] | None,
+    ) -> None:
+        self._runner = ThreadRunner(max_handler_threads)
+        self._pool = ThreadPool()
+        """Threads of tasks and observers. It has no limit, since a task may run for as long as its grant."""
+        super().__init__(
+            AsyncAttachedCluster(
+                connection,
+                timeout,
+                attach_timeout,
+                {name: self._marking_worker()(handler) for name, handler in handlers.items()},
+                on_gap and partial(self._call_in_thread, on_gap),
+                on_ephemeral_lost and partial(self._call_in_thread, on_ephemeral_lost),
+                self._runner,
+                self,
+            )
+        )
+        self._start_work = self._new_work_starter() if has_greenlets() else self._pool.submit
+
+    @property
+    def name(self) -> str:
+        """Name of the node."""
+        return self._async.name
+
+    @property
+    def address(self) -> str:
+        """`host:port` of the node's peer listener, as in `members`."""
+        return self._async.address
+
+    @property
+    def is_leader(self) -> bool:
+        """Whether this process leads now. Needs no I/O. Only a process with `on_send` or `while_leader` leads."""
+        return self._async.is_leader
+
+    @property
+    def leader(self) -> str | None:
+        """Address of the node that leads, or None if none is known. Needs no I/O."""
+        return self._async.leader
+
+    def members(self) -> builtins.list[Member]:
+        """Returns the members that the node has reported last, sorted by address. Needs no I/O.
+
+        Example:
+            addresses = [member.address for member in node.members()]
+        """
+        return self._async.members()
+
+    def owned(self, key: str) -> Owned[threading.Event] | None:
+        """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
+
+        Only a process with `on_key`, `while_owner` or `observe_owned` owns keys.
+
+        Example:
+            if owned := node.owned("document-1"):
+                node.put("document-1", "text", fence=owned)
+        """
+        owned = self._async.owned(key)
+        return None if owned is None else Owned(owned.name, owned.token, _for_threads(owned.lost), key)
+
+    def while_leader(self, task: Callable[[Term[threading.Event]], object]) -> Background:
+        """Runs `task` on a thread in each term of this process. The task must return when `term.lost` is set.
+
+        The process goes on leading when the task returns. It calls the task again after an error.
+
+        Example:
+            node.while_leader(lambda term: node.put("leader", node.name, fence=term))
+        """
+
+        def call(term: Term[asyncio.Event]) -> object:
+            return term.lost.is_set() or task(Term(term.name, term.token, _for_threads(term.lost)))
+
+        _check_blocking(task=task)
+        return self._loop.run(self._async.while_leader(partial(self._call_in_thread, call)))
+
+    def while_owner(self, key: str, task: Callable[[Owned[threading.Event]], object]) -> Background:
+        """Runs `task` on a thread each time this process gains the key. It must return when `owned.lost` is set.
+
+        The process keeps the key when the task returns. It calls the task again after an error.
+
+        Example:
+            node.while_owner("tenant-1", follow_orders)
+        """
+
+        def call(owned: Owned[asyncio.Event]) -> object:
+            return owned.lost.is_set() or task(Owned(owned.name, owned.token, _for_threads(owned.lost), key))
+
+        _check_blocking(task=task)
+        return self._loop.run(self._async.while_owner(key, partial(self._call_in_thread, call)))
+
+    def observe_owned(self, observer: Callable[[OwnedChange], object]) -> Background:
+        """Calls `observer` on a thread when this process gains or loses keys, in order and one change at a time.
+
+        Handlers and tasks of gained keys wait for the observer, for up to a second.
+
+        Example:
+            node.observe_owned(lambda change: [cache.pop(key) for key in list(cache) if key in change.lost])
+        """
+        _check_blocking(observer=observer)
+        return self._loop.run(self._async.observe_owned(partial(self._call_in_thread, observer)))
+
+    def observe(
+        self, observer: Callable[[builtins.list[Member]], object], *, participants_only: bool = False
+    ) -> Background:
+        """Calls `observer` with all members when one joins, leaves or changes its state. A busy one gets the latest.
+
+        With `participants_only`, only a change of the set of participants counts.
+
+        Example:
+            node.observe(lambda members: print(len(members), "members"))
+        """
+        _check_blocking(observer=observer)
+        call = partial(self._call_in_thread, observer)
+        return self._loop.run(self._async.observe(call, participants_only=participants_only))
+
+    owner_of = _blocking(AsyncAttachedCluster.owner_of)
+    lookup = _blocking(AsyncAttachedCluster.lookup)
+    send_to_owner = _blocking(AsyncAttachedCluster.send_to_owner)
+
+    def wait_closed(self) -> None:
+        """Waits until the client is closed, or for Ctrl-C. If the program has no handler for SIGTERM, that exits.
+
+        The end of the `with` block, or of the program, then detaches the process.
+
+        Example:
+            node.wait_closed()
+        """
+        with handling_sigterm(sys.exit):
+            super().wait_closed()
+
+    def _attach(self) -> None:
+        async def attach() -> asyncio.AbstractEventLoop:
+            await self._async._process.attach(self._async._attach_timeout)
+            return asyncio.get_running_loop()
+
+        try:
+            loop = self._loop.run(attach())
+        except BaseException:
+            self._close()
+            raise
+        loop.call_soon_threadsafe(loop.call_later, _HANDLER_START_DELAY, self._async._process.start_handlers)
+
+    def _call_in_thread(self, function: Callable[..., object], *arguments: object) -> Awaitable[None]:
+        return call_in_thread(self._start_work, self._marking_worker()(partial(function, *arguments)))
+
+    def _close(self) -> None:
+        super()._close()
+        if not is_forked():
+            self._runner.close()
+            self._pool.close()

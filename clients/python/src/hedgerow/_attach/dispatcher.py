@@ -1,0 +1,106 @@
+"""Gives each delivery to its handler, one of a key at a time."""
+
+import asyncio
+from collections.abc import Mapping
+from functools import partial
+
+from .._errors import HedgerowError
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .attachment import Attachment
+from .grant import LEADERSHIP, WORK_STOP_TIMEOUT
+from .handler_call import Handler, HandlerCall
+from .runners import HandlerRunner
+
+_CANCEL_DELAY = WORK_STOP_TIMEOUT / 2
+"""Seconds for which a handler may continue after the loss of its grant. A planned move then fails no quick message."""
+
+
+class Dispatcher:
+    """It outlasts attachments, since a key's handler may do so too."""
+
+    def __init__(self, node: object, handlers: Mapping[pb.DeliveryKind, Handler], runner: HandlerRunner) -> None:
+        self.idle = asyncio.Event()
+        self.idle.set()
+        self._node = node
+        self._handlers = handlers
+        self._runner = runner
+        self._calls: dict[tuple[Attachment, int], HandlerCall] = {}
+        self._queues: dict[str, dict[HandlerCall, None]] = {}
+        """The calls of each key, in order. The first has the key's turn."""
+        self._unannounced: set[HandlerCall] = set()
+        """Calls that have their turn, and wait for the observers of their grant."""
+        self._is_closed = False
+
+    def accept(self, attachment: Attachment, delivery: pb.Delivery) -> None:
+        kind, grant = delivery.kind, None
+        handler = None if self._is_closed else self._handlers.get(kind)
+        if kind != pb.DeliveryKind.BROADCAST:
+            grant = attachment.grants.get(delivery.shard if kind == pb.DeliveryKind.KEY else LEADERSHIP)
+            if grant is None or grant.token != delivery.token:
+                handler = None
+        if handler is None:
+            attachment.results.add(delivery.number, None)
+            return
+        call = HandlerCall(self._node, attachment, delivery, handler, grant, self._interrupt)
+        self._calls[attachment, delivery.number] = call
+        self.idle.clear()
+        if kind == pb.DeliveryKind.KEY:
+            queue = self._queues.setdefault(delivery.key, {})
+            queue[call] = None
+            if len(queue) > 1:
+                return
+        self._start(call)
+
+    def cancel(self, attachment: Attachment, number: int) -> None:
+        if call := self._calls.get((attachment, number)):
+            call.abort(HedgerowError("canceled", "the sender no longer waits"))
+
+    def start_announced(self) -> None:
+        """Called when the observers have learned of new grants."""
+        waiting, self._unannounced = self._unannounced, set()
+        for call in waiting:
+            self._start(call)
+
+    def close(self, reason: HedgerowError) -> None:
+        """Refuses further deliveries, and sets `lost` for the present ones."""
+        self._is_closed = True
+        for call in list(self._calls.values()):
+            if not call.has_ended:
+                call.abort(reason)
+
+    def cancel_all(self) -> None:
+        for call in self._calls.values():
+            call.cancel_after(0)
+
+    def _start(self, call: HandlerCall) -> None:
+        if call.grant is not None and not call.grant.announced.is_set():
+            self._unannounced.add(call)
+        else:
+            invoke = partial(call.invoke, self._runner.event_of(call.lost))
+            call.cancel = self._runner.start(invoke, partial(self._finish, call))
+
+    def _interrupt(self, call: HandlerCall) -> None:
+        if call.grant is None:
+            return  # a broadcast is handled even if its sender has left
+        if call.cancel is None:
+            self._unannounced.discard(call)
+            self._finish(call, None, None)
+        elif call.has_started and call.grant.lost.is_set():
+            call.cancel_after(min(_CANCEL_DELAY, call.grant.lease.remaining()))
+        else:
+            call.cancel()
+
+    def _finish(self, call: HandlerCall, reply: object, error: BaseException | None) -> None:
+        delivery = call.delivery
+        call.finish(reply, error)
+        del self._calls[call.attachment, delivery.number]
+        if not self._calls:
+            self.idle.set()
+        if delivery.kind == pb.DeliveryKind.KEY:
+            queue = self._queues[delivery.key]
+            had_turn = next(iter(queue)) is call
+            del queue[call]
+            if not queue:
+                del self._queues[delivery.key]
+            elif had_turn:
+                self._start(next(iter(queue)))

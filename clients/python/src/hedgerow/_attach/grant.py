@@ -1,0 +1,75 @@
+"""The leadership or a shard under one token, and the work that uses it."""
+
+import asyncio
+from collections.abc import Callable
+
+from .._clock import now
+from .._errors import HedgerowError
+from .._fork import is_forked
+from .._signal import Signal
+from .._threads import native_lock
+
+LEADERSHIP = -1
+"""The slot of the leadership. The slot of a shard is its number."""
+WORK_STOP_TIMEOUT = 1
+"""Maximum seconds for which a lost grant stays in use."""
+NOT_RENEWED = "not renewed in time"
+
+
+class Lease:
+    """A deadline that any thread may read. An expired lease stays expired."""
+
+    def __init__(self, deadline: float) -> None:
+        self._deadline = deadline
+        self._lock = native_lock(reentrant=True)  # a signal handler may read it
+
+    def remaining(self) -> float:
+        if is_forked():
+            return 0
+        with self._lock:
+            return max(0, self._deadline - now())
+
+    def renew(self, deadline: float) -> bool:
+        """Returns False if the lease has expired."""
+        with self._lock:
+            if is_running := self.remaining() > 0:
+                self._deadline = deadline
+            return is_running
+
+
+class Grant:
+    """A grant is in use while it is held, and after that until its work has ended or had its second."""
+
+    def __init__(self, slot: int, name: str, token: str, lease: Lease, on_unused: Callable[["Grant"], None]) -> None:
+        self.slot = slot
+        self.name = name
+        """Name of the lock, for a fence."""
+        self.token = token
+        self.lease = lease
+        self.lost = Signal(self._expiry, lease.remaining)
+        self.announced = asyncio.Event()
+        """Set when the observers know the grant. They must drop the state of an earlier token before work starts."""
+        self._on_unused = on_unused
+        self._users = 1
+        self._timer: asyncio.TimerHandle | None = None
+
+    def retain(self) -> None:
+        self._users += 1
+
+    def release(self) -> None:
+        self._users -= 1
+        if self._users == 0 and self._timer is not None:
+            self._timer.cancel()
+            self._on_unused(self)
+
+    def lose(self, reason: str) -> None:
+        """Sets `lost`. The holder must then call `release`."""
+        self._timer = asyncio.get_running_loop().call_later(WORK_STOP_TIMEOUT, self._on_unused, self)
+        self.lost.abort(self._lost_error(reason))
+
+    def _expiry(self) -> HedgerowError | None:
+        return None if self.lease.remaining() else self._lost_error(NOT_RENEWED)
+
+    def _lost_error(self, reason: str) -> HedgerowError:
+        what = "the leadership" if self.slot == LEADERSHIP else f"shard {self.slot}"
+        return HedgerowError("claim_lost", f"{what} is lost: {reason}")

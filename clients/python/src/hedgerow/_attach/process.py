@@ -1,0 +1,307 @@
+"""The state of an attached process, across its attachments."""
+
+import asyncio
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from typing import Literal
+
+from .._calls import Calls
+from .._claim import logger
+from .._claims import worker_name
+from .._clock import backoff, now
+from .._connection import Connection
+from .._errors import HedgerowError, closed_error, is_transient
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._service import Service
+from .._signal import Signal, any_signal, interrupted_by
+from .._tasks import Background, BackgroundGroup, run_until_success
+from .._types import Member
+from .attachment import Attachment, wait_for_event
+from .dispatcher import Dispatcher
+from .grant import LEADERSHIP, WORK_STOP_TIMEOUT, Grant
+from .handler_call import Handler
+from .observers import Observers
+from .outage_log import OutageLog
+from .owned_notifier import OwnedNotifier
+from .runners import HandlerRunner
+from .shards import shard_of
+from .types import OwnedChange
+
+Role = Literal["leads", "owns"]
+
+_ATTACH_TIMEOUT = 5
+"""Seconds for one call of Attach."""
+_CLOSE_TIMEOUT = 5
+"""Seconds that `close` waits for handlers and tasks."""
+_DETACH_TIMEOUT = 2
+_HANDLER_ROLES: Mapping[pb.DeliveryKind, Role] = {pb.DeliveryKind.SEND: "leads", pb.DeliveryKind.KEY: "owns"}
+_MISSING_ROLES: Mapping[Role, str] = {
+    "leads": "is_leader is false, since this process has no work for a leader: pass on_send, or call while_leader",
+    "owns": "owned returns None, since this process has no work for keys: pass on_key, or call observe_owned",
+}
+
+
+class AttachedProcess:
+    """Attaches again after each loss, and passes an attachment's events to the handlers, tasks and observers."""
+
+    def __init__(
+        self,
+        node: object,
+        calls: Calls,
+        connection: Connection,
+        handlers: Mapping[pb.DeliveryKind, Handler],
+        on_gap: Callable[[], object] | None,
+        runner: HandlerRunner,
+    ) -> None:
+        self.members: tuple[Member, ...] = ()
+        self._calls = calls
+        self._connection = connection
+        self._handlers = handlers
+        self._on_gap = on_gap
+        self._dispatcher = Dispatcher(node, handlers, runner)
+        self._tasks = BackgroundGroup()
+        self._observing = BackgroundGroup()
+        self._gap_observers = Observers[None]("on_gap", self._observing, latest_only=True)
+        self._member_observers = Observers[Sequence[Member]](
+            "the observer of observe", self._observing, latest_only=True
+        )
+        self._owned_notifier = OwnedNotifier(self._observing, self._on_announced)
+        self._announced = asyncio.Event()
+        """Set and replaced when work may start under new grants."""
+        self._role_users = Counter(role for kind, role in _HANDLER_ROLES.items() if kind in handlers)
+        self._role_warnings = dict(_MISSING_ROLES)
+        self._attachment: Attachment | None = None
+        self._attaching: asyncio.Task[None] | None = None
+        self._settled = asyncio.Event()
+        """Set when the first attachment is complete, or was refused."""
+        self._refusal: HedgerowError | None = None
+        """The error that has failed the first attachment."""
+        self._may_handle = asyncio.Event()
+        self._outages = OutageLog(connection.address)
+        self._closed = Signal()
+
+    @property
+    def attachment(self) -> Attachment:
+        """The newest attachment, which may have ended."""
+        if self._attachment is None:
+            raise RuntimeError("the client is not attached yet: use `async with` or `await` on attach_async()")
+        return self._attachment
+
+    async def attach(self, timeout: float) -> None:
+        """Waits for the first attachment. Its deliveries wait for `start_handlers`."""
+        self._closed.raise_if_set()
+        if self._attaching is None:
+            self._attaching = asyncio.create_task(self._keep_attached())
+            if (on_gap := self._on_gap) is not None:
+                self._gap_observers.add(lambda _: on_gap())
+        await wait_for_event(self._settled, timeout)
+        if self._attaching.done() and not self._attaching.cancelled():
+            self._attaching.result()
+        self._closed.raise_if_set()
+        if self._refusal is not None:
+            raise self._refusal
+        if not self._settled.is_set():
+            problem = f"{self._connection.address} did not respond in time"
+            silence = HedgerowError("timeout", f"{problem}: check that its node runs, or raise attach_timeout")
+            raise self._outages.last_error or silence
+
+    def start_handlers(self) -> None:
+        self._may_handle.set()
+
+    def grant_of(self, key: str | None) -> Grant | None:
+        """Returns the grant of a key, or for None the leadership. Any thread may call it."""
+        attachment = self.attachment
+        if key is None:
+            return attachment.grants.get(LEADERSHIP)
+        return attachment.grants.get(shard_of(key, attachment.node.shards)) if attachment.node.shards else None
+
+    def check_supports(self, role: Role, what: str) -> None:
+        node, address = self.attachment.node, self._connection.address
+        if role == "leads" and not node.leader_lock:
+            raise HedgerowError("not_supported", f"{what} needs a leader, and {address} has no store: set its --store")
+        if role == "owns" and not node.shards:
+            raise HedgerowError("not_supported", f"{what} needs shards, and {address} has none: set its --shards")
+
+    def warn_without(self, role: Role) -> None:
+        """Warns once. Any thread may call it."""
+        if not self._role_users[role] and not self._closed.is_set() and (text := self._role_warnings.pop(role, None)):
+            logger.warning(text)
+
+    def start_task(self, what: str, key: str | None, task: Callable[[Grant, Signal], object]) -> Background:
+        """Runs the task under each grant of a key, or for None under each term."""
+        role: Role = "leads" if key is None else "owns"
+        self.check_supports(role, "while_leader" if key is None else "while_owner")
+        return self._with_role(role, self._tasks.start(partial(self._run_task, what, key, task)))
+
+    def observe_owned(self, observer: Callable[[OwnedChange], object]) -> Background:
+        self.check_supports("owns", "observe_owned")
+        return self._with_role("owns", self._owned_notifier.observers.add(observer))
+
+    def observe_members(self, observer: Callable[[Sequence[Member]], object]) -> Background:
+        return self._member_observers.add(observer)
+
+    async def close(self) -> None:
+        self._closed.abort(reason := closed_error())
+        self._settled.set()
+        if self._attaching is not None:
+            self._attaching.cancel()
+            await asyncio.wait([self._attaching])
+        attachment = self._attachment
+        if attachment is not None:
+            attachment.grants.close("the client is closed")
+            attachment.renew_soon()
+        self._dispatcher.close(reason)
+        _, has_ended = await asyncio.gather(
+            self._tasks.close(_CLOSE_TIMEOUT), wait_for_event(self._dispatcher.idle, _CLOSE_TIMEOUT)
+        )
+        if not has_ended:
+            logger.warning("the client closes while a handler runs: return when `lost` is set")
+            self._dispatcher.cancel_all()
+        if attachment is not None:
+            await attachment.grants.unused.wait()
+            await self._detach(attachment)
+        await self._observing.close(WORK_STOP_TIMEOUT)
+
+    def roles(self) -> pb.ProcessRoles:
+        if self._closed.is_set():
+            return pb.ProcessRoles()
+        node = self.attachment.node
+        leads, owns = (
+            bool(self._role_users["leads"] and node.leader_lock),
+            bool(self._role_users["owns"] and node.shards),
+        )
+        return pb.ProcessRoles(
+            leads=leads,
+            owns=owns,
+            handles_send=leads and pb.DeliveryKind.SEND in self._handlers,
+            handles_broadcast=pb.DeliveryKind.BROADCAST in self._handlers,
+            handles_key=owns and pb.DeliveryKind.KEY in self._handlers,
+        )
+
+    def on_grants(self, gained: Sequence[Grant], lost: Sequence[Grant]) -> None:
+        self._owned_notifier.notify(gained, lost, self.attachment.node.shards)
+
+    def on_members(self, members: Sequence[pb.MemberStatus]) -> None:
+        current = tuple(Member(each.name, each.address, each.state) for each in members)
+        if current != self.members:
+            self.members = current
+            self._member_observers.notify(current)
+
+    async def on_stream_open(self) -> None:
+        if self._settled.is_set():
+            self.on_gap()
+        self._settled.set()
+        self._outages.end_outage()
+        await self._may_handle.wait()
+
+    def on_deliveries(self, attachment: Attachment, response: pb.WatchAttachmentResponse) -> None:
+        for delivery in response.deliveries:
+            self._dispatcher.accept(attachment, delivery)
+        for number in response.canceled:
+            self._dispatcher.cancel(attachment, number)
+
+    def on_gap(self) -> None:
+        if self._refusal is None and not self._closed.is_set():
+            self._gap_observers.notify(None)
+
+    def on_error(self, error: HedgerowError) -> None:
+        """A refusal fails the first attachment, unless the node has only restarted."""
+        if not self._settled.is_set() and not is_transient(error) and error.code != "claim_lost":
+            self._refusal = error
+            self._settled.set()
+        elif self._refusal is None and not self._closed.is_set():
+            self._outages.add(error)
+
+    def on_renewed(self) -> None:
+        if self.attachment.is_stream_open:
+            self._outages.end_outage()
+
+    async def _keep_attached(self) -> None:
+        failures = 0
+        try:
+            while self._refusal is None:
+                try:
+                    attachment, began = await self._attach_once(), now()
+                    await attachment.ended.wait()
+                    self._connection.set_attachment(None)
+                    if now() - began > attachment.lease:
+                        failures = 0
+                    await attachment.grants.unused.wait()
+                    attachment.ended.raise_if_set()
+                except HedgerowError as error:
+                    self.on_error(error)
+                await asyncio.sleep(backoff(failures, 0.05, 1))
+                failures += 1
+        finally:
+            self._settled.set()  # `attach` raises an unexpected error
+
+    async def _attach_once(self) -> Attachment:
+        try:
+            node = await self._calls.attempt(Service.attach, pb.AttachRequest(process=worker_name()), _ATTACH_TIMEOUT)
+        except HedgerowError as error:
+            if error.code != "not_supported" or "--attach" in error.message:
+                raise
+            problem = f"{self._connection.address} cannot attach a process"
+            raise HedgerowError(error.code, f"{problem}: run a node of 0.5.0 or later there, with --attach") from None
+        if not node.attachment or node.lease is None:
+            raise HedgerowError(
+                "not_supported", "the response has no attachment, so no node sent it: check the address"
+            )
+        self._connection.set_attachment(node.attachment)
+        self._attachment = Attachment(self._calls, self._connection, node, self)
+        for kind, role in _HANDLER_ROLES.items():
+            try:
+                if self._role_users[role]:
+                    self.check_supports(role, self._handlers[kind].name if kind in self._handlers else "a task")
+            except HedgerowError as error:
+                self.on_error(error)
+        return self._attachment
+
+    async def _detach(self, attachment: Attachment) -> None:
+        try:
+            if not attachment.ended.is_set():
+                await attachment.detach(_DETACH_TIMEOUT)
+        except (HedgerowError, TimeoutError) as error:
+            if self._may_handle.is_set():
+                cause = str(error) or "no response"
+                logger.warning("the process was not detached, so its node waits for the lease: %s", cause)
+        finally:
+            attachment.end(closed_error())
+            self._connection.set_attachment(None)
+        await attachment.wait_stopped()
+
+    def _with_role(self, role: Role, background: Background) -> Background:
+        def count(change: int) -> None:
+            had_role = self._role_users[role] > 0
+            self._role_users[role] += change
+            if had_role != (self._role_users[role] > 0):
+                self.attachment.renew_soon()
+
+        count(1)
+        background._task.add_done_callback(lambda _: count(-1))
+        return background
+
+    def _on_announced(self) -> None:
+        self._dispatcher.start_announced()
+        self._announced.set()
+        self._announced = asyncio.Event()
+
+    async def _run_task(
+        self, what: str, key: str | None, task: Callable[[Grant, Signal], object], stopping: Signal
+    ) -> None:
+        """Keeps the grant when the task returns. After a loss it waits for the task's end, then for the next grant."""
+        while not stopping.is_set():
+            try:
+                async with interrupted_by(stopping):
+                    while (grant := self.grant_of(key)) is None or not grant.announced.is_set():
+                        await self._announced.wait()
+            except HedgerowError:  # it was stopped
+                return
+            with any_signal(grant.lost, stopping) as stop:
+                grant.retain()
+                try:
+                    await run_until_success(what, partial(task, grant, stop), stop)
+                finally:
+                    grant.release()
+                await stop.wait()

@@ -1,0 +1,97 @@
+"""Sends the results of deliveries to the node."""
+
+import asyncio
+import itertools
+from collections import deque
+from collections.abc import Awaitable, Callable
+from typing import Literal
+
+from protobuf import Oneof
+
+from .._clock import backoff
+from .._errors import HedgerowError
+from .._gen.hedgerow.v1 import hedgerow_pb as pb
+
+Outcome = bytes | str | None
+"""A reply, the message of a failure, or None for a delivery whose handler was not called."""
+
+_Reply = Oneof[Literal["reply"], bytes]
+_Refused = Oneof[Literal["refused"], bool]
+_Failure = Oneof[Literal["failure"], str]
+
+_MAX_IN_FLIGHT = 2
+_MAX_RESULTS = 256
+_MAX_BYTES = 256 * 1024
+
+
+class ResultSender:
+    """Results that are ready share a request. A failed request is repeated until `close`."""
+
+    def __init__(
+        self, send: Callable[[list[pb.DeliveryResult]], Awaitable[object]], on_error: Callable[[HedgerowError], None]
+    ) -> None:
+        self._send = send
+        self._on_error = on_error
+        self._ready: deque[tuple[int, Outcome]] = deque()
+        self._senders: set[asyncio.Task[None]] = set()
+        self._is_starting = False
+        self._is_closed = False
+
+    def add(self, number: int, outcome: Outcome) -> None:
+        if not self._is_closed:
+            self._ready.append((number, outcome))
+            self._start_sender()
+
+    async def drain(self) -> None:
+        while senders := [sender for sender in self._senders if not sender.done()]:
+            await asyncio.wait(senders)
+
+    def close(self) -> None:
+        self._is_closed = True
+        self._ready.clear()
+        for sender in self._senders:
+            sender.cancel()
+
+    def _start_sender(self) -> None:
+        if self._ready and not self._is_starting and len(self._senders) < _MAX_IN_FLIGHT:
+            self._is_starting = True
+            self._senders.add(asyncio.create_task(self._send_ready()))
+
+    async def _send_ready(self) -> None:
+        self._is_starting = False
+        try:
+            while batch := self._take_batch():
+                self._start_sender()
+                await self._send_until_success(batch)
+        finally:
+            self._senders.discard(asyncio.current_task())
+
+    def _take_batch(self) -> list[tuple[int, Outcome]]:
+        batch: list[tuple[int, Outcome]] = []
+        size = 0
+        while self._ready and len(batch) < _MAX_RESULTS:
+            size += len(self._ready[0][1] or b"")
+            if batch and size > _MAX_BYTES:
+                break
+            batch.append(self._ready.popleft())
+        return batch
+
+    async def _send_until_success(self, batch: list[tuple[int, Outcome]]) -> None:
+        for failures in itertools.count():
+            try:
+                await self._send([_result_of(number, outcome) for number, outcome in batch])
+                return
+            except HedgerowError as error:
+                self._on_error(error)
+                if error.code == "too_large":  # a proxy would refuse each repetition, and later results would wait
+                    failure = f"the reply was not sent: {error.message}"
+                    batch = [(number, failure if isinstance(each, bytes) else each) for number, each in batch]
+                await asyncio.sleep(backoff(failures, 0.02, 1))
+
+
+def _result_of(number: int, outcome: Outcome) -> pb.DeliveryResult:
+    if isinstance(outcome, bytes):
+        return pb.DeliveryResult(number=number, result=_Reply("reply", outcome))
+    if outcome is None:
+        return pb.DeliveryResult(number=number, result=_Refused("refused", True))
+    return pb.DeliveryResult(number=number, result=_Failure("failure", outcome))

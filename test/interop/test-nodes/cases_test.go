@@ -2,9 +2,9 @@
 package app
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"runtime"
 	"strings"
@@ -13,7 +13,6 @@ import (
 
 	"hedgerow"
 	"hedgerow/hedgerowtest"
-	pb "hedgerow/hedgerowv1"
 )
 
 func check(t *testing.T, err error) {
@@ -76,11 +75,17 @@ func TestZeroClaimsLastForeverAndAreNoFence(t *testing.T) {
 	}
 }
 
-func TestWithAttachAProcessCanAttachAndTheNodeHasShards(t *testing.T) {
-	api := pb.NewHedgerowServiceClient(http.DefaultClient, hedgerowtest.Start(t, hedgerowtest.Attach()).Address)
-	attached, err := api.Attach(t.Context(), &pb.AttachRequest{Process: "test"})
-	if attached.GetShards() != 251 {
-		t.Fatal(attached, err)
+func TestWithAttachAServiceOwnsKeys(t *testing.T) {
+	node := hedgerowtest.Start(t, hedgerowtest.Attach())
+	service, err := hedgerow.Attach(t.Context(), node.Address, hedgerow.AttachConfig{
+		OnKey: func(_ context.Context, message hedgerow.Message) ([]byte, error) {
+			return []byte("owner of " + message.Key), nil
+		},
+	})
+	check(t, err)
+	defer service.Close()
+	if reply, err := node.Client.SendToOwner(t.Context(), "a", nil); string(reply) != "owner of a" {
+		t.Fatal(reply, err)
 	}
 }
 

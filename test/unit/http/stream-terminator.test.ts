@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { ClientTokens } from "../../../src/http/access/access.ts";
+import { Dismissal } from "../../../src/http/dismissal.ts";
 import { StreamTerminator } from "../../../src/http/stream-terminator.ts";
 import { tokensOf } from "../../../src/http/access/tokens.ts";
 
@@ -61,4 +62,19 @@ test("at a stop all streams end, and token changes are no longer followed", () =
     expect(codeOf(ends.signalFor(call(HOLD, "a")))).toBe(Code.Unavailable);
   }
   expect(followers.size).toBe(0);
+});
+
+test("a dismissal spares only the streams of live attachments, even if others have the same token", () => {
+  for (const tokens of [changing().tokens, null]) {
+    const dismissal = new Dismissal((id) => id === "live");
+    const ends = new StreamTerminator(tokens, dismissal);
+    const open = () => ["live", "ended", null].map((id) => ends.signalFor(call(HOLD, "a"), id));
+    const before = open();
+    dismissal.begin();
+    const after = open();
+    for (const signals of [before, after])
+      expect(signals.map(({ aborted }) => aborted)).toEqual([false, true, true]);
+    ends.stop();
+    expect([...before, ...after].map(codeOf)).toEqual(Array(6).fill(Code.Unavailable));
+  }
 });

@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
 import { NODE_COMMANDS } from "../../../../src/cli/dev/node-commands.ts";
+import { SERVICE_BOUNDS } from "../../../../src/messaging/service-bounds.ts";
 import { until } from "../../../kit/wait.ts";
 import { attachingNode, WITHOUT_STORE } from "./nodes.ts";
-import { type Api, bytes, LISTENER, RawProcess, textOf } from "./raw-process.ts";
+import { type Api, bytes, LISTENER, outcomeOf, RawProcess, textOf } from "./raw-process.ts";
 
 /** The reply or error of each node. */
 async function broadcast(api: Api, text = "", onlySendTo: string[] = []): Promise<string[]> {
@@ -41,6 +42,22 @@ test("a process without a stream is not waited for, and its next stream reports 
   expect(await replied).toEqual(["present"]);
   const { value } = await api.watchAttachment({ attachment })[Symbol.asyncIterator]().next();
   expect(value).toMatchObject({ gap: true, deliveries: [] });
+}, 30_000);
+
+test("a process with too many unfinished broadcasts misses the next, and the others get it", async () => {
+  const { api, url } = await attachingNode([...WITHOUT_STORE, "--max-message", "64MiB"]);
+  const slow = await RawProcess.attach(url, LISTENER);
+  const leave = new AbortController();
+  const data = new Uint8Array(SERVICE_BOUNDS.waitingBytes);
+  void outcomeOf(Array.fromAsync(api.broadcast({ data }, { signal: leave.signal })));
+  await slow.next();
+  leave.abort();
+  const quick = await RawProcess.attach(url, LISTENER);
+  const replied = broadcast(api);
+  await quick.reply(await quick.next(), "");
+  expect(await replied).toEqual([expect.stringContaining("1 unfinished broadcasts")]);
+  await until(() => slow.gaps === 1);
+  expect([slow.deliveries.length, quick.gaps]).toEqual([1, 0]);
 }, 30_000);
 
 test("a broadcast that exceeds the node's limit is a gap for its processes", async () => {

@@ -82,6 +82,20 @@ test("a message waits until its process has a stream, and goes out again after a
   expect(textOf((await reply).data)).toBe("done");
 }, 30_000);
 
+test("a process gets no message under a grant that it has not listed", async () => {
+  const { api, url } = await attachingNode();
+  const process = await RawProcess.attach(url, {});
+  process.appliesResponses = false;
+  process.roles = LEADER;
+  await until(async () => (await api.status({})).isLeader);
+  expect(await outcomeOf(api.send({}, { timeoutMs: 1_000 }))).toStartWith("unavailable");
+  expect(process.deliveries).toEqual([]);
+  const sent = outcomeOf(api.send({}));
+  process.appliesResponses = true;
+  await process.reply(await process.next(), "");
+  expect(await sent).toBe("ok");
+}, 30_000);
+
 test("an active process without the handler gives no_handler", async () => {
   const { api, url } = await attachingNode(WITH_SHARDS);
   await RawProcess.attach(url, { leads: true, owns: true }, "worker");

@@ -58,6 +58,8 @@ export class RawProcess {
   held: Grants | undefined;
   /** If set, renewals list these grants instead of the held ones. */
   inUse: Pick<Grants, "leaderToken" | "shardTokens"> | undefined;
+  /** false: the process renews as if the responses were lost. */
+  appliesResponses = true;
   /** The outcome of the newest stream. */
   streamEnd: Promise<string> = Promise.resolve("ok");
   #sequence = 0n;
@@ -104,7 +106,7 @@ export class RawProcess {
     const { attachment, roles, inUse = this.held } = this;
     const request = { attachment, sequence, applied: this.#applied, roles };
     const { held } = await this.api.renewAttachment({ ...request, ...(inUse && { inUse }) });
-    if (sequence < this.#applied) return;
+    if (sequence < this.#applied || !this.appliesResponses) return;
     this.#applied = sequence;
     this.held = held;
   }

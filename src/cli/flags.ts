@@ -61,6 +61,11 @@ export const SERVE_FLAGS = {
       ...values.SWITCH,
       help: "the service beside this node attaches with a client, and then leads, owns keys and handles messages in the node's place",
     },
+    sharder: {
+      ...values.sharder,
+      similarOption: "sharder",
+      help: "algorithm that maps keys to members for attached processes: ring, ring:TOKENS, rendezvous, multiprobe, ringHash or maglev; same on all nodes; empty: ring:512",
+    },
     onSend: {
       ...values.callbackUrl,
       similarOption: "onSend",

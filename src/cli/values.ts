@@ -1,3 +1,4 @@
+import type { SharderOptions } from "../api/members.ts";
 import { TrustedProxies } from "../http/access/trusted-proxies.ts";
 import { readable, readableUrl } from "../node/options/setting-kinds.ts";
 
@@ -39,6 +40,21 @@ function serverOrigin(text: string): string | null {
   const plain = url.pathname === "/" && url.search === "" && url.hash === "" && url.username === "";
   return plain && (url.protocol === "http:" || url.protocol === "https:") ? url.origin : null;
 }
+
+const SHARDERS = ["ring", "rendezvous", "multiprobe", "ringHash", "maglev"] as const;
+
+/** A sharder's algorithm, the ring optionally with its tokens per node; null for the empty text. */
+export const sharder = readable(
+  "HOW",
+  `give ${SHARDERS.join(", ")}, or a ring with its tokens per node, as in ring:128`,
+  (text): SharderOptions | null | undefined => {
+    if (text === "") return null;
+    const [, tokens] = /^ring:([1-9]\d*)$/.exec(text) ?? [];
+    if (tokens !== undefined) return { algorithm: "ring", tokens: Number(tokens) };
+    const algorithm = SHARDERS.find((name) => name === text);
+    return algorithm && { algorithm };
+  },
+);
 
 /** URL of a service that handles messages; null for the empty text. */
 export const callbackUrl = readableUrl(

@@ -124,6 +124,7 @@ async function serve(
     route: routeOf(config, logger),
     tls: tlsOf(config),
     passive: config.passive,
+    sharder: config.sharder ?? undefined,
     ...demo,
     ...sidecar.handlers,
     logger,

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { MAX_ATTACHMENTS } from "../../../../src/attach/attachments.ts";
+import { rendezvous, ring } from "../../../../src/hashing/algorithms.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../../kit/cli/process-kit.ts";
 import { ANY_PORTS, serve } from "../../../kit/cli/serve-kit.ts";
@@ -63,6 +64,27 @@ test("without a store, a process follows the members, and another node refuses i
   const elsewhere = second.api.renewAttachment({ attachment: process.attachment, sequence: 99n });
   expect(await outcomeOf(elsewhere)).toMatch(/^wrong_node: .*load balancer/);
 }, 30_000);
+
+test.each([
+  ["ring:3", () => ring(3)],
+  ["rendezvous", rendezvous],
+])(
+  "with --sharder %s, a lookup names the members that this algorithm chooses",
+  async (name, create) => {
+    const flags = [...WITHOUT_STORE, "--sharder", name];
+    const first = await attachingNode(flags);
+    await attachingNode([...flags, "--join", first.peer]);
+    await until(async () => (await outcomeOf(first.api.lookUpSharder({ count: 2 }))) === "ok");
+    const expected = create();
+    const { members } = await first.api.status({});
+    expected.update(members.map(({ name }) => ({ name, state: "participant" })));
+    for (const key of Array.from({ length: 50 }, (_, i) => `k${i}`)) {
+      const found = await first.api.lookUpSharder({ key });
+      expect(found.members).toMatchObject([{ name: expected.owner(key).name }]);
+    }
+  },
+  30_000,
+);
 
 test("a later stream ends the previous one, and a late one is refused", async () => {
   const node = await attachingNode(WITHOUT_STORE);

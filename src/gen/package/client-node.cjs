@@ -94,6 +94,8 @@ __export(exports_node, {
   AcquireRunResponseSchema: () => AcquireRunResponseSchema,
   AcquireSemaphoreRequestSchema: () => AcquireSemaphoreRequestSchema,
   AcquireSemaphoreResponseSchema: () => AcquireSemaphoreResponseSchema,
+  AttachRequestSchema: () => AttachRequestSchema,
+  AttachResponseSchema: () => AttachResponseSchema,
   BatchClaimsRequestSchema: () => BatchClaimsRequestSchema,
   BatchClaimsResponseSchema: () => BatchClaimsResponseSchema,
   BatchReadsRequestSchema: () => BatchReadsRequestSchema,
@@ -116,13 +118,22 @@ __export(exports_node, {
   DeleteResponseSchema: () => DeleteResponseSchema,
   DeleteScheduleRequestSchema: () => DeleteScheduleRequestSchema,
   DeleteScheduleResponseSchema: () => DeleteScheduleResponseSchema,
+  DeliveryKind: () => DeliveryKind,
+  DeliveryKindSchema: () => DeliveryKindSchema,
+  DeliveryResultSchema: () => DeliveryResultSchema,
+  DeliverySchema: () => DeliverySchema,
+  DetachRequestSchema: () => DetachRequestSchema,
+  DetachResponseSchema: () => DetachResponseSchema,
   EntrySchema: () => EntrySchema,
   ErrorDetailSchema: () => ErrorDetailSchema,
   FenceSchema: () => FenceSchema,
+  FinishDeliveriesRequestSchema: () => FinishDeliveriesRequestSchema,
+  FinishDeliveriesResponseSchema: () => FinishDeliveriesResponseSchema,
   FinishRunRequestSchema: () => FinishRunRequestSchema,
   FinishRunResponseSchema: () => FinishRunResponseSchema,
   GetRequestSchema: () => GetRequestSchema,
   GetResponseSchema: () => GetResponseSchema,
+  GrantsSchema: () => GrantsSchema,
   HedgerowError: () => HedgerowError,
   HedgerowService: () => HedgerowService,
   HoldLockRequestSchema: () => HoldLockRequestSchema,
@@ -138,6 +149,8 @@ __export(exports_node, {
   KeysResponseSchema: () => KeysResponseSchema,
   ListRequestSchema: () => ListRequestSchema,
   ListResponseSchema: () => ListResponseSchema,
+  LookUpSharderRequestSchema: () => LookUpSharderRequestSchema,
+  LookUpSharderResponseSchema: () => LookUpSharderResponseSchema,
   LostRecordsSchema: () => LostRecordsSchema,
   MemberStatusSchema: () => MemberStatusSchema,
   NodeConditionSchema: () => NodeConditionSchema,
@@ -147,6 +160,7 @@ __export(exports_node, {
   OwnerRequestSchema: () => OwnerRequestSchema,
   OwnerResponseSchema: () => OwnerResponseSchema,
   ProcessLimitsSchema: () => ProcessLimitsSchema,
+  ProcessRolesSchema: () => ProcessRolesSchema,
   PurgeRequestSchema: () => PurgeRequestSchema,
   PurgeResponseSchema: () => PurgeResponseSchema,
   PutRequestSchema: () => PutRequestSchema,
@@ -155,6 +169,8 @@ __export(exports_node, {
   ReleaseLockResponseSchema: () => ReleaseLockResponseSchema,
   ReleaseSemaphoreRequestSchema: () => ReleaseSemaphoreRequestSchema,
   ReleaseSemaphoreResponseSchema: () => ReleaseSemaphoreResponseSchema,
+  RenewAttachmentRequestSchema: () => RenewAttachmentRequestSchema,
+  RenewAttachmentResponseSchema: () => RenewAttachmentResponseSchema,
   RenewRunRequestSchema: () => RenewRunRequestSchema,
   RenewRunResponseSchema: () => RenewRunResponseSchema,
   RevokeLockRequestSchema: () => RevokeLockRequestSchema,
@@ -200,12 +216,15 @@ __export(exports_node, {
   StreamToLeaderResponseSchema: () => StreamToLeaderResponseSchema,
   TransactRequestSchema: () => TransactRequestSchema,
   TransactResponseSchema: () => TransactResponseSchema,
+  WatchAttachmentRequestSchema: () => WatchAttachmentRequestSchema,
+  WatchAttachmentResponseSchema: () => WatchAttachmentResponseSchema,
   WatchLogRequestSchema: () => WatchLogRequestSchema,
   WatchLogResponseSchema: () => WatchLogResponseSchema,
   WatchMembersRequestSchema: () => WatchMembersRequestSchema,
   WatchMembersResponseSchema: () => WatchMembersResponseSchema,
   WatchPrefixRequestSchema: () => WatchPrefixRequestSchema,
   WatchPrefixResponseSchema: () => WatchPrefixResponseSchema,
+  attach: () => attach2,
   connect: () => connect3,
   createClient: () => createClient2,
   file_hedgerow_v1_hedgerow: () => file_hedgerow_v1_hedgerow,
@@ -298,6 +317,7 @@ var ERROR_CODES = {
   stopped: { connect: import_connect.Code.Unavailable, http: 503 },
   other_cluster: { connect: import_connect.Code.FailedPrecondition, http: 409 },
   wrong_cluster: { connect: import_connect.Code.FailedPrecondition, http: 409 },
+  wrong_node: { connect: import_connect.Code.FailedPrecondition, http: 409 },
   store_failed: { connect: import_connect.Code.Internal, http: 503 },
   unauthenticated: { connect: import_connect.Code.Unauthenticated, http: 401 },
   forbidden: { connect: import_connect.Code.PermissionDenied, http: 403 },
@@ -366,23 +386,193 @@ function kindOf(given) {
   return typeof given === "object" ? "an object" : `a ${typeof given}`;
 }
 
-// src/client/connect-options.ts
+// src/api/checks/arguments.ts
 var isText = (given) => typeof given === "string";
+var isNumber = (given) => typeof given === "number" && !Number.isNaN(given);
+var TEXT = ["a string", isText];
+var TEXTS = ["an array of strings", (given) => Array.isArray(given) && given.every(isText)];
+var YES_NO = ["true or false", (given) => typeof given === "boolean"];
+var NUMBER = ["a number", isNumber];
+var MILLISECONDS = ["a number of milliseconds", isNumber];
+var CALLBACK = ["a function", (given) => typeof given === "function"];
+var KINDS = {
+  addresses: TEXTS,
+  attempts: NUMBER,
+  catchUp: YES_NO,
+  change: CALLBACK,
+  cron: TEXT,
+  cursor: TEXT,
+  data: ["a string or a Uint8Array", (given) => typeof given === "string" || isBytes(given)],
+  delete: TEXTS,
+  detached: YES_NO,
+  directWrite: YES_NO,
+  diskBytes: NUMBER,
+  ephemeral: YES_NO,
+  expiryMs: MILLISECONDS,
+  fence: [
+    "{ name, token } of a held lock, two strings",
+    (given) => isObject(given) && isText(Reflect.get(given, "name")) && isText(Reflect.get(given, "token"))
+  ],
+  fromId: TEXT,
+  graceMs: MILLISECONDS,
+  id: TEXT,
+  if: ["an array of { key, version }", isObjectArray],
+  ifVersion: TEXT,
+  input: [
+    "an iterable of strings and Uint8Arrays, such as an array or an async generator",
+    (given) => typeof given === "object" && given !== null && !isBytes(given) && ((Symbol.asyncIterator in given) || (Symbol.iterator in given))
+  ],
+  job: CALLBACK,
+  key: TEXT,
+  label: TEXT,
+  leaseMs: MILLISECONDS,
+  limit: ["a whole number", Number.isSafeInteger],
+  memoryBytes: NUMBER,
+  metadata: [
+    "an object of strings",
+    (given) => isObject(given) && Object.values(given).every(isText)
+  ],
+  name: TEXT,
+  noAppend: YES_NO,
+  observer: CALLBACK,
+  onChange: CALLBACK,
+  onError: CALLBACK,
+  onlySendTo: TEXTS,
+  openMetrics: YES_NO,
+  owner: TEXT,
+  pageToken: TEXT,
+  participantsOnly: YES_NO,
+  prefix: TEXT,
+  put: ["an array of { key, value }", isObjectArray],
+  retries: NUMBER,
+  signal: ["an AbortSignal", (given) => given instanceof AbortSignal],
+  skipSelf: YES_NO,
+  state: [
+    '"viewer", "participant" or "terminating"',
+    (given) => given === "viewer" || given === "participant" || given === "terminating"
+  ],
+  task: CALLBACK,
+  timeoutMs: MILLISECONDS,
+  timeZone: TEXT,
+  to: TEXT,
+  token: TEXT,
+  transaction: ["an object with if, put, delete", isObject],
+  ttl: [
+    'a text such as "30s", or a number of milliseconds',
+    (given) => isText(given) || isNumber(given)
+  ],
+  value: TEXT,
+  version: TEXT,
+  work: CALLBACK
+};
+var CALL = ["timeoutMs", "signal"];
+var PREFIX_DELETE = [...CALL, "directWrite", "fence"];
+var TRANSACTION = [...PREFIX_DELETE, "id"];
+var DELETE = [...TRANSACTION, "ifVersion"];
+var LOCK = ["leaseMs", "label"];
+var OPTIONS_OF = {
+  call: CALL,
+  put: [...DELETE, "noAppend", "ttl", "ephemeral"],
+  update: [...CALL, "directWrite", "fence", "ttl", "ephemeral"],
+  get: [...CALL, "limit"],
+  getPage: [...CALL, "limit", "pageToken"],
+  keys: [...CALL, "limit", "pageToken", "prefix"],
+  mirror: [...CALL, "onChange", "onError"],
+  sendToLeader: [...CALL, "retries"],
+  broadcast: [...CALL, "skipSelf", "onlySendTo"],
+  streamToLeader: [...CALL, "metadata"],
+  streamBroadcast: [...CALL, "metadata", "skipSelf", "onlySendTo"],
+  lock: LOCK,
+  withLock: [...LOCK, ...CALL],
+  locks: [...CALL, "name"],
+  revokeLock: [...CALL, "token"],
+  stepDown: [...CALL, "to", "token"],
+  acquirePermit: [...CALL, "owner", "detached"],
+  spill: ["memoryBytes", "diskBytes", "expiryMs"],
+  schedule: ["timeZone", "attempts", "retries", "timeoutMs", "catchUp", "graceMs"],
+  metrics: ["openMetrics"],
+  observe: ["participantsOnly"]
+};
+var WATCH = ["fromId", "signal"];
+var PREFIX_WATCH = ["prefix", "cursor", "signal"];
+function checkArguments(method, given, options, known = []) {
+  for (const name in given)
+    checkKind(method, name, given[name]);
+  if (options === undefined)
+    return;
+  const names = () => known.join(", ");
+  if (!isObject(options)) {
+    throw usageError(`${method}: options are ${kindOf(options)}: give an object with ${names()}`);
+  }
+  for (const name in options) {
+    if (!known.includes(name)) {
+      throw usageError(`${method}: no option ${JSON.stringify(name)}: there are ${names()}`);
+    }
+    const value = Reflect.get(options, name);
+    if (value !== undefined)
+      checkKind(method, name, value);
+  }
+}
+function checkTransaction(transaction, options) {
+  const method = "transaction";
+  checkArguments(method, { transaction }, options, TRANSACTION);
+  checkArguments(method, {}, transaction, ["if", "put", "delete"]);
+  for (const each of transaction.if ?? []) {
+    checkArguments(method, { key: each.key, version: each.version }, each, ["key", "version"]);
+  }
+  for (const each of transaction.put ?? []) {
+    checkArguments(method, { key: each.key, value: each.value }, each, [
+      "key",
+      "value",
+      "ttl",
+      "ephemeral"
+    ]);
+  }
+}
+function checkRemoval(method, target, options) {
+  if (typeof target !== "object" || target === null) {
+    checkArguments(method, { key: target }, options, DELETE);
+  } else {
+    checkArguments(method, { prefix: target.prefix }, target, ["prefix"]);
+    checkArguments(method, {}, options, PREFIX_DELETE);
+  }
+}
+function checkWatch(target, options) {
+  if (typeof target !== "object" || target === null) {
+    checkArguments("watch", { key: target }, options, WATCH);
+    return;
+  }
+  checkArguments("watch", { prefix: target.prefix }, target, PREFIX_WATCH);
+  if (options !== undefined)
+    throw usageError("watch: a prefix takes no second argument: give { prefix, cursor, signal }");
+}
+function checkKind(method, name, given) {
+  const [fix, is] = KINDS[name];
+  if (!is(given))
+    throw usageError(`${method}: ${name} is ${kindOf(given)}: give ${fix}`);
+}
+function isObjectArray(given) {
+  return Array.isArray(given) && given.every(isObject);
+}
+
+// src/client/connect-options.ts
+var isText2 = (given) => typeof given === "string";
 var isFunction = (given) => typeof given === "function";
 var isArrayOf = (is, given) => Array.isArray(given) && given.every(is);
+var CALLBACK_RULE = ["a function", isFunction];
+var ADDRESSES = [
+  'a URL such as "http://127.0.0.1:9090", or an array of URLs',
+  (given) => isText2(given) || isArrayOf(isText2, given)
+];
 var BOOLEAN = ["true or false", (given) => typeof given === "boolean"];
 var PEM = [
   'the text of a PEM file, such as readFileSync(path, "utf8")',
-  (given) => (isText(given) || isBytes(given)) && `${given}`.includes("-----BEGIN ")
+  (given) => (isText2(given) || isBytes(given)) && `${given}`.includes("-----BEGIN ")
 ];
 var OPTIONS = {
-  addresses: [
-    'a URL such as "http://127.0.0.1:9090", or an array of URLs',
-    (given) => isText(given) || isArrayOf(isText, given)
-  ],
   token: [
     "a string, or a function that returns one",
-    (given) => isText(given) || isFunction(given)
+    (given) => isText2(given) || isFunction(given)
   ],
   tls: ["an object with ca, cert, key", isObject],
   timeoutMs: ["a number of milliseconds", (given) => typeof given === "number"],
@@ -390,9 +580,9 @@ var OPTIONS = {
     "an object with debug, info, warn and error",
     (given) => ["debug", "info", "warn", "error"].every((name) => isFunction(Object(given)[name]))
   ],
-  onEphemeralLost: ["a function", isFunction],
+  onEphemeralLost: CALLBACK_RULE,
   interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
-  fetch: ["a function", isFunction],
+  fetch: CALLBACK_RULE,
   shareRequests: BOOLEAN
 };
 var TLS_OPTIONS = {
@@ -406,39 +596,258 @@ function connectOptionsOf(first, second = {}) {
     throw usageError(`connect: options are ${kindOf(second)}: give an object`);
   const given = isObject(first) && !(first instanceof URL) ? first : { addresses: first };
   const options = { ...given, ...second };
-  checkAll("", OPTIONS, options);
-  checkOne("addresses", OPTIONS.addresses, options.addresses);
-  const { tls, fetch: fetch2, addresses } = options;
-  if (tls === undefined)
-    return options;
-  checkAll("tls.", TLS_OPTIONS, tls);
-  if (fetch2 !== undefined)
-    throw usageError("connect: tls and fetch exclude each other: drop one");
-  if (![addresses].flat().some((url) => url.includes("https://")))
-    throw usageError("connect: tls has no effect on http addresses: use https, or drop tls");
+  checkClientKinds("connect", options, [options.addresses].flat(), { addresses: ADDRESSES });
+  checkOne("connect", "addresses", ADDRESSES, options.addresses);
   return options;
 }
-function checkAll(path, rules, given) {
+function checkClientKinds(what, options, addresses, ownRules) {
+  checkAll(what, "", { ...ownRules, ...OPTIONS }, options);
+  const { tls, fetch: fetch2 } = options;
+  if (tls === undefined)
+    return;
+  checkAll(what, "tls.", TLS_OPTIONS, tls);
+  if (fetch2 !== undefined)
+    throw usageError(`${what}: tls and fetch exclude each other: drop one`);
+  if (addresses.every((url) => isText2(url) && !url.includes("https://")))
+    throw usageError(`${what}: tls has no effect on http addresses: use https, or drop tls`);
+}
+function checkAll(what, path, rules, given) {
   for (const [name, value] of Object.entries(given)) {
     if (!Object.hasOwn(rules, name)) {
       const names = Object.keys(rules).join(", ");
-      throw usageError(`connect: no option ${JSON.stringify(path + name)}: there are ${names}`);
+      throw usageError(`${what}: no option ${JSON.stringify(path + name)}: there are ${names}`);
     }
     if (value !== undefined)
-      checkOne(path + name, rules[name], value);
+      checkOne(what, path + name, rules[name], value);
   }
 }
-function checkOne(name, [fix, is], given) {
+function checkOne(what, name, [fix, is], given) {
   if (!is(given))
-    throw usageError(`connect: ${name} is ${kindOf(given)}: give ${fix}`);
+    throw usageError(`${what}: ${name} is ${kindOf(given)}: give ${fix}`);
 }
 
-// src/client/transport/node-http.ts
-var import_node_http = require("node:http");
-var import_node_http22 = require("node:http2");
-var import_node_https = require("node:https");
-var import_connect3 = require("@connectrpc/connect");
-var import_connect_node = require("@connectrpc/connect-node");
+// src/client/attach-options.ts
+var OPTIONS2 = {
+  onSend: CALLBACK_RULE,
+  onBroadcast: CALLBACK_RULE,
+  onKey: CALLBACK_RULE,
+  onGap: CALLBACK_RULE,
+  waitMs: ["a number of milliseconds above 0", (given) => typeof given === "number" && given > 0],
+  signal: ["an AbortSignal", (given) => given instanceof AbortSignal]
+};
+function attachOptionsOf(address, options = {}) {
+  if (typeof address !== "string") {
+    const fix = 'give one URL, of the node beside this process, such as "http://127.0.0.1:9090"';
+    throw usageError(`attach: the address is ${kindOf(address)}: ${fix}`);
+  }
+  if (!isObject(options))
+    throw usageError(`attach: options are ${kindOf(options)}: give an object`);
+  checkClientKinds("attach", options, [address], OPTIONS2);
+  const { onSend, onBroadcast, onKey, onGap, waitMs, signal, ...client } = options;
+  return {
+    client: { ...client, addresses: address },
+    handlers: { onSend, onBroadcast, onKey, onGap },
+    wait: { timeoutMs: waitMs, signal }
+  };
+}
+
+// src/client/cluster/client-keys.ts
+var import_wkt4 = require("@bufbuild/protobuf/wkt");
+
+// src/limits.ts
+var MAX_NAME_BYTES = 1024;
+var MAX_KEY_BYTES = 4096;
+var MAX_VALUE_BYTES = 2 * 1024 * 1024;
+var MAX_ID_BYTES = 128;
+var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
+var COMMON_LIMITS = { keyBytes: MAX_KEY_BYTES, valueBytes: MAX_VALUE_BYTES };
+var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
+function checkName(name, what = "name") {
+  checkFilled(what, name, MAX_NAME_BYTES);
+}
+function checkKey(key, limits = COMMON_LIMITS) {
+  checkFilled("key", key, limits.keyBytes);
+}
+function checkBytes(what, bytes, maxBytes) {
+  if (bytes.length > maxBytes)
+    throw tooLargeError(what, bytes.length, maxBytes);
+}
+function checkFilled(what, text, maxBytes) {
+  checkText(what, text, maxBytes);
+  if (text === "")
+    throw usageError(`${what} is empty: give one`);
+}
+function exceeds(text, maxBytes) {
+  return text.length > maxBytes || text.length * 3 > maxBytes && utf8Length(text) > maxBytes;
+}
+function checkText(what, text, maxBytes) {
+  if (exceeds(text, maxBytes))
+    throw tooLargeError(what, utf8Length(text), maxBytes);
+  if (!text.isWellFormed()) {
+    throw usageError(`${what} is not well-formed Unicode: encode it as UTF-8`);
+  }
+}
+function tooLargeError(what, bytes, maxBytes) {
+  return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
+}
+
+// src/runtime/text.ts
+function unquoted(text) {
+  return /^(["'])(.*)\1$/s.exec(text)?.[2] ?? text;
+}
+function settingText(text) {
+  return unquoted(text.trim()).trim();
+}
+function shownUrl(text) {
+  const [, scheme = "", rest = ""] = /^(\s*[a-z][\w+.-]*:\/*)?(.*)$/is.exec(text) ?? [];
+  const user = rest.lastIndexOf("@");
+  const query = rest.search(/[?#=]/);
+  if (user !== -1 && (query !== -1 || rest.includes(",")))
+    return `${scheme}...`;
+  return scheme + (query === -1 ? rest.slice(user + 1) : rest.slice(0, query));
+}
+
+// src/runtime/duration.ts
+var UNIT_MS = {
+  ms: 1,
+  s: 1000,
+  m: 60000,
+  h: 3600000,
+  d: 86400000
+};
+var DURATION_PART = /(\d+(?:\.\d+)?)\s*(ms|[smhd])\s*/g;
+var AMBIGUOUS_UNIT = /(?<![hH]\s*[\d.]+\s*)M(?![\s\d.]*[sS])/;
+function ambiguousUnitProblem(text) {
+  if (!text.includes("M") || parseDuration(text) === null || !AMBIGUOUS_UNIT.test(text))
+    return null;
+  return "M could mean minutes or months: write m for minutes, or d for days";
+}
+function parseDuration(text) {
+  const typed = settingText(text).toLowerCase();
+  if (typed === "0")
+    return 0;
+  if (typed === "" || typed.replaceAll(DURATION_PART, "") !== "")
+    return null;
+  let ms = 0;
+  for (const [, number, unit = ""] of typed.matchAll(DURATION_PART))
+    ms += Number(number) * (UNIT_MS[unit] ?? 0);
+  return Number.isFinite(ms) ? ms : null;
+}
+
+// src/api/keys.ts
+var NO_APPEND_ID = "-";
+
+// src/api/checks/keys.ts
+var TTL_MS = { min: 1000, max: 3650 * 86400000 };
+function parseTtl(ttl) {
+  const ms = typeof ttl === "string" ? parseDuration(ttl) : ttl;
+  return ms !== null && ms >= TTL_MS.min && ms <= TTL_MS.max ? Math.ceil(ms) : null;
+}
+function requireTtl(what, ttl) {
+  const ms = parseTtl(ttl);
+  const ambiguity = typeof ttl === "string" ? ambiguousUnitProblem(ttl) : null;
+  if (ms !== null && ambiguity === null)
+    return ms;
+  const fix = ambiguity ?? 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds, minimum 1000';
+  const given = typeof ttl === "string" ? JSON.stringify(ttl.slice(0, 40)) : `${ttl} ms`;
+  throw usageError(`${what}: ttl ${given} is not valid: ${fix}`);
+}
+function checkEntryId(id) {
+  checkText("id", id, MAX_ID_BYTES);
+  if (id === "" || id === NO_APPEND_ID || id.startsWith("limit=")) {
+    throw usageError(`id is not valid: give 1 to ${MAX_ID_BYTES} bytes, not - and not limit=...`);
+  }
+}
+
+// src/runtime/runtime.ts
+function backoffMs(random, attempt, baseMs, maxMs) {
+  const full = Math.min(maxMs, baseMs * 2 ** Math.min(attempt, 30));
+  return full * (1 - random.next() / 2);
+}
+var CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
+var TIME_END = 10;
+var SEQUENCE_END = 14;
+var characters = new Uint8Array(26);
+var text = new TextDecoder;
+var lastWallMs = -1;
+function ulid(wallMs, sequence, random5Bits) {
+  if (wallMs !== lastWallMs) {
+    lastWallMs = wallMs;
+    encodeNumber(wallMs, 0, TIME_END);
+  }
+  encodeNumber(sequence, TIME_END, SEQUENCE_END);
+  for (let i = SEQUENCE_END;i < characters.length; i++) {
+    characters[i] = CROCKFORD[random5Bits() & 31];
+  }
+  return text.decode(characters);
+}
+function encodeNumber(value, start, end) {
+  for (let rest = value, i = end;i-- > start; rest = Math.floor(rest / 32)) {
+    characters[i] = CROCKFORD[rest % 32];
+  }
+}
+
+// src/runtime/web.ts
+var clock = {
+  now: () => performance.now(),
+  wallMicros: () => Date.now() * 1000,
+  schedule(ms, run) {
+    const timer = setTimeout(run, Math.min(Math.max(0, ms), 2 ** 31 - 1));
+    return { cancel: () => clearTimeout(timer) };
+  },
+  bootId: ""
+};
+function webRandom() {
+  const pool = new Uint8Array(4096);
+  let used = pool.length;
+  const nextByte = () => {
+    if (used === pool.length) {
+      crypto.getRandomValues(pool);
+      used = 0;
+    }
+    return pool[used++];
+  };
+  let lastWallMs = -1;
+  let sequence = 0;
+  const id = () => {
+    const wallMs = Date.now();
+    if (wallMs === lastWallMs)
+      sequence++;
+    else
+      sequence = nextByte() << 11 | nextByte() << 3 | nextByte() & 7;
+    lastWallMs = wallMs;
+    return ulid(wallMs, sequence, nextByte);
+  };
+  return { next: Math.random, id };
+}
+function webRuntime() {
+  return { clock, random: webRandom() };
+}
+var SUSPEND_MS = 1000;
+function leaseRuntime() {
+  let suspendedMs = 0;
+  let lastLead = Date.now() - clock.now();
+  const now = () => {
+    const awake = clock.now();
+    const lead = Date.now() - awake;
+    const jumpMs = lead - lastLead - (clock.now() - awake);
+    if (jumpMs > SUSPEND_MS)
+      suspendedMs += jumpMs;
+    lastLead = lead;
+    return awake + suspendedMs;
+  };
+  return { clock: { ...clock, now }, random: webRandom() };
+}
+function jumpDetector(leaseClock) {
+  const leadMs = () => leaseClock.now() - clock.now();
+  const firstLeadMs = leadMs();
+  return () => leadMs() - firstLeadMs > SUSPEND_MS;
+}
+
+// src/client/transport/connection.ts
+var import_connect4 = require("@connectrpc/connect");
+var import_protocol2 = require("@connectrpc/connect/protocol");
+var import_protocol_connect3 = require("@connectrpc/connect/protocol-connect");
 
 // src/rpc/errors.ts
 var import_protobuf2 = require("@bufbuild/protobuf");
@@ -448,7 +857,7 @@ var import_protocol_connect = require("@connectrpc/connect/protocol-connect");
 // src/gen/hedgerow/v1/hedgerow_pb.ts
 var import_codegenv2 = require("@bufbuild/protobuf/codegenv2");
 var import_wkt = require("@bufbuild/protobuf/wkt");
-var file_hedgerow_v1_hedgerow = /* @__PURE__ */ import_codegenv2.fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEifgoNU3RhdHVzUmVxdWVzdBITCgthc2tfbWVtYmVycxgBIAEoCBIZCgxhc2tfbG9nX3RpbWUYAiABKAhIAIgBARIaCg1hc2tfcmVhZGluZXNzGAMgASgISAGIAQFCDwoNX2Fza19sb2dfdGltZUIQCg5fYXNrX3JlYWRpbmVzcyLNAgoOU3RhdHVzUmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSEQoJaXNfbGVhZGVyGAMgASgIEg0KBXRva2VuGAQgASgJEioKB21lbWJlcnMYBSADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMSKwoIc2V0dGluZ3MYBiABKAsyGS5oZWRnZXJvdy52MS5Ob2RlU2V0dGluZ3MSKwoHY2x1c3RlchgHIAEoCzIaLmhlZGdlcm93LnYxLkNsdXN0ZXJSZXBvcnQSEgoKbG9nX2Zvcm1hdBgIIAEoDRIRCglnb19sZWFkZXIYCSABKAkSLAoIbG9nX3RpbWUYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhQKB3Byb2JsZW0YCyABKAlIAIgBAUIKCghfcHJvYmxlbSI3Cg1DbHVzdGVyUmVwb3J0EiYKBW5vZGVzGAEgAygLMhcuaGVkZ2Vyb3cudjEuTm9kZVJlcG9ydCKHAQoKTm9kZVJlcG9ydBIPCgdhZGRyZXNzGAEgASgJEi0KCWNvbmRpdGlvbhgCIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24SDQoFZXJyb3IYAyABKAkSEgoKcmVhY2hlZF9ieRgEIAMoCRIWCg5jbG9ja19haGVhZF9tcxgFIAEoASKlAgoNTm9kZUNvbmRpdGlvbhIPCgdyZWxlYXNlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIPCgdtZW1iZXJzGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSOgoIc2V0dGluZ3MYBSADKAsyKC5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uLlNldHRpbmdzRW50cnkSKgoGbGltaXRzGAYgASgLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc0xpbWl0cxITCgt3YWxsX21pY3JvcxgHIAEoARIjCgRyb2xlGAggASgLMhUuaGVkZ2Vyb3cudjEuTm9kZVJvbGUaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKCE5vZGVSb2xlEg8KB3Bhc3NpdmUYASABKAgSFwoPbGVhZGVyX2hhbmRsZXJzGAIgAygJIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJzCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkSDwoHcGFzc2l2ZRgGIAEoCCJEChNXYXRjaE1lbWJlcnNSZXF1ZXN0EhkKEXBhcnRpY2lwYW50c19vbmx5GAEgASgIEhIKCmhlYXJ0YmVhdHMYAiABKAgiQgoUV2F0Y2hNZW1iZXJzUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLZAQoKUHV0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSEQoJbm9fYXBwZW5kGAMgASgIEhQKDGRpcmVjdF93cml0ZRgEIAEoCBIKCgJpZBgFIAEoCRIXCgppZl92ZXJzaW9uGAYgASgJSACIAQESIQoFZmVuY2UYByABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIvCgt2YWxpZF91bnRpbBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJZCgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAki/QEKD1RyYW5zYWN0UmVxdWVzdBItCgpjb25kaXRpb25zGAEgAygLMhkuaGVkZ2Vyb3cudjEuS2V5Q29uZGl0aW9uEiEKBHB1dHMYAiADKAsyEy5oZWRnZXJvdy52MS5LZXlQdXQSDwoHZGVsZXRlcxgDIAMoCRIKCgJpZBgEIAEoCRIhCgVmZW5jZRgFIAEoCzISLmhlZGdlcm93LnYxLkZlbmNlEhQKDGRpcmVjdF93cml0ZRgGIAEoCBIRCglub19hcHBlbmQYByABKAgSLwoLdmFsaWRfdW50aWwYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIiwKDEtleUNvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJfCgZLZXlQdXQSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEiYKA3R0bBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgllcGhlbWVyYWwYBCABKAgiXgoQVHJhbnNhY3RSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkiygEKDURlbGV0ZVJlcXVlc3QSCwoDa2V5GAEgASgJEg4KBnByZWZpeBgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESIQoFZmVuY2UYBSABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIUCgxkaXJlY3Rfd3JpdGUYBiABKAgSLwoLdmFsaWRfdW50aWwYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19pZl92ZXJzaW9uInoKDkRlbGV0ZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCLJAQoMUHVyZ2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEi8KC3ZhbGlkX3VudGlsGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfaWZfdmVyc2lvbiJ5Cg1QdXJnZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCJQCgpHZXRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVsaW1pdBgCIAEoAxIXCgpwYWdlX3Rva2VuGAMgASgJSACIAQFCDQoLX3BhZ2VfdG9rZW4iZAoLR2V0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5EhwKD25leHRfcGFnZV90b2tlbhgCIAEoCUgAiAEBQhIKEF9uZXh0X3BhZ2VfdG9rZW4iywEKBUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRItCgl0aW1lc3RhbXAYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmlkGAQgASgJEg4KBmxlYWRlchgFIAEoCRIPCgd2ZXJzaW9uGAYgASgJEg8KB2RlbGV0ZWQYByABKAgSJgoDdHRsGAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCWVwaGVtZXJhbBgJIAEoCCJACgtMaXN0UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSJcCgxMaXN0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAyABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIi8KElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDCIjChNTZW5kVG9Pd25lclJlc3BvbnNlEgwKBGRhdGEYASABKAwiSQoQQnJvYWRjYXN0UmVxdWVzdBIMCgRkYXRhGAEgASgMEhEKCXNraXBfc2VsZhgCIAEoCBIUCgxvbmx5X3NlbmRfdG8YAyADKAkiTQoRQnJvYWRjYXN0UmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgRkYXRhGAIgASgMSAASDwoFZXJyb3IYAyABKAlIAEIJCgdvdXRjb21lImAKFVN0cmVhbVRvTGVhZGVyUmVxdWVzdBIOCgRkYXRhGAEgASgMSAASLwoEb3BlbhgCIAEoCzIfLmhlZGdlcm93LnYxLlN0cmVhbVRvTGVhZGVyT3BlbkgAQgYKBHBhcnQihgEKElN0cmVhbVRvTGVhZGVyT3BlbhI/CghtZXRhZGF0YRgBIAMoCzItLmhlZGdlcm93LnYxLlN0cmVhbVRvTGVhZGVyT3Blbi5NZXRhZGF0YUVudHJ5Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASImChZTdHJlYW1Ub0xlYWRlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiYgoWU3RyZWFtQnJvYWRjYXN0UmVxdWVzdBIOCgRkYXRhGAEgASgMSAASMAoEb3BlbhgCIAEoCzIgLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdE9wZW5IAEIGCgRwYXJ0IrEBChNTdHJlYW1Ccm9hZGNhc3RPcGVuEkAKCG1ldGFkYXRhGAEgAygLMi4uaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0T3Blbi5NZXRhZGF0YUVudHJ5EhEKCXNraXBfc2VsZhgCIAEoCBIUCgxvbmx5X3NlbmRfdG8YAyADKAkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBInEKF1N0cmVhbUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEi0KB2ZhaWx1cmUYAyABKAsyGi5oZWRnZXJvdy52MS5TdHJlYW1GYWlsdXJlSABCCQoHb3V0Y29tZSIuCg1TdHJlYW1GYWlsdXJlEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCSJUCg9XYXRjaExvZ1JlcXVlc3QSCwoDa2V5GAEgASgJEhQKB2Zyb21faWQYAiABKAlIAIgBARISCgpoZWFydGJlYXRzGAMgASgIQgoKCF9mcm9tX2lkIjUKEFdhdGNoTG9nUmVzcG9uc2USIQoFZW50cnkYASABKAsyEi5oZWRnZXJvdy52MS5FbnRyeSJmChJXYXRjaFByZWZpeFJlcXVlc3QSDgoGcHJlZml4GAEgASgJEg4KBmN1cnNvchgCIAEoCRISCgpoZWFydGJlYXRzGAMgASgIEhIKBXRpbWVkGAQgASgISACIAQFCCAoGX3RpbWVkIsMBChNXYXRjaFByZWZpeFJlc3BvbnNlEiMKB2VudHJpZXMYASADKAsyEi5oZWRnZXJvdy52MS5FbnRyeRIOCgZjdXJzb3IYAiABKAkSDgoGc3luY2VkGAMgASgIEg8KB3BhcnRpYWwYBCABKAgSKgoGb3V0YWdlGAUgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtRmFpbHVyZRIqCgdlbGFwc2VkGAYgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIoYBCg9Ib2xkTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghsZWFzZV9tcxgCIAEoDRInCgR3YWl0GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBCABKAkSEgoFbGFiZWwYBSABKAlIAIgBAUIICgZfbGFiZWwiSwoQSG9sZExvY2tSZXNwb25zZRINCgV0b2tlbhgBIAEoCRIoCgVsZWFzZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJ5ChRIb2xkU2VtYXBob3JlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBW93bmVyGAMgASgJEicKBHdhaXQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDAoEaG9sZBgFIAEoCSJQChVIb2xkU2VtYXBob3JlUmVzcG9uc2USDQoFb3duZXIYASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iHwoPS2VlcEhvbGRSZXF1ZXN0EgwKBGhvbGQYASABKAkiPAoQS2VlcEhvbGRSZXNwb25zZRIoCgVsZWFzZRgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiLXAQoSQWNxdWlyZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgV0b2tlbhgEIAEoCRIpCgZ3YWl0ZWQYBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEgoFbGFiZWwYBiABKAlIAIgBARIUCgd3YWl0X2lkGAcgASgJSAGIAQFCCAoGX2xhYmVsQgoKCF93YWl0X2lkIk4KE0FjcXVpcmVMb2NrUmVzcG9uc2USDQoFdG9rZW4YASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iMQoSUmVsZWFzZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiJwoTUmVsZWFzZUxvY2tSZXNwb25zZRIQCghyZWxlYXNlZBgBIAEoCCLJAQoXQWNxdWlyZVNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVvd25lchgDIAEoCRInCgR3YWl0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBSABKAkSKQoGd2FpdGVkGAYgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhQKB3dhaXRfaWQYByABKAlIAIgBAUIKCghfd2FpdF9pZCJTChhBY3F1aXJlU2VtYXBob3JlUmVzcG9uc2USDQoFb3duZXIYASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iUgoXUmVsZWFzZVNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVvd25lchgCIAEoCRIRCgRob2xkGAMgASgJSACIAQFCBwoFX2hvbGQiLAoYUmVsZWFzZVNlbWFwaG9yZVJlc3BvbnNlEhAKCHJlbGVhc2VkGAEgASgIIiQKEUNhbmNlbFdhaXRSZXF1ZXN0Eg8KB3dhaXRfaWQYASABKAkiFAoSQ2FuY2VsV2FpdFJlc3BvbnNlIisKDUNsYWltc1JlcXVlc3QSEQoEbmFtZRgBIAEoCUgAiAEBQgcKBV9uYW1lIqgBCg5DbGFpbXNSZXNwb25zZRItCgpsZWFzZV9sZWZ0GAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEicKBWxvY2tzGAIgAygLMhguaGVkZ2Vyb3cudjEuQ2xhaW1TdGF0dXMSLAoKc2VtYXBob3JlcxgDIAMoCzIYLmhlZGdlcm93LnYxLkNsYWltU3RhdHVzEhAKCGxlZnRfb3V0GAQgASgNItcBCgtDbGFpbVN0YXR1cxIMCgRuYW1lGAEgASgJEg0KBWxpbWl0GAIgASgNEiYKB2hvbGRlcnMYAyADKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIMCgRoZWxkGAQgASgNEiYKB3dhaXRlcnMYBSADKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIPCgd3YWl0aW5nGAYgASgNEg0KBXRva2VuGAcgASgJEi0KCmxlYXNlX2xlZnQYCCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24inQEKCENsYWltYW50EgwKBG5vZGUYASABKAkSDQoFb3duZXIYAiABKAkSKQoGd2FpdGVkGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWxhYmVsGAQgASgJEikKBXNpbmNlGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdyZXZva2VkGAYgASgIIjAKEVJldm9rZUxvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiZwoSUmV2b2tlTG9ja1Jlc3BvbnNlEiUKBmhvbGRlchgBIAEoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50EioKB2ZyZWVfaW4YAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iMgoTUmV2b2tlUGVybWl0UmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBW93bmVyGAIgASgJImkKFFJldm9rZVBlcm1pdFJlc3BvbnNlEiUKBmhvbGRlchgBIAEoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50EioKB2ZyZWVfaW4YAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iLAoPU3RlcERvd25SZXF1ZXN0EgoKAnRvGAEgASgJEg0KBXRva2VuGAIgASgJIkEKEFN0ZXBEb3duUmVzcG9uc2USDgoGZm9ybWVyGAEgASgJEg4KBmxlYWRlchgCIAEoCRINCgV0b2tlbhgDIAEoCSIPCg1TaGFyZHNSZXF1ZXN0IkkKDlNoYXJkc1Jlc3BvbnNlEg4KBnNoYXJkcxgBIAEoDRInCgZvd25lcnMYAiADKAsyFy5oZWRnZXJvdy52MS5TaGFyZE93bmVyIi0KClNoYXJkT3duZXISDwoHYWRkcmVzcxgBIAEoCRIOCgZzaGFyZHMYAiADKA0iEgoQU2NoZWR1bGVzUmVxdWVzdCJDChFTY2hlZHVsZXNSZXNwb25zZRIuCglzY2hlZHVsZXMYASADKAsyGy5oZWRnZXJvdy52MS5TY2hlZHVsZVN0YXR1cyLYAQoOU2NoZWR1bGVTdGF0dXMSDAoEbmFtZRgBIAEoCRIMCgRjcm9uGAIgASgJEhEKCXRpbWVfem9uZRgDIAEoCRIoCgRuZXh0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxsYXN0X3N1Y2Nlc3MYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiQKBHJ1bnMYBiADKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMSFQoNbGVnYWN5X2hvbGRlchgHIAEoCSLaAQoJUnVuU3RhdHVzEigKBHRpbWUYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB2F0dGVtcHQYAiABKA0SDAoEbm9kZRgDIAEoCRIpCgViZWdhbhgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKQoFZW5kZWQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB291dGNvbWUYBiABKAkSDQoFZXJyb3IYByABKAkSDgoGbWFudWFsGAggASgIIiMKE1NjaGVkdWxlUnVuc1JlcXVlc3QSDAoEbmFtZRgBIAEoCSI8ChRTY2hlZHVsZVJ1bnNSZXNwb25zZRIkCgRydW5zGAEgAygLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIiIKElJ1blNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIjoKE1J1blNjaGVkdWxlUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIiUKFURlbGV0ZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhgKFkRlbGV0ZVNjaGVkdWxlUmVzcG9uc2UiogIKEUFjcXVpcmVSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkSEAoIYXR0ZW1wdHMYBCABKA0SDwoHcmV0cmllcxgFIAEoDRIqCgd0aW1lb3V0GAYgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhUKCGNhdGNoX3VwGAcgASgISACIAQESDgoGd29ya2VyGAggASgJEicKBHdhaXQYCSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEAoIZGVjbGFyZWQYCiABKAgSFAoHd2FpdF9pZBgLIAEoCUgBiAEBQgsKCV9jYXRjaF91cEIKCghfd2FpdF9pZCKoAQoSQWNxdWlyZVJ1blJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cxIMCgRsb2NrGAIgASgJEg0KBXRva2VuGAMgASgJEigKBWxlYXNlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhAKCGRlY2xhcmVkGAUgASgIEhQKDG92ZXJydWxlZF9ieRgGIAEoCSIuCg9SZW5ld1J1blJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJPChBSZW5ld1J1blJlc3BvbnNlEigKBWxlYXNlGAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCXRpbWVkX291dBgCIAEoCCJPChBGaW5pc2hSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkSDwoHb3V0Y29tZRgDIAEoCRINCgVlcnJvchgEIAEoCSI4ChFGaW5pc2hSdW5SZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMiXAoRU3BpbGxXcml0ZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRIoCgZsaW1pdHMYAiABKAsyGC5oZWRnZXJvdy52MS5TcGlsbExpbWl0cxIPCgdyZWNvcmRzGAMgAygMIowBCgtTcGlsbExpbWl0cxIZCgxtZW1vcnlfYnl0ZXMYASABKARIAIgBARIXCgpkaXNrX2J5dGVzGAIgASgESAGIAQESKQoGZXhwaXJ5GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uQg8KDV9tZW1vcnlfYnl0ZXNCDQoLX2Rpc2tfYnl0ZXMiXwoSU3BpbGxXcml0ZVJlc3BvbnNlEg8KB3JlY29yZHMYASABKAQSJwoFc3RvcmUYAiABKAsyGC5oZWRnZXJvdy52MS5TcGlsbFN0YXR1cxIPCgdjcmVhdGVkGAMgASgIItMCCgtTcGlsbFN0YXR1cxIPCgdyZWNvcmRzGAEgASgEEg0KBWJ5dGVzGAIgASgEEiwKDGxvY2FsX21lbW9yeRgDIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIqCgpsb2NhbF9kaXNrGAQgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEi0KDXJlbW90ZV9tZW1vcnkYBSABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISKwoLcmVtb3RlX2Rpc2sYBiABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISDAoEbmFtZRgHIAEoCRIoCgZsaW1pdHMYCCABKAsyGC5oZWRnZXJvdy52MS5TcGlsbExpbWl0cxISCgpyZWZlcmVuY2VzGAkgASgNEgwKBGxvc3QYCiABKAQSFAoMb3V0X29mX3JlYWNoGAsgASgEIisKCVNwaWxsVGllchIPCgdyZWNvcmRzGAEgASgEEg0KBWJ5dGVzGAIgASgEIi4KEFNwaWxsUmVhZFJlcXVlc3QSDAoEbmFtZRgBIAEoCRIMCgRmcm9tGAIgASgEIjMKEVNwaWxsUmVhZFJlc3BvbnNlEg0KBWZpcnN0GAEgASgEEg8KB3JlY29yZHMYAiADKAwiIQoRU3BpbGxDbG9zZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSIUChJTcGlsbENsb3NlUmVzcG9uc2UiIQoRU3BpbGxTdGF0c1JlcXVlc3QSDAoEbmFtZRgBIAEoCSI+ChJTcGlsbFN0YXRzUmVzcG9uc2USKAoGc3RvcmVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMiPAoRQmF0Y2hSZWFkc1JlcXVlc3QSJwoFY2FsbHMYASADKAsyGC5oZWRnZXJvdy52MS5CYXRjaGVkQ2FsbCJBChJCYXRjaFJlYWRzUmVzcG9uc2USKwoHcmVzdWx0cxgBIAMoCzIaLmhlZGdlcm93LnYxLkJhdGNoZWRSZXN1bHQiPQoSQmF0Y2hXcml0ZXNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQgoTQmF0Y2hXcml0ZXNSZXNwb25zZRIrCgdyZXN1bHRzGAEgAygLMhouaGVkZ2Vyb3cudjEuQmF0Y2hlZFJlc3VsdCI9ChJCYXRjaENsYWltc1JlcXVlc3QSJwoFY2FsbHMYASADKAsyGC5oZWRnZXJvdy52MS5CYXRjaGVkQ2FsbCJCChNCYXRjaENsYWltc1Jlc3BvbnNlEisKB3Jlc3VsdHMYASADKAsyGi5oZWRnZXJvdy52MS5CYXRjaGVkUmVzdWx0ImsKC0JhdGNoZWRDYWxsEg4KBm1ldGhvZBgBIAEoCRIPCgdyZXF1ZXN0GAIgASgMEhIKCnRpbWVvdXRfbXMYAyABKA0SEwoLdHJhY2VwYXJlbnQYBCABKAkSEgoKdHJhY2VzdGF0ZRgFIAEoCSJ/Cg1CYXRjaGVkUmVzdWx0Eg0KBWluZGV4GAEgASgNEhIKCHJlc3BvbnNlGAIgASgMSAASKgoFZXJyb3IYAyABKAsyGS5oZWRnZXJvdy52MS5CYXRjaGVkRXJyb3JIABIUCgpzZW5kX2Fsb25lGAQgASgISABCCQoHb3V0Y29tZSJZCgxCYXRjaGVkRXJyb3ISDgoGc3RhdHVzGAEgASgNEg8KB21lc3NhZ2UYAiABKAkSKAoGZGV0YWlsGAMgASgLMhguaGVkZ2Vyb3cudjEuRXJyb3JEZXRhaWwiuwEKC0Vycm9yRGV0YWlsEgwKBGNvZGUYASABKAkSDgoGbGVhZGVyGAIgASgJEg0KBXRva2VuGAMgASgEEhYKDnJldHJ5X2RlbGF5X21zGAQgASgNEhAKCHJlbGVhc2VkGAUgASgIEhQKB2N1cnJlbnQYBiABKAlIAIgBARImCgRsb3N0GAcgASgLMhguaGVkZ2Vyb3cudjEuTG9zdFJlY29yZHMSCwoDa2V5GAggASgJQgoKCF9jdXJyZW50IicKC0xvc3RSZWNvcmRzEgwKBGZyb20YASABKAQSCgoCdG8YAiABKAQy4BoKD0hlZGdlcm93U2VydmljZRJBCgZTdGF0dXMSGi5oZWRnZXJvdy52MS5TdGF0dXNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuU3RhdHVzUmVzcG9uc2USOAoDUHV0EhcuaGVkZ2Vyb3cudjEuUHV0UmVxdWVzdBoYLmhlZGdlcm93LnYxLlB1dFJlc3BvbnNlEkcKCFRyYW5zYWN0EhwuaGVkZ2Vyb3cudjEuVHJhbnNhY3RSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuVHJhbnNhY3RSZXNwb25zZRJBCgZEZWxldGUSGi5oZWRnZXJvdy52MS5EZWxldGVSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuRGVsZXRlUmVzcG9uc2USPgoFUHVyZ2USGS5oZWRnZXJvdy52MS5QdXJnZVJlcXVlc3QaGi5oZWRnZXJvdy52MS5QdXJnZVJlc3BvbnNlEjgKA0dldBIXLmhlZGdlcm93LnYxLkdldFJlcXVlc3QaGC5oZWRnZXJvdy52MS5HZXRSZXNwb25zZRI7CgRLZXlzEhguaGVkZ2Vyb3cudjEuS2V5c1JlcXVlc3QaGS5oZWRnZXJvdy52MS5LZXlzUmVzcG9uc2USOwoETGlzdBIYLmhlZGdlcm93LnYxLkxpc3RSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlzdFJlc3BvbnNlEjsKBFNlbmQSGC5oZWRnZXJvdy52MS5TZW5kUmVxdWVzdBoZLmhlZGdlcm93LnYxLlNlbmRSZXNwb25zZRI+CgVPd25lchIZLmhlZGdlcm93LnYxLk93bmVyUmVxdWVzdBoaLmhlZGdlcm93LnYxLk93bmVyUmVzcG9uc2USUAoLU2VuZFRvT3duZXISHy5oZWRnZXJvdy52MS5TZW5kVG9Pd25lclJlcXVlc3QaIC5oZWRnZXJvdy52MS5TZW5kVG9Pd25lclJlc3BvbnNlEkwKCUJyb2FkY2FzdBIdLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlcXVlc3QaHi5oZWRnZXJvdy52MS5Ccm9hZGNhc3RSZXNwb25zZTABEl0KDlN0cmVhbVRvTGVhZGVyEiIuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXNwb25zZSgBMAESYAoPU3RyZWFtQnJvYWRjYXN0EiMuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVxdWVzdBokLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdFJlc3BvbnNlKAEwARJVCgxXYXRjaE1lbWJlcnMSIC5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuV2F0Y2hNZW1iZXJzUmVzcG9uc2UwARJJCghXYXRjaExvZxIcLmhlZGdlcm93LnYxLldhdGNoTG9nUmVxdWVzdBodLmhlZGdlcm93LnYxLldhdGNoTG9nUmVzcG9uc2UwARJSCgtXYXRjaFByZWZpeBIfLmhlZGdlcm93LnYxLldhdGNoUHJlZml4UmVxdWVzdBogLmhlZGdlcm93LnYxLldhdGNoUHJlZml4UmVzcG9uc2UwARJJCghIb2xkTG9jaxIcLmhlZGdlcm93LnYxLkhvbGRMb2NrUmVxdWVzdBodLmhlZGdlcm93LnYxLkhvbGRMb2NrUmVzcG9uc2UwARJYCg1Ib2xkU2VtYXBob3JlEiEuaGVkZ2Vyb3cudjEuSG9sZFNlbWFwaG9yZVJlcXVlc3QaIi5oZWRnZXJvdy52MS5Ib2xkU2VtYXBob3JlUmVzcG9uc2UwARJHCghLZWVwSG9sZBIcLmhlZGdlcm93LnYxLktlZXBIb2xkUmVxdWVzdBodLmhlZGdlcm93LnYxLktlZXBIb2xkUmVzcG9uc2USUAoLQWNxdWlyZUxvY2sSHy5oZWRnZXJvdy52MS5BY3F1aXJlTG9ja1JlcXVlc3QaIC5oZWRnZXJvdy52MS5BY3F1aXJlTG9ja1Jlc3BvbnNlElAKC1JlbGVhc2VMb2NrEh8uaGVkZ2Vyb3cudjEuUmVsZWFzZUxvY2tSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUmVsZWFzZUxvY2tSZXNwb25zZRJfChBBY3F1aXJlU2VtYXBob3JlEiQuaGVkZ2Vyb3cudjEuQWNxdWlyZVNlbWFwaG9yZVJlcXVlc3QaJS5oZWRnZXJvdy52MS5BY3F1aXJlU2VtYXBob3JlUmVzcG9uc2USXwoQUmVsZWFzZVNlbWFwaG9yZRIkLmhlZGdlcm93LnYxLlJlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuUmVsZWFzZVNlbWFwaG9yZVJlc3BvbnNlEk0KCkNhbmNlbFdhaXQSHi5oZWRnZXJvdy52MS5DYW5jZWxXYWl0UmVxdWVzdBofLmhlZGdlcm93LnYxLkNhbmNlbFdhaXRSZXNwb25zZRJBCgZDbGFpbXMSGi5oZWRnZXJvdy52MS5DbGFpbXNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQ2xhaW1zUmVzcG9uc2USTQoKUmV2b2tlTG9jaxIeLmhlZGdlcm93LnYxLlJldm9rZUxvY2tSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuUmV2b2tlTG9ja1Jlc3BvbnNlElMKDFJldm9rZVBlcm1pdBIgLmhlZGdlcm93LnYxLlJldm9rZVBlcm1pdFJlcXVlc3QaIS5oZWRnZXJvdy52MS5SZXZva2VQZXJtaXRSZXNwb25zZRJHCghTdGVwRG93bhIcLmhlZGdlcm93LnYxLlN0ZXBEb3duUmVxdWVzdBodLmhlZGdlcm93LnYxLlN0ZXBEb3duUmVzcG9uc2USQQoGU2hhcmRzEhouaGVkZ2Vyb3cudjEuU2hhcmRzUmVxdWVzdBobLmhlZGdlcm93LnYxLlNoYXJkc1Jlc3BvbnNlEkoKCVNjaGVkdWxlcxIdLmhlZGdlcm93LnYxLlNjaGVkdWxlc1JlcXVlc3QaHi5oZWRnZXJvdy52MS5TY2hlZHVsZXNSZXNwb25zZRJTCgxTY2hlZHVsZVJ1bnMSIC5oZWRnZXJvdy52MS5TY2hlZHVsZVJ1bnNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuU2NoZWR1bGVSdW5zUmVzcG9uc2USUAoLUnVuU2NoZWR1bGUSHy5oZWRnZXJvdy52MS5SdW5TY2hlZHVsZVJlcXVlc3QaIC5oZWRnZXJvdy52MS5SdW5TY2hlZHVsZVJlc3BvbnNlElkKDkRlbGV0ZVNjaGVkdWxlEiIuaGVkZ2Vyb3cudjEuRGVsZXRlU2NoZWR1bGVSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuRGVsZXRlU2NoZWR1bGVSZXNwb25zZRJNCgpBY3F1aXJlUnVuEh4uaGVkZ2Vyb3cudjEuQWNxdWlyZVJ1blJlcXVlc3QaHy5oZWRnZXJvdy52MS5BY3F1aXJlUnVuUmVzcG9uc2USRwoIUmVuZXdSdW4SHC5oZWRnZXJvdy52MS5SZW5ld1J1blJlcXVlc3QaHS5oZWRnZXJvdy52MS5SZW5ld1J1blJlc3BvbnNlEkoKCUZpbmlzaFJ1bhIdLmhlZGdlcm93LnYxLkZpbmlzaFJ1blJlcXVlc3QaHi5oZWRnZXJvdy52MS5GaW5pc2hSdW5SZXNwb25zZRJPCgpTcGlsbFdyaXRlEh4uaGVkZ2Vyb3cudjEuU3BpbGxXcml0ZVJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbFdyaXRlUmVzcG9uc2UoARJMCglTcGlsbFJlYWQSHS5oZWRnZXJvdy52MS5TcGlsbFJlYWRSZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuU3BpbGxSZWFkUmVzcG9uc2UwARJNCgpTcGlsbENsb3NlEh4uaGVkZ2Vyb3cudjEuU3BpbGxDbG9zZVJlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbENsb3NlUmVzcG9uc2USTQoKU3BpbGxTdGF0cxIeLmhlZGdlcm93LnYxLlNwaWxsU3RhdHNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxTdGF0c1Jlc3BvbnNlEk8KCkJhdGNoUmVhZHMSHi5oZWRnZXJvdy52MS5CYXRjaFJlYWRzUmVxdWVzdBofLmhlZGdlcm93LnYxLkJhdGNoUmVhZHNSZXNwb25zZTABElIKC0JhdGNoV3JpdGVzEh8uaGVkZ2Vyb3cudjEuQmF0Y2hXcml0ZXNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQmF0Y2hXcml0ZXNSZXNwb25zZTABElIKC0JhdGNoQ2xhaW1zEh8uaGVkZ2Vyb3cudjEuQmF0Y2hDbGFpbXNSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuQmF0Y2hDbGFpbXNSZXNwb25zZTABYgZwcm90bzM", [import_wkt.file_google_protobuf_duration, import_wkt.file_google_protobuf_timestamp]);
+var file_hedgerow_v1_hedgerow = /* @__PURE__ */ import_codegenv2.fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEifgoNU3RhdHVzUmVxdWVzdBITCgthc2tfbWVtYmVycxgBIAEoCBIZCgxhc2tfbG9nX3RpbWUYAiABKAhIAIgBARIaCg1hc2tfcmVhZGluZXNzGAMgASgISAGIAQFCDwoNX2Fza19sb2dfdGltZUIQCg5fYXNrX3JlYWRpbmVzcyLNAgoOU3RhdHVzUmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSEQoJaXNfbGVhZGVyGAMgASgIEg0KBXRva2VuGAQgASgJEioKB21lbWJlcnMYBSADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMSKwoIc2V0dGluZ3MYBiABKAsyGS5oZWRnZXJvdy52MS5Ob2RlU2V0dGluZ3MSKwoHY2x1c3RlchgHIAEoCzIaLmhlZGdlcm93LnYxLkNsdXN0ZXJSZXBvcnQSEgoKbG9nX2Zvcm1hdBgIIAEoDRIRCglnb19sZWFkZXIYCSABKAkSLAoIbG9nX3RpbWUYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhQKB3Byb2JsZW0YCyABKAlIAIgBAUIKCghfcHJvYmxlbSI3Cg1DbHVzdGVyUmVwb3J0EiYKBW5vZGVzGAEgAygLMhcuaGVkZ2Vyb3cudjEuTm9kZVJlcG9ydCKHAQoKTm9kZVJlcG9ydBIPCgdhZGRyZXNzGAEgASgJEi0KCWNvbmRpdGlvbhgCIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24SDQoFZXJyb3IYAyABKAkSEgoKcmVhY2hlZF9ieRgEIAMoCRIWCg5jbG9ja19haGVhZF9tcxgFIAEoASKlAgoNTm9kZUNvbmRpdGlvbhIPCgdyZWxlYXNlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIPCgdtZW1iZXJzGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSOgoIc2V0dGluZ3MYBSADKAsyKC5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uLlNldHRpbmdzRW50cnkSKgoGbGltaXRzGAYgASgLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc0xpbWl0cxITCgt3YWxsX21pY3JvcxgHIAEoARIjCgRyb2xlGAggASgLMhUuaGVkZ2Vyb3cudjEuTm9kZVJvbGUaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKCE5vZGVSb2xlEg8KB3Bhc3NpdmUYASABKAgSFwoPbGVhZGVyX2hhbmRsZXJzGAIgAygJIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJzCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkSDwoHcGFzc2l2ZRgGIAEoCCJEChNXYXRjaE1lbWJlcnNSZXF1ZXN0EhkKEXBhcnRpY2lwYW50c19vbmx5GAEgASgIEhIKCmhlYXJ0YmVhdHMYAiABKAgiQgoUV2F0Y2hNZW1iZXJzUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLZAQoKUHV0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSEQoJbm9fYXBwZW5kGAMgASgIEhQKDGRpcmVjdF93cml0ZRgEIAEoCBIKCgJpZBgFIAEoCRIXCgppZl92ZXJzaW9uGAYgASgJSACIAQESIQoFZmVuY2UYByABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIvCgt2YWxpZF91bnRpbBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJZCgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAki/QEKD1RyYW5zYWN0UmVxdWVzdBItCgpjb25kaXRpb25zGAEgAygLMhkuaGVkZ2Vyb3cudjEuS2V5Q29uZGl0aW9uEiEKBHB1dHMYAiADKAsyEy5oZWRnZXJvdy52MS5LZXlQdXQSDwoHZGVsZXRlcxgDIAMoCRIKCgJpZBgEIAEoCRIhCgVmZW5jZRgFIAEoCzISLmhlZGdlcm93LnYxLkZlbmNlEhQKDGRpcmVjdF93cml0ZRgGIAEoCBIRCglub19hcHBlbmQYByABKAgSLwoLdmFsaWRfdW50aWwYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIiwKDEtleUNvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJfCgZLZXlQdXQSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEiYKA3R0bBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgllcGhlbWVyYWwYBCABKAgiXgoQVHJhbnNhY3RSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkiygEKDURlbGV0ZVJlcXVlc3QSCwoDa2V5GAEgASgJEg4KBnByZWZpeBgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESIQoFZmVuY2UYBSABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIUCgxkaXJlY3Rfd3JpdGUYBiABKAgSLwoLdmFsaWRfdW50aWwYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19pZl92ZXJzaW9uInoKDkRlbGV0ZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCLJAQoMUHVyZ2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEi8KC3ZhbGlkX3VudGlsGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfaWZfdmVyc2lvbiJ5Cg1QdXJnZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCJQCgpHZXRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVsaW1pdBgCIAEoAxIXCgpwYWdlX3Rva2VuGAMgASgJSACIAQFCDQoLX3BhZ2VfdG9rZW4iZAoLR2V0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5EhwKD25leHRfcGFnZV90b2tlbhgCIAEoCUgAiAEBQhIKEF9uZXh0X3BhZ2VfdG9rZW4iywEKBUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRItCgl0aW1lc3RhbXAYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmlkGAQgASgJEg4KBmxlYWRlchgFIAEoCRIPCgd2ZXJzaW9uGAYgASgJEg8KB2RlbGV0ZWQYByABKAgSJgoDdHRsGAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCWVwaGVtZXJhbBgJIAEoCCJACgtMaXN0UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSJcCgxMaXN0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAyABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIlEKElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDBIUCgdjYWxsZXJzGAMgASgJSACIAQFCCgoIX2NhbGxlcnMiIwoTU2VuZFRvT3duZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMIkkKEEJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJIk0KEUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEg8KBWVycm9yGAMgASgJSABCCQoHb3V0Y29tZSJgChVTdHJlYW1Ub0xlYWRlclJlcXVlc3QSDgoEZGF0YRgBIAEoDEgAEi8KBG9wZW4YAiABKAsyHy5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlck9wZW5IAEIGCgRwYXJ0IoYBChJTdHJlYW1Ub0xlYWRlck9wZW4SPwoIbWV0YWRhdGEYASADKAsyLS5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlck9wZW4uTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiJgoWU3RyZWFtVG9MZWFkZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImIKFlN0cmVhbUJyb2FkY2FzdFJlcXVlc3QSDgoEZGF0YRgBIAEoDEgAEjAKBG9wZW4YAiABKAsyIC5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RPcGVuSABCBgoEcGFydCKxAQoTU3RyZWFtQnJvYWRjYXN0T3BlbhJACghtZXRhZGF0YRgBIAMoCzIuLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdE9wZW4uTWV0YWRhdGFFbnRyeRIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJxChdTdHJlYW1Ccm9hZGNhc3RSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBGRhdGEYAiABKAxIABItCgdmYWlsdXJlGAMgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtRmFpbHVyZUgAQgkKB291dGNvbWUiLgoNU3RyZWFtRmFpbHVyZRIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkiVAoPV2F0Y2hMb2dSZXF1ZXN0EgsKA2tleRgBIAEoCRIUCgdmcm9tX2lkGAIgASgJSACIAQESEgoKaGVhcnRiZWF0cxgDIAEoCEIKCghfZnJvbV9pZCI1ChBXYXRjaExvZ1Jlc3BvbnNlEiEKBWVudHJ5GAEgASgLMhIuaGVkZ2Vyb3cudjEuRW50cnkiZgoSV2F0Y2hQcmVmaXhSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSEgoKaGVhcnRiZWF0cxgDIAEoCBISCgV0aW1lZBgEIAEoCEgAiAEBQggKBl90aW1lZCLDAQoTV2F0Y2hQcmVmaXhSZXNwb25zZRIjCgdlbnRyaWVzGAEgAygLMhIuaGVkZ2Vyb3cudjEuRW50cnkSDgoGY3Vyc29yGAIgASgJEg4KBnN5bmNlZBgDIAEoCBIPCgdwYXJ0aWFsGAQgASgIEioKBm91dGFnZRgFIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmUSKgoHZWxhcHNlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiKGAQoPSG9sZExvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAQgASgJEhIKBWxhYmVsGAUgASgJSACIAQFCCAoGX2xhYmVsIksKEEhvbGRMb2NrUmVzcG9uc2USDQoFdG9rZW4YASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24ieQoUSG9sZFNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVvd25lchgDIAEoCRInCgR3YWl0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBSABKAkiUAoVSG9sZFNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIh8KD0tlZXBIb2xkUmVxdWVzdBIMCgRob2xkGAEgASgJIjwKEEtlZXBIb2xkUmVzcG9uc2USKAoFbGVhc2UYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24i1wEKEkFjcXVpcmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCGxlYXNlX21zGAIgASgNEicKBHdhaXQYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFdG9rZW4YBCABKAkSKQoGd2FpdGVkGAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhIKBWxhYmVsGAYgASgJSACIAQESFAoHd2FpdF9pZBgHIAEoCUgBiAEBQggKBl9sYWJlbEIKCghfd2FpdF9pZCJOChNBY3F1aXJlTG9ja1Jlc3BvbnNlEg0KBXRva2VuGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjEKElJlbGVhc2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIicKE1JlbGVhc2VMb2NrUmVzcG9uc2USEAoIcmVsZWFzZWQYASABKAgiyQEKF0FjcXVpcmVTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SDQoFb3duZXIYAyABKAkSJwoEd2FpdBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAUgASgJEikKBndhaXRlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgd3YWl0X2lkGAcgASgJSACIAQFCCgoIX3dhaXRfaWQiUwoYQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIlIKF1JlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb3duZXIYAiABKAkSEQoEaG9sZBgDIAEoCUgAiAEBQgcKBV9ob2xkIiwKGFJlbGVhc2VTZW1hcGhvcmVSZXNwb25zZRIQCghyZWxlYXNlZBgBIAEoCCIkChFDYW5jZWxXYWl0UmVxdWVzdBIPCgd3YWl0X2lkGAEgASgJIhQKEkNhbmNlbFdhaXRSZXNwb25zZSIrCg1DbGFpbXNSZXF1ZXN0EhEKBG5hbWUYASABKAlIAIgBAUIHCgVfbmFtZSKoAQoOQ2xhaW1zUmVzcG9uc2USLQoKbGVhc2VfbGVmdBgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhInCgVsb2NrcxgCIAMoCzIYLmhlZGdlcm93LnYxLkNsYWltU3RhdHVzEiwKCnNlbWFwaG9yZXMYAyADKAsyGC5oZWRnZXJvdy52MS5DbGFpbVN0YXR1cxIQCghsZWZ0X291dBgEIAEoDSLXAQoLQ2xhaW1TdGF0dXMSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRImCgdob2xkZXJzGAMgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDAoEaGVsZBgEIAEoDRImCgd3YWl0ZXJzGAUgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDwoHd2FpdGluZxgGIAEoDRINCgV0b2tlbhgHIAEoCRItCgpsZWFzZV9sZWZ0GAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIp0BCghDbGFpbWFudBIMCgRub2RlGAEgASgJEg0KBW93bmVyGAIgASgJEikKBndhaXRlZBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgVsYWJlbBgEIAEoCRIpCgVzaW5jZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcmV2b2tlZBgGIAEoCCIwChFSZXZva2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJImcKElJldm9rZUxvY2tSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjIKE1Jldm9rZVBlcm1pdFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVvd25lchgCIAEoCSJpChRSZXZva2VQZXJtaXRSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIiwKD1N0ZXBEb3duUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoCSJBChBTdGVwRG93blJlc3BvbnNlEg4KBmZvcm1lchgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAkiDwoNU2hhcmRzUmVxdWVzdCJJCg5TaGFyZHNSZXNwb25zZRIOCgZzaGFyZHMYASABKA0SJwoGb3duZXJzGAIgAygLMhcuaGVkZ2Vyb3cudjEuU2hhcmRPd25lciItCgpTaGFyZE93bmVyEg8KB2FkZHJlc3MYASABKAkSDgoGc2hhcmRzGAIgAygNIhIKEFNjaGVkdWxlc1JlcXVlc3QiQwoRU2NoZWR1bGVzUmVzcG9uc2USLgoJc2NoZWR1bGVzGAEgAygLMhsuaGVkZ2Vyb3cudjEuU2NoZWR1bGVTdGF0dXMi2AEKDlNjaGVkdWxlU3RhdHVzEgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkSKAoEbmV4dBgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMbGFzdF9zdWNjZXNzGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIkCgRydW5zGAYgAygLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzEhUKDWxlZ2FjeV9ob2xkZXIYByABKAki2gEKCVJ1blN0YXR1cxIoCgR0aW1lGAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdhdHRlbXB0GAIgASgNEgwKBG5vZGUYAyABKAkSKQoFYmVnYW4YBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEikKBWVuZGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdvdXRjb21lGAYgASgJEg0KBWVycm9yGAcgASgJEg4KBm1hbnVhbBgIIAEoCCIjChNTY2hlZHVsZVJ1bnNSZXF1ZXN0EgwKBG5hbWUYASABKAkiPAoUU2NoZWR1bGVSdW5zUmVzcG9uc2USJAoEcnVucxgBIAMoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIiChJSdW5TY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSI6ChNSdW5TY2hlZHVsZVJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIlChVEZWxldGVTY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSIYChZEZWxldGVTY2hlZHVsZVJlc3BvbnNlIqICChFBY3F1aXJlUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJEhAKCGF0dGVtcHRzGAQgASgNEg8KB3JldHJpZXMYBSABKA0SKgoHdGltZW91dBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIVCghjYXRjaF91cBgHIAEoCEgAiAEBEg4KBndvcmtlchgIIAEoCRInCgR3YWl0GAkgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhAKCGRlY2xhcmVkGAogASgIEhQKB3dhaXRfaWQYCyABKAlIAYgBAUILCglfY2F0Y2hfdXBCCgoIX3dhaXRfaWQiqAEKEkFjcXVpcmVSdW5SZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMSDAoEbG9jaxgCIAEoCRINCgV0b2tlbhgDIAEoCRIoCgVsZWFzZRgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIQCghkZWNsYXJlZBgFIAEoCBIUCgxvdmVycnVsZWRfYnkYBiABKAkiLgoPUmVuZXdSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiTwoQUmVuZXdSdW5SZXNwb25zZRIoCgVsZWFzZRgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgl0aW1lZF9vdXQYAiABKAgiTwoQRmluaXNoUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJEg8KB291dGNvbWUYAyABKAkSDQoFZXJyb3IYBCABKAkiOAoRRmluaXNoUnVuUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIlwKEVNwaWxsV3JpdGVSZXF1ZXN0EgwKBG5hbWUYASABKAkSKAoGbGltaXRzGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSDwoHcmVjb3JkcxgDIAMoDCKMAQoLU3BpbGxMaW1pdHMSGQoMbWVtb3J5X2J5dGVzGAEgASgESACIAQESFwoKZGlza19ieXRlcxgCIAEoBEgBiAEBEikKBmV4cGlyeRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkIPCg1fbWVtb3J5X2J5dGVzQg0KC19kaXNrX2J5dGVzIl8KElNwaWxsV3JpdGVSZXNwb25zZRIPCgdyZWNvcmRzGAEgASgEEicKBXN0b3JlGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMSDwoHY3JlYXRlZBgDIAEoCCLTAgoLU3BpbGxTdGF0dXMSDwoHcmVjb3JkcxgBIAEoBBINCgVieXRlcxgCIAEoBBIsCgxsb2NhbF9tZW1vcnkYAyABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISKgoKbG9jYWxfZGlzaxgEIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchItCg1yZW1vdGVfbWVtb3J5GAUgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEisKC3JlbW90ZV9kaXNrGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEgwKBG5hbWUYByABKAkSKAoGbGltaXRzGAggASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSEgoKcmVmZXJlbmNlcxgJIAEoDRIMCgRsb3N0GAogASgEEhQKDG91dF9vZl9yZWFjaBgLIAEoBCIrCglTcGlsbFRpZXISDwoHcmVjb3JkcxgBIAEoBBINCgVieXRlcxgCIAEoBCIuChBTcGlsbFJlYWRSZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEZnJvbRgCIAEoBCIzChFTcGlsbFJlYWRSZXNwb25zZRINCgVmaXJzdBgBIAEoBBIPCgdyZWNvcmRzGAIgAygMIiEKEVNwaWxsQ2xvc2VSZXF1ZXN0EgwKBG5hbWUYASABKAkiFAoSU3BpbGxDbG9zZVJlc3BvbnNlIiEKEVNwaWxsU3RhdHNSZXF1ZXN0EgwKBG5hbWUYASABKAkiPgoSU3BpbGxTdGF0c1Jlc3BvbnNlEigKBnN0b3JlcxgBIAMoCzIYLmhlZGdlcm93LnYxLlNwaWxsU3RhdHVzIjwKEUJhdGNoUmVhZHNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQQoSQmF0Y2hSZWFkc1Jlc3BvbnNlEisKB3Jlc3VsdHMYASADKAsyGi5oZWRnZXJvdy52MS5CYXRjaGVkUmVzdWx0Ij0KEkJhdGNoV3JpdGVzUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkIKE0JhdGNoV3JpdGVzUmVzcG9uc2USKwoHcmVzdWx0cxgBIAMoCzIaLmhlZGdlcm93LnYxLkJhdGNoZWRSZXN1bHQiPQoSQmF0Y2hDbGFpbXNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQgoTQmF0Y2hDbGFpbXNSZXNwb25zZRIrCgdyZXN1bHRzGAEgAygLMhouaGVkZ2Vyb3cudjEuQmF0Y2hlZFJlc3VsdCJrCgtCYXRjaGVkQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHcmVxdWVzdBgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhMKC3RyYWNlcGFyZW50GAQgASgJEhIKCnRyYWNlc3RhdGUYBSABKAkifwoNQmF0Y2hlZFJlc3VsdBINCgVpbmRleBgBIAEoDRISCghyZXNwb25zZRgCIAEoDEgAEioKBWVycm9yGAMgASgLMhkuaGVkZ2Vyb3cudjEuQmF0Y2hlZEVycm9ySAASFAoKc2VuZF9hbG9uZRgEIAEoCEgAQgkKB291dGNvbWUiWQoMQmF0Y2hlZEVycm9yEg4KBnN0YXR1cxgBIAEoDRIPCgdtZXNzYWdlGAIgASgJEigKBmRldGFpbBgDIAEoCzIYLmhlZGdlcm93LnYxLkVycm9yRGV0YWlsIiAKDUF0dGFjaFJlcXVlc3QSDwoHcHJvY2VzcxgBIAEoCSLFAQoOQXR0YWNoUmVzcG9uc2USEgoKYXR0YWNobWVudBgBIAEoCRIMCgRub2RlGAIgASgJEgwKBG5hbWUYAyABKAkSKAoFbGVhc2UYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEwoLbGVhZGVyX2xvY2sYBSABKAkSDgoGc2hhcmRzGAYgASgNEhkKEXNoYXJkX2xvY2tfcHJlZml4GAcgASgJEhkKEW1heF9tZXNzYWdlX2J5dGVzGAggASgNIp4BChZSZW5ld0F0dGFjaG1lbnRSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIc2VxdWVuY2UYAiABKAQSDwoHYXBwbGllZBgDIAEoBBIjCgZpbl91c2UYBCABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSKAoFcm9sZXMYBSABKAsyGS5oZWRnZXJvdy52MS5Qcm9jZXNzUm9sZXMi3gEKF1JlbmV3QXR0YWNobWVudFJlc3BvbnNlEiEKBGhlbGQYASABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSLwoMbGVhZGVyX2xlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi8KDHNoYXJkc19sZWFzZRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgtyZW5ld19hZnRlchgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIOCgZsZWFkZXIYBSABKAkijgEKBkdyYW50cxIUCgxsZWFkZXJfdG9rZW4YASABKAkSOgoMc2hhcmRfdG9rZW5zGAIgAygLMiQuaGVkZ2Vyb3cudjEuR3JhbnRzLlNoYXJkVG9rZW5zRW50cnkaMgoQU2hhcmRUb2tlbnNFbnRyeRILCgNrZXkYASABKA0SDQoFdmFsdWUYAiABKAk6AjgBInEKDFByb2Nlc3NSb2xlcxINCgVsZWFkcxgBIAEoCBIMCgRvd25zGAIgASgIEhQKDGhhbmRsZXNfc2VuZBgDIAEoCBIZChFoYW5kbGVzX2Jyb2FkY2FzdBgEIAEoCBITCgtoYW5kbGVzX2tleRgFIAEoCCJQChZXYXRjaEF0dGFjaG1lbnRSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIcmVjZWl2ZWQYAiABKAQSEAoIc2VxdWVuY2UYAyABKAQiogEKF1dhdGNoQXR0YWNobWVudFJlc3BvbnNlEikKCmRlbGl2ZXJpZXMYASADKAsyFS5oZWRnZXJvdy52MS5EZWxpdmVyeRIQCghjYW5jZWxlZBgCIAMoBBIqCgdtZW1iZXJzGAMgAygLMhkuaGVkZ2Vyb3cudjEuTWVtYmVyU3RhdHVzEhEKCXJlbmV3X25vdxgEIAEoCBILCgNnYXAYBSABKAgi9QEKCERlbGl2ZXJ5Eg4KBm51bWJlchgBIAEoBBInCgRraW5kGAIgASgOMhkuaGVkZ2Vyb3cudjEuRGVsaXZlcnlLaW5kEgwKBGRhdGEYAyABKAwSCgoCaWQYBCABKAkSDwoHYXR0ZW1wdBgFIAEoDRIMCgRmcm9tGAYgASgJEhIKCnRpbWVvdXRfbXMYByABKA0SDQoFdG9rZW4YCCABKAkSCwoDa2V5GAkgASgJEg0KBXNoYXJkGAogASgNEg8KB2NhbGxlcnMYCyABKAkSEwoLdHJhY2VwYXJlbnQYDCABKAkSEgoKdHJhY2VzdGF0ZRgNIAEoCSJbChdGaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEiwKB3Jlc3VsdHMYAiADKAsyGy5oZWRnZXJvdy52MS5EZWxpdmVyeVJlc3VsdCJhCg5EZWxpdmVyeVJlc3VsdBIOCgZudW1iZXIYASABKAQSDwoFcmVwbHkYAiABKAxIABIRCgdmYWlsdXJlGAMgASgJSAASEQoHcmVmdXNlZBgEIAEoCEgAQggKBnJlc3VsdCIaChhGaW5pc2hEZWxpdmVyaWVzUmVzcG9uc2UiNQoNRGV0YWNoUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEhAKCHJlY2VpdmVkGAIgASgEIhAKDkRldGFjaFJlc3BvbnNlIkcKFExvb2tVcFNoYXJkZXJSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVjb3VudBgCIAEoDRITCgtmb3JfcmVhZGluZxgDIAEoCCJDChVMb29rVXBTaGFyZGVyUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyK7AQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SEAoIcmVsZWFzZWQYBSABKAgSFAoHY3VycmVudBgGIAEoCUgAiAEBEiYKBGxvc3QYByABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxILCgNrZXkYCCABKAlCCgoIX2N1cnJlbnQiJwoLTG9zdFJlY29yZHMSDAoEZnJvbRgBIAEoBBIKCgJ0bxgCIAEoBCp5CgxEZWxpdmVyeUtpbmQSHQoZREVMSVZFUllfS0lORF9VTlNQRUNJRklFRBAAEhYKEkRFTElWRVJZX0tJTkRfU0VORBABEhsKF0RFTElWRVJZX0tJTkRfQlJPQURDQVNUEAISFQoRREVMSVZFUllfS0lORF9LRVkQAzLdHgoPSGVkZ2Vyb3dTZXJ2aWNlEkEKBlN0YXR1cxIaLmhlZGdlcm93LnYxLlN0YXR1c1JlcXVlc3QaGy5oZWRnZXJvdy52MS5TdGF0dXNSZXNwb25zZRI4CgNQdXQSFy5oZWRnZXJvdy52MS5QdXRSZXF1ZXN0GhguaGVkZ2Vyb3cudjEuUHV0UmVzcG9uc2USRwoIVHJhbnNhY3QSHC5oZWRnZXJvdy52MS5UcmFuc2FjdFJlcXVlc3QaHS5oZWRnZXJvdy52MS5UcmFuc2FjdFJlc3BvbnNlEkEKBkRlbGV0ZRIaLmhlZGdlcm93LnYxLkRlbGV0ZVJlcXVlc3QaGy5oZWRnZXJvdy52MS5EZWxldGVSZXNwb25zZRI+CgVQdXJnZRIZLmhlZGdlcm93LnYxLlB1cmdlUmVxdWVzdBoaLmhlZGdlcm93LnYxLlB1cmdlUmVzcG9uc2USOAoDR2V0EhcuaGVkZ2Vyb3cudjEuR2V0UmVxdWVzdBoYLmhlZGdlcm93LnYxLkdldFJlc3BvbnNlEjsKBEtleXMSGC5oZWRnZXJvdy52MS5LZXlzUmVxdWVzdBoZLmhlZGdlcm93LnYxLktleXNSZXNwb25zZRI7CgRMaXN0EhguaGVkZ2Vyb3cudjEuTGlzdFJlcXVlc3QaGS5oZWRnZXJvdy52MS5MaXN0UmVzcG9uc2USOwoEU2VuZBIYLmhlZGdlcm93LnYxLlNlbmRSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuU2VuZFJlc3BvbnNlEj4KBU93bmVyEhkuaGVkZ2Vyb3cudjEuT3duZXJSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuT3duZXJSZXNwb25zZRJQCgtTZW5kVG9Pd25lchIfLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVxdWVzdBogLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVzcG9uc2USTAoJQnJvYWRjYXN0Eh0uaGVkZ2Vyb3cudjEuQnJvYWRjYXN0UmVxdWVzdBoeLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlc3BvbnNlMAESXQoOU3RyZWFtVG9MZWFkZXISIi5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlclJlcXVlc3QaIy5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlclJlc3BvbnNlKAEwARJgCg9TdHJlYW1Ccm9hZGNhc3QSIy5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVzcG9uc2UoATABElUKDFdhdGNoTWVtYmVycxIgLmhlZGdlcm93LnYxLldhdGNoTWVtYmVyc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXNwb25zZTABEkkKCFdhdGNoTG9nEhwuaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXNwb25zZTABElIKC1dhdGNoUHJlZml4Eh8uaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXNwb25zZTABEkkKCEhvbGRMb2NrEhwuaGVkZ2Vyb3cudjEuSG9sZExvY2tSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuSG9sZExvY2tSZXNwb25zZTABElgKDUhvbGRTZW1hcGhvcmUSIS5oZWRnZXJvdy52MS5Ib2xkU2VtYXBob3JlUmVxdWVzdBoiLmhlZGdlcm93LnYxLkhvbGRTZW1hcGhvcmVSZXNwb25zZTABEkcKCEtlZXBIb2xkEhwuaGVkZ2Vyb3cudjEuS2VlcEhvbGRSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuS2VlcEhvbGRSZXNwb25zZRJQCgtBY3F1aXJlTG9jaxIfLmhlZGdlcm93LnYxLkFjcXVpcmVMb2NrUmVxdWVzdBogLmhlZGdlcm93LnYxLkFjcXVpcmVMb2NrUmVzcG9uc2USUAoLUmVsZWFzZUxvY2sSHy5oZWRnZXJvdy52MS5SZWxlYXNlTG9ja1JlcXVlc3QaIC5oZWRnZXJvdy52MS5SZWxlYXNlTG9ja1Jlc3BvbnNlEl8KEEFjcXVpcmVTZW1hcGhvcmUSJC5oZWRnZXJvdy52MS5BY3F1aXJlU2VtYXBob3JlUmVxdWVzdBolLmhlZGdlcm93LnYxLkFjcXVpcmVTZW1hcGhvcmVSZXNwb25zZRJfChBSZWxlYXNlU2VtYXBob3JlEiQuaGVkZ2Vyb3cudjEuUmVsZWFzZVNlbWFwaG9yZVJlcXVlc3QaJS5oZWRnZXJvdy52MS5SZWxlYXNlU2VtYXBob3JlUmVzcG9uc2USTQoKQ2FuY2VsV2FpdBIeLmhlZGdlcm93LnYxLkNhbmNlbFdhaXRSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQ2FuY2VsV2FpdFJlc3BvbnNlEkEKBkNsYWltcxIaLmhlZGdlcm93LnYxLkNsYWltc1JlcXVlc3QaGy5oZWRnZXJvdy52MS5DbGFpbXNSZXNwb25zZRJNCgpSZXZva2VMb2NrEh4uaGVkZ2Vyb3cudjEuUmV2b2tlTG9ja1JlcXVlc3QaHy5oZWRnZXJvdy52MS5SZXZva2VMb2NrUmVzcG9uc2USUwoMUmV2b2tlUGVybWl0EiAuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVxdWVzdBohLmhlZGdlcm93LnYxLlJldm9rZVBlcm1pdFJlc3BvbnNlEkcKCFN0ZXBEb3duEhwuaGVkZ2Vyb3cudjEuU3RlcERvd25SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuU3RlcERvd25SZXNwb25zZRJBCgZTaGFyZHMSGi5oZWRnZXJvdy52MS5TaGFyZHNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuU2hhcmRzUmVzcG9uc2USSgoJU2NoZWR1bGVzEh0uaGVkZ2Vyb3cudjEuU2NoZWR1bGVzUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNjaGVkdWxlc1Jlc3BvbnNlElMKDFNjaGVkdWxlUnVucxIgLmhlZGdlcm93LnYxLlNjaGVkdWxlUnVuc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5TY2hlZHVsZVJ1bnNSZXNwb25zZRJQCgtSdW5TY2hlZHVsZRIfLmhlZGdlcm93LnYxLlJ1blNjaGVkdWxlUmVxdWVzdBogLmhlZGdlcm93LnYxLlJ1blNjaGVkdWxlUmVzcG9uc2USWQoORGVsZXRlU2NoZWR1bGUSIi5oZWRnZXJvdy52MS5EZWxldGVTY2hlZHVsZVJlcXVlc3QaIy5oZWRnZXJvdy52MS5EZWxldGVTY2hlZHVsZVJlc3BvbnNlEk0KCkFjcXVpcmVSdW4SHi5oZWRnZXJvdy52MS5BY3F1aXJlUnVuUmVxdWVzdBofLmhlZGdlcm93LnYxLkFjcXVpcmVSdW5SZXNwb25zZRJHCghSZW5ld1J1bhIcLmhlZGdlcm93LnYxLlJlbmV3UnVuUmVxdWVzdBodLmhlZGdlcm93LnYxLlJlbmV3UnVuUmVzcG9uc2USSgoJRmluaXNoUnVuEh0uaGVkZ2Vyb3cudjEuRmluaXNoUnVuUmVxdWVzdBoeLmhlZGdlcm93LnYxLkZpbmlzaFJ1blJlc3BvbnNlEk8KClNwaWxsV3JpdGUSHi5oZWRnZXJvdy52MS5TcGlsbFdyaXRlUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsV3JpdGVSZXNwb25zZSgBEkwKCVNwaWxsUmVhZBIdLmhlZGdlcm93LnYxLlNwaWxsUmVhZFJlcXVlc3QaHi5oZWRnZXJvdy52MS5TcGlsbFJlYWRSZXNwb25zZTABEk0KClNwaWxsQ2xvc2USHi5oZWRnZXJvdy52MS5TcGlsbENsb3NlUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsQ2xvc2VSZXNwb25zZRJNCgpTcGlsbFN0YXRzEh4uaGVkZ2Vyb3cudjEuU3BpbGxTdGF0c1JlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbFN0YXRzUmVzcG9uc2USTwoKQmF0Y2hSZWFkcxIeLmhlZGdlcm93LnYxLkJhdGNoUmVhZHNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQmF0Y2hSZWFkc1Jlc3BvbnNlMAESUgoLQmF0Y2hXcml0ZXMSHy5oZWRnZXJvdy52MS5CYXRjaFdyaXRlc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5CYXRjaFdyaXRlc1Jlc3BvbnNlMAESUgoLQmF0Y2hDbGFpbXMSHy5oZWRnZXJvdy52MS5CYXRjaENsYWltc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5CYXRjaENsYWltc1Jlc3BvbnNlMAESQQoGQXR0YWNoEhouaGVkZ2Vyb3cudjEuQXR0YWNoUmVxdWVzdBobLmhlZGdlcm93LnYxLkF0dGFjaFJlc3BvbnNlElwKD1JlbmV3QXR0YWNobWVudBIjLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlcXVlc3QaJC5oZWRnZXJvdy52MS5SZW5ld0F0dGFjaG1lbnRSZXNwb25zZRJeCg9XYXRjaEF0dGFjaG1lbnQSIy5oZWRnZXJvdy52MS5XYXRjaEF0dGFjaG1lbnRSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuV2F0Y2hBdHRhY2htZW50UmVzcG9uc2UwARJfChBGaW5pc2hEZWxpdmVyaWVzEiQuaGVkZ2Vyb3cudjEuRmluaXNoRGVsaXZlcmllc1JlcXVlc3QaJS5oZWRnZXJvdy52MS5GaW5pc2hEZWxpdmVyaWVzUmVzcG9uc2USQQoGRGV0YWNoEhouaGVkZ2Vyb3cudjEuRGV0YWNoUmVxdWVzdBobLmhlZGdlcm93LnYxLkRldGFjaFJlc3BvbnNlElYKDUxvb2tVcFNoYXJkZXISIS5oZWRnZXJvdy52MS5Mb29rVXBTaGFyZGVyUmVxdWVzdBoiLmhlZGdlcm93LnYxLkxvb2tVcFNoYXJkZXJSZXNwb25zZWIGcHJvdG8z", [import_wkt.file_google_protobuf_duration, import_wkt.file_google_protobuf_timestamp]);
 var StatusRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 0);
 var StatusResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 1);
 var ClusterReportSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 2);
@@ -563,8 +972,32 @@ var BatchClaimsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(fil
 var BatchedCallSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 111);
 var BatchedResultSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 112);
 var BatchedErrorSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 113);
-var ErrorDetailSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 114);
-var LostRecordsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 115);
+var AttachRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 114);
+var AttachResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 115);
+var RenewAttachmentRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 116);
+var RenewAttachmentResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 117);
+var GrantsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 118);
+var ProcessRolesSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 119);
+var WatchAttachmentRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 120);
+var WatchAttachmentResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 121);
+var DeliverySchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 122);
+var FinishDeliveriesRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 123);
+var DeliveryResultSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 124);
+var FinishDeliveriesResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 125);
+var DetachRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 126);
+var DetachResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 127);
+var LookUpSharderRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 128);
+var LookUpSharderResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 129);
+var ErrorDetailSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 130);
+var LostRecordsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 131);
+var DeliveryKind;
+((DeliveryKind) => {
+  DeliveryKind[DeliveryKind["UNSPECIFIED"] = 0] = "UNSPECIFIED";
+  DeliveryKind[DeliveryKind["SEND"] = 1] = "SEND";
+  DeliveryKind[DeliveryKind["BROADCAST"] = 2] = "BROADCAST";
+  DeliveryKind[DeliveryKind["KEY"] = 3] = "KEY";
+})(DeliveryKind ||= {});
+var DeliveryKindSchema = /* @__PURE__ */ import_codegenv2.enumDesc(file_hedgerow_v1_hedgerow, 0);
 var HedgerowService = /* @__PURE__ */ import_codegenv2.serviceDesc(file_hedgerow_v1_hedgerow, 0);
 
 // src/gen/hedgerow/v1/peer_pb.ts
@@ -581,22 +1014,6 @@ function hintFromWire(hint) {
   if (!Number.isSafeInteger(token) || token <= 0 || hint.address === "")
     return null;
   return { address: hint.address, token, released: hint.released };
-}
-
-// src/runtime/text.ts
-function unquoted(text) {
-  return /^(["'])(.*)\1$/s.exec(text)?.[2] ?? text;
-}
-function settingText(text) {
-  return unquoted(text.trim()).trim();
-}
-function shownUrl(text) {
-  const [, scheme = "", rest = ""] = /^(\s*[a-z][\w+.-]*:\/*)?(.*)$/is.exec(text) ?? [];
-  const user = rest.lastIndexOf("@");
-  const query = rest.search(/[?#=]/);
-  if (user !== -1 && (query !== -1 || rest.includes(",")))
-    return `${scheme}...`;
-  return scheme + (query === -1 ? rest.slice(user + 1) : rest.slice(0, query));
 }
 
 // src/rpc/proxy-error.ts
@@ -777,6 +1194,391 @@ function retryDelayToWire(ms) {
 function retryDelayFromWire(ms) {
   return ms === 0 ? undefined : ms;
 }
+
+// src/client/transport/http-client.ts
+var import_protocol = require("@connectrpc/connect/protocol");
+var REPEATS_WHOLE_BODIES = "Deno" in globalThis;
+function fetchClient(fetch2) {
+  return async ({ url, method, header, body, signal }, isStreamed) => {
+    const init = {
+      method,
+      headers: header,
+      redirect: "error",
+      timeout: false,
+      signal: signal ?? null,
+      body: null
+    };
+    if (body !== undefined && (isStreamed || REPEATS_WHOLE_BODIES)) {
+      init.body = streamOf(body);
+      init.duplex = "half";
+    } else if (body !== undefined) {
+      init.body = await bytesOf(body);
+    }
+    const response = import_protocol.universalClientResponseFromFetch(await fetch2(url, init));
+    return { ...response, header: decodedHeader(response.header) };
+  };
+}
+function headersWith(authorization) {
+  return authorization === undefined ? new Headers : new Headers({ authorization });
+}
+function decodedHeader(header) {
+  const decoded = new Headers(header);
+  decoded.delete("content-encoding");
+  decoded.delete("content-length");
+  return decoded;
+}
+async function bytesOf(body) {
+  const chunks = [];
+  for await (const chunk of body)
+    chunks.push(chunk);
+  return new Uint8Array(await new Blob(chunks).arrayBuffer());
+}
+function streamOf(body) {
+  const chunks = body[Symbol.asyncIterator]();
+  return new ReadableStream({
+    async pull(controller) {
+      const { done, value } = await chunks.next();
+      if (done)
+        controller.close();
+      else
+        controller.enqueue(value);
+    },
+    async cancel() {
+      await chunks.return?.();
+    }
+  }, { highWaterMark: 0 });
+}
+
+// src/client/transport/response-decoder.ts
+var import_connect3 = require("@connectrpc/connect");
+var import_protocol_connect2 = require("@connectrpc/connect/protocol-connect");
+var HEADER_BYTES = 5;
+
+class ResponseDecoder {
+  codec;
+  maxBytes;
+  #part = null;
+  #filled = 0;
+  #flags = null;
+  #wanted = HEADER_BYTES;
+  #hasEnded = false;
+  constructor(codec, maxBytes) {
+    this.codec = codec;
+    this.maxBytes = maxBytes;
+  }
+  *read(chunk) {
+    for (let at = 0;at < chunk.length || this.#wanted === 0; ) {
+      const piece = chunk.subarray(at, at + this.#wanted - this.#filled);
+      at += piece.length;
+      const whole = piece.length === this.#wanted ? piece : this.#collect(piece);
+      if (whole === null)
+        return;
+      const flags = this.#flags;
+      if (flags === null) {
+        this.#readHeader(whole);
+        continue;
+      }
+      this.#flags = null;
+      this.#wanted = HEADER_BYTES;
+      if (flags === import_protocol_connect2.endStreamFlag)
+        this.#readEnd(whole);
+      else
+        yield this.codec.parse(whole);
+    }
+  }
+  end() {
+    if (!this.#hasEnded || this.#filled > 0)
+      throw new import_connect3.ConnectError("protocol error: missing EndStreamResponse", import_connect3.Code.InvalidArgument);
+  }
+  #collect(piece) {
+    const part = this.#part ?? new Uint8Array(this.#wanted);
+    part.set(piece, this.#filled);
+    const isComplete = this.#filled + piece.length === part.length;
+    this.#part = isComplete ? null : part;
+    this.#filled = isComplete ? 0 : this.#filled + piece.length;
+    return isComplete ? part : null;
+  }
+  #readHeader(header) {
+    const flags = header[0];
+    let length = 0;
+    for (let i = 1;i < HEADER_BYTES; i++)
+      length = length * 256 + header[i];
+    if (this.#hasEnded || flags !== 0 && flags !== import_protocol_connect2.endStreamFlag)
+      throw new import_connect3.ConnectError("protocol error: unexpected message", import_connect3.Code.Internal);
+    if (length > this.maxBytes)
+      throw new import_connect3.ConnectError(`a message exceeds ${this.maxBytes} bytes`, import_connect3.Code.ResourceExhausted);
+    this.#flags = flags;
+    this.#wanted = length;
+  }
+  #readEnd(data) {
+    const isEmpty = data.length === 2 && data[0] === 123 && data[1] === 125;
+    const error = isEmpty ? undefined : import_protocol_connect2.endStreamFromJson(data).error;
+    if (error !== undefined)
+      throw error;
+    this.#hasEnded = true;
+  }
+}
+
+// src/client/transport/connection.ts
+var MAX_BYTES = 64 * 1024 * 1024 + 64 * 1024;
+var LIMITS = { readMaxBytes: MAX_BYTES, writeMaxBytes: MAX_BYTES };
+function connectionTo(options) {
+  const transportWith = (isStreamed) => import_protocol_connect3.createTransport({
+    baseUrl: options.url,
+    httpClient: (request) => sendRequest(options, request, isStreamed),
+    useBinaryFormat: true,
+    interceptors: [...options.interceptors ?? []],
+    acceptCompression: [],
+    sendCompression: null,
+    compressMinBytes: Number.MAX_SAFE_INTEGER,
+    ...LIMITS
+  });
+  const whole = transportWith(false);
+  const streamed = transportWith(true);
+  return {
+    unary: whole.unary,
+    stream: (method, ...call) => (method.methodKind === "server_streaming" ? whole : streamed).stream(method, ...call)
+  };
+}
+var codecs = new WeakMap;
+function codecOf(method) {
+  let codec = codecs.get(method);
+  if (codec === undefined) {
+    const lookup = import_protocol2.createMethodSerializationLookup(method, undefined, undefined, LIMITS);
+    codec = { request: lookup.getI(true), response: lookup.getO(true) };
+    codecs.set(method, codec);
+  }
+  return codec;
+}
+async function plainCall(options, method, request, attempt) {
+  const header = new Headers;
+  header.set("content-type", "application/proto");
+  header.set("connect-timeout-ms", `${Math.max(1, Math.ceil(attempt.remainingMs()))}`);
+  try {
+    const response = await post(options, method, header, request, attempt.signal);
+    const bytes = await import_protocol2.readAllBytes(response.body, MAX_BYTES);
+    return { header: response.header, message: codecOf(method).response.parse(bytes) };
+  } catch (error) {
+    const { ended } = attempt;
+    attempt.abandon();
+    throw ended ?? error;
+  }
+}
+async function plainStream(options, method, request, signal, header = new Headers) {
+  const codec = codecOf(method);
+  header.set("content-type", "application/connect+proto");
+  const body = import_protocol2.encodeEnvelope(0, codec.request.serialize(request));
+  const response = await post(options, method, header, body, signal);
+  return { header: response.header, message: messagesOf(response.body, codec) };
+}
+async function* messagesOf(body, codec) {
+  const reader = new ResponseDecoder(codec.response, MAX_BYTES);
+  try {
+    for await (const chunk of body)
+      for (const message of reader.read(chunk))
+        yield message;
+  } catch (error) {
+    throw import_connect4.ConnectError.from(error);
+  }
+  reader.end();
+}
+function post(options, { parent, name }, header, bytes, signal) {
+  header.set("connect-protocol-version", "1");
+  const url = `${options.url}/${parent.typeName}/${name}`;
+  const body = onlyChunk(bytes);
+  return sendRequest(options, { url, method: "POST", header, body, signal }, false);
+}
+async function* onlyChunk(bytes) {
+  yield bytes;
+}
+
+class FetchFailure extends Error {
+  url;
+  constructor(url, cause) {
+    super("fetch failed", { cause });
+    this.url = url;
+  }
+}
+
+class UnknownMethod extends Error {
+  method;
+  constructor(method, cause) {
+    super(`unknown method ${method}`, { cause });
+    this.method = method;
+  }
+}
+var UNKNOWN_METHOD = /^nothing is served at \S*\/(\w*)/;
+function failureOf(thrown) {
+  if (thrown instanceof HedgerowError)
+    return thrown;
+  const error = import_connect4.ConnectError.from(thrown);
+  const ended = error.code === import_connect4.Code.Canceled || error.code === import_connect4.Code.DeadlineExceeded;
+  if (error.isWireError || ended || error.details.length > 0) {
+    const reported = fromConnectError(error);
+    if (error.cause instanceof FetchFailure)
+      return withCause(reported, error.cause);
+    const method = UNKNOWN_METHOD.exec(reported.message)?.[1];
+    if (method === undefined)
+      return reported;
+    const cause = new UnknownMethod(method, error);
+    return new HedgerowError("not_supported", `${reported.message}: update the node`, { cause });
+  }
+  const unsent = unsentError(error);
+  if (unsent !== null)
+    return unsent;
+  const message = `the response is incomplete or unreadable: ${error.rawMessage}`;
+  return new HedgerowError("outcome_unknown", message, { cause: error });
+}
+function withFix(error) {
+  if (!HedgerowError.is(error) || !(error.cause instanceof FetchFailure))
+    return error;
+  const { code, message, cause } = error;
+  const fix = isCertificateRejected(cause.cause) ? "give its authority as tls.ca, and use a host name of its certificate" : code === "unavailable" ? 'start a node there, as with "hedgerow dev", or correct the address' : "if it happens again, check that the address is a node's http listener, with https if that has TLS";
+  return new HedgerowError(code, `${message}: ${fix}`, { cause: error });
+}
+function unsentError(cause) {
+  const { rawMessage } = cause;
+  if (rawMessage.startsWith("serialize binary: ")) {
+    const problem = rawMessage.replace("serialize binary: ", "");
+    return new HedgerowError("invalid_argument", `${problem}: correct the request`, { cause });
+  }
+  if (!rawMessage.includes("larger than configured writeMaxBytes"))
+    return null;
+  return new HedgerowError("too_large", "the request exceeds 64 MiB: split it", { cause });
+}
+async function sendRequest({ url, http, headers, graceMs = 0 }, request, isStreamed) {
+  const all = await headers().catch((error) => {
+    throw toConnectError(HedgerowError.from(error));
+  });
+  for (const [name, value] of request.header)
+    all.set(name, value);
+  all.delete("user-agent");
+  const timeoutMs = all.get("connect-timeout-ms");
+  if (timeoutMs !== null)
+    all.set("connect-timeout-ms", String(Math.max(1, Number(timeoutMs) - graceMs)));
+  try {
+    const response = await http({ ...request, header: all }, isStreamed);
+    const isFromNode = CONNECT.test(response.header.get("content-type") ?? "");
+    if (response.status === 200 && !isFromNode)
+      throw notANodeError(url);
+    if (response.status === 200)
+      return response;
+    const body = await bytesOf(response.body);
+    throw errorFromResponse(response.status, response.header, body, url);
+  } catch (thrown) {
+    if (request.signal?.aborted)
+      throw thrown;
+    const reason = reasonOf(thrown);
+    if (reason instanceof HedgerowError)
+      throw toConnectError(reason);
+    const error = errorFromFetch(reason, shownUrl(url));
+    throw toConnectError(withCause(error, new FetchFailure(url, reason)));
+  }
+}
+function withCause({ code, message }, cause) {
+  return new HedgerowError(code, message, { cause });
+}
+var CONNECT = /^application\/(connect\+)?proto\b/;
+function notANodeError(url) {
+  const fix = "name a node's http listener, or let the proxy there forward this host name to one";
+  return new HedgerowError("outcome_unknown", `${url} responded, but is not a node: ${fix}`);
+}
+function reasonOf(thrown) {
+  return isError(thrown) && thrown.name === "TypeError" ? thrown.cause ?? thrown : thrown;
+}
+
+// src/client/cluster/from-wire.ts
+var import_wkt2 = require("@bufbuild/protobuf/wkt");
+
+// src/rpc/timestamp.ts
+function timestampOf(micros) {
+  const seconds = Math.floor(micros / 1e6);
+  return {
+    $typeName: "google.protobuf.Timestamp",
+    seconds: BigInt(seconds),
+    nanos: (micros - seconds * 1e6) * 1000
+  };
+}
+var FIRST_SECOND = -62135596800n;
+var LAST_SECOND = 253402300799n;
+function microsOf(timestamp) {
+  if (timestamp === undefined)
+    return 0;
+  const { seconds, nanos } = timestamp;
+  if (seconds < FIRST_SECOND || seconds > LAST_SECOND || nanos < 0 || nanos >= 1e9) {
+    throw new HedgerowError("outcome_unknown", "the response is unreadable: it has an invalid time");
+  }
+  return Number(seconds) * 1e6 + Math.floor(nanos / 1000);
+}
+function timeText(timestamp) {
+  return rfc3339Micros(microsOf(timestamp));
+}
+function rfc3339Micros(micros) {
+  const seconds = Math.floor(micros / 1e6);
+  const text = new Date(seconds * 1000).toISOString().slice(0, -".000Z".length);
+  const fraction = String(micros - seconds * 1e6).padStart(6, "0");
+  const exact = `${text}.${fraction}`.replace(/\.?0+$/, "");
+  return `${exact}Z`;
+}
+
+// src/client/cluster/from-wire.ts
+function entryFromWire(entry) {
+  const { key, id, value, leader, version, deleted, ttl, ephemeral } = entry;
+  const plain = { key, id, value, leader, timestamp: microsOf(entry.timestamp), version };
+  if (!deleted && !ttl && !ephemeral)
+    return plain;
+  return {
+    ...plain,
+    ...deleted && { deleted },
+    ...ttl && { ttlMs: import_wkt2.durationMs(ttl) },
+    ...ephemeral && { ephemeral }
+  };
+}
+function resultFromWire(response) {
+  const { id, version, timestamp } = response;
+  return { id, version, timestamp: microsOf(timestamp) };
+}
+function keyFromWire({ key, oldest, newest }) {
+  return { key, oldest: microsOf(oldest), newest: microsOf(newest) };
+}
+function batchFromWire(response) {
+  const { entries, cursor, synced, outage } = response;
+  const batch = { entries: entries.map(entryFromWire), cursor, synced };
+  if (outage === undefined)
+    return batch;
+  const code = isErrorCode(outage.code) ? outage.code : "unavailable";
+  return { ...batch, error: new HedgerowError(code, outage.message) };
+}
+function replyFromWire({ node, outcome }) {
+  return outcome.case === "error" ? { node, error: new Error(outcome.value) } : { node, data: outcome.value ?? new Uint8Array };
+}
+function memberFromWire(member) {
+  const { name, address, incarnation, release } = member;
+  const suspect = member.state === "suspect";
+  const state = suspect ? "participant" : member.state;
+  const known = { name, address, incarnation: Number(incarnation), state, suspect };
+  return { ...known, release: release || undefined, ...member.passive && { passive: true } };
+}
+function scheduleFromWire(schedule) {
+  const { name, cron, timeZone, next, lastSuccess, runs, legacyHolder } = schedule;
+  const times = { next: dateOf(next), lastSuccess: dateOf(lastSuccess) };
+  const history = { runs: runs.map(runFromWire), legacyHolder: legacyHolder || null };
+  return { name, cron, timeZone, ...times, ...history };
+}
+function runFromWire(run) {
+  const { attempt, node, manual } = run;
+  return {
+    ...{ time: new Date(microsOf(run.time) / 1000), attempt, node },
+    ...{ began: dateOf(run.began), ended: dateOf(run.ended) },
+    ...{ outcome: run.outcome || null, error: run.error || null, manual }
+  };
+}
+function dateOf(timestamp) {
+  return timestamp === undefined ? null : new Date(microsOf(timestamp) / 1000);
+}
+
+// src/client/cluster/stream-freshness.ts
+var import_wkt3 = require("@bufbuild/protobuf/wkt");
 
 // src/runtime/abort.ts
 var followers = new WeakMap;
@@ -984,490 +1786,6 @@ function sleep(clock, ms, signal) {
       reject(signal.reason);
     });
   });
-}
-
-// src/client/transport/node-http2-request.ts
-var import_node_http2 = require("node:http2");
-class NodeHttp2Request {
-  stream;
-  options;
-  #response = promiseWithResolvers();
-  #chunks = [];
-  #reader = null;
-  #unfollow;
-  #hasResponse = false;
-  #missing = Number.NaN;
-  #end = null;
-  constructor(stream, options) {
-    this.stream = stream;
-    this.options = options;
-  }
-  send(body) {
-    const { stream } = this;
-    const { signal } = this.options;
-    stream.on("error", (error) => this.#break(error));
-    stream.on("response", (headers) => this.#begin(headers));
-    stream.on("data", (chunk) => this.#push(chunk));
-    stream.on("end", () => this.#complete());
-    stream.on("close", () => {
-      if (this.#end === null)
-        this.#break(closedError(stream));
-    });
-    this.#unfollow = signal && onAbort(signal, () => this.#abort());
-    if (signal?.aborted)
-      this.#abort();
-    else
-      stream.end(body);
-    return this.#response.promise;
-  }
-  [Symbol.asyncIterator]() {
-    return this;
-  }
-  next() {
-    const value = this.#chunks.shift();
-    if (value !== undefined) {
-      if (this.#chunks.length === 0)
-        this.stream.resume();
-      return Promise.resolve({ done: false, value });
-    }
-    if (this.#end === "complete")
-      return Promise.resolve({ done: true, value: undefined });
-    if (this.#end !== null)
-      return Promise.reject(this.#end.error);
-    this.#reader = promiseWithResolvers();
-    return this.#reader.promise;
-  }
-  throw(error) {
-    this.#fail(error);
-    return Promise.reject(error);
-  }
-  #begin(headers) {
-    const header = new Headers;
-    for (const [name, values] of Object.entries(headers)) {
-      if (name.startsWith(":") || values === undefined)
-        continue;
-      if (Array.isArray(values))
-        for (const value of values)
-          header.append(name, value);
-      else
-        header.append(name, values);
-    }
-    this.#hasResponse = true;
-    this.#missing = Number(headers["content-length"]);
-    const status = Number(headers[":status"]);
-    this.#response.resolve({ status, header, body: this, trailer: new Headers });
-  }
-  #push(chunk) {
-    if (this.#end !== null)
-      return;
-    this.options.onChunk();
-    this.#missing -= chunk.length;
-    this.#chunks.push(chunk);
-    if (this.#reader === null)
-      this.stream.pause();
-    else
-      this.#wakeReader();
-  }
-  #complete() {
-    const isWhole = this.#missing === 0 || Number.isNaN(this.#missing) && !this.stream.rstCode;
-    if (this.#hasResponse && isWhole)
-      this.#finish("complete");
-    else
-      this.#break(closedError(this.stream));
-  }
-  #abort() {
-    this.#chunks.length = 0;
-    this.#fail(this.options.signal?.reason);
-  }
-  #break(reason) {
-    if (this.#end === null)
-      this.#fail(this.#hasResponse ? this.options.bodyError(reason) : reason);
-  }
-  #fail(error) {
-    this.#response.reject(error);
-    this.#finish({ error });
-    if (!this.stream.closed)
-      this.stream.close(import_node_http2.constants.NGHTTP2_CANCEL);
-    this.stream.resume();
-  }
-  #finish(end) {
-    this.#end ??= end;
-    this.#unfollow?.();
-    this.#wakeReader();
-  }
-  #wakeReader() {
-    const reader = this.#reader;
-    this.#reader = null;
-    reader?.resolve(this.next());
-  }
-}
-function closedError({ rstCode }) {
-  return new Error(rstCode ? `the stream was reset with HTTP/2 code ${rstCode}` : "the response is incomplete");
-}
-
-// src/client/transport/node-http.ts
-var MAX_STREAMS = 100;
-var PINGS = { pingIntervalMs: 5000, pingTimeoutMs: 5000 };
-var MAX_SESSION_MEMORY = 1000;
-var PROBE_MS = 5000;
-
-class NodeHttp {
-  clock;
-  tls;
-  #servers = new Map;
-  constructor(clock, tls = {}) {
-    this.clock = clock;
-    this.tls = tls;
-  }
-  send = (request, isStreamed) => {
-    const origin = request.url.slice(0, request.url.indexOf("/", "https://".length));
-    let server = this.#servers.get(origin);
-    if (server === undefined) {
-      server = new ServerConnections(this.clock, new URL(origin).origin, this.tls);
-      this.#servers.set(origin, server);
-    }
-    return server.send(request, isStreamed);
-  };
-  close() {
-    for (const server of this.#servers.values())
-      server.close();
-  }
-}
-
-class ServerConnections {
-  clock;
-  origin;
-  tls;
-  #sessions;
-  #agent;
-  #http1;
-  #http2;
-  #closed = new AbortController;
-  #client = null;
-  #probing = null;
-  constructor(clock, origin, tls) {
-    this.clock = clock;
-    this.origin = origin;
-    this.tls = tls;
-    this.#sessions = new SessionPool(origin, tls);
-    const Agent = origin.startsWith("https:") ? import_node_https.Agent : import_node_http.Agent;
-    this.#agent = new Agent({ ...tls, keepAlive: true });
-    this.#http1 = import_connect_node.createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
-    this.#http2 = import_connect_node.createNodeHttpClient({ httpVersion: "2", sessionProvider: () => this.#sessions });
-  }
-  async send(request, isStreamed) {
-    const client = this.#client ?? await this.#findClient(request.signal);
-    try {
-      if (client === this.#http2 && !isStreamed)
-        return await this.#exchange(request);
-      const response = await client(request);
-      return { ...response, body: this.#wholeBody(response, request.signal) };
-    } catch (error) {
-      this.#client = null;
-      throw request.signal?.aborted ? error : reasonOf(error);
-    }
-  }
-  close() {
-    this.#closed.abort();
-    this.#sessions.close();
-    this.#agent.destroy();
-  }
-  async #exchange(request) {
-    const { url, method, header, body, signal } = request;
-    const bytes = await joined(body);
-    const { pathname, search } = new URL(url);
-    const opening = this.#sessions.request(method, pathname + search, headersOf(header));
-    const stream = await unlessAborted(opening, signal);
-    return await new NodeHttp2Request(stream, {
-      signal,
-      onChunk: () => this.#sessions.notifyResponseByteRead(stream),
-      bodyError: (reason) => this.#bodyError(reason)
-    }).send(bytes);
-  }
-  #bodyError(reason) {
-    return toConnectError(errorFromFetch(reasonOf(reason), this.origin));
-  }
-  async #findClient(signal) {
-    let __stack = [];
-    try {
-      this.#probing ??= this.#speaksHttp2().then((speaks) => this.#client = speaks ? this.#http2 : this.#http1).finally(() => this.#probing = null);
-      const waiting = __using(__stack, new Operation(this.clock, "connect", { signal }, Infinity), 0);
-      return await waiting.race(this.#probing).catch((error) => {
-        throw signal?.aborted ? signal.reason : error;
-      });
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
-    }
-  }
-  async #speaksHttp2() {
-    let __stack = [];
-    try {
-      const probe = __using(__stack, new Operation(this.clock, "connect", {}, PROBE_MS, this.#closed.signal), 0);
-      const session = import_node_http22.connect(this.origin, this.tls);
-      const speaks = new Promise((resolve, reject) => {
-        session.once("remoteSettings", () => resolve(true));
-        session.once("close", () => resolve(false));
-        session.on("error", (error) => {
-          if (errorFromFetch(error, this.origin).code === "unavailable")
-            reject(error);
-          else
-            resolve(false);
-        });
-      });
-      try {
-        return await probe.race(speaks);
-      } catch (error) {
-        if (!HedgerowError.is(error, "timeout"))
-          throw error;
-        const problem = `${this.origin} does not respond to a connection`;
-        throw new HedgerowError("unavailable", `${problem}: check the address and the network`);
-      } finally {
-        session.destroy();
-      }
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
-    }
-  }
-  async* #wholeBody({ header, body }, signal) {
-    let missing = Number(header.get("content-length"));
-    try {
-      for await (const chunk of body) {
-        missing -= chunk.length;
-        yield chunk;
-      }
-      if (missing > 0)
-        throw new Error("the response is incomplete");
-    } catch (error) {
-      throw signal?.aborted ? error : this.#bodyError(error);
-    }
-  }
-}
-
-class SessionPool {
-  authority;
-  tls;
-  #sessions = [];
-  constructor(authority, tls) {
-    this.authority = authority;
-    this.tls = tls;
-  }
-  async request(method, path, headers) {
-    const session = this.#sessions.find(({ streams }) => streams < MAX_STREAMS) ?? this.#add();
-    session.streams++;
-    try {
-      const stream = await session.manager.request(method, path, headers, {});
-      return stream.once("close", () => session.streams--);
-    } catch (error) {
-      session.streams--;
-      throw error;
-    }
-  }
-  notifyResponseByteRead(stream) {
-    for (const { manager } of this.#sessions)
-      manager.notifyResponseByteRead(stream);
-  }
-  close() {
-    for (const { manager } of this.#sessions)
-      manager.abort();
-  }
-  #add() {
-    const options = { ...this.tls, maxSessionMemory: MAX_SESSION_MEMORY };
-    const session = {
-      manager: new import_connect_node.Http2SessionManager(this.authority, PINGS, options),
-      streams: 0
-    };
-    this.#sessions.push(session);
-    return session;
-  }
-}
-async function joined(body) {
-  const chunks = [];
-  for await (const chunk of body ?? [])
-    chunks.push(chunk);
-  return chunks.length === 1 ? chunks[0] : Buffer.concat(chunks);
-}
-function headersOf(header) {
-  const headers = {};
-  header.forEach((value, name) => {
-    headers[name] = value;
-  });
-  return headers;
-}
-function unlessAborted(opening, signal) {
-  if (signal === undefined)
-    return opening;
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(signal.reason);
-    const unfollow = onAbort(signal, abort);
-    if (signal.aborted)
-      abort();
-    const open = (stream) => {
-      if (signal.aborted)
-        stream.on("error", abort).close(import_node_http22.constants.NGHTTP2_CANCEL);
-      else
-        resolve(stream);
-    };
-    opening.then(open, reject).finally(unfollow);
-  });
-}
-function reasonOf(thrown) {
-  if (!(thrown instanceof import_connect3.ConnectError))
-    return thrown;
-  return isError(thrown.cause) ? thrown.cause : new Error(thrown.rawMessage);
-}
-
-// src/concurrency/call-gate.ts
-var MAX_BYTES = 256 * 1024 * 1024;
-var ONE_CALL = { calls: 1, bytes: 0 };
-
-class CallGate {
-  maxCalls;
-  #count = 0;
-  #bytes = 0;
-  #idle = null;
-  constructor(maxCalls = Infinity) {
-    this.maxCalls = maxCalls;
-  }
-  get count() {
-    return this.#count;
-  }
-  enter(load = ONE_CALL) {
-    const isFull = this.#count >= this.maxCalls || load.bytes > 0 && this.#bytes >= MAX_BYTES;
-    if (isFull && load.calls > 0) {
-      const message = `${this.#count} calls are in progress here already: try again later`;
-      throw new HedgerowError("overloaded", message);
-    }
-    this.#count += load.calls;
-    this.#bytes += load.bytes;
-    return load === ONE_CALL ? this.#leaveOne : () => this.#leave(load);
-  }
-  async run(work, load) {
-    const leave = this.enter(load);
-    try {
-      return await work();
-    } finally {
-      leave();
-    }
-  }
-  async* runAll(replies) {
-    const leave = this.enter();
-    try {
-      yield* replies();
-    } finally {
-      leave();
-    }
-  }
-  drained(clock, boundMs) {
-    if (this.#count === 0)
-      return Promise.resolve();
-    return new Promise((resolve) => {
-      const bound = clock.schedule(boundMs, resolve);
-      this.#idle = () => {
-        bound.cancel();
-        resolve();
-      };
-    });
-  }
-  #leaveOne = () => this.#leave(ONE_CALL);
-  #leave({ calls, bytes }) {
-    this.#count -= calls;
-    this.#bytes -= bytes;
-    if (this.#count === 0)
-      this.#idle?.();
-  }
-}
-
-// src/runtime/runtime.ts
-function backoffMs(random, attempt, baseMs, maxMs) {
-  const full = Math.min(maxMs, baseMs * 2 ** Math.min(attempt, 30));
-  return full * (1 - random.next() / 2);
-}
-var CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
-var TIME_END = 10;
-var SEQUENCE_END = 14;
-var characters = new Uint8Array(26);
-var text = new TextDecoder;
-var lastWallMs = -1;
-function ulid(wallMs, sequence, random5Bits) {
-  if (wallMs !== lastWallMs) {
-    lastWallMs = wallMs;
-    encodeNumber(wallMs, 0, TIME_END);
-  }
-  encodeNumber(sequence, TIME_END, SEQUENCE_END);
-  for (let i = SEQUENCE_END;i < characters.length; i++) {
-    characters[i] = CROCKFORD[random5Bits() & 31];
-  }
-  return text.decode(characters);
-}
-function encodeNumber(value, start, end) {
-  for (let rest = value, i = end;i-- > start; rest = Math.floor(rest / 32)) {
-    characters[i] = CROCKFORD[rest % 32];
-  }
-}
-
-// src/portable/ephemeral-lock.ts
-var RETRY_MS = { first: 200, longest: 5000 };
-
-class EphemeralLock {
-  options;
-  #held = null;
-  #acquiring = null;
-  #unreportedLosses = 0;
-  constructor(options) {
-    this.options = options;
-  }
-  async held(what, call) {
-    let held = this.#held;
-    if (held === null || held.signal.aborted) {
-      let __stack = [];
-      try {
-        const operation = __using(__stack, new Operation(this.options.runtime.clock, what, call, Infinity), 0);
-        this.#acquiring ??= this.#acquire().finally(() => this.#acquiring = null);
-        held = await operation.race(this.#acquiring);
-      } catch (_catch) {
-        var _err = _catch, _hasErr = 1;
-      } finally {
-        __callDispose(__stack, _err, _hasErr);
-      }
-    }
-    return held;
-  }
-  async #acquire() {
-    const { runtime, self, acquire } = this.options;
-    const held = await acquire(`hedgerow/ephemeral/${self}/${runtime.random.id()}`);
-    held.signal.addEventListener("abort", () => this.#onLoss(held), { once: true });
-    this.#held = held;
-    return held;
-  }
-  #onLoss({ signal }) {
-    const { logger, isStopping } = this.options;
-    if (isStopping())
-      return;
-    const message = "the leader deletes this process's ephemeral keys: put them again in onEphemeralLost";
-    logger.warn(message, errorFields(signal.reason));
-    if (++this.#unreportedLosses === 1)
-      this.#report();
-  }
-  async #report() {
-    const { runtime, logger, onLost, isStopping, shutdown } = this.options;
-    for (let failures = 0, pauseMs = 0;this.#unreportedLosses > 0; ) {
-      await sleep(runtime.clock, pauseMs, shutdown).catch(() => {});
-      if (isStopping())
-        return;
-      const losses = this.#unreportedLosses;
-      try {
-        await onLost?.();
-        this.#unreportedLosses -= losses;
-      } catch (error) {
-        logger.warn("onEphemeralLost failed: calling it again", errorFields(error));
-        pauseMs = backoffMs(runtime.random, failures++, RETRY_MS.first, RETRY_MS.longest);
-      }
-    }
-  }
 }
 
 // src/concurrency/callback-queue.ts
@@ -1735,171 +2053,535 @@ function lagError() {
   return new HedgerowError("unavailable", `${problem}: ${fix}`);
 }
 
-// src/api/checks/arguments.ts
-var isText2 = (given) => typeof given === "string";
-var isNumber = (given) => typeof given === "number" && !Number.isNaN(given);
-var TEXT = ["a string", isText2];
-var TEXTS = ["an array of strings", (given) => Array.isArray(given) && given.every(isText2)];
-var YES_NO = ["true or false", (given) => typeof given === "boolean"];
-var NUMBER = ["a number", isNumber];
-var MILLISECONDS = ["a number of milliseconds", isNumber];
-var CALLBACK = ["a function", (given) => typeof given === "function"];
-var KINDS = {
-  addresses: TEXTS,
-  attempts: NUMBER,
-  catchUp: YES_NO,
-  cron: TEXT,
-  cursor: TEXT,
-  data: ["a string or a Uint8Array", (given) => typeof given === "string" || isBytes(given)],
-  delete: TEXTS,
-  detached: YES_NO,
-  directWrite: YES_NO,
-  diskBytes: NUMBER,
-  ephemeral: YES_NO,
-  expiryMs: MILLISECONDS,
-  fence: [
-    "{ name, token } of a held lock, two strings",
-    (given) => isObject(given) && isText2(Reflect.get(given, "name")) && isText2(Reflect.get(given, "token"))
-  ],
-  fromId: TEXT,
-  graceMs: MILLISECONDS,
-  id: TEXT,
-  if: ["an array of { key, version }", isObjectArray],
-  ifVersion: TEXT,
-  input: [
-    "an iterable of strings and Uint8Arrays, such as an array or an async generator",
-    (given) => typeof given === "object" && given !== null && !isBytes(given) && ((Symbol.asyncIterator in given) || (Symbol.iterator in given))
-  ],
-  job: CALLBACK,
-  key: TEXT,
-  label: TEXT,
-  leaseMs: MILLISECONDS,
-  limit: ["a whole number", Number.isSafeInteger],
-  memoryBytes: NUMBER,
-  metadata: [
-    "an object of strings",
-    (given) => isObject(given) && Object.values(given).every(isText2)
-  ],
-  name: TEXT,
-  noAppend: YES_NO,
-  observer: CALLBACK,
-  onChange: CALLBACK,
-  onError: CALLBACK,
-  onlySendTo: TEXTS,
-  openMetrics: YES_NO,
-  owner: TEXT,
-  pageToken: TEXT,
-  participantsOnly: YES_NO,
-  prefix: TEXT,
-  put: ["an array of { key, value }", isObjectArray],
-  retries: NUMBER,
-  signal: ["an AbortSignal", (given) => given instanceof AbortSignal],
-  skipSelf: YES_NO,
-  state: [
-    '"viewer", "participant" or "terminating"',
-    (given) => given === "viewer" || given === "participant" || given === "terminating"
-  ],
-  task: CALLBACK,
-  timeoutMs: MILLISECONDS,
-  timeZone: TEXT,
-  to: TEXT,
-  token: TEXT,
-  transaction: ["an object with if, put, delete", isObject],
-  ttl: [
-    'a text such as "30s", or a number of milliseconds',
-    (given) => isText2(given) || isNumber(given)
-  ],
-  value: TEXT,
-  version: TEXT,
-  work: CALLBACK
-};
-var CALL = ["timeoutMs", "signal"];
-var PREFIX_DELETE = [...CALL, "directWrite", "fence"];
-var TRANSACTION = [...PREFIX_DELETE, "id"];
-var DELETE = [...TRANSACTION, "ifVersion"];
-var LOCK = ["leaseMs", "label"];
-var OPTIONS_OF = {
-  call: CALL,
-  put: [...DELETE, "noAppend", "ttl", "ephemeral"],
-  get: [...CALL, "limit"],
-  getPage: [...CALL, "limit", "pageToken"],
-  keys: [...CALL, "limit", "pageToken", "prefix"],
-  mirror: [...CALL, "onChange", "onError"],
-  sendToLeader: [...CALL, "retries"],
-  broadcast: [...CALL, "skipSelf", "onlySendTo"],
-  streamToLeader: [...CALL, "metadata"],
-  streamBroadcast: [...CALL, "metadata", "skipSelf", "onlySendTo"],
-  lock: LOCK,
-  withLock: [...LOCK, ...CALL],
-  locks: [...CALL, "name"],
-  revokeLock: [...CALL, "token"],
-  stepDown: [...CALL, "to", "token"],
-  acquirePermit: [...CALL, "owner", "detached"],
-  spill: ["memoryBytes", "diskBytes", "expiryMs"],
-  schedule: ["timeZone", "attempts", "retries", "timeoutMs", "catchUp", "graceMs"],
-  metrics: ["openMetrics"],
-  observe: ["participantsOnly"]
-};
-var WATCH = ["fromId", "signal"];
-var PREFIX_WATCH = ["prefix", "cursor", "signal"];
-function checkArguments(method, given, options, known = []) {
-  for (const name in given)
-    checkKind(method, name, given[name]);
-  if (options === undefined)
-    return;
-  const names = () => known.join(", ");
-  if (!isObject(options)) {
-    throw usageError(`${method}: options are ${kindOf(options)}: give an object with ${names()}`);
+// src/client/cluster/stream-freshness.ts
+var UNTIMED_MS = 11000;
+var MAX_CLOCK_RATE = 1.01;
+
+class StreamFreshness {
+  clock;
+  #last = null;
+  constructor(clock) {
+    this.clock = clock;
   }
-  for (const name in options) {
-    if (!known.includes(name)) {
-      throw usageError(`${method}: no option ${JSON.stringify(name)}: there are ${names()}`);
+  restart() {
+    this.#last = null;
+  }
+  freshUntil(elapsed) {
+    const now = this.clock.now();
+    if (elapsed === undefined)
+      return now + UNTIMED_MS;
+    const elapsedMs = import_wkt3.durationMs(elapsed);
+    const last = this.#last ?? { elapsedMs, sentAt: now };
+    const sentAt = Math.min(now, last.sentAt + (elapsedMs - last.elapsedMs) * MAX_CLOCK_RATE);
+    this.#last = { elapsedMs, sentAt };
+    return sentAt + MAX_LAG_MS;
+  }
+}
+
+// src/client/cluster/client-keys.ts
+class ClientKeys {
+  options;
+  #client;
+  constructor(options) {
+    this.options = options;
+    this.#client = options.client;
+  }
+  async put(key, value, options = {}) {
+    const { ifVersion, noAppend = false, ttl, ephemeral } = options;
+    if (ttl !== undefined || ephemeral === true) {
+      const conditions = ifVersion === undefined ? [] : [{ key, version: ifVersion }];
+      const transaction = { if: conditions, put: [{ key, value, ttl, ephemeral }] };
+      return await this.transact(transaction, options, "put");
     }
-    const value = Reflect.get(options, name);
-    if (value !== undefined)
-      checkKind(method, name, value);
+    const request = { key, value, ifVersion, noAppend, ...writeFields(options) };
+    return resultFromWire(await this.#write(request, this.#client.put, options));
+  }
+  async transact(transaction, options = {}, what = "transaction") {
+    const puts = (transaction.put ?? []).map(({ key, value, ttl, ephemeral = false }) => {
+      const duration = ttl === undefined ? undefined : import_wkt4.durationFromMs(requireTtl(what, ttl));
+      return { key, value, ttl: duration, ephemeral };
+    });
+    const request = {
+      conditions: [...transaction.if ?? []],
+      puts,
+      deletes: [...transaction.delete ?? []],
+      noAppend: options.noAppend ?? false,
+      ...writeFields(options)
+    };
+    if (request.fence === undefined && puts.some(({ ephemeral }) => ephemeral))
+      request.fence = fenceOf(await this.options.ephemeralFence(what, callOf(options)));
+    return resultFromWire(await this.#write(request, this.#client.transact, options));
+  }
+  async remove(what, key, options = {}) {
+    const request = { key, ifVersion: options.ifVersion, ...writeFields(options) };
+    return resultFromWire(await this.#write(request, (...call) => this.#remove(what, ...call), options));
+  }
+  async removePrefix(what, prefix, options = {}) {
+    const request = { prefix, ...writeFields(options) };
+    return (await this.#write(request, (...call) => this.#remove(what, ...call), options)).count ?? 0;
+  }
+  async get(key, options = {}) {
+    const request = { key, limit: BigInt(options.limit ?? 0) };
+    return (await this.#client.get(request, callOf(options))).entries.map(entryFromWire);
+  }
+  async getPage(key, options = {}) {
+    const request = { key, limit: BigInt(options.limit ?? 0), pageToken: options.pageToken ?? "" };
+    const { entries, nextPageToken } = await this.#client.get(request, callOf(options));
+    return { entries: entries.map(entryFromWire), nextPageToken: nextPageToken || null };
+  }
+  async keys(options = {}) {
+    const page = await this.#client.keys(pageRequest("keys", options), callOf(options));
+    return { keys: page.keys.map(keyFromWire), nextPageToken: page.nextPageToken || null };
+  }
+  async list(options = {}) {
+    const page = await this.#client.list(pageRequest("list", options), callOf(options));
+    const { entries, cursor, nextPageToken } = page;
+    return { entries: entries.map(entryFromWire), cursor, nextPageToken: nextPageToken || null };
+  }
+  async* watch(key, { fromId, signal } = {}) {
+    const responses = this.#client.watchLog({ key, fromId }, callOf({ signal }));
+    try {
+      for await (const { entry } of responses)
+        if (entry !== undefined)
+          yield entryFromWire(entry);
+    } catch (error) {
+      throwUnlessAborted(error, signal);
+    }
+  }
+  async* watchPrefix(options) {
+    const { prefix, cursor = "", signal } = options;
+    const responses = this.#client.watchPrefix({ prefix, cursor }, callOf({ signal }));
+    try {
+      for await (const response of responses)
+        yield batchFromWire(response);
+    } catch (error) {
+      throwUnlessAborted(error, signal);
+    }
+  }
+  async* watchForMirror({ prefix, cursor = "", signal }, onOutage) {
+    const client = this.options.reportingClient((cause) => {
+      const message = `mirror: cannot reach a node: ${messageOf(withFix(cause))}`;
+      onOutage(new HedgerowError("unavailable", message, { cause }));
+    });
+    const { clock } = this.options;
+    const freshness = new StreamFreshness(clock);
+    const hasJumped = jumpDetector(clock);
+    const call = { ...callOf({ signal }), onHeader: () => freshness.restart() };
+    const responses = client.watchPrefix({ prefix, cursor, timed: true }, call);
+    try {
+      for await (const response of responses) {
+        if (hasJumped())
+          return;
+        yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
+      }
+    } catch (error) {
+      throwUnlessAborted(error, signal);
+    }
+  }
+  async #remove(what, request, call) {
+    return await this.#client[what](request, call);
+  }
+  async #write(request, send, options) {
+    try {
+      return await send(request, callOf(options));
+    } catch (error) {
+      if (request.fence && HedgerowError.is(error, "fenced"))
+        this.options.onFenced(request.fence);
+      throw error;
+    }
   }
 }
-function checkTransaction(transaction, options) {
-  const method = "transaction";
-  checkArguments(method, { transaction }, options, TRANSACTION);
-  checkArguments(method, {}, transaction, ["if", "put", "delete"]);
-  for (const each of transaction.if ?? []) {
-    checkArguments(method, { key: each.key, version: each.version }, each, ["key", "version"]);
+function callOf({ timeoutMs, signal } = {}) {
+  return { ...timeoutMs !== undefined && { timeoutMs }, ...signal && { signal } };
+}
+function writeFields({ id, directWrite = false, fence }) {
+  if (id === "")
+    checkEntryId(id);
+  return { id: id ?? "", directWrite, fence: fence && fenceOf(fence) };
+}
+function fenceOf({ name, token }) {
+  return { name, token };
+}
+function pageRequest(what, { prefix = "", limit, pageToken = "" }) {
+  if (limit !== undefined && limit < 1)
+    throw usageError(`${what}: limit ${limit}: give 1 to 1000`);
+  return { prefix, limit: limit ?? 0, pageToken };
+}
+function throwUnlessAborted(error, signal) {
+  if (!signal?.aborted)
+    throw withFix(error);
+}
+
+// src/concurrency/call-gate.ts
+var MAX_BYTES2 = 256 * 1024 * 1024;
+var ONE_CALL = { calls: 1, bytes: 0 };
+
+class CallGate {
+  maxCalls;
+  #count = 0;
+  #bytes = 0;
+  #idle = null;
+  constructor(maxCalls = Infinity) {
+    this.maxCalls = maxCalls;
   }
-  for (const each of transaction.put ?? []) {
-    checkArguments(method, { key: each.key, value: each.value }, each, [
-      "key",
-      "value",
-      "ttl",
-      "ephemeral"
-    ]);
+  get count() {
+    return this.#count;
+  }
+  enter(load = ONE_CALL) {
+    const isFull = this.#count >= this.maxCalls || load.bytes > 0 && this.#bytes >= MAX_BYTES2;
+    if (isFull && load.calls > 0) {
+      const message = `${this.#count} calls are in progress here already: try again later`;
+      throw new HedgerowError("overloaded", message);
+    }
+    this.#count += load.calls;
+    this.#bytes += load.bytes;
+    return load === ONE_CALL ? this.#leaveOne : () => this.#leave(load);
+  }
+  async run(work, load) {
+    const leave = this.enter(load);
+    try {
+      return await work();
+    } finally {
+      leave();
+    }
+  }
+  async* runAll(replies) {
+    const leave = this.enter();
+    try {
+      yield* replies();
+    } finally {
+      leave();
+    }
+  }
+  drained(clock, boundMs) {
+    if (this.#count === 0)
+      return Promise.resolve();
+    return new Promise((resolve) => {
+      const bound = clock.schedule(boundMs, resolve);
+      this.#idle = () => {
+        bound.cancel();
+        resolve();
+      };
+    });
+  }
+  #leaveOne = () => this.#leave(ONE_CALL);
+  #leave({ calls, bytes }) {
+    this.#count -= calls;
+    this.#bytes -= bytes;
+    if (this.#count === 0)
+      this.#idle?.();
   }
 }
-function checkRemoval(method, target, options) {
-  if (typeof target !== "object" || target === null) {
-    checkArguments(method, { key: target }, options, DELETE);
-  } else {
-    checkArguments(method, { prefix: target.prefix }, target, ["prefix"]);
-    checkArguments(method, {}, options, PREFIX_DELETE);
+
+// src/portable/ephemeral-lock.ts
+var RETRY_MS = { first: 200, longest: 5000 };
+
+class EphemeralLock {
+  options;
+  #held = null;
+  #acquiring = null;
+  #unreportedLosses = 0;
+  constructor(options) {
+    this.options = options;
+  }
+  async held(what, call) {
+    let held = this.#held;
+    if (held === null || held.signal.aborted) {
+      let __stack = [];
+      try {
+        const operation = __using(__stack, new Operation(this.options.runtime.clock, what, call, Infinity), 0);
+        this.#acquiring ??= this.#acquire().finally(() => this.#acquiring = null);
+        held = await operation.race(this.#acquiring);
+      } catch (_catch) {
+        var _err = _catch, _hasErr = 1;
+      } finally {
+        __callDispose(__stack, _err, _hasErr);
+      }
+    }
+    return held;
+  }
+  async #acquire() {
+    const { runtime, self, acquire } = this.options;
+    const held = await acquire(`hedgerow/ephemeral/${self}/${runtime.random.id()}`);
+    held.signal.addEventListener("abort", () => this.#onLoss(held), { once: true });
+    this.#held = held;
+    return held;
+  }
+  #onLoss({ signal }) {
+    const { logger, isStopping } = this.options;
+    if (isStopping())
+      return;
+    const message = "the leader deletes this process's ephemeral keys: put them again in onEphemeralLost";
+    logger.warn(message, errorFields(signal.reason));
+    if (++this.#unreportedLosses === 1)
+      this.#report();
+  }
+  async #report() {
+    const { runtime, logger, onLost, isStopping, shutdown } = this.options;
+    for (let failures = 0, pauseMs = 0;this.#unreportedLosses > 0; ) {
+      await sleep(runtime.clock, pauseMs, shutdown).catch(() => {});
+      if (isStopping())
+        return;
+      const losses = this.#unreportedLosses;
+      try {
+        await onLost?.();
+        this.#unreportedLosses -= losses;
+      } catch (error) {
+        logger.warn("onEphemeralLost failed: calling it again", errorFields(error));
+        pauseMs = backoffMs(runtime.random, failures++, RETRY_MS.first, RETRY_MS.longest);
+      }
+    }
   }
 }
-function checkWatch(target, options) {
-  if (typeof target !== "object" || target === null) {
-    checkArguments("watch", { key: target }, options, WATCH);
+
+// src/concurrency/waiting-list.ts
+class WaitingList {
+  #waiters = new Set;
+  get size() {
+    return this.#waiters.size;
+  }
+  get first() {
+    return this.#waiters.values().next().value?.request;
+  }
+  wait(operation, request, onUnused) {
+    const { promise, resolve: admit } = promiseWithResolvers();
+    const waiter = { request, admit };
+    this.#waiters.add(waiter);
+    return operation.race(promise).catch((error) => {
+      if (!this.#waiters.delete(waiter))
+        onUnused?.();
+      throw error;
+    });
+  }
+  admitFirst() {
+    const [first] = this.#waiters;
+    if (first === undefined)
+      return false;
+    this.#waiters.delete(first);
+    first.admit();
+    return true;
+  }
+}
+
+// src/concurrency/keyed-mutex.ts
+var MAX_WAITING = 1e4;
+
+class KeyedMutex {
+  what;
+  #held = new Map;
+  #waiting = 0;
+  constructor(what = "locks") {
+    this.what = what;
+  }
+  get waiting() {
+    return this.#waiting;
+  }
+  isHeld(name) {
+    return this.#held.has(name);
+  }
+  waitingFor(name) {
+    return this.#held.get(name)?.size ?? 0;
+  }
+  take(name, operation) {
+    if (this.#waiting >= MAX_WAITING) {
+      const message = `${MAX_WAITING} callers wait for ${this.what} on this node already: try again later`;
+      throw new HedgerowError("overloaded", message);
+    }
+    this.#waiting++;
+    const waiters = this.#held.get(name);
+    if (waiters === undefined) {
+      this.#held.set(name, new WaitingList);
+      return this.#holding(name);
+    }
+    return waiters.wait(operation, undefined, () => this.#passOn(name)).then(() => this.#holding(name), (error) => {
+      this.#waiting--;
+      throw error;
+    });
+  }
+  #holding(name) {
+    let isHeld = true;
+    const release = () => {
+      if (!isHeld)
+        return;
+      isHeld = false;
+      this.#waiting--;
+      this.#passOn(name);
+    };
+    return { [disposeSymbol]: release };
+  }
+  #passOn(name) {
+    if (this.#held.get(name)?.admitFirst() === false)
+      this.#held.delete(name);
+  }
+}
+
+// src/portable/update-pacer.ts
+var REST_RATIO = { alone: 0.1, contended: 3 };
+var PAUSE_MS2 = { min: 100, max: 200 };
+var CONTENDED_MS = 2000;
+
+class UpdatePacer {
+  clock;
+  #lastWrites = new Map;
+  #sweepAt = 0;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  pauseMs(key) {
+    const restMs = (this.#lastWrites.get(key)?.restedAt ?? -Infinity) - this.clock.now();
+    return restMs < PAUSE_MS2.min ? 0 : restMs;
+  }
+  recordWrite(key, previous, version, startedAt) {
+    const now = this.clock.now();
+    this.#sweep(now);
+    const last = this.#lastWrites.get(key) ?? {
+      version: previous,
+      contendedUntil: now,
+      restedAt: startedAt
+    };
+    const contendedUntil = last.version === previous ? last.contendedUntil : now + CONTENDED_MS;
+    const ratio = now < contendedUntil ? REST_RATIO.contended : REST_RATIO.alone;
+    const restMs = Math.max(0, last.restedAt - startedAt) + (now - startedAt) * ratio;
+    const restedAt = now + Math.min(restMs, PAUSE_MS2.max);
+    this.#lastWrites.set(key, { version, contendedUntil, restedAt });
+  }
+  #sweep(now) {
+    if (now < this.#sweepAt)
+      return;
+    this.#sweepAt = now + CONTENDED_MS;
+    for (const [key, { restedAt }] of this.#lastWrites)
+      if (restedAt + CONTENDED_MS < now)
+        this.#lastWrites.delete(key);
+  }
+}
+
+// src/portable/key-updater.ts
+var BACKOFF_MS = { first: 4, longest: 100 };
+var RESERVED_SHARE = 0.1;
+var MAX_PAUSE_SHARE = 0.1;
+
+class KeyUpdater {
+  options;
+  #mutex = new KeyedMutex("updates");
+  #pacer;
+  #changing = new Set;
+  constructor(options) {
+    this.options = options;
+    this.#pacer = new UpdatePacer(options.runtime.clock);
+  }
+  async update(key, change, options = {}) {
+    let __stack = [];
+    try {
+      checkUpdate(key, change, options);
+      if (this.#changing.has(key))
+        throw usageError(`${callOf2(key)}: called by a change of the same key: return the value instead`);
+      const { runtime, timeoutMs } = this.options;
+      const { clock, random } = runtime;
+      const operation = __using(__stack, new Operation(clock, "update", options, timeoutMs), 0);
+      const lastStart = clock.now() + operation.timeoutMs * (1 - RESERVED_SHARE);
+      const _turn = __using(__stack, await this.#takeTurn(key, operation, lastStart), 0);
+      let pauseMs = Math.min(this.#pacer.pauseMs(key), operation.remainingMs() * MAX_PAUSE_SHARE);
+      for (let conflicts = 0;; conflicts++) {
+        if (pauseMs > 0)
+          await sleep(clock, pauseMs, operation.signal);
+        const result = await this.#attempt(key, change, options, operation);
+        if (!(result instanceof HedgerowError))
+          return result;
+        pauseMs = backoffMs(random, conflicts, BACKOFF_MS.first, BACKOFF_MS.longest);
+        if (clock.now() + pauseMs >= lastStart)
+          throw contentionError(key, conflicts + 1, result);
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async #takeTurn(key, operation, lastStart) {
+    let __stack = [];
+    try {
+      operation.check();
+      const { clock } = this.options.runtime;
+      const call = { signal: operation.callerSignal };
+      const wait = __using(__stack, new Operation(clock, "update", call, lastStart - clock.now()), 0);
+      try {
+        return await this.#mutex.take(key, wait);
+      } catch (error) {
+        throw HedgerowError.is(error, "timeout") ? noTurnError(key) : error;
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async #attempt(key, change, options, operation) {
+    const { cluster, runtime } = this.options;
+    const startedAt = runtime.clock.now();
+    const [entry] = await cluster.get(key, remainingCall(operation));
+    const ifVersion = entry?.version ?? "";
+    const value = await this.#callChange(key, change, entry?.value, operation);
+    if (value === undefined)
+      return { value: entry?.value, version: ifVersion, changed: false };
+    const lifetime = lifetimeOf(entry, options);
+    const write = { ...options, ...lifetime, ...remainingCall(operation), ifVersion };
+    try {
+      const { version } = await cluster.put(key, value, write);
+      this.#pacer.recordWrite(key, ifVersion, version, startedAt);
+      return { value, version, changed: true };
+    } catch (error) {
+      if (HedgerowError.is(error, "conflict") && error.current !== undefined)
+        return error;
+      throw error;
+    }
+  }
+  async #callChange(key, change, current, operation) {
+    let returned;
+    this.#changing.add(key);
+    try {
+      returned = change(current);
+    } finally {
+      this.#changing.delete(key);
+    }
+    const value = typeof returned === "string" ? returned : await operation.race(Promise.resolve(returned));
+    if (value === undefined || typeof value === "string")
+      return value;
+    const fix = "return a string, or undefined to write nothing";
+    throw usageError(`${callOf2(key)}: change returned ${kindOf(value)}: ${fix}`);
+  }
+}
+function checkUpdate(key, change, options) {
+  checkArguments("update", { key, change }, options, OPTIONS_OF.update);
+  if (options.ttl === undefined)
     return;
-  }
-  checkArguments("watch", { prefix: target.prefix }, target, PREFIX_WATCH);
-  if (options !== undefined)
-    throw usageError("watch: a prefix takes no second argument: give { prefix, cursor, signal }");
+  requireTtl("update", options.ttl);
+  if (options.ephemeral)
+    throw usageError("update: ttl and ephemeral exclude each other: drop one");
 }
-function checkKind(method, name, given) {
-  const [fix, is] = KINDS[name];
-  if (!is(given))
-    throw usageError(`${method}: ${name} is ${kindOf(given)}: give ${fix}`);
+function remainingCall(operation) {
+  operation.check();
+  return { timeoutMs: operation.remainingMs(), signal: operation.callerSignal };
 }
-function isObjectArray(given) {
-  return Array.isArray(given) && given.every(isObject);
+function lifetimeOf(entry, { ttl, ephemeral }) {
+  if (ttl !== undefined || ephemeral === true || entry === undefined)
+    return { ttl, ephemeral };
+  if (!entry.ephemeral)
+    return { ttl: entry.ttlMs };
+  const fix = "give ephemeral: true, with the fence of its lock if it has one";
+  throw usageError(`${callOf2(entry.key)}: the key is ephemeral: ${fix}`);
+}
+function callOf2(key) {
+  return `update of ${JSON.stringify(key)}`;
+}
+function noTurnError(key) {
+  const problem = "not started in time, since this process's earlier updates of the key have not ended";
+  const fix = "make fewer at once, and none inside a change of the same key";
+  return new HedgerowError("overloaded", `${callOf2(key)}: ${problem}: ${fix}`);
+}
+function contentionError(key, conflicts, cause) {
+  const problem = `other writes came first in all ${conflicts} attempts, so nothing was written`;
+  const message = `${callOf2(key)}: ${problem}: allow more time, or let all writers take a lock`;
+  return new HedgerowError("conflict", message, { cause, key, current: cause.current });
 }
 
 // src/observe/format.ts
@@ -1975,65 +2657,8 @@ async function withLock(lock, work, call) {
   }
 }
 
-// src/runtime/web.ts
-var clock = {
-  now: () => performance.now(),
-  wallMicros: () => Date.now() * 1000,
-  schedule(ms, run) {
-    const timer = setTimeout(run, Math.min(Math.max(0, ms), 2 ** 31 - 1));
-    return { cancel: () => clearTimeout(timer) };
-  },
-  bootId: ""
-};
-function webRandom() {
-  const pool = new Uint8Array(4096);
-  let used = pool.length;
-  const nextByte = () => {
-    if (used === pool.length) {
-      crypto.getRandomValues(pool);
-      used = 0;
-    }
-    return pool[used++];
-  };
-  let lastWallMs = -1;
-  let sequence = 0;
-  const id = () => {
-    const wallMs = Date.now();
-    if (wallMs === lastWallMs)
-      sequence++;
-    else
-      sequence = nextByte() << 11 | nextByte() << 3 | nextByte() & 7;
-    lastWallMs = wallMs;
-    return ulid(wallMs, sequence, nextByte);
-  };
-  return { next: Math.random, id };
-}
-function webRuntime() {
-  return { clock, random: webRandom() };
-}
-var SUSPEND_MS = 1000;
-function leaseRuntime() {
-  let suspendedMs = 0;
-  let lastLead = Date.now() - clock.now();
-  const now = () => {
-    const awake = clock.now();
-    const lead = Date.now() - awake;
-    const jumpMs = lead - lastLead - (clock.now() - awake);
-    if (jumpMs > SUSPEND_MS)
-      suspendedMs += jumpMs;
-    lastLead = lead;
-    return awake + suspendedMs;
-  };
-  return { clock: { ...clock, now }, random: webRandom() };
-}
-function jumpDetector(leaseClock) {
-  const leadMs = () => leaseClock.now() - clock.now();
-  const firstLeadMs = leadMs();
-  return () => leadMs() - firstLeadMs > SUSPEND_MS;
-}
-
 // src/portable/held-task.ts
-var PAUSE_MS2 = { first: 1000, longest: 60000 };
+var PAUSE_MS3 = { first: 1000, longest: 60000 };
 
 class HeldTask {
   name;
@@ -2067,7 +2692,7 @@ class HeldTask {
           break;
         logger.error("task failed", { task: this.name, error: messageOf(error) });
       }
-      const pauseMs = backoffMs(runtime.random, failures, PAUSE_MS2.first, PAUSE_MS2.longest);
+      const pauseMs = backoffMs(runtime.random, failures, PAUSE_MS3.first, PAUSE_MS3.longest);
       await sleep(runtime.clock, pauseMs, signal).catch(() => {});
     }
     leave();
@@ -2095,7 +2720,7 @@ function untilEnded(clock, tasks, limitMs) {
 
 // src/portable/locked-tasks.ts
 var STOP_MS = 1000;
-var PAUSE_MS3 = { first: 1000, longest: 1e4 };
+var PAUSE_MS4 = { first: 1000, longest: 1e4 };
 
 class LockedTasks {
   options;
@@ -2131,7 +2756,7 @@ class LockedTasks {
           failures = 0;
         } else {
           logger.warn("a task cannot acquire its lock: trying again", fields);
-          const pauseMs = backoffMs(runtime.random, failures++, PAUSE_MS3.first, PAUSE_MS3.longest);
+          const pauseMs = backoffMs(runtime.random, failures++, PAUSE_MS4.first, PAUSE_MS4.longest);
           await sleep(runtime.clock, pauseMs, ended).catch(() => {});
         }
       }
@@ -2149,39 +2774,8 @@ class LockedTasks {
 
 // src/client/transport/calls.ts
 var import_protobuf5 = require("@bufbuild/protobuf");
-var import_wkt3 = require("@bufbuild/protobuf/wkt");
-var import_connect9 = require("@connectrpc/connect");
-
-// src/rpc/timestamp.ts
-function timestampOf(micros) {
-  const seconds = Math.floor(micros / 1e6);
-  return {
-    $typeName: "google.protobuf.Timestamp",
-    seconds: BigInt(seconds),
-    nanos: (micros - seconds * 1e6) * 1000
-  };
-}
-var FIRST_SECOND = -62135596800n;
-var LAST_SECOND = 253402300799n;
-function microsOf(timestamp) {
-  if (timestamp === undefined)
-    return 0;
-  const { seconds, nanos } = timestamp;
-  if (seconds < FIRST_SECOND || seconds > LAST_SECOND || nanos < 0 || nanos >= 1e9) {
-    throw new HedgerowError("outcome_unknown", "the response is unreadable: it has an invalid time");
-  }
-  return Number(seconds) * 1e6 + Math.floor(nanos / 1000);
-}
-function timeText(timestamp) {
-  return rfc3339Micros(microsOf(timestamp));
-}
-function rfc3339Micros(micros) {
-  const seconds = Math.floor(micros / 1e6);
-  const text = new Date(seconds * 1000).toISOString().slice(0, -".000Z".length);
-  const fraction = String(micros - seconds * 1e6).padStart(6, "0");
-  const exact = `${text}.${fraction}`.replace(/\.?0+$/, "");
-  return `${exact}Z`;
-}
+var import_wkt6 = require("@bufbuild/protobuf/wkt");
+var import_connect8 = require("@connectrpc/connect");
 
 // src/rpc/acknowledgement.ts
 var FIELDS = {
@@ -2497,42 +3091,11 @@ function notStartedError({ what, timeoutMs }) {
   return new HedgerowError("overloaded", message);
 }
 
-// src/limits.ts
-var MAX_NAME_BYTES = 1024;
-var MAX_VALUE_BYTES = 2 * 1024 * 1024;
-var MAX_ID_BYTES = 128;
-var MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
-var SPANNER_LIMITS = { keyBytes: 8192, valueBytes: 10 * 1024 * 1024 };
-function checkName(name, what = "name") {
-  checkFilled(what, name, MAX_NAME_BYTES);
-}
-function checkFilled(what, text, maxBytes) {
-  checkText(what, text, maxBytes);
-  if (text === "")
-    throw usageError(`${what} is empty: give one`);
-}
-function exceeds(text, maxBytes) {
-  return text.length > maxBytes || text.length * 3 > maxBytes && utf8Length(text) > maxBytes;
-}
-function checkText(what, text, maxBytes) {
-  if (exceeds(text, maxBytes))
-    throw tooLargeError(what, utf8Length(text), maxBytes);
-  if (!text.isWellFormed()) {
-    throw usageError(`${what} is not well-formed Unicode: encode it as UTF-8`);
-  }
-}
-function tooLargeError(what, bytes, maxBytes) {
-  return new HedgerowError("too_large", `${what} is ${bytes} bytes, the limit is ${maxBytes}: shorten it`);
-}
-
 // src/rpc/limits.ts
 var MAX_CALL_BYTES = MAX_MESSAGE_BYTES + 64 * 1024;
 var MESSAGE_LIMIT_RANGE = { min: 1024, max: 64 * 1024 * 1024 };
 var MAX_STREAM_TIMEOUT_MS = 2 ** 31 - 1;
 var SLOWEST_RATE = 0.95;
-
-// src/api/keys.ts
-var NO_APPEND_ID = "-";
 
 // src/rpc/refusals.ts
 function isPermanentRefusal({ code, key, current }, conditions = []) {
@@ -2548,303 +3111,6 @@ function interruptedError(what, reason) {
     return reason;
   const message = `${what}: interrupted (${reason.message}): check whether the call took effect`;
   return new HedgerowError("outcome_unknown", message, { cause: reason });
-}
-
-// src/client/transport/connection.ts
-var import_connect5 = require("@connectrpc/connect");
-var import_protocol2 = require("@connectrpc/connect/protocol");
-var import_protocol_connect3 = require("@connectrpc/connect/protocol-connect");
-
-// src/client/transport/http-client.ts
-var import_protocol = require("@connectrpc/connect/protocol");
-var REPEATS_WHOLE_BODIES = "Deno" in globalThis;
-function fetchClient(fetch2) {
-  return async ({ url, method, header, body, signal }, isStreamed) => {
-    const init = {
-      method,
-      headers: header,
-      redirect: "error",
-      timeout: false,
-      signal: signal ?? null,
-      body: null
-    };
-    if (body !== undefined && (isStreamed || REPEATS_WHOLE_BODIES)) {
-      init.body = streamOf(body);
-      init.duplex = "half";
-    } else if (body !== undefined) {
-      init.body = await bytesOf(body);
-    }
-    const response = import_protocol.universalClientResponseFromFetch(await fetch2(url, init));
-    return { ...response, header: decodedHeader(response.header) };
-  };
-}
-function headersWith(authorization) {
-  return authorization === undefined ? new Headers : new Headers({ authorization });
-}
-function decodedHeader(header) {
-  const decoded = new Headers(header);
-  decoded.delete("content-encoding");
-  decoded.delete("content-length");
-  return decoded;
-}
-async function bytesOf(body) {
-  const chunks = [];
-  for await (const chunk of body)
-    chunks.push(chunk);
-  return new Uint8Array(await new Blob(chunks).arrayBuffer());
-}
-function streamOf(body) {
-  const chunks = body[Symbol.asyncIterator]();
-  return new ReadableStream({
-    async pull(controller) {
-      const { done, value } = await chunks.next();
-      if (done)
-        controller.close();
-      else
-        controller.enqueue(value);
-    },
-    async cancel() {
-      await chunks.return?.();
-    }
-  }, { highWaterMark: 0 });
-}
-
-// src/client/transport/response-decoder.ts
-var import_connect4 = require("@connectrpc/connect");
-var import_protocol_connect2 = require("@connectrpc/connect/protocol-connect");
-var HEADER_BYTES = 5;
-
-class ResponseDecoder {
-  codec;
-  maxBytes;
-  #part = null;
-  #filled = 0;
-  #flags = null;
-  #wanted = HEADER_BYTES;
-  #hasEnded = false;
-  constructor(codec, maxBytes) {
-    this.codec = codec;
-    this.maxBytes = maxBytes;
-  }
-  *read(chunk) {
-    for (let at = 0;at < chunk.length || this.#wanted === 0; ) {
-      const piece = chunk.subarray(at, at + this.#wanted - this.#filled);
-      at += piece.length;
-      const whole = piece.length === this.#wanted ? piece : this.#collect(piece);
-      if (whole === null)
-        return;
-      const flags = this.#flags;
-      if (flags === null) {
-        this.#readHeader(whole);
-        continue;
-      }
-      this.#flags = null;
-      this.#wanted = HEADER_BYTES;
-      if (flags === import_protocol_connect2.endStreamFlag)
-        this.#readEnd(whole);
-      else
-        yield this.codec.parse(whole);
-    }
-  }
-  end() {
-    if (!this.#hasEnded || this.#filled > 0)
-      throw new import_connect4.ConnectError("protocol error: missing EndStreamResponse", import_connect4.Code.InvalidArgument);
-  }
-  #collect(piece) {
-    const part = this.#part ?? new Uint8Array(this.#wanted);
-    part.set(piece, this.#filled);
-    const isComplete = this.#filled + piece.length === part.length;
-    this.#part = isComplete ? null : part;
-    this.#filled = isComplete ? 0 : this.#filled + piece.length;
-    return isComplete ? part : null;
-  }
-  #readHeader(header) {
-    const flags = header[0];
-    let length = 0;
-    for (let i = 1;i < HEADER_BYTES; i++)
-      length = length * 256 + header[i];
-    if (this.#hasEnded || flags !== 0 && flags !== import_protocol_connect2.endStreamFlag)
-      throw new import_connect4.ConnectError("protocol error: unexpected message", import_connect4.Code.Internal);
-    if (length > this.maxBytes)
-      throw new import_connect4.ConnectError(`a message exceeds ${this.maxBytes} bytes`, import_connect4.Code.ResourceExhausted);
-    this.#flags = flags;
-    this.#wanted = length;
-  }
-  #readEnd(data) {
-    const isEmpty = data.length === 2 && data[0] === 123 && data[1] === 125;
-    const error = isEmpty ? undefined : import_protocol_connect2.endStreamFromJson(data).error;
-    if (error !== undefined)
-      throw error;
-    this.#hasEnded = true;
-  }
-}
-
-// src/client/transport/connection.ts
-var MAX_BYTES2 = 64 * 1024 * 1024 + 64 * 1024;
-var LIMITS = { readMaxBytes: MAX_BYTES2, writeMaxBytes: MAX_BYTES2 };
-function connectionTo(options) {
-  const transportWith = (isStreamed) => import_protocol_connect3.createTransport({
-    baseUrl: options.url,
-    httpClient: (request) => sendRequest(options, request, isStreamed),
-    useBinaryFormat: true,
-    interceptors: [...options.interceptors ?? []],
-    acceptCompression: [],
-    sendCompression: null,
-    compressMinBytes: Number.MAX_SAFE_INTEGER,
-    ...LIMITS
-  });
-  const whole = transportWith(false);
-  const streamed = transportWith(true);
-  return {
-    unary: whole.unary,
-    stream: (method, ...call) => (method.methodKind === "server_streaming" ? whole : streamed).stream(method, ...call)
-  };
-}
-var codecs = new WeakMap;
-function codecOf(method) {
-  let codec = codecs.get(method);
-  if (codec === undefined) {
-    const lookup = import_protocol2.createMethodSerializationLookup(method, undefined, undefined, LIMITS);
-    codec = { request: lookup.getI(true), response: lookup.getO(true) };
-    codecs.set(method, codec);
-  }
-  return codec;
-}
-async function plainCall(options, method, request, attempt) {
-  const header = new Headers;
-  header.set("content-type", "application/proto");
-  header.set("connect-timeout-ms", `${Math.max(1, Math.ceil(attempt.remainingMs()))}`);
-  try {
-    const response = await post(options, method, header, request, attempt.signal);
-    const bytes = await import_protocol2.readAllBytes(response.body, MAX_BYTES2);
-    return { header: response.header, message: codecOf(method).response.parse(bytes) };
-  } catch (error) {
-    const { ended } = attempt;
-    attempt.abandon();
-    throw ended ?? error;
-  }
-}
-async function plainStream(options, method, request, signal, header = new Headers) {
-  const codec = codecOf(method);
-  header.set("content-type", "application/connect+proto");
-  const body = import_protocol2.encodeEnvelope(0, codec.request.serialize(request));
-  const response = await post(options, method, header, body, signal);
-  return { header: response.header, message: messagesOf(response.body, codec) };
-}
-async function* messagesOf(body, codec) {
-  const reader = new ResponseDecoder(codec.response, MAX_BYTES2);
-  try {
-    for await (const chunk of body)
-      for (const message of reader.read(chunk))
-        yield message;
-  } catch (error) {
-    throw import_connect5.ConnectError.from(error);
-  }
-  reader.end();
-}
-function post(options, { parent, name }, header, bytes, signal) {
-  header.set("connect-protocol-version", "1");
-  const url = `${options.url}/${parent.typeName}/${name}`;
-  const body = onlyChunk(bytes);
-  return sendRequest(options, { url, method: "POST", header, body, signal }, false);
-}
-async function* onlyChunk(bytes) {
-  yield bytes;
-}
-
-class FetchFailure extends Error {
-  url;
-  constructor(url, cause) {
-    super("fetch failed", { cause });
-    this.url = url;
-  }
-}
-
-class UnknownMethod extends Error {
-  method;
-  constructor(method, cause) {
-    super(`unknown method ${method}`, { cause });
-    this.method = method;
-  }
-}
-var UNKNOWN_METHOD = /^nothing is served at \S*\/(\w*)/;
-function failureOf(thrown) {
-  if (thrown instanceof HedgerowError)
-    return thrown;
-  const error = import_connect5.ConnectError.from(thrown);
-  const ended = error.code === import_connect5.Code.Canceled || error.code === import_connect5.Code.DeadlineExceeded;
-  if (error.isWireError || ended || error.details.length > 0) {
-    const reported = fromConnectError(error);
-    if (error.cause instanceof FetchFailure)
-      return withCause(reported, error.cause);
-    const method = UNKNOWN_METHOD.exec(reported.message)?.[1];
-    if (method === undefined)
-      return reported;
-    const cause = new UnknownMethod(method, error);
-    return new HedgerowError("not_supported", `${reported.message}: update the node`, { cause });
-  }
-  const unsent = unsentError(error);
-  if (unsent !== null)
-    return unsent;
-  const message = `the response is incomplete or unreadable: ${error.rawMessage}`;
-  return new HedgerowError("outcome_unknown", message, { cause: error });
-}
-function withFix(error) {
-  if (!HedgerowError.is(error) || !(error.cause instanceof FetchFailure))
-    return error;
-  const { code, message, cause } = error;
-  const fix = isCertificateRejected(cause.cause) ? "give its authority as tls.ca, and use a host name of its certificate" : code === "unavailable" ? 'start a node there, as with "hedgerow dev", or correct the address' : "if it happens again, check that the address is a node's http listener, with https if that has TLS";
-  return new HedgerowError(code, `${message}: ${fix}`, { cause: error });
-}
-function unsentError(cause) {
-  const { rawMessage } = cause;
-  if (rawMessage.startsWith("serialize binary: ")) {
-    const problem = rawMessage.replace("serialize binary: ", "");
-    return new HedgerowError("invalid_argument", `${problem}: correct the request`, { cause });
-  }
-  if (!rawMessage.includes("larger than configured writeMaxBytes"))
-    return null;
-  return new HedgerowError("too_large", "the request exceeds 64 MiB: split it", { cause });
-}
-async function sendRequest({ url, http, headers, graceMs = 0 }, request, isStreamed) {
-  const all = await headers().catch((error) => {
-    throw toConnectError(HedgerowError.from(error));
-  });
-  for (const [name, value] of request.header)
-    all.set(name, value);
-  all.delete("user-agent");
-  const timeoutMs = all.get("connect-timeout-ms");
-  if (timeoutMs !== null)
-    all.set("connect-timeout-ms", String(Math.max(1, Number(timeoutMs) - graceMs)));
-  try {
-    const response = await http({ ...request, header: all }, isStreamed);
-    const isFromNode = CONNECT.test(response.header.get("content-type") ?? "");
-    if (response.status === 200 && !isFromNode)
-      throw notANodeError(url);
-    if (response.status === 200)
-      return response;
-    const body = await bytesOf(response.body);
-    throw errorFromResponse(response.status, response.header, body, url);
-  } catch (thrown) {
-    if (request.signal?.aborted)
-      throw thrown;
-    const reason = reasonOf2(thrown);
-    if (reason instanceof HedgerowError)
-      throw toConnectError(reason);
-    const error = errorFromFetch(reason, shownUrl(url));
-    throw toConnectError(withCause(error, new FetchFailure(url, reason)));
-  }
-}
-function withCause({ code, message }, cause) {
-  return new HedgerowError(code, message, { cause });
-}
-var CONNECT = /^application\/(connect\+)?proto\b/;
-function notANodeError(url) {
-  const fix = "name a node's http listener, or let the proxy there forward this host name to one";
-  return new HedgerowError("outcome_unknown", `${url} responded, but is not a node: ${fix}`);
-}
-function reasonOf2(thrown) {
-  return isError(thrown) && thrown.name === "TypeError" ? thrown.cause ?? thrown : thrown;
 }
 
 // src/client/transport/older-releases.ts
@@ -2877,10 +3143,10 @@ function attemptError(error, request, url) {
 
 // src/client/transport/idle-timeout.ts
 var IDLE_TIMEOUT_MS = 12000;
-function withIdleTimeout(http, clock) {
+function withIdleTimeout(http, clock, idleMs = IDLE_TIMEOUT_MS) {
   function unlessIdle(url, arrival) {
     return new Promise((resolve, reject) => {
-      const timer = clock.schedule(IDLE_TIMEOUT_MS, () => reject(idleError(url)));
+      const timer = clock.schedule(idleMs, () => reject(idleError(url, idleMs)));
       const cancel = () => timer.cancel();
       arrival.then(cancel, cancel);
       arrival.then(resolve, reject);
@@ -2896,8 +3162,8 @@ function withIdleTimeout(http, clock) {
     return { ...response, body: chunksOf(request.url, response.body) };
   };
 }
-function idleError(url) {
-  const problem = `${shownUrl(new URL(url).origin)} has sent nothing for ${IDLE_TIMEOUT_MS / 1000} s`;
+function idleError(url, idleMs) {
+  const problem = `${shownUrl(new URL(url).origin)} has sent nothing for ${idleMs / 1000} s`;
   return new HedgerowError("timeout", `${problem}: check the node and the network`);
 }
 
@@ -2962,7 +3228,7 @@ async function wholeHistory(request, send) {
 }
 
 // src/client/transport/retry-rules.ts
-var import_connect6 = require("@connectrpc/connect");
+var import_connect5 = require("@connectrpc/connect");
 var IDEMPOTENCY = {
   status: "none",
   put: "by id",
@@ -3007,7 +3273,13 @@ var IDEMPOTENCY = {
   spillClose: "twice",
   batchReads: "none",
   batchWrites: "twice",
-  batchClaims: "twice"
+  batchClaims: "twice",
+  attach: "none",
+  renewAttachment: "twice",
+  watchAttachment: "twice",
+  finishDeliveries: "none",
+  detach: "none",
+  lookUpSharder: "none"
 };
 function idempotencyOf({ parent, localName }, request) {
   if (parent !== HedgerowService)
@@ -3042,9 +3314,9 @@ function mayRepeat(error, idempotency) {
   }
 }
 function isUnreadable({ cause }) {
-  if (!(cause instanceof import_connect6.ConnectError) || cause.isWireError)
+  if (!(cause instanceof import_connect5.ConnectError) || cause.isWireError)
     return false;
-  return cause.code === import_connect6.Code.Internal && cause.details.length === 0;
+  return cause.code === import_connect5.Code.Internal && cause.details.length === 0;
 }
 function isOutcomeUnknownToClient(error) {
   return isOutcomeUnknown(error) || error.code === "stopped";
@@ -3104,8 +3376,8 @@ function batchMethodOf(method, request, { acquisition }) {
 }
 
 // src/client/transport/sharing/shared-attempt.ts
-var import_wkt2 = require("@bufbuild/protobuf/wkt");
-var import_connect7 = require("@connectrpc/connect");
+var import_wkt5 = require("@bufbuild/protobuf/wkt");
+var import_connect6 = require("@connectrpc/connect");
 class NotSent {
   reason;
   constructor(reason) {
@@ -3186,8 +3458,8 @@ class SharedAttempt {
       return request;
     const codec = codecOf(method).request;
     const message = codec.parse(request);
-    message.wait = import_wkt2.durationFromMs(Math.max(1, import_wkt2.durationMs(message.wait) - elapsedMs));
-    message.waited = import_wkt2.durationFromMs(import_wkt2.durationMs(message.waited) + elapsedMs);
+    message.wait = import_wkt5.durationFromMs(Math.max(1, import_wkt5.durationMs(message.wait) - elapsedMs));
+    message.waited = import_wkt5.durationFromMs(import_wkt5.durationMs(message.waited) + elapsedMs);
     return codec.serialize(message);
   }
   #respond(bytes, header) {
@@ -3224,7 +3496,7 @@ function withAuthorization(connection, authorization) {
 }
 function errorOf({ status, message, detail }) {
   const details = detail === undefined ? [] : [{ desc: ErrorDetailSchema, value: detail }];
-  return fromConnectError(new import_connect7.ConnectError(message, status, undefined, details));
+  return fromConnectError(new import_connect6.ConnectError(message, status, undefined, details));
 }
 function canceledError({ what }) {
   return new HedgerowError("canceled", `${what}: canceled by the caller`);
@@ -3232,7 +3504,7 @@ function canceledError({ what }) {
 
 // src/client/transport/sharing/sent-batch.ts
 var import_protobuf4 = require("@bufbuild/protobuf");
-var import_connect8 = require("@connectrpc/connect");
+var import_connect7 = require("@connectrpc/connect");
 var REFUSALS = [
   "not_supported",
   "not_found",
@@ -3240,7 +3512,7 @@ var REFUSALS = [
   "too_large",
   "invalid_argument"
 ];
-var GATEWAY_REFUSALS = new Set([import_connect8.Code.Unimplemented, import_connect8.Code.PermissionDenied]);
+var GATEWAY_REFUSALS = new Set([import_connect7.Code.Unimplemented, import_connect7.Code.PermissionDenied]);
 
 class SentBatch {
   options;
@@ -3308,9 +3580,9 @@ class SentBatch {
     if (this.#open.size === 0)
       return;
     const error = failureOf(thrown);
-    const hasDetail = thrown instanceof import_connect8.ConnectError && thrown.details.length > 0;
+    const hasDetail = thrown instanceof import_connect7.ConnectError && thrown.details.length > 0;
     const mayHaveStarted = this.#status === 200 && (this.#hasResults || !hasDetail);
-    const isRefusal = hasDetail ? HedgerowError.is(error, ...REFUSALS) : thrown instanceof import_connect8.ConnectError && GATEWAY_REFUSALS.has(thrown.code);
+    const isRefusal = hasDetail ? HedgerowError.is(error, ...REFUSALS) : thrown instanceof import_connect7.ConnectError && GATEWAY_REFUSALS.has(thrown.code);
     const isRefused = this.#isStream ? isRefusal && !this.#hasResults : isRefusingStatus(this.#status);
     const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
     const isPage = !this.#isStream && (this.#status === 200 || this.#status === 500);
@@ -3482,7 +3754,8 @@ var LIMITED = new Set([
 ]);
 var WITH_HEARTBEATS = new Set([
   HedgerowService.method.watchLog,
-  HedgerowService.method.watchPrefix
+  HedgerowService.method.watchPrefix,
+  HedgerowService.method.watchAttachment
 ]);
 
 class Calls {
@@ -3570,7 +3843,7 @@ class Calls {
     }
   }
   async #openWatch(url, method, request, signal, headers, options) {
-    const http = withIdleTimeout(this.options.http, this.runtime.clock);
+    const http = withIdleTimeout(this.options.http, this.runtime.clock, options.idleMs);
     const connection = { ...this.options, url, http };
     if (!this.#isPlain(options)) {
       const input = fromArray([request]);
@@ -3722,7 +3995,7 @@ class Calls {
   async #locate(operation) {
     const timeoutMs = wireMs(Math.min(LOCATE_TIMEOUT_MS, operation.remainingMs()));
     const requests = [...this.#connections].map(async ([url, connection]) => {
-      const client = import_connect9.createClient(HedgerowService, connection);
+      const client = import_connect8.createClient(HedgerowService, connection);
       const { node, members } = await client.status({}, { timeoutMs, signal: operation.signal });
       const address = members.find(({ name }) => name === node)?.address ?? node;
       this.#addresses.byNode.set(address, url);
@@ -3740,7 +4013,7 @@ class Calls {
 }
 function waitMsOf(request) {
   const isClaim = import_protobuf5.isMessage(request, AcquireLockRequestSchema) || import_protobuf5.isMessage(request, AcquireSemaphoreRequestSchema);
-  return isClaim && request.wait !== undefined ? import_wkt3.durationMs(request.wait) : 0;
+  return isClaim && request.wait !== undefined ? import_wkt6.durationMs(request.wait) : 0;
 }
 function wireMs(ms) {
   return Math.min(Math.max(1, Math.ceil(ms)), 2 ** 31 - 1);
@@ -3767,87 +4040,6 @@ class Addresses {
     const index = this.urls.indexOf(url);
     if (index >= 0)
       this.#current = index;
-  }
-}
-
-// src/concurrency/waiting-list.ts
-class WaitingList {
-  #waiters = new Set;
-  get size() {
-    return this.#waiters.size;
-  }
-  get first() {
-    return this.#waiters.values().next().value?.request;
-  }
-  wait(operation, request, onUnused) {
-    const { promise, resolve: admit } = promiseWithResolvers();
-    const waiter = { request, admit };
-    this.#waiters.add(waiter);
-    return operation.race(promise).catch((error) => {
-      if (!this.#waiters.delete(waiter))
-        onUnused?.();
-      throw error;
-    });
-  }
-  admitFirst() {
-    const [first] = this.#waiters;
-    if (first === undefined)
-      return false;
-    this.#waiters.delete(first);
-    first.admit();
-    return true;
-  }
-}
-
-// src/concurrency/keyed-mutex.ts
-var MAX_WAITING = 1e4;
-
-class KeyedMutex {
-  what;
-  #held = new Map;
-  #waiting = 0;
-  constructor(what = "locks") {
-    this.what = what;
-  }
-  get waiting() {
-    return this.#waiting;
-  }
-  isHeld(name) {
-    return this.#held.has(name);
-  }
-  waitingFor(name) {
-    return this.#held.get(name)?.size ?? 0;
-  }
-  take(name, operation) {
-    if (this.#waiting >= MAX_WAITING) {
-      const message = `${MAX_WAITING} callers wait for ${this.what} on this node already: try again later`;
-      throw new HedgerowError("overloaded", message);
-    }
-    this.#waiting++;
-    const waiters = this.#held.get(name);
-    if (waiters === undefined) {
-      this.#held.set(name, new WaitingList);
-      return this.#holding(name);
-    }
-    return waiters.wait(operation, undefined, () => this.#passOn(name)).then(() => this.#holding(name), (error) => {
-      this.#waiting--;
-      throw error;
-    });
-  }
-  #holding(name) {
-    let isHeld = true;
-    const release = () => {
-      if (!isHeld)
-        return;
-      isHeld = false;
-      this.#waiting--;
-      this.#passOn(name);
-    };
-    return { [disposeSymbol]: release };
-  }
-  #passOn(name) {
-    if (this.#held.get(name)?.admitFirst() === false)
-      this.#held.delete(name);
   }
 }
 
@@ -3902,7 +4094,7 @@ function checkLockLease(leaseMs) {
 }
 
 // src/client/cluster/claims/claim-calls.ts
-var import_wkt4 = require("@bufbuild/protobuf/wkt");
+var import_wkt7 = require("@bufbuild/protobuf/wkt");
 function lockCalls(lock) {
   return {
     async acquire(client, { wait, waited, waitId }, call) {
@@ -3942,7 +4134,7 @@ function grantIdOf(response) {
 var RESPONSE_MS = 5000;
 var MAX_DURATION_MS = 24 * 86400000;
 function durationOf(ms) {
-  return import_wkt4.durationFromMs(Math.round(Math.min(ms, MAX_DURATION_MS)));
+  return import_wkt7.durationFromMs(Math.round(Math.min(ms, MAX_DURATION_MS)));
 }
 
 // src/client/cluster/claims/cancelable-wait.ts
@@ -3958,8 +4150,7 @@ class CancelableWait {
       abort();
     this.#unfollow = onAbort(canceled, () => {
       this.#timer = clock.schedule(CANCELED_OPEN_MS, abort);
-      const call = { signal: this.signal, timeoutMs: CANCELED_OPEN_MS };
-      client.cancelWait({ waitId }, call).catch(() => {});
+      client.cancelWait({ waitId }, { timeoutMs: CANCELED_OPEN_MS }).catch(() => {});
     });
   }
   get signal() {
@@ -3972,7 +4163,7 @@ class CancelableWait {
 }
 
 // src/client/cluster/claims/client-claim.ts
-var import_wkt6 = require("@bufbuild/protobuf/wkt");
+var import_wkt9 = require("@bufbuild/protobuf/wkt");
 
 // src/portable/held-claim.ts
 class HeldClaim {
@@ -4054,7 +4245,7 @@ class HeldClaim {
 }
 
 // src/client/cluster/claims/lease-renewer.ts
-var import_wkt5 = require("@bufbuild/protobuf/wkt");
+var import_wkt8 = require("@bufbuild/protobuf/wkt");
 var MIN_INTERVAL_MS = 10;
 var MAX_UNCONFIRMED_INTERVAL_MS = 500;
 var CHECK_EVERY_MS = 1000;
@@ -4123,7 +4314,7 @@ class LeaseRenewer {
     });
     if (lease === undefined)
       return null;
-    this.#forMs = import_wkt5.durationMs(lease);
+    this.#forMs = import_wkt8.durationMs(lease);
     return sentAt + this.#forMs;
   }
   #pause(ms) {
@@ -4155,7 +4346,7 @@ class ClientClaim extends HeldClaim {
     this.#renewer = new LeaseRenewer({
       clock: options.clock,
       renew: (timeoutMs) => this.#renew(timeoutMs),
-      forMs: grant.lease === undefined ? 0 : import_wkt6.durationMs(grant.lease),
+      forMs: grant.lease === undefined ? 0 : import_wkt9.durationMs(grant.lease),
       sentAt: grant.sentAt,
       signal: this.#renewalsEnd.signal
     });
@@ -4263,7 +4454,7 @@ async function streamEndError(messages) {
 // src/client/cluster/claims/acquire-claim.ts
 var LONGEST_WAIT_MS = 8000;
 var PROBE_WAIT_MS = 1000;
-var PAUSE_MS4 = 500;
+var PAUSE_MS5 = 500;
 var RETRY_MS2 = 100;
 async function acquireClaim(clients, calls, options) {
   const { clock } = clients.runtime;
@@ -4317,7 +4508,7 @@ async function awaitGrant(clients, calls, {
         return grantByStream(clients, calls, totalMs, signal);
       });
     } catch (error) {
-      if (totalMs < PAUSE_MS4 && HedgerowError.is(error, "not_acquired"))
+      if (totalMs < PAUSE_MS5 && HedgerowError.is(error, "not_acquired"))
         throw refusal ?? error;
       refusal = HedgerowError.is(error, "already_held") ? error : null;
       const leftMs = remainingMs();
@@ -4339,7 +4530,7 @@ async function awaitGrant(clients, calls, {
       }
       if (!HedgerowError.is(error, "already_held", "canceled"))
         clients.onRetry(error);
-      await sleep(clock, Math.min(leftMs, Math.max(PAUSE_MS4, error.retryDelayMs ?? 0)), signal);
+      await sleep(clock, Math.min(leftMs, Math.max(PAUSE_MS5, error.retryDelayMs ?? 0)), signal);
     }
   }
 }
@@ -4387,6 +4578,9 @@ function canceledError2(what) {
 }
 
 // src/client/cluster/claims/client-claims.ts
+var DEADLINE_GRACE_MS = 250;
+var MIN_RESPONSE_MS = 1000;
+
 class ClientClaims {
   options;
   #held = new Map;
@@ -4492,8 +4686,10 @@ class ClientClaims {
       const since = clock.now();
       const operation = __using(__stack, new Operation(clock, what, call, Infinity, this.#stopped.signal), 0);
       operation.check();
-      const joint = call.signal && anySignal(call.signal, this.#stopped.signal);
-      const signal = joint?.signal ?? this.#stopped.signal;
+      const limitMs = Math.max(MIN_RESPONSE_MS, operation.remainingMs() + DEADLINE_GRACE_MS);
+      const limits = { signal: call.signal, timeoutMs: limitMs };
+      const request = __using(__stack, new Operation(clock, what, limits, Infinity, this.#stopped.signal), 0);
+      const { signal } = request;
       try {
         const turn = await this.#queues.take(queue, operation);
         const acquisition = acquireClaim(this.options, calls, {
@@ -4505,15 +4701,15 @@ class ClientClaims {
         });
         return await this.#untilAborted(acquisition.finally(() => turn[disposeSymbol]()), signal);
       } catch (error) {
+        if (HedgerowError.is(signal.reason, "timeout") && !call.signal?.aborted)
+          throw waitTimeoutError(what, call, "the node has not responded", error);
         if (signal.aborted)
-          throw operation.ended;
+          throw signal.reason;
         if (error === operation.ended)
           throw waitTimeoutError(what, call, "another call of this client waits for it", error);
         if (!HedgerowError.is(error, "not_acquired", "taken", "claim_lost"))
           throw error;
         throw waitTimeoutError(what, call, /\((.*)\)$/.exec(error.message)?.[1] ?? error.message, error);
-      } finally {
-        joint?.leave();
       }
     } catch (_catch) {
       var _err = _catch, _hasErr = 1;
@@ -4533,7 +4729,7 @@ function waitTimeoutError(what, { timeoutMs }, reason, cause) {
 }
 
 // src/client/client.ts
-var import_connect10 = require("@connectrpc/connect");
+var import_connect9 = require("@connectrpc/connect");
 
 // src/client/transport/resumed-stream.ts
 var REOPEN_PAUSE_MS = 50;
@@ -4912,7 +5108,7 @@ function createClient2(options) {
 }
 function clientOf(calls, clock, checker) {
   const functions = (method) => BATCH_METHODS.includes(method) ? null : checked(checker, method, functionOf(calls, clock, method));
-  return import_connect10.makeAnyClient(HedgerowService, functions);
+  return import_connect9.makeAnyClient(HedgerowService, functions);
 }
 function functionOf(calls, clock, method) {
   return (request, options) => {
@@ -4976,275 +5172,6 @@ async function onlyOne(messages) {
   for await (const message of messages)
     return message;
   throw new HedgerowError("outcome_unknown", "the stream ended without a reply: check whether the call took effect");
-}
-
-// src/client/cluster/client-keys.ts
-var import_wkt9 = require("@bufbuild/protobuf/wkt");
-
-// src/runtime/duration.ts
-var UNIT_MS = {
-  ms: 1,
-  s: 1000,
-  m: 60000,
-  h: 3600000,
-  d: 86400000
-};
-var DURATION_PART = /(\d+(?:\.\d+)?)\s*(ms|[smhd])\s*/g;
-var AMBIGUOUS_UNIT = /(?<![hH]\s*[\d.]+\s*)M(?![\s\d.]*[sS])/;
-function ambiguousUnitProblem(text) {
-  if (!text.includes("M") || parseDuration(text) === null || !AMBIGUOUS_UNIT.test(text))
-    return null;
-  return "M could mean minutes or months: write m for minutes, or d for days";
-}
-function parseDuration(text) {
-  const typed = settingText(text).toLowerCase();
-  if (typed === "0")
-    return 0;
-  if (typed === "" || typed.replaceAll(DURATION_PART, "") !== "")
-    return null;
-  let ms = 0;
-  for (const [, number, unit = ""] of typed.matchAll(DURATION_PART))
-    ms += Number(number) * (UNIT_MS[unit] ?? 0);
-  return Number.isFinite(ms) ? ms : null;
-}
-
-// src/api/checks/keys.ts
-var TTL_MS = { min: 1000, max: 3650 * 86400000 };
-function parseTtl(ttl) {
-  const ms = typeof ttl === "string" ? parseDuration(ttl) : ttl;
-  return ms !== null && ms >= TTL_MS.min && ms <= TTL_MS.max ? Math.ceil(ms) : null;
-}
-function requireTtl(what, ttl) {
-  const ms = parseTtl(ttl);
-  const ambiguity = typeof ttl === "string" ? ambiguousUnitProblem(ttl) : null;
-  if (ms !== null && ambiguity === null)
-    return ms;
-  const fix = ambiguity ?? 'give 1s to 3650d, as a text such as "30s" or a number of milliseconds, minimum 1000';
-  const given = typeof ttl === "string" ? JSON.stringify(ttl.slice(0, 40)) : `${ttl} ms`;
-  throw usageError(`${what}: ttl ${given} is not valid: ${fix}`);
-}
-function checkEntryId(id) {
-  checkText("id", id, MAX_ID_BYTES);
-  if (id === "" || id === NO_APPEND_ID || id.startsWith("limit=")) {
-    throw usageError(`id is not valid: give 1 to ${MAX_ID_BYTES} bytes, not - and not limit=...`);
-  }
-}
-
-// src/client/cluster/from-wire.ts
-var import_wkt7 = require("@bufbuild/protobuf/wkt");
-function entryFromWire(entry) {
-  const { key, id, value, leader, version, deleted, ttl, ephemeral } = entry;
-  const plain = { key, id, value, leader, timestamp: microsOf(entry.timestamp), version };
-  if (!deleted && !ttl && !ephemeral)
-    return plain;
-  return {
-    ...plain,
-    ...deleted && { deleted },
-    ...ttl && { ttlMs: import_wkt7.durationMs(ttl) },
-    ...ephemeral && { ephemeral }
-  };
-}
-function resultFromWire(response) {
-  const { id, version, timestamp } = response;
-  return { id, version, timestamp: microsOf(timestamp) };
-}
-function keyFromWire({ key, oldest, newest }) {
-  return { key, oldest: microsOf(oldest), newest: microsOf(newest) };
-}
-function batchFromWire(response) {
-  const { entries, cursor, synced, outage } = response;
-  const batch = { entries: entries.map(entryFromWire), cursor, synced };
-  if (outage === undefined)
-    return batch;
-  const code = isErrorCode(outage.code) ? outage.code : "unavailable";
-  return { ...batch, error: new HedgerowError(code, outage.message) };
-}
-function replyFromWire({ node, outcome }) {
-  return outcome.case === "error" ? { node, error: new Error(outcome.value) } : { node, data: outcome.value ?? new Uint8Array };
-}
-function memberFromWire(member) {
-  const { name, address, incarnation, release } = member;
-  const suspect = member.state === "suspect";
-  const state = suspect ? "participant" : member.state;
-  const known = { name, address, incarnation: Number(incarnation), state, suspect };
-  return { ...known, release: release || undefined };
-}
-function scheduleFromWire(schedule) {
-  const { name, cron, timeZone, next, lastSuccess, runs, legacyHolder } = schedule;
-  const times = { next: dateOf(next), lastSuccess: dateOf(lastSuccess) };
-  const history = { runs: runs.map(runFromWire), legacyHolder: legacyHolder || null };
-  return { name, cron, timeZone, ...times, ...history };
-}
-function runFromWire(run) {
-  const { attempt, node, manual } = run;
-  return {
-    ...{ time: new Date(microsOf(run.time) / 1000), attempt, node },
-    ...{ began: dateOf(run.began), ended: dateOf(run.ended) },
-    ...{ outcome: run.outcome || null, error: run.error || null, manual }
-  };
-}
-function dateOf(timestamp) {
-  return timestamp === undefined ? null : new Date(microsOf(timestamp) / 1000);
-}
-
-// src/client/cluster/stream-freshness.ts
-var import_wkt8 = require("@bufbuild/protobuf/wkt");
-var UNTIMED_MS = 11000;
-var MAX_CLOCK_RATE = 1.01;
-
-class StreamFreshness {
-  clock;
-  #last = null;
-  constructor(clock) {
-    this.clock = clock;
-  }
-  restart() {
-    this.#last = null;
-  }
-  freshUntil(elapsed) {
-    const now = this.clock.now();
-    if (elapsed === undefined)
-      return now + UNTIMED_MS;
-    const elapsedMs = import_wkt8.durationMs(elapsed);
-    const last = this.#last ?? { elapsedMs, sentAt: now };
-    const sentAt = Math.min(now, last.sentAt + (elapsedMs - last.elapsedMs) * MAX_CLOCK_RATE);
-    this.#last = { elapsedMs, sentAt };
-    return sentAt + MAX_LAG_MS;
-  }
-}
-
-// src/client/cluster/client-keys.ts
-class ClientKeys {
-  options;
-  #client;
-  constructor(options) {
-    this.options = options;
-    this.#client = options.client;
-  }
-  async put(key, value, options = {}) {
-    const { ifVersion, noAppend = false, ttl, ephemeral } = options;
-    if (ttl !== undefined || ephemeral === true) {
-      const conditions = ifVersion === undefined ? [] : [{ key, version: ifVersion }];
-      const transaction = { if: conditions, put: [{ key, value, ttl, ephemeral }] };
-      return await this.transact(transaction, options, "put");
-    }
-    const request = { key, value, ifVersion, noAppend, ...writeFields(options) };
-    return resultFromWire(await this.#write(request, this.#client.put, options));
-  }
-  async transact(transaction, options = {}, what = "transaction") {
-    const puts = (transaction.put ?? []).map(({ key, value, ttl, ephemeral = false }) => {
-      const duration = ttl === undefined ? undefined : import_wkt9.durationFromMs(requireTtl(what, ttl));
-      return { key, value, ttl: duration, ephemeral };
-    });
-    const request = {
-      conditions: [...transaction.if ?? []],
-      puts,
-      deletes: [...transaction.delete ?? []],
-      noAppend: options.noAppend ?? false,
-      ...writeFields(options)
-    };
-    if (request.fence === undefined && puts.some(({ ephemeral }) => ephemeral))
-      request.fence = fenceOf(await this.options.ephemeralFence(what, callOf(options)));
-    return resultFromWire(await this.#write(request, this.#client.transact, options));
-  }
-  async remove(what, key, options = {}) {
-    const request = { key, ifVersion: options.ifVersion, ...writeFields(options) };
-    return resultFromWire(await this.#write(request, (...call) => this.#remove(what, ...call), options));
-  }
-  async removePrefix(what, prefix, options = {}) {
-    const request = { prefix, ...writeFields(options) };
-    return (await this.#write(request, (...call) => this.#remove(what, ...call), options)).count ?? 0;
-  }
-  async get(key, options = {}) {
-    const request = { key, limit: BigInt(options.limit ?? 0) };
-    return (await this.#client.get(request, callOf(options))).entries.map(entryFromWire);
-  }
-  async getPage(key, options = {}) {
-    const request = { key, limit: BigInt(options.limit ?? 0), pageToken: options.pageToken ?? "" };
-    const { entries, nextPageToken } = await this.#client.get(request, callOf(options));
-    return { entries: entries.map(entryFromWire), nextPageToken: nextPageToken || null };
-  }
-  async keys(options = {}) {
-    const page = await this.#client.keys(pageRequest("keys", options), callOf(options));
-    return { keys: page.keys.map(keyFromWire), nextPageToken: page.nextPageToken || null };
-  }
-  async list(options = {}) {
-    const page = await this.#client.list(pageRequest("list", options), callOf(options));
-    const { entries, cursor, nextPageToken } = page;
-    return { entries: entries.map(entryFromWire), cursor, nextPageToken: nextPageToken || null };
-  }
-  async* watch(key, { fromId, signal } = {}) {
-    const responses = this.#client.watchLog({ key, fromId }, callOf({ signal }));
-    try {
-      for await (const { entry } of responses)
-        if (entry !== undefined)
-          yield entryFromWire(entry);
-    } catch (error) {
-      throwUnlessAborted(error, signal);
-    }
-  }
-  async* watchPrefix(options) {
-    const { prefix, cursor = "", signal } = options;
-    const responses = this.#client.watchPrefix({ prefix, cursor }, callOf({ signal }));
-    try {
-      for await (const response of responses)
-        yield batchFromWire(response);
-    } catch (error) {
-      throwUnlessAborted(error, signal);
-    }
-  }
-  async* watchForMirror({ prefix, cursor = "", signal }, onOutage) {
-    const client = this.options.reportingClient((cause) => {
-      const message = `mirror: cannot reach a node: ${messageOf(withFix(cause))}`;
-      onOutage(new HedgerowError("unavailable", message, { cause }));
-    });
-    const { clock } = this.options;
-    const freshness = new StreamFreshness(clock);
-    const hasJumped = jumpDetector(clock);
-    const call = { ...callOf({ signal }), onHeader: () => freshness.restart() };
-    const responses = client.watchPrefix({ prefix, cursor, timed: true }, call);
-    try {
-      for await (const response of responses) {
-        if (hasJumped())
-          return;
-        yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
-      }
-    } catch (error) {
-      throwUnlessAborted(error, signal);
-    }
-  }
-  async #remove(what, request, call) {
-    return await this.#client[what](request, call);
-  }
-  async #write(request, send, options) {
-    try {
-      return await send(request, callOf(options));
-    } catch (error) {
-      if (request.fence && HedgerowError.is(error, "fenced"))
-        this.options.onFenced(request.fence);
-      throw error;
-    }
-  }
-}
-function callOf({ timeoutMs, signal } = {}) {
-  return { ...timeoutMs !== undefined && { timeoutMs }, ...signal && { signal } };
-}
-function writeFields({ id, directWrite = false, fence }) {
-  if (id === "")
-    checkEntryId(id);
-  return { id: id ?? "", directWrite, fence: fence && fenceOf(fence) };
-}
-function fenceOf({ name, token }) {
-  return { name, token };
-}
-function pageRequest(what, { prefix = "", limit, pageToken = "" }) {
-  if (limit !== undefined && limit < 1)
-    throw usageError(`${what}: limit ${limit}: give 1 to 1000`);
-  return { prefix, limit: limit ?? 0, pageToken };
-}
-function throwUnlessAborted(error, signal) {
-  if (!signal?.aborted)
-    throw withFix(error);
 }
 
 // src/api/checks/schedules.ts
@@ -5712,12 +5639,15 @@ var DRAIN_MS = 2000;
 var utf8 = new TextEncoder;
 
 class RemoteCluster {
+  attached = null;
+  parts;
   #runtime = leaseRuntime();
   #logger;
   #timeoutMs;
   #http;
   #client;
   #keys;
+  #updater;
   #claims;
   #tasks;
   #schedules;
@@ -5733,13 +5663,14 @@ class RemoteCluster {
     this.#logger = logger;
     this.#timeoutMs = checked.timeoutMs;
     this.#http = options.fetch === undefined ? platform.openHttp(clock, tls) : null;
-    const calls = new Calls({ ...checked, http: this.#http?.send ?? checked.http }, runtime, shutdown);
+    const calls = new Calls({ ...checked, http: this.#withAttachment(this.#http?.send ?? checked.http) }, runtime, shutdown);
     const checker = new RequestChecker(null);
     const clientWith = (changed) => clientOf(calls.with(changed), clock, checker);
     const client = clientOf(calls, clock, checker);
     const holding = clientWith({ graceMs: 0 });
     const warner = new RateLimitedWarner(clock, logger);
     this.#client = client;
+    this.parts = { runtime, logger, calls, client };
     this.#claims = new ClientClaims({
       ...{ runtime, logger, holding, trying: client, timeoutMs: checked.timeoutMs },
       acquiring: clientWith({ retries: checked.urls.length - 1 }),
@@ -5762,8 +5693,12 @@ class RemoteCluster {
       clock,
       reportingClient: (onRetry) => clientWith({ onRetry }),
       ephemeralFence: (what, call) => ephemeralLock.held(what, call),
-      onFenced: (fence) => this.#claims.invalidate(fence)
+      onFenced: (fence) => {
+        this.#claims.invalidate(fence);
+        this.attached?.invalidate(fence);
+      }
     });
+    this.#updater = new KeyUpdater({ cluster: this, runtime, timeoutMs: checked.timeoutMs });
     this.#tasks = new LockedTasks({ runtime, logger });
     this.#schedules = new ClientSchedules({
       clock,
@@ -5776,29 +5711,30 @@ class RemoteCluster {
       processZone: platform.processZone
     });
   }
-  put = (key, value, options) => this.#call(() => {
+  put = (key, value, options) => this.call(() => {
     checkArguments("put", { key, value }, options, OPTIONS_OF.put);
     return this.#keys.put(key, value, options);
   });
+  update = (key, change, options) => this.#updater.update(key, change, options);
   delete = this.#removal("delete");
   purge = this.#removal("purge");
-  transaction = (transaction, options) => this.#call(() => {
+  transaction = (transaction, options) => this.call(() => {
     checkTransaction(transaction, options);
     return this.#keys.transact(transaction, options);
   });
-  get = (key, options) => this.#call(() => {
+  get = (key, options) => this.call(() => {
     checkArguments("get", { key }, options, OPTIONS_OF.get);
     return this.#keys.get(key, options);
   });
-  getPage = (key, options) => this.#call(() => {
+  getPage = (key, options) => this.call(() => {
     checkArguments("getPage", { key }, options, OPTIONS_OF.getPage);
     return this.#keys.getPage(key, options);
   });
-  keys = (options) => this.#call(() => {
+  keys = (options) => this.call(() => {
     checkArguments("keys", {}, options, OPTIONS_OF.keys);
     return this.#keys.keys(options);
   });
-  list = (options) => this.#call(() => {
+  list = (options) => this.call(() => {
     checkArguments("list", {}, options, OPTIONS_OF.keys);
     return this.#keys.list(options);
   });
@@ -5806,7 +5742,7 @@ class RemoteCluster {
     checkWatch(target, options);
     return typeof target === "string" ? this.#keys.watch(target, options) : this.#keys.watchPrefix(target);
   };
-  mirror = (prefix, options) => this.#call(() => {
+  mirror = (prefix, options) => this.call(() => {
     checkArguments("mirror", { prefix }, options, OPTIONS_OF.mirror);
     const source = {
       runtime: this.#runtime,
@@ -5815,15 +5751,16 @@ class RemoteCluster {
     };
     return openMirror(source, options);
   });
-  send = (data, options) => this.#call(async () => {
+  send = (data, options) => this.call(async () => {
     checkArguments("send", { data }, options, OPTIONS_OF.call);
     return (await this.#client.send({ data: bytesOf2(data) }, callOf(options))).data;
   });
-  sendToOwner = (key, data, options) => this.#call(async () => {
+  sendToOwner = (key, data, options) => this.call(async () => {
     checkArguments("sendToOwner", { key, data }, options, OPTIONS_OF.call);
-    return (await this.#client.sendToOwner({ key, data: bytesOf2(data) }, callOf(options))).data;
+    const request = { key, data: bytesOf2(data), callers: this.attached?.callers };
+    return (await this.#client.sendToOwner(request, callOf(options))).data;
   });
-  broadcast = (data, options) => this.#call(async () => {
+  broadcast = (data, options) => this.call(async () => {
     checkArguments("broadcast", { data }, options, OPTIONS_OF.broadcast);
     const { skipSelf = false, onlySendTo, signal, timeoutMs = this.#timeoutMs } = options ?? {};
     const replies = [];
@@ -5834,7 +5771,7 @@ class RemoteCluster {
       replies.push(replyFromWire(reply));
     return replies;
   });
-  listMembers = (options) => this.#call(async () => {
+  listMembers = (options) => this.call(async () => {
     checkArguments("listMembers", {}, options, OPTIONS_OF.call);
     return (await this.#client.status({}, callOf(options))).members.map(memberFromWire);
   });
@@ -5852,28 +5789,26 @@ class RemoteCluster {
     return await withLock(this.#claims.lock(name, terms), work, { timeoutMs, signal });
   };
   whileLocked = (name, task, options) => {
-    if (this.#closing !== null)
-      throw closedError2();
+    this.checkOpen();
     checkArguments("whileLocked", { name, task }, options, OPTIONS_OF.lock);
     return this.#tasks.add(this.#claims.lock(name, options), task);
   };
   schedule = (name, cron, job, options) => {
-    if (this.#closing !== null)
-      throw closedError2();
+    this.checkOpen();
     checkArguments("schedule", { name, cron, job }, options, OPTIONS_OF.schedule);
     return this.#schedules.add(name, cron, job, options);
   };
-  schedules = (options) => this.#call(async () => {
+  schedules = (options) => this.call(async () => {
     checkArguments("schedules", {}, options, OPTIONS_OF.call);
     await this.#schedules.declared();
     return (await this.#client.schedules({}, callOf(options))).schedules.map(scheduleFromWire);
   });
-  runs = (name, options) => this.#call(async () => {
+  runs = (name, options) => this.call(async () => {
     checkArguments("runs", { name }, options, OPTIONS_OF.call);
     await this.#schedules.declared();
     return (await this.#client.scheduleRuns({ name }, callOf(options))).runs.map(runFromWire);
   });
-  runSchedule = (name, options) => this.#call(async () => {
+  runSchedule = (name, options) => this.call(async () => {
     checkArguments("runSchedule", { name }, options, OPTIONS_OF.call);
     await this.#schedules.declared();
     const { run } = await this.#client.runSchedule({ name }, callOf(options));
@@ -5881,7 +5816,7 @@ class RemoteCluster {
       return runFromWire(run);
     throw new HedgerowError("outcome_unknown", "the response has no run: check the address");
   });
-  deleteSchedule = (name, options) => this.#call(async () => {
+  deleteSchedule = (name, options) => this.call(async () => {
     checkArguments("deleteSchedule", { name }, options, OPTIONS_OF.call);
     await this.#client.deleteSchedule({ name }, callOf(options));
   });
@@ -5893,7 +5828,9 @@ class RemoteCluster {
     return this.close();
   }
   async #close() {
-    const reason = closedError2();
+    const reason = closedError();
+    if (this.attached !== null)
+      await this.attached.close();
     this.#tasks.stop();
     await this.#schedules.stop(reason);
     await this.#claims.endWork(reason);
@@ -5903,16 +5840,28 @@ class RemoteCluster {
     this.#shutdown.abort(reason);
     this.#http?.close();
   }
+  #withAttachment(send) {
+    return (request, isStreamed) => {
+      const id = this.attached?.attachmentId;
+      if (id)
+        request.header.set("hedgerow-attachment", id);
+      return send(request, isStreamed);
+    };
+  }
   #removal(method) {
-    const remove = (target, options) => this.#call(() => {
+    const remove = (target, options) => this.call(() => {
       checkRemoval(method, target, options);
       return typeof target === "string" ? this.#keys.remove(method, target, options) : this.#keys.removePrefix(method, target.prefix, options);
     });
     return remove;
   }
-  async #call(call) {
+  checkOpen() {
+    if (this.#closing !== null)
+      throw closedError();
+  }
+  async call(call) {
     if (!this.#takesCalls)
-      throw closedError2();
+      throw closedError();
     const leave = this.#inFlight.enter();
     try {
       return await call();
@@ -5926,8 +5875,1625 @@ class RemoteCluster {
 function bytesOf2(data) {
   return typeof data === "string" ? utf8.encode(data) : data;
 }
-function closedError2() {
+function closedError() {
   return new HedgerowError("stopped", "the client is closed");
+}
+
+// src/hashing/xxh64.ts
+var PRIME_1 = 0x9e3779b185ebca87n;
+var PRIME_2 = 0xc2b2ae3d27d4eb4fn;
+var PRIME_3 = 0x165667b19e3779f9n;
+var PRIME_4 = 0x85ebca77c2b2ae63n;
+var PRIME_5 = 0x27d4eb2f165667c5n;
+function xxh64(bytes) {
+  const { length } = bytes;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, length);
+  let at = length - length % 32;
+  let hash = wrap((at > 0 ? hashStripes(view, at) : PRIME_5) + BigInt(length));
+  for (;at + 8 <= length; at += 8) {
+    hash = wrap(rotate(hash ^ round(0n, view.getBigUint64(at, true)), 27n) * PRIME_1 + PRIME_4);
+  }
+  for (;at + 4 <= length; at += 4) {
+    hash = wrap(rotate(hash ^ BigInt(view.getUint32(at, true)) * PRIME_1, 23n) * PRIME_2 + PRIME_3);
+  }
+  for (;at < length; at++) {
+    hash = wrap(rotate(hash ^ BigInt(view.getUint8(at)) * PRIME_5, 11n) * PRIME_1);
+  }
+  hash = wrap((hash ^ hash >> 33n) * PRIME_2);
+  hash = wrap((hash ^ hash >> 29n) * PRIME_3);
+  return hash ^ hash >> 32n;
+}
+function hashStripes(view, end) {
+  let [a, b, c, d] = [PRIME_1 + PRIME_2, PRIME_2, 0n, -PRIME_1];
+  for (let at = 0;at < end; at += 32) {
+    a = round(a, view.getBigUint64(at, true));
+    b = round(b, view.getBigUint64(at + 8, true));
+    c = round(c, view.getBigUint64(at + 16, true));
+    d = round(d, view.getBigUint64(at + 24, true));
+  }
+  const sum = rotate(a, 1n) + rotate(b, 7n) + rotate(c, 12n) + rotate(d, 18n);
+  return [a, b, c, d].reduce((hash, lane) => wrap((hash ^ round(0n, lane)) * PRIME_1 + PRIME_4), sum);
+}
+function round(lane, input) {
+  return wrap(rotate(lane + input * PRIME_2, 31n) * PRIME_1);
+}
+function rotate(value, bits) {
+  const word = wrap(value);
+  return wrap(word << bits) | word >> 64n - bits;
+}
+function wrap(value) {
+  return BigInt.asUintN(64, value);
+}
+
+// src/observe/call-counts.ts
+var DURATION_BOUNDS = [
+  0.0005,
+  0.001,
+  0.0025,
+  0.005,
+  0.01,
+  0.025,
+  0.05,
+  0.1,
+  0.25,
+  0.5,
+  1,
+  2.5,
+  5,
+  10,
+  30
+];
+class Histogram {
+  bounds;
+  sum = 0;
+  counts;
+  exemplars = new Map;
+  constructor(bounds) {
+    this.bounds = bounds;
+    this.counts = new Float64Array(bounds.length + 1);
+  }
+  observe(value, trace) {
+    let index = 0;
+    while (value > (this.bounds[index] ?? Infinity))
+      index++;
+    this.counts[index]++;
+    this.sum += value;
+    if (trace !== undefined)
+      this.exemplars.set(index, { ...trace, value });
+  }
+}
+
+// src/portable/member-observers.ts
+class MemberObservers {
+  clock;
+  onError;
+  isParticipant;
+  durations = new Histogram(DURATION_BOUNDS);
+  #registrations = new Set;
+  #members = [];
+  #due = false;
+  constructor(clock, onError, isParticipant) {
+    this.clock = clock;
+    this.onError = onError;
+    this.isParticipant = isParticipant;
+  }
+  get size() {
+    return this.#registrations.size;
+  }
+  get busy() {
+    return [...this.#registrations].some(({ busy }) => busy);
+  }
+  observe(callback, participantsOnly) {
+    const participants = this.#participants();
+    const registration = { callback, participantsOnly, participants, busy: false, behind: false };
+    this.#registrations.add(registration);
+    return () => this.#registrations.delete(registration);
+  }
+  notify(members) {
+    this.#members = members;
+    if (this.#due)
+      return;
+    this.#due = true;
+    queueMicrotask(() => {
+      this.#due = false;
+      for (const registration of this.#registrations)
+        this.#call(registration);
+    });
+  }
+  async #call(registration) {
+    registration.behind = true;
+    if (registration.busy)
+      return;
+    while (registration.behind && this.#registrations.has(registration)) {
+      registration.behind = false;
+      if (!this.#concerns(registration))
+        return;
+      registration.busy = true;
+      const startedAt = this.clock.now();
+      try {
+        if (await registration.callback(this.#members) === false)
+          this.#registrations.delete(registration);
+      } catch (error) {
+        this.onError(error);
+      }
+      registration.busy = false;
+      this.durations.observe((this.clock.now() - startedAt) / 1000);
+    }
+  }
+  #concerns(registration) {
+    if (!registration.participantsOnly)
+      return true;
+    const participants = this.#participants();
+    if (participants === registration.participants)
+      return false;
+    registration.participants = participants;
+    return true;
+  }
+  #participants() {
+    return this.#members.filter(this.isParticipant).map(({ name, address }) => `${name} ${address}`).join(`
+`);
+  }
+}
+
+// src/portable/owned-observers.ts
+class OwnedObservers {
+  logger;
+  shardOf;
+  #observers = new Set;
+  constructor(logger, shardOf) {
+    this.logger = logger;
+    this.shardOf = shardOf;
+  }
+  observe(observer) {
+    this.#observers.add(observer);
+    return () => void this.#observers.delete(observer);
+  }
+  notify(gained, lost) {
+    const change = { gained: this.#keySet(gained), lost: this.#keySet(lost) };
+    for (const observer of this.#observers) {
+      (async () => observer(change))().catch((error) => {
+        this.logger.error("callback failed", { name: "observeOwned", error: messageOf(error) });
+      });
+    }
+  }
+  #keySet(changed) {
+    const shards = new Set(changed.map(({ shard }) => shard));
+    return { has: (key) => shards.has(this.shardOf(key)) };
+  }
+}
+
+// src/client/attach/grant-table.ts
+var import_wkt11 = require("@bufbuild/protobuf/wkt");
+
+// src/client/attach/client-grant.ts
+var LEADERSHIP = -1;
+
+class ClientGrant {
+  shard;
+  name;
+  token;
+  remainingMs;
+  work = new CallGate;
+  #end = new AbortController;
+  constructor(shard, name, token, remainingMs) {
+    this.shard = shard;
+    this.name = name;
+    this.token = token;
+    this.remainingMs = remainingMs;
+    checkOnRead(this.#end.signal, () => this.heldForMs > 0 || this.abort());
+  }
+  get heldForMs() {
+    return this.remainingMs(this);
+  }
+  get signal() {
+    return this.#end.signal;
+  }
+  ownedKey(key, context) {
+    const owned = Object.assign(context, { key, name: this.name, token: this.token });
+    const heldForMs = { enumerable: true, get: () => this.heldForMs };
+    return Object.defineProperty(owned, "heldForMs", heldForMs);
+  }
+  abort() {
+    this.#end.abort(grantLostError(this.shard));
+  }
+}
+function grantLostError(shard) {
+  return shard === LEADERSHIP ? new HedgerowError("not_leader", "this process no longer leads") : new HedgerowError("moved", "this process no longer owns the key");
+}
+
+// src/client/attach/grant-table.ts
+var LOST_WORK_MS = 1000;
+var CHECK_EVERY_MS2 = 1000;
+
+class GrantTable {
+  options;
+  #held = new Map;
+  #draining = new Map;
+  #applied = 0n;
+  #listed = new Map;
+  #leaderDeadline = Number.NEGATIVE_INFINITY;
+  #shardsDeadline = Number.NEGATIVE_INFINITY;
+  #nextDeadline = Number.POSITIVE_INFINITY;
+  #timer = null;
+  #isClosed = false;
+  constructor(options) {
+    this.options = options;
+  }
+  held(shard) {
+    this.#loseExpired();
+    return this.#held.get(shard) ?? null;
+  }
+  report() {
+    this.#loseExpired();
+    const inUse = { leaderToken: "", shardTokens: {} };
+    for (const { shard, token } of [...this.#draining.keys(), ...this.#held.values()]) {
+      if (shard === LEADERSHIP)
+        inUse.leaderToken = token;
+      else
+        inUse.shardTokens[shard] = token;
+    }
+    return { applied: this.#applied, inUse };
+  }
+  apply(sequence, sentAt, response) {
+    if (sequence <= this.#applied)
+      return false;
+    const listed = tokensOf(response.held);
+    this.#loseExpired();
+    this.#loseWhere(({ shard, token }) => listed.get(shard) !== token);
+    const added = [...listed].filter(([shard, token]) => this.#listed.get(shard) !== token);
+    this.#applied = sequence;
+    this.#listed = listed;
+    this.#leaderDeadline = sentAt + leaseMsOf(response.leaderLease);
+    this.#shardsDeadline = sentAt + leaseMsOf(response.shardsLease);
+    if (added.length > 0)
+      this.#gain(added);
+    this.#watchDeadlines();
+    return true;
+  }
+  invalidate(fence) {
+    this.#loseWhere(({ name, token }) => name === fence.name && token === fence.token);
+  }
+  async close() {
+    this.#isClosed = true;
+    this.#loseWhere(() => true);
+    this.#watchDeadlines();
+    await Promise.all(this.#draining.values());
+  }
+  #gain(added) {
+    const { clock, lockNames, onGained, onUseChanged } = this.options;
+    const now = clock.now();
+    const gained = added.filter(([shard]) => !this.#isClosed && now < this.#deadlineOf(shard)).map(([shard, token]) => {
+      const name = shard === LEADERSHIP ? lockNames.leaderLock : lockNames.shardLockPrefix + shard;
+      return new ClientGrant(shard, name, token, this.#remainingMs);
+    });
+    for (const grant of gained)
+      this.#held.set(grant.shard, grant);
+    this.#watchDeadlines();
+    onUseChanged();
+    if (gained.length > 0)
+      onGained(gained);
+  }
+  #remainingMs = (grant) => {
+    if (this.held(grant.shard) !== grant)
+      return 0;
+    return Math.max(0, this.#deadlineOf(grant.shard) - this.options.clock.now());
+  };
+  #deadlineOf(shard) {
+    return shard === LEADERSHIP ? this.#leaderDeadline : this.#shardsDeadline;
+  }
+  #loseExpired() {
+    const now = this.options.clock.now();
+    if (now < this.#nextDeadline)
+      return;
+    this.#loseWhere(({ shard }) => this.#deadlineOf(shard) <= now);
+    this.#watchDeadlines();
+  }
+  #loseWhere(isLost) {
+    const lost = [...this.#held.values()].filter(isLost);
+    if (lost.length === 0)
+      return;
+    for (const grant of lost) {
+      this.#held.delete(grant.shard);
+      this.#draining.set(grant, this.#drain(grant));
+    }
+    for (const grant of lost)
+      grant.abort();
+    this.options.onLost(lost);
+  }
+  async #drain(grant) {
+    await grant.work.drained(this.options.clock, LOST_WORK_MS);
+    this.#draining.delete(grant);
+    this.options.onUseChanged();
+  }
+  #watchDeadlines() {
+    const { clock } = this.options;
+    this.#nextDeadline = Math.min(...[...this.#held.keys()].map((shard) => this.#deadlineOf(shard)));
+    this.#timer?.cancel();
+    if (this.#held.size === 0)
+      return;
+    this.#timer = clock.schedule(Math.min(this.#nextDeadline - clock.now(), CHECK_EVERY_MS2), () => {
+      this.#loseExpired();
+      this.#watchDeadlines();
+    });
+  }
+}
+function tokensOf(grants) {
+  const shards = Object.entries(grants?.shardTokens ?? {});
+  const tokens = new Map(shards.map(([shard, token]) => [Number(shard), token]));
+  return grants?.leaderToken ? tokens.set(LEADERSHIP, grants.leaderToken) : tokens;
+}
+function leaseMsOf(duration) {
+  return duration === undefined ? 0 : import_wkt11.durationMs(duration);
+}
+
+// src/client/attach/attachment-renewer.ts
+var MIN_RENEW_AFTER_MS = 10;
+
+class AttachmentRenewer {
+  options;
+  #sequence = 0n;
+  #needed = 0n;
+  #isWaiting = false;
+  #renewAfterMs;
+  #timer = null;
+  #leader = "";
+  #expiresAt = Number.NEGATIVE_INFINITY;
+  constructor(options) {
+    this.options = options;
+    this.#renewAfterMs = options.link.leaseMs / 4;
+    onAbort(options.link.signal, () => this.#timer?.cancel());
+  }
+  get leader() {
+    const { clock, link } = this.options;
+    return clock.now() < this.#expiresAt && !link.signal.aborted ? this.#leader || null : null;
+  }
+  renewSoon() {
+    if (this.#needed > this.#sequence)
+      return;
+    this.#needed = this.#sequence + 1n;
+    if (!this.#isWaiting)
+      this.#renewIn(0);
+  }
+  #renewIn(ms) {
+    const { clock, link } = this.options;
+    this.#timer?.cancel();
+    if (!link.signal.aborted)
+      this.#timer = clock.schedule(ms, () => void this.#renew());
+  }
+  async #renew() {
+    const { clock, link, grants, roles, onRenewed } = this.options;
+    const { id: attachment, leaseMs, signal } = link;
+    const state = { ...grants.report(), roles: roles() };
+    const sequence = ++this.#sequence;
+    const sentAt = clock.now();
+    this.#isWaiting = true;
+    this.#renewIn(this.#renewAfterMs / 4);
+    try {
+      const request = { attachment, sequence, ...state };
+      const response = await link.calls.renewAttachment(request, {
+        timeoutMs: leaseMs / 2,
+        signal
+      });
+      if (signal.aborted || !grants.apply(sequence, sentAt, response))
+        return;
+      this.#leader = response.leader;
+      this.#expiresAt = sentAt + leaseMs;
+      this.#renewAfterMs = Math.max(MIN_RENEW_AFTER_MS, leaseMsOf(response.renewAfter));
+      if (sequence >= this.#needed)
+        this.#renewIn(sentAt + this.#renewAfterMs - clock.now());
+      link.onSuccess("renewAttachment");
+      onRenewed();
+    } catch (error) {
+      if (!HedgerowError.is(error, "conflict"))
+        link.onFailure("renewAttachment", error);
+    } finally {
+      if (sequence === this.#sequence)
+        this.#isWaiting = false;
+      if (this.#needed > this.#sequence)
+        this.#renewIn(0);
+    }
+  }
+}
+
+// src/client/attach/retry-pause.ts
+var PAUSE_MS6 = { first: 50, longest: 1000 };
+function retryPause(runtime, failures, signal) {
+  const ms = backoffMs(runtime.random, failures, PAUSE_MS6.first, PAUSE_MS6.longest);
+  return sleep(runtime.clock, ms, signal).catch(() => {});
+}
+
+// src/client/attach/result-sender.ts
+var MAX_IN_FLIGHT2 = 2;
+var MAX_RESULTS = 256;
+var MAX_BYTES3 = 262144;
+
+class ResultSender {
+  runtime;
+  link;
+  #waiting = [];
+  #senders = new CallGate;
+  #isStarting = false;
+  constructor(runtime, link) {
+    this.runtime = runtime;
+    this.link = link;
+  }
+  add(result) {
+    if (this.link.signal.aborted)
+      return;
+    this.#waiting.push(result);
+    if (this.#isStarting || this.#senders.count >= MAX_IN_FLIGHT2)
+      return;
+    this.#sendWaiting();
+  }
+  flushed(limitMs) {
+    return this.#senders.drained(this.runtime.clock, limitMs);
+  }
+  async #sendWaiting() {
+    const leave = this.#senders.enter();
+    this.#isStarting = true;
+    await null;
+    this.#isStarting = false;
+    while (this.#waiting.length > 0)
+      await this.#send(this.#takeBatch());
+    leave();
+  }
+  #takeBatch() {
+    let bytes = 0;
+    const end = this.#waiting.findIndex(({ result }, index) => {
+      if (result.case === "reply")
+        bytes += result.value.length;
+      return index === MAX_RESULTS || index > 0 && bytes > MAX_BYTES3;
+    });
+    return this.#waiting.splice(0, end === -1 ? MAX_RESULTS : end);
+  }
+  async #send(batch) {
+    const { link } = this;
+    const { id: attachment, leaseMs: timeoutMs, signal } = link;
+    for (let failures = 0, results = batch;!signal.aborted; failures++) {
+      try {
+        await link.calls.finishDeliveries({ attachment, results }, { timeoutMs, signal });
+        return link.onSuccess("finishDeliveries");
+      } catch (error) {
+        link.onFailure("finishDeliveries", error);
+        if (HedgerowError.is(error, "too_large"))
+          results = results.map(withoutReply);
+      }
+      await retryPause(this.runtime, failures, signal);
+    }
+  }
+}
+function withoutReply({ number, result }) {
+  if (result.case !== "reply")
+    return { number, result };
+  const value = "the reply is too large for a proxy before the node: attach without the proxy";
+  return { number, result: { case: "failure", value } };
+}
+
+// src/client/attach/client-attachment.ts
+var DETACH_MS = 2000;
+
+class ClientAttachment {
+  options;
+  node;
+  grants;
+  renewer;
+  #link;
+  #results;
+  #end = new AbortController;
+  #streamEnd = new AbortController;
+  #open = new Map;
+  #received = 0n;
+  #isWatching = false;
+  constructor(options) {
+    this.options = options;
+    const { runtime, calls, node, roles, onGained, onLost, onSuccess } = options;
+    const { clock } = runtime;
+    const link = {
+      ...{ calls, id: node.attachment, leaseMs: leaseMsOf(node.lease), onSuccess },
+      signal: this.#end.signal,
+      onFailure: (method, error) => this.#fail(method, error)
+    };
+    const onUseChanged = () => this.renewer.renewSoon();
+    const grants = new GrantTable({ clock, lockNames: node, onGained, onLost, onUseChanged });
+    const onRenewed = () => {
+      if (!this.#isWatching)
+        this.#watch();
+    };
+    this.node = node;
+    this.grants = grants;
+    this.renewer = new AttachmentRenewer({ clock, link, grants, roles, onRenewed });
+    this.#link = link;
+    this.#results = new ResultSender(runtime, link);
+    this.renewer.renewSoon();
+  }
+  get signal() {
+    return this.#end.signal;
+  }
+  cancelDeliveries(reason) {
+    for (const cancel of this.#open.values())
+      cancel.abort(reason);
+  }
+  async detach(reason) {
+    let __stack = [];
+    try {
+      const { calls, id: attachment, signal } = this.#link;
+      const operation = __using(__stack, new Operation(this.options.runtime.clock, "detach", {}, DETACH_MS), 0);
+      this.#streamEnd.abort(reason);
+      await this.#results.flushed(DETACH_MS / 2);
+      if (signal.aborted)
+        return;
+      const call = { timeoutMs: operation.remainingMs(), signal: operation.signal };
+      await calls.detach({ attachment, received: this.#received }, call).catch((error) => this.options.onFailure("detach", error));
+      this.#end.abort(reason);
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  #fail(method, error) {
+    if (this.signal.aborted)
+      return;
+    this.options.onFailure(method, error);
+    if (!HedgerowError.is(error, "claim_lost", "wrong_node"))
+      return;
+    const reason = new HedgerowError("claim_lost", `the attachment is lost: ${error.message}`);
+    this.#end.abort(reason);
+    this.#streamEnd.abort(reason);
+    this.grants.close();
+    this.cancelDeliveries(reason);
+  }
+  async #watch() {
+    const { runtime, ready, onMembers, onStreamOpened, onGap } = this.options;
+    const { calls, id: attachment, leaseMs: idleMs, onSuccess } = this.#link;
+    const { signal } = this.#streamEnd;
+    this.#isWatching = true;
+    for (let sequence = 1n, failures = 0;!signal.aborted; sequence++, failures++) {
+      let isOpen = false;
+      try {
+        const request = { attachment, received: this.#received, sequence };
+        for await (const response of calls.watchAttachment(request, { idleMs, signal })) {
+          if (signal.aborted)
+            break;
+          if (response.members.length > 0)
+            onMembers(response.members);
+          if (!isOpen) {
+            [isOpen, failures] = [true, 0];
+            onSuccess("watchAttachment");
+            onStreamOpened();
+            await ready;
+          }
+          if (!signal.aborted)
+            this.#accept(response);
+        }
+      } catch (error) {
+        if (!signal.aborted)
+          this.#fail("watchAttachment", error);
+      }
+      if (isOpen)
+        onGap();
+      await retryPause(runtime, failures, signal);
+    }
+  }
+  #accept({ deliveries, canceled, renewNow, gap }) {
+    if (renewNow)
+      this.renewer.renewSoon();
+    if (gap)
+      this.options.onGap();
+    for (const delivery of deliveries) {
+      if (delivery.number > this.#received)
+        this.#deliver(delivery);
+    }
+    for (const number of canceled) {
+      this.#open.get(number)?.abort(new HedgerowError("canceled", "the sender no longer waits"));
+    }
+  }
+  async #deliver(delivery) {
+    const { number } = delivery;
+    const cancel = new AbortController;
+    this.#received = number;
+    this.#open.set(number, cancel);
+    const result = await this.options.handle(delivery, cancel.signal);
+    this.#open.delete(number);
+    this.#results.add({ number, result });
+  }
+}
+
+// src/observe/program-sdk.ts
+var REGISTRY = Symbol.for("opentelemetry.js.api.1");
+function programSdk() {
+  return globalThis[REGISTRY];
+}
+function inProgramTrace({ traceparent, tracestate }, run) {
+  const { context, propagation } = traceparent !== "" && programSdk() || {};
+  if (context === undefined || propagation === undefined)
+    return run();
+  const getter = {
+    keys: Object.keys,
+    get: (headers, name) => headers[name]
+  };
+  const parent = propagation.extract(context.active(), { traceparent, tracestate }, getter);
+  return context.with(parent, run);
+}
+
+// src/runtime/async-context.ts
+class AsyncContext {
+  #storage = null;
+  get current() {
+    return this.#storage?.getStore();
+  }
+  run(value, work) {
+    if (this.#storage === null) {
+      const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
+      if (hooks === undefined)
+        return work();
+      this.#storage = new hooks.AsyncLocalStorage;
+    }
+    return this.#storage.run(value, work);
+  }
+}
+
+// src/client/attach/delivery-runner.ts
+var MAX_FAILURE_CHARACTERS = 500;
+var REFUSED = { case: "refused", value: true };
+
+class DeliveryRunner {
+  clock;
+  handlers;
+  work;
+  #keys = new KeyedMutex("keys");
+  #running = new AsyncContext;
+  #utf8 = new TextEncoder;
+  #isStopped = false;
+  constructor(clock, handlers, work) {
+    this.clock = clock;
+    this.handlers = handlers;
+    this.work = work;
+  }
+  get callers() {
+    return this.#running.current?.callers || undefined;
+  }
+  stop() {
+    this.#isStopped = true;
+  }
+  async run(delivery, canceled, { grants, node }) {
+    let __stack = [];
+    try {
+      const { kind, key, shard, token, timeoutMs } = delivery;
+      const isBroadcast = kind === 2 /* BROADCAST */;
+      const grant = isBroadcast ? null : grants.held(kind === 3 /* KEY */ ? shard : LEADERSHIP);
+      const handler = this.#handlerOf(delivery, grant);
+      if (handler === undefined || !isBroadcast && grant?.token !== token)
+        return REFUSED;
+      const call = { timeoutMs, signal: canceled };
+      const operation = __using(__stack, new Operation(this.clock, "handler", call, timeoutMs, grant?.signal), 0);
+      const turn = __using(__stack, await this.#turnOf(kind === 3 /* KEY */ ? key : null, operation), 0);
+      if (turn === null || this.#isStopped || !isBroadcast && operation.ended)
+        return REFUSED;
+      const leaves = [this.work.enter(), grant?.work.enter()];
+      const running = { callers: delivery.callers };
+      try {
+        const context = contextOf(delivery, operation, grant);
+        const begin = () => inProgramTrace(delivery, () => handler(delivery.data, context));
+        const reply = await (running.callers === "" ? begin() : this.#running.run(running, begin));
+        return { case: "reply", value: this.#replyBytes(reply, node.maxMessageBytes) };
+      } catch (error) {
+        return { case: "failure", value: messageOf(error).slice(0, MAX_FAILURE_CHARACTERS) };
+      } finally {
+        running.callers = "";
+        for (const leave of leaves)
+          leave?.();
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  #handlerOf({ kind, key }, grant) {
+    const { onSend, onBroadcast, onKey } = this.handlers;
+    if (kind === 1 /* SEND */)
+      return onSend;
+    if (kind === 2 /* BROADCAST */)
+      return onBroadcast;
+    if (kind !== 3 /* KEY */ || onKey === undefined || grant === null)
+      return;
+    return (data, context) => onKey(data, grant.ownedKey(key, context));
+  }
+  async #turnOf(key, operation) {
+    try {
+      return key === null ? undefined : await this.#keys.take(key, operation);
+    } catch {
+      return null;
+    }
+  }
+  #replyBytes(reply, maxBytes) {
+    if (reply !== undefined && typeof reply !== "string" && !isBytes(reply)) {
+      const fix = "return a string, a Uint8Array or nothing";
+      throw new HedgerowError("handler_failed", `the handler returned ${kindOf(reply)}: ${fix}`);
+    }
+    const bytes = isBytes(reply) ? new Uint8Array(reply) : this.#utf8.encode(reply ?? "");
+    checkBytes("reply", bytes, maxBytes);
+    return bytes;
+  }
+}
+function contextOf(delivery, operation, grant) {
+  const { id, attempt, from } = delivery;
+  return {
+    ...{ timeoutMs: operation.remainingMs(), id, attempt, from },
+    get signal() {
+      return checkOnRead(operation.signal, () => grant?.signal.aborted);
+    }
+  };
+}
+
+// src/portable/abandoned-handlers.ts
+var STUCK_AFTER_MS = 5000;
+var MAX_NAMED = 32;
+var STUCK = `a handler still runs ${STUCK_AFTER_MS} ms after its signal aborted: end it when the signal aborts`;
+
+class AbandonedHandlers {
+  options;
+  #warner;
+  #count = 0;
+  #stuck = 0;
+  constructor(options) {
+    this.options = options;
+    this.#warner = new RateLimitedWarner(options.runtime.clock, options.logger);
+  }
+  get count() {
+    return this.#count;
+  }
+  async track(work, fields, onStuck) {
+    let __stack = [];
+    try {
+      const { runtime, shutdown } = this.options;
+      const ended = work.catch(() => {});
+      this.#count++;
+      const grace = __using(__stack, new Operation(runtime.clock, "handler", {}, STUCK_AFTER_MS, shutdown), 0);
+      try {
+        await grace.race(ended);
+      } catch {
+        if (!shutdown.aborted) {
+          this.#warn(fields);
+          onStuck?.();
+        }
+        this.#stuck++;
+        await ended;
+        this.#stuck--;
+      }
+      this.#count--;
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  #warn(fields) {
+    if (this.#stuck < MAX_NAMED)
+      this.options.logger.warn(STUCK, fields);
+    else
+      this.#warner.warn("stuck", STUCK, fields);
+  }
+}
+async function runTask(abandoned, name, signal, task) {
+  const work = (async () => task())();
+  const unfollow = onAbort(signal, () => void abandoned.track(work, { handler: name }));
+  return await work.finally(unfollow);
+}
+
+// src/client/attach/granted-tasks.ts
+class GrantedTasks {
+  options;
+  #tasks = new Map;
+  #abandoned;
+  constructor(options) {
+    this.options = options;
+    this.#abandoned = new AbandonedHandlers(options);
+  }
+  whileLeader(task) {
+    const run = ({ name, token }, signal) => task({ name, token, signal });
+    return this.#add("whileLeader", () => LEADERSHIP, run);
+  }
+  whileOwner(key, task) {
+    const run = (grant, signal) => task(grant.ownedKey(key, { signal }));
+    return this.#add(`whileOwner ${key}`, () => this.options.shardOf(key), run);
+  }
+  begin(gained) {
+    const byShard = new Map(gained.map((grant) => [grant.shard, grant]));
+    for (const [task, shard] of this.#tasks) {
+      const grant = byShard.get(shard());
+      if (grant !== undefined)
+        task.begin(grant.signal);
+    }
+  }
+  #add(name, shard, run) {
+    const { work, held } = this.options;
+    const task = new HeldTask(name, this.options, (signal) => {
+      const grant = held(shard());
+      if (grant === null)
+        throw grantLostError(shard());
+      const start = () => runTask(this.#abandoned, name, signal, () => run(grant, signal));
+      return work.run(() => grant.work.run(start));
+    });
+    this.#tasks.set(task, shard);
+    const grant = held(shard());
+    if (grant !== null)
+      task.begin(grant.signal);
+    return () => {
+      this.#tasks.delete(task);
+      task.end();
+    };
+  }
+}
+
+// src/client/attach/offered-roles.ts
+var WITHOUT_ROLE = {
+  leads: "isLeader stays false in a process without work for the leader: add whileLeader or onSend",
+  owns: "owned stays null in a process without work for keys: add observeOwned, whileOwner or onKey"
+};
+var UNSUPPORTED2 = {
+  leads: "a node without a store never leads: start it with --store",
+  owns: "keys have no owners: start the nodes with --shards, such as 251"
+};
+
+class OfferedRoles {
+  handlers;
+  logger;
+  onChange;
+  #users;
+  #warned = new Set;
+  #isWithdrawn = false;
+  constructor(handlers, logger, onChange) {
+    this.handlers = handlers;
+    this.logger = logger;
+    this.onChange = onChange;
+    this.#users = { leads: handlers.onSend ? 1 : 0, owns: handlers.onKey ? 1 : 0 };
+  }
+  offerTo(node) {
+    const { onSend, onBroadcast, onKey } = this.handlers;
+    const offers = (role) => !this.#isWithdrawn && this.#users[role] > 0 && supports(node, role);
+    const [leads, owns] = [offers("leads"), offers("owns")];
+    return {
+      ...{ leads, handlesSend: leads && onSend !== undefined },
+      ...{ owns, handlesKey: owns && onKey !== undefined },
+      handlesBroadcast: !this.#isWithdrawn && onBroadcast !== undefined
+    };
+  }
+  unsupportedError(node) {
+    const roles = ["leads", "owns"];
+    const role = roles.find((each) => this.#users[each] > 0 && !supports(node, each));
+    return role === undefined ? null : unsupportedRoleError("attach", role);
+  }
+  add(role, end) {
+    let isAdded = true;
+    if (++this.#users[role] === 1)
+      this.onChange();
+    return () => {
+      if (!isAdded)
+        return;
+      isAdded = false;
+      end();
+      if (--this.#users[role] === 0)
+        this.onChange();
+    };
+  }
+  warnUnlessOffered(role) {
+    if (this.#users[role] > 0 || this.#warned.has(role))
+      return;
+    this.#warned.add(role);
+    this.logger.warn(WITHOUT_ROLE[role]);
+  }
+  withdrawAll() {
+    this.#isWithdrawn = true;
+    this.onChange();
+  }
+}
+function checkRole(what, node, role) {
+  if (!supports(node, role))
+    throw unsupportedRoleError(what, role);
+}
+function supports({ leaderLock, shards }, role) {
+  return role === "leads" ? leaderLock !== "" : shards > 0;
+}
+function unsupportedRoleError(what, role) {
+  return new HedgerowError("not_supported", `${what}: ${UNSUPPORTED2[role]}`);
+}
+
+// src/client/attach/outage-log.ts
+class OutageLog {
+  logger;
+  #failing = new Set;
+  #logged = new Set;
+  constructor(logger) {
+    this.logger = logger;
+  }
+  failed(method, error) {
+    const isOutage = mayRepeat(error, "none");
+    const kind = isOutage ? "outage" : error.code;
+    this.#failing.add(method);
+    if (this.#logged.has(kind))
+      return;
+    this.#logged.add(kind);
+    const problem = isOutage ? "the node is unavailable" : "the node has refused the attachment";
+    this.logger.warn(`${problem}: trying again`, { method, ...errorFields(error) });
+  }
+  succeeded(method) {
+    if (!this.#failing.delete(method) || this.#failing.size > 0)
+      return;
+    this.#logged.clear();
+    this.logger.info("the node serves this process again");
+  }
+  awaitStream() {
+    this.#failing.clear();
+    this.#failing.add("watchAttachment");
+  }
+}
+
+// src/client/attach/attached-member.ts
+var WAIT_MS = 60000;
+var ATTACH_MS = 5000;
+var CLOSE_WORK_MS = 5000;
+
+class AttachedMember {
+  options;
+  #roles;
+  #deliveries;
+  #tasks;
+  #ownedObservers;
+  #memberObservers;
+  #outages;
+  #work = new CallGate;
+  #utf8 = new TextEncoder;
+  #closing = new AbortController;
+  #closed = new AbortController;
+  #opened = promiseWithResolvers();
+  #ready = promiseWithResolvers();
+  #attachment = null;
+  #members = [];
+  #hasOpened = false;
+  #lastFailure = null;
+  constructor(options) {
+    this.options = options;
+    const { runtime, logger, handlers } = options;
+    const shardOf = (key) => this.#shardOf(key);
+    this.#roles = new OfferedRoles(handlers, logger, () => this.#attachment?.renewer.renewSoon());
+    this.#deliveries = new DeliveryRunner(runtime.clock, handlers, this.#work);
+    this.#tasks = new GrantedTasks({
+      ...{ runtime, logger, shardOf, work: this.#work, shutdown: this.#closed.signal },
+      held: (shard) => this.#held(shard)
+    });
+    this.#ownedObservers = new OwnedObservers(logger, shardOf);
+    this.#memberObservers = new MemberObservers(runtime.clock, (error) => this.#logCallback("observer", error), ({ state }) => state === "participant");
+    this.#outages = new OutageLog(logger);
+  }
+  async start(wait = {}) {
+    let __stack = [];
+    try {
+      const { clock } = this.options.runtime;
+      const waiting = __using(__stack, new Operation(clock, "attach", wait, WAIT_MS), 0);
+      this.#stayAttached();
+      try {
+        await waiting.race(this.#opened.promise);
+      } catch (error) {
+        throw HedgerowError.is(error, "timeout") ? this.#noNodeError(waiting.timeoutMs) : error;
+      }
+      sleep(clock, 0).then(this.#ready.resolve);
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  get node() {
+    return this.#attachment.node;
+  }
+  get attachmentId() {
+    return this.#attachment?.signal.aborted === false ? this.node.attachment : null;
+  }
+  get callers() {
+    return this.#deliveries.callers;
+  }
+  get leader() {
+    return this.#attachment?.renewer.leader ?? null;
+  }
+  get isLeader() {
+    this.#roles.warnUnlessOffered("leads");
+    return this.#held(LEADERSHIP) !== null;
+  }
+  owned(key) {
+    checkKey(key);
+    checkRole("owned", this.node, "owns");
+    this.#roles.warnUnlessOffered("owns");
+    const grant = this.#held(this.#shardOf(key));
+    return grant?.ownedKey(key, { signal: grant.signal }) ?? null;
+  }
+  whileLeader(task) {
+    checkRole("whileLeader", this.node, "leads");
+    return this.#roles.add("leads", this.#tasks.whileLeader(task));
+  }
+  whileOwner(key, task) {
+    checkKey(key);
+    checkRole("whileOwner", this.node, "owns");
+    return this.#roles.add("owns", this.#tasks.whileOwner(key, task));
+  }
+  observeOwned(observer) {
+    checkRole("observeOwned", this.node, "owns");
+    return this.#roles.add("owns", this.#ownedObservers.observe(observer));
+  }
+  members() {
+    return [...this.#members];
+  }
+  observe(observer, { participantsOnly = false } = {}) {
+    return this.#memberObservers.observe(observer, participantsOnly);
+  }
+  invalidate(fence) {
+    this.#attachment?.grants.invalidate(fence);
+  }
+  async close() {
+    if (!this.#closing.signal.aborted)
+      this.#close();
+    if (this.#closed.signal.aborted)
+      return;
+    await new Promise((resolve) => onAbort(this.#closed.signal, resolve));
+  }
+  async #close() {
+    const reason = new HedgerowError("stopped", "the client is closed");
+    const attachment = this.#attachment;
+    this.#closing.abort(reason);
+    this.#ready.resolve();
+    this.#roles.withdrawAll();
+    this.#deliveries.stop();
+    attachment?.grants.close();
+    attachment?.cancelDeliveries(reason);
+    const { clock } = this.options.runtime;
+    await this.#work.drained(clock, CLOSE_WORK_MS);
+    await sleep(clock, 0);
+    await attachment?.detach(reason);
+    this.#closed.abort(reason);
+  }
+  async #stayAttached() {
+    const { runtime, calls, process: process2 } = this.options;
+    const { signal } = this.#closing;
+    for (let failures = 0;!signal.aborted; failures++) {
+      const began = runtime.clock.now();
+      try {
+        const node = await calls.attach({ process: process2 }, { timeoutMs: ATTACH_MS, signal });
+        if (!signal.aborted)
+          await this.#serve(node);
+        if (runtime.clock.now() - began > ATTACH_MS)
+          failures = 0;
+      } catch (error) {
+        this.#onFailure("attach", error);
+      }
+      this.#outages.awaitStream();
+      await retryPause(runtime, failures, signal);
+    }
+  }
+  async #serve(node) {
+    const { runtime, calls, logger } = this.options;
+    const unsupported = this.#roles.unsupportedError(node);
+    if (unsupported !== null) {
+      if (this.#hasOpened)
+        logger.error("the node has other flags now", errorFields(unsupported));
+      else
+        this.#opened.reject(unsupported);
+    }
+    const attachment = new ClientAttachment({
+      ...{ runtime, calls, node, ready: this.#ready.promise },
+      roles: () => this.#roles.offerTo(node),
+      handle: (delivery, canceled) => this.#deliveries.run(delivery, canceled, attachment),
+      onGained: (grants) => {
+        this.#tasks.begin(grants);
+        this.#notifyOwned(grants, []);
+      },
+      onLost: (grants) => this.#notifyOwned([], grants),
+      onMembers: (members) => this.#setMembers(members),
+      onStreamOpened: () => {
+        if (this.#hasOpened)
+          this.#notifyGap();
+        this.#hasOpened = true;
+        this.#opened.resolve();
+      },
+      onGap: () => this.#notifyGap(),
+      onSuccess: (method) => this.#outages.succeeded(method),
+      onFailure: (method, error) => this.#onFailure(method, error)
+    });
+    this.#attachment = attachment;
+    await new Promise((resolve) => onAbort(attachment.signal, resolve));
+    await attachment.grants.close();
+  }
+  #onFailure(method, thrown) {
+    const error = namingTheFlag(HedgerowError.from(thrown));
+    const isTemporary = mayRepeat(error, "none") || error.code === "claim_lost";
+    this.#lastFailure = error;
+    if (this.#closing.signal.aborted) {
+      this.options.logger.debug("a call has failed while closing", {
+        method,
+        ...errorFields(error)
+      });
+    } else if (this.#hasOpened || isTemporary)
+      this.#outages.failed(method, error);
+    else
+      this.#opened.reject(error);
+  }
+  #noNodeError(waitMs) {
+    const cause = this.#lastFailure ?? undefined;
+    const problem = `no node has responded within ${waitMs} ms${cause ? ` (${cause.message})` : ""}`;
+    const fix = "start one with --attach, or correct the address";
+    return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
+  }
+  #held(shard) {
+    return this.#attachment?.grants.held(shard) ?? null;
+  }
+  #shardOf(key) {
+    return Number(xxh64(this.#utf8.encode(key)) % BigInt(this.node.shards || 1));
+  }
+  #setMembers(listed) {
+    const members = listed.map(memberFromWire);
+    if (JSON.stringify(members) === JSON.stringify(this.#members))
+      return;
+    this.#members = members;
+    this.#memberObservers.notify(this.members());
+  }
+  #notifyOwned(gained, lost) {
+    const isShard = ({ shard }) => shard !== LEADERSHIP;
+    if (!gained.some(isShard) && !lost.some(isShard))
+      return;
+    this.#ownedObservers.notify(gained, lost);
+  }
+  #notifyGap() {
+    const { onGap } = this.options.handlers;
+    if (onGap === undefined || this.#closing.signal.aborted)
+      return;
+    (async () => onGap())().catch((error) => this.#logCallback("onGap", error));
+  }
+  #logCallback(name, error) {
+    this.options.logger.error("callback failed", { name, error: messageOf(error) });
+  }
+}
+function namingTheFlag(error) {
+  if (!(error.cause instanceof UnknownMethod))
+    return error;
+  const message = "attach: the node is older than 0.5.0: update it, and start it with --attach";
+  return new HedgerowError("not_supported", message, { cause: error });
+}
+
+// src/client/attach/attachment-calls.ts
+function attachmentCallsOf(repeating) {
+  const calls = repeating.with({ retries: 0, graceMs: 0 });
+  const { attach, renewAttachment, finishDeliveries, detach, watchAttachment } = HedgerowService.method;
+  return {
+    attach: (request, options) => calls.unary(attach, request, options),
+    renewAttachment: (request, options) => calls.unary(renewAttachment, request, options),
+    finishDeliveries: (request, options) => calls.unary(finishDeliveries, request, options),
+    detach: (request, options) => calls.unary(detach, request, options),
+    watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options)
+  };
+}
+
+// src/client/attach/attached-cluster.ts
+class AttachedCluster extends RemoteCluster {
+  attached;
+  static async open(address, given, platform) {
+    const options = attachOptionsOf(address, given);
+    const cluster = new AttachedCluster(options, platform);
+    try {
+      await cluster.attached.start(options.wait);
+      return cluster;
+    } catch (error) {
+      await cluster.close();
+      throw error;
+    }
+  }
+  constructor({ client, handlers }, platform) {
+    super(client, platform);
+    const { runtime, logger, calls } = this.parts;
+    this.attached = new AttachedMember({
+      ...{ runtime, logger, handlers, process: platform.worker || "client" },
+      calls: attachmentCallsOf(calls)
+    });
+  }
+  get name() {
+    return this.attached.node.name;
+  }
+  get address() {
+    return this.attached.node.node;
+  }
+  get isLeader() {
+    return this.attached.isLeader;
+  }
+  get leader() {
+    return this.attached.leader;
+  }
+  whileLeader = (task) => {
+    this.checkOpen();
+    checkArguments("whileLeader", { task });
+    return this.attached.whileLeader(task);
+  };
+  whileOwner = (key, task) => {
+    this.checkOpen();
+    checkArguments("whileOwner", { key, task });
+    return this.attached.whileOwner(key, task);
+  };
+  owned = (key) => {
+    checkArguments("owned", { key });
+    return this.attached.owned(key);
+  };
+  observeOwned = (observer) => {
+    checkArguments("observeOwned", { observer });
+    return this.attached.observeOwned(observer);
+  };
+  members = () => this.attached.members();
+  observe = (observer, options) => {
+    this.checkOpen();
+    checkArguments("observe", { observer }, options, OPTIONS_OF.observe);
+    return this.attached.observe(observer, options);
+  };
+  ownerOf = (key, options) => this.call(async () => {
+    checkArguments("ownerOf", { key }, options, OPTIONS_OF.call);
+    const { owner } = await this.parts.client.owner({ key }, callOf(options));
+    const isOwner = ({ address }) => address === owner;
+    if (owner === "")
+      return null;
+    return this.members().find(isOwner) ?? (await this.listMembers(options)).find(isOwner) ?? null;
+  });
+  sharder = {
+    owner: async (key, view, options) => (await this.sharder.lookup(key, 1, view, options))[0],
+    lookup: (key, count, view = "readWrite", options = {}) => this.call(async () => {
+      checkArguments("sharder", { key }, options, OPTIONS_OF.call);
+      if (!Number.isInteger(count) || count < 0)
+        throw usageError(`sharder: count ${count}: give a whole number, minimum 0`);
+      if (view !== "read" && view !== "readWrite")
+        throw usageError('sharder: no such view: give "read" or "readWrite"');
+      if (count === 0)
+        return [];
+      const request = { key, count, forReading: view === "read" };
+      const { members } = await this.parts.client.lookUpSharder(request, callOf(options));
+      return members.map(memberFromWire);
+    })
+  };
+}
+
+// src/client/transport/node-http.ts
+var import_node_http = require("node:http");
+var import_node_http22 = require("node:http2");
+var import_node_https = require("node:https");
+var import_connect10 = require("@connectrpc/connect");
+var import_connect_node = require("@connectrpc/connect-node");
+
+// src/client/transport/node-http2-request.ts
+var import_node_http2 = require("node:http2");
+class NodeHttp2Request {
+  stream;
+  options;
+  #response = promiseWithResolvers();
+  #chunks = [];
+  #reader = null;
+  #unfollow;
+  #hasResponse = false;
+  #missing = Number.NaN;
+  #end = null;
+  constructor(stream, options) {
+    this.stream = stream;
+    this.options = options;
+  }
+  send(body) {
+    const { stream } = this;
+    const { signal } = this.options;
+    stream.on("error", (error) => this.#break(error));
+    stream.on("response", (headers) => this.#begin(headers));
+    stream.on("data", (chunk) => this.#push(chunk));
+    stream.on("end", () => this.#complete());
+    stream.on("close", () => {
+      if (this.#end === null)
+        this.#break(closedError2(stream));
+    });
+    this.#unfollow = signal && onAbort(signal, () => this.#abort());
+    if (signal?.aborted)
+      this.#abort();
+    else
+      stream.end(body);
+    return this.#response.promise;
+  }
+  [Symbol.asyncIterator]() {
+    return this;
+  }
+  next() {
+    const value = this.#chunks.shift();
+    if (value !== undefined) {
+      if (this.#chunks.length === 0)
+        this.stream.resume();
+      return Promise.resolve({ done: false, value });
+    }
+    if (this.#end === "complete")
+      return Promise.resolve({ done: true, value: undefined });
+    if (this.#end !== null)
+      return Promise.reject(this.#end.error);
+    this.#reader = promiseWithResolvers();
+    return this.#reader.promise;
+  }
+  throw(error) {
+    this.#fail(error);
+    return Promise.reject(error);
+  }
+  #begin(headers) {
+    const header = new Headers;
+    for (const [name, values] of Object.entries(headers)) {
+      if (name.startsWith(":") || values === undefined)
+        continue;
+      if (Array.isArray(values))
+        for (const value of values)
+          header.append(name, value);
+      else
+        header.append(name, values);
+    }
+    this.#hasResponse = true;
+    this.#missing = Number(headers["content-length"]);
+    const status = Number(headers[":status"]);
+    this.#response.resolve({ status, header, body: this, trailer: new Headers });
+  }
+  #push(chunk) {
+    if (this.#end !== null)
+      return;
+    this.options.onChunk();
+    this.#missing -= chunk.length;
+    this.#chunks.push(chunk);
+    if (this.#reader === null)
+      this.stream.pause();
+    else
+      this.#wakeReader();
+  }
+  #complete() {
+    const isWhole = this.#missing === 0 || Number.isNaN(this.#missing) && !this.stream.rstCode;
+    if (this.#hasResponse && isWhole)
+      this.#finish("complete");
+    else
+      this.#break(closedError2(this.stream));
+  }
+  #abort() {
+    this.#chunks.length = 0;
+    this.#fail(this.options.signal?.reason);
+  }
+  #break(reason) {
+    if (this.#end === null)
+      this.#fail(this.#hasResponse ? this.options.bodyError(reason) : reason);
+  }
+  #fail(error) {
+    this.#response.reject(error);
+    this.#finish({ error });
+    if (!this.stream.closed)
+      this.stream.close(import_node_http2.constants.NGHTTP2_CANCEL);
+    this.stream.resume();
+  }
+  #finish(end) {
+    this.#end ??= end;
+    this.#unfollow?.();
+    this.#wakeReader();
+  }
+  #wakeReader() {
+    const reader = this.#reader;
+    this.#reader = null;
+    reader?.resolve(this.next());
+  }
+}
+function closedError2({ rstCode }) {
+  return new Error(rstCode ? `the stream was reset with HTTP/2 code ${rstCode}` : "the response is incomplete");
+}
+
+// src/client/transport/node-http.ts
+var MAX_STREAMS = 100;
+var PINGS = { pingIntervalMs: 5000, pingTimeoutMs: 5000 };
+var MAX_SESSION_MEMORY = 1000;
+var PROBE_MS = 5000;
+
+class NodeHttp {
+  clock;
+  tls;
+  #servers = new Map;
+  constructor(clock, tls = {}) {
+    this.clock = clock;
+    this.tls = tls;
+  }
+  send = (request, isStreamed) => {
+    const origin = request.url.slice(0, request.url.indexOf("/", "https://".length));
+    let server = this.#servers.get(origin);
+    if (server === undefined) {
+      server = new ServerConnections(this.clock, new URL(origin).origin, this.tls);
+      this.#servers.set(origin, server);
+    }
+    return server.send(request, isStreamed);
+  };
+  close() {
+    for (const server of this.#servers.values())
+      server.close();
+  }
+}
+
+class ServerConnections {
+  clock;
+  origin;
+  tls;
+  #sessions;
+  #agent;
+  #http1;
+  #http2;
+  #closed = new AbortController;
+  #client = null;
+  #probing = null;
+  constructor(clock, origin, tls) {
+    this.clock = clock;
+    this.origin = origin;
+    this.tls = tls;
+    this.#sessions = new SessionPool(origin, tls);
+    const Agent = origin.startsWith("https:") ? import_node_https.Agent : import_node_http.Agent;
+    this.#agent = new Agent({ ...tls, keepAlive: true });
+    this.#http1 = import_connect_node.createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
+    this.#http2 = import_connect_node.createNodeHttpClient({ httpVersion: "2", sessionProvider: () => this.#sessions });
+  }
+  async send(request, isStreamed) {
+    const client = this.#client ?? await this.#findClient(request.signal);
+    try {
+      if (client === this.#http2 && !isStreamed)
+        return await this.#exchange(request);
+      const response = await client(request);
+      return { ...response, body: this.#wholeBody(response, request.signal) };
+    } catch (error) {
+      this.#client = null;
+      throw request.signal?.aborted ? error : reasonOf2(error);
+    }
+  }
+  close() {
+    this.#closed.abort();
+    this.#sessions.close();
+    this.#agent.destroy();
+  }
+  async #exchange(request) {
+    const { url, method, header, body, signal } = request;
+    const bytes = await joined(body);
+    const { pathname, search } = new URL(url);
+    const opening = this.#sessions.request(method, pathname + search, headersOf(header));
+    const stream = await unlessAborted(opening, signal);
+    return await new NodeHttp2Request(stream, {
+      signal,
+      onChunk: () => this.#sessions.notifyResponseByteRead(stream),
+      bodyError: (reason) => this.#bodyError(reason)
+    }).send(bytes);
+  }
+  #bodyError(reason) {
+    return toConnectError(errorFromFetch(reasonOf2(reason), this.origin));
+  }
+  async #findClient(signal) {
+    let __stack = [];
+    try {
+      this.#probing ??= this.#speaksHttp2().then((speaks) => this.#client = speaks ? this.#http2 : this.#http1).finally(() => this.#probing = null);
+      const waiting = __using(__stack, new Operation(this.clock, "connect", { signal }, Infinity), 0);
+      return await waiting.race(this.#probing).catch((error) => {
+        throw signal?.aborted ? signal.reason : error;
+      });
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async #speaksHttp2() {
+    let __stack = [];
+    try {
+      const probe = __using(__stack, new Operation(this.clock, "connect", {}, PROBE_MS, this.#closed.signal), 0);
+      const session = import_node_http22.connect(this.origin, this.tls);
+      const speaks = new Promise((resolve, reject) => {
+        session.once("remoteSettings", () => resolve(true));
+        session.once("close", () => resolve(false));
+        session.on("error", (error) => {
+          if (errorFromFetch(error, this.origin).code === "unavailable")
+            reject(error);
+          else
+            resolve(false);
+        });
+      });
+      try {
+        return await probe.race(speaks);
+      } catch (error) {
+        if (!HedgerowError.is(error, "timeout"))
+          throw error;
+        const problem = `${this.origin} does not respond to a connection`;
+        throw new HedgerowError("unavailable", `${problem}: check the address and the network`);
+      } finally {
+        session.destroy();
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async* #wholeBody({ header, body }, signal) {
+    let missing = Number(header.get("content-length"));
+    try {
+      for await (const chunk of body) {
+        missing -= chunk.length;
+        yield chunk;
+      }
+      if (missing > 0)
+        throw new Error("the response is incomplete");
+    } catch (error) {
+      throw signal?.aborted ? error : this.#bodyError(error);
+    }
+  }
+}
+
+class SessionPool {
+  authority;
+  tls;
+  #sessions = [];
+  constructor(authority, tls) {
+    this.authority = authority;
+    this.tls = tls;
+  }
+  async request(method, path, headers) {
+    const session = this.#sessions.find(({ streams }) => streams < MAX_STREAMS) ?? this.#add();
+    session.streams++;
+    try {
+      const stream = await session.manager.request(method, path, headers, {});
+      return stream.once("close", () => session.streams--);
+    } catch (error) {
+      session.streams--;
+      throw error;
+    }
+  }
+  notifyResponseByteRead(stream) {
+    for (const { manager } of this.#sessions)
+      manager.notifyResponseByteRead(stream);
+  }
+  close() {
+    for (const { manager } of this.#sessions)
+      manager.abort();
+  }
+  #add() {
+    const options = { ...this.tls, maxSessionMemory: MAX_SESSION_MEMORY };
+    const session = {
+      manager: new import_connect_node.Http2SessionManager(this.authority, PINGS, options),
+      streams: 0
+    };
+    this.#sessions.push(session);
+    return session;
+  }
+}
+async function joined(body) {
+  const chunks = [];
+  for await (const chunk of body ?? [])
+    chunks.push(chunk);
+  return chunks.length === 1 ? chunks[0] : Buffer.concat(chunks);
+}
+function headersOf(header) {
+  const headers = {};
+  header.forEach((value, name) => {
+    headers[name] = value;
+  });
+  return headers;
+}
+function unlessAborted(opening, signal) {
+  if (signal === undefined)
+    return opening;
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason);
+    const unfollow = onAbort(signal, abort);
+    if (signal.aborted)
+      abort();
+    const open = (stream) => {
+      if (signal.aborted)
+        stream.on("error", abort).close(import_node_http22.constants.NGHTTP2_CANCEL);
+      else
+        resolve(stream);
+    };
+    opening.then(open, reject).finally(unfollow);
+  });
+}
+function reasonOf2(thrown) {
+  if (!(thrown instanceof import_connect10.ConnectError))
+    return thrown;
+  return isError(thrown.cause) ? thrown.cause : new Error(thrown.rawMessage);
 }
 // src/observe/logger.ts
 var silentLogger = {
@@ -5943,5 +7509,6 @@ var NODE = {
   openHttp: (clock, tls) => new NodeHttp(clock, tls)
 };
 var connect3 = (addresses, options) => new RemoteCluster(connectOptionsOf(addresses, options), NODE);
+var attach2 = (address, options) => AttachedCluster.open(address, options, NODE);
 // Annotate the CommonJS export names for ESM import in node:
-0 && (module.exports = { AcquireLockRequestSchema: null, AcquireLockResponseSchema: null, AcquireRunRequestSchema: null, AcquireRunResponseSchema: null, AcquireSemaphoreRequestSchema: null, AcquireSemaphoreResponseSchema: null, BatchClaimsRequestSchema: null, BatchClaimsResponseSchema: null, BatchReadsRequestSchema: null, BatchReadsResponseSchema: null, BatchWritesRequestSchema: null, BatchWritesResponseSchema: null, BatchedCallSchema: null, BatchedErrorSchema: null, BatchedResultSchema: null, BroadcastRequestSchema: null, BroadcastResponseSchema: null, CancelWaitRequestSchema: null, CancelWaitResponseSchema: null, ClaimStatusSchema: null, ClaimantSchema: null, ClaimsRequestSchema: null, ClaimsResponseSchema: null, ClusterReportSchema: null, DeleteRequestSchema: null, DeleteResponseSchema: null, DeleteScheduleRequestSchema: null, DeleteScheduleResponseSchema: null, EntrySchema: null, ErrorDetailSchema: null, FenceSchema: null, FinishRunRequestSchema: null, FinishRunResponseSchema: null, GetRequestSchema: null, GetResponseSchema: null, HedgerowError: null, HedgerowService: null, HoldLockRequestSchema: null, HoldLockResponseSchema: null, HoldSemaphoreRequestSchema: null, HoldSemaphoreResponseSchema: null, KeepHoldRequestSchema: null, KeepHoldResponseSchema: null, KeyConditionSchema: null, KeyInfoSchema: null, KeyPutSchema: null, KeysRequestSchema: null, KeysResponseSchema: null, ListRequestSchema: null, ListResponseSchema: null, LostRecordsSchema: null, MemberStatusSchema: null, NodeConditionSchema: null, NodeReportSchema: null, NodeRoleSchema: null, NodeSettingsSchema: null, OwnerRequestSchema: null, OwnerResponseSchema: null, ProcessLimitsSchema: null, PurgeRequestSchema: null, PurgeResponseSchema: null, PutRequestSchema: null, PutResponseSchema: null, ReleaseLockRequestSchema: null, ReleaseLockResponseSchema: null, ReleaseSemaphoreRequestSchema: null, ReleaseSemaphoreResponseSchema: null, RenewRunRequestSchema: null, RenewRunResponseSchema: null, RevokeLockRequestSchema: null, RevokeLockResponseSchema: null, RevokePermitRequestSchema: null, RevokePermitResponseSchema: null, RunScheduleRequestSchema: null, RunScheduleResponseSchema: null, RunStatusSchema: null, ScheduleRunsRequestSchema: null, ScheduleRunsResponseSchema: null, ScheduleStatusSchema: null, SchedulesRequestSchema: null, SchedulesResponseSchema: null, SendRequestSchema: null, SendResponseSchema: null, SendToOwnerRequestSchema: null, SendToOwnerResponseSchema: null, ShardOwnerSchema: null, ShardsRequestSchema: null, ShardsResponseSchema: null, SpillCloseRequestSchema: null, SpillCloseResponseSchema: null, SpillLimitsSchema: null, SpillReadRequestSchema: null, SpillReadResponseSchema: null, SpillStatsRequestSchema: null, SpillStatsResponseSchema: null, SpillStatusSchema: null, SpillTierSchema: null, SpillWriteRequestSchema: null, SpillWriteResponseSchema: null, StatusRequestSchema: null, StatusResponseSchema: null, StepDownRequestSchema: null, StepDownResponseSchema: null, StreamBroadcastOpenSchema: null, StreamBroadcastRequestSchema: null, StreamBroadcastResponseSchema: null, StreamFailureSchema: null, StreamToLeaderOpenSchema: null, StreamToLeaderRequestSchema: null, StreamToLeaderResponseSchema: null, TransactRequestSchema: null, TransactResponseSchema: null, WatchLogRequestSchema: null, WatchLogResponseSchema: null, WatchMembersRequestSchema: null, WatchMembersResponseSchema: null, WatchPrefixRequestSchema: null, WatchPrefixResponseSchema: null, connect: null, createClient: null, file_hedgerow_v1_hedgerow: null, silentLogger: null });
+0 && (module.exports = { AcquireLockRequestSchema: null, AcquireLockResponseSchema: null, AcquireRunRequestSchema: null, AcquireRunResponseSchema: null, AcquireSemaphoreRequestSchema: null, AcquireSemaphoreResponseSchema: null, AttachRequestSchema: null, AttachResponseSchema: null, BatchClaimsRequestSchema: null, BatchClaimsResponseSchema: null, BatchReadsRequestSchema: null, BatchReadsResponseSchema: null, BatchWritesRequestSchema: null, BatchWritesResponseSchema: null, BatchedCallSchema: null, BatchedErrorSchema: null, BatchedResultSchema: null, BroadcastRequestSchema: null, BroadcastResponseSchema: null, CancelWaitRequestSchema: null, CancelWaitResponseSchema: null, ClaimStatusSchema: null, ClaimantSchema: null, ClaimsRequestSchema: null, ClaimsResponseSchema: null, ClusterReportSchema: null, DeleteRequestSchema: null, DeleteResponseSchema: null, DeleteScheduleRequestSchema: null, DeleteScheduleResponseSchema: null, DeliveryKind: null, DeliveryKindSchema: null, DeliveryResultSchema: null, DeliverySchema: null, DetachRequestSchema: null, DetachResponseSchema: null, EntrySchema: null, ErrorDetailSchema: null, FenceSchema: null, FinishDeliveriesRequestSchema: null, FinishDeliveriesResponseSchema: null, FinishRunRequestSchema: null, FinishRunResponseSchema: null, GetRequestSchema: null, GetResponseSchema: null, GrantsSchema: null, HedgerowError: null, HedgerowService: null, HoldLockRequestSchema: null, HoldLockResponseSchema: null, HoldSemaphoreRequestSchema: null, HoldSemaphoreResponseSchema: null, KeepHoldRequestSchema: null, KeepHoldResponseSchema: null, KeyConditionSchema: null, KeyInfoSchema: null, KeyPutSchema: null, KeysRequestSchema: null, KeysResponseSchema: null, ListRequestSchema: null, ListResponseSchema: null, LookUpSharderRequestSchema: null, LookUpSharderResponseSchema: null, LostRecordsSchema: null, MemberStatusSchema: null, NodeConditionSchema: null, NodeReportSchema: null, NodeRoleSchema: null, NodeSettingsSchema: null, OwnerRequestSchema: null, OwnerResponseSchema: null, ProcessLimitsSchema: null, ProcessRolesSchema: null, PurgeRequestSchema: null, PurgeResponseSchema: null, PutRequestSchema: null, PutResponseSchema: null, ReleaseLockRequestSchema: null, ReleaseLockResponseSchema: null, ReleaseSemaphoreRequestSchema: null, ReleaseSemaphoreResponseSchema: null, RenewAttachmentRequestSchema: null, RenewAttachmentResponseSchema: null, RenewRunRequestSchema: null, RenewRunResponseSchema: null, RevokeLockRequestSchema: null, RevokeLockResponseSchema: null, RevokePermitRequestSchema: null, RevokePermitResponseSchema: null, RunScheduleRequestSchema: null, RunScheduleResponseSchema: null, RunStatusSchema: null, ScheduleRunsRequestSchema: null, ScheduleRunsResponseSchema: null, ScheduleStatusSchema: null, SchedulesRequestSchema: null, SchedulesResponseSchema: null, SendRequestSchema: null, SendResponseSchema: null, SendToOwnerRequestSchema: null, SendToOwnerResponseSchema: null, ShardOwnerSchema: null, ShardsRequestSchema: null, ShardsResponseSchema: null, SpillCloseRequestSchema: null, SpillCloseResponseSchema: null, SpillLimitsSchema: null, SpillReadRequestSchema: null, SpillReadResponseSchema: null, SpillStatsRequestSchema: null, SpillStatsResponseSchema: null, SpillStatusSchema: null, SpillTierSchema: null, SpillWriteRequestSchema: null, SpillWriteResponseSchema: null, StatusRequestSchema: null, StatusResponseSchema: null, StepDownRequestSchema: null, StepDownResponseSchema: null, StreamBroadcastOpenSchema: null, StreamBroadcastRequestSchema: null, StreamBroadcastResponseSchema: null, StreamFailureSchema: null, StreamToLeaderOpenSchema: null, StreamToLeaderRequestSchema: null, StreamToLeaderResponseSchema: null, TransactRequestSchema: null, TransactResponseSchema: null, WatchAttachmentRequestSchema: null, WatchAttachmentResponseSchema: null, WatchLogRequestSchema: null, WatchLogResponseSchema: null, WatchMembersRequestSchema: null, WatchMembersResponseSchema: null, WatchPrefixRequestSchema: null, WatchPrefixResponseSchema: null, attach: null, connect: null, createClient: null, file_hedgerow_v1_hedgerow: null, silentLogger: null });

@@ -1,11 +1,60 @@
 /// <reference lib="esnext.disposable" />
-import { Client, Interceptor } from '@connectrpc/connect';
+import { Interceptor, Client } from '@connectrpc/connect';
 export { CallOptions } from '@connectrpc/connect';
-import { H as HedgerowError, L as Logger, C as ClusterClient } from './cluster.js';
-export { B as BroadcastOptions, a as BroadcastReply, b as Cluster, D as DeleteOptions, E as ErrorCode, G as GetOptions, c as HeldLock, d as HeldPermit, K as KeyPage, e as KeysOptions, f as LeaderHint, g as ListOptions, h as ListPage, i as Lock, j as LockOptions, k as LockTenure, l as LogEntry, M as MemberInfo, m as Mirror, n as MirrorChange, o as MirrorOptions, P as PageOptions, p as PermitOptions, q as PrefixWatchOptions, r as PutOptions, s as PutResult, R as RunInfo, S as ScheduleInfo, t as ScheduleOptions, u as ScheduledJob, v as ScheduledRun, w as Semaphore, T as Transaction, x as TransactionOptions, V as VersionPage, W as WatchBatch, y as WatchOptions, z as silentLogger } from './cluster.js';
-import { GenMessage, GenService, GenFile } from '@bufbuild/protobuf/codegenv2';
+import { M as MessageHandler, K as KeyHandler, C as ClusterMember, a as ClusterClient, c as MemberInfo, H as HedgerowError, L as Logger } from './cluster.js';
+import { CallOptions, ShardView } from './index.js';
+export { B as BroadcastOptions, d as BroadcastReply, e as Cluster, D as DeleteOptions, E as ErrorCode, G as GetOptions, f as HeldLock, g as HeldPermit, h as KeyPage, i as KeySet, j as KeysOptions, k as LeaderHint, l as LeaderTerm, m as ListOptions, n as ListPage, o as Lock, p as LockOptions, q as LockTenure, r as LogEntry, s as MembersObserver, t as MessageContext, u as Mirror, v as MirrorChange, w as MirrorOptions, O as ObserveOptions, x as OwnedChange, y as OwnedKey, z as OwnedObserver, P as PageOptions, A as PermitOptions, F as PrefixWatchOptions, I as PutOptions, J as PutResult, R as RunInfo, N as ScheduleInfo, Q as ScheduleOptions, T as ScheduledJob, U as ScheduledRun, V as Semaphore, W as Transaction, X as TransactionOptions, Y as UpdateOptions, Z as UpdateResult, _ as ValueChange, $ as VersionPage, a0 as WatchBatch, a1 as WatchOptions, a2 as silentLogger } from './cluster.js';
+import { GenMessage, GenEnum, GenService, GenFile } from '@bufbuild/protobuf/codegenv2';
 import { Duration, Timestamp } from '@bufbuild/protobuf/wkt';
 import { Message } from '@bufbuild/protobuf';
+
+/**
+ * A process that `attach` has attached to its node. `name` and `address` are the node's. The process can lead while it
+ * has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`, a `whileOwner` task or an `observeOwned`
+ * observer. Of several such processes at one node, one is active and the others stand by.
+ *
+ * `close` first gives up the leadership and the keys, and waits up to 5 s for handlers and tasks.
+ */
+interface AttachedNode extends ClusterMember, ClusterClient {
+    /**
+     * Asks the node which member should own a key; null if it knows none. Throws `not_supported` without `--shards`.
+     *
+     * @example
+     * console.log((await attached.ownerOf("document-1"))?.address ?? "no owner yet");
+     */
+    ownerOf(key: string, options?: CallOptions): Promise<MemberInfo | null>;
+    /** Maps keys to members, by the node's `--sharder`. Needs no store, and gives no lock. */
+    readonly sharder: AttachedSharder;
+}
+/** Asks the node's sharder. Participants own keys; for the view `read`, terminating members do too. */
+interface AttachedSharder {
+    /**
+     * Returns the owner of a key, by default for reading and writing. Throws `not_enough_nodes`.
+     *
+     * @example
+     * const isLocal = (await attached.sharder.owner("tenant-1")).address === attached.address;
+     */
+    owner(key: string, view?: ShardView, options?: CallOptions): Promise<MemberInfo>;
+    /**
+     * Returns `count` distinct owners of a key, in order of preference. Throws `not_enough_nodes`, and `invalid_argument`
+     * for an invalid count.
+     *
+     * @example
+     * const [primary, backup] = await attached.sharder.lookup("tenant-1", 2);
+     */
+    lookup(key: string, count: number, view?: ShardView, options?: CallOptions): Promise<MemberInfo[]>;
+}
+/** The handlers of an attached process. If one throws, the message's sender gets `handler_failed`. */
+interface AttachHandlers {
+    /** Handles `send` while this process leads. */
+    readonly onSend?: MessageHandler | undefined;
+    /** Handles `broadcast`, in every process that has this handler. */
+    readonly onBroadcast?: MessageHandler | undefined;
+    /** Handles `sendToOwner` for the keys that this process owns, one message of a key at a time. */
+    readonly onKey?: KeyHandler | undefined;
+    /** Called when this process may have missed a broadcast. Drop your caches here. */
+    readonly onGap?: (() => unknown) | undefined;
+}
 
 /**
  * Describes the file hedgerow/v1/hedgerow.proto.
@@ -1211,6 +1260,12 @@ type SendToOwnerRequest = Message<"hedgerow.v1.SendToOwnerRequest"> & {
      * @generated from field: bytes data = 2;
      */
     data: Uint8Array;
+    /**
+     * Delivery.callers of the message whose handler makes this call. The node finds cycles with them.
+     *
+     * @generated from field: optional string callers = 3;
+     */
+    callers?: string | undefined;
 };
 /**
  * Describes the message hedgerow.v1.SendToOwnerRequest.
@@ -3330,6 +3385,536 @@ type BatchedError = Message<"hedgerow.v1.BatchedError"> & {
  */
 declare const BatchedErrorSchema: GenMessage<BatchedError>;
 /**
+ * @generated from message hedgerow.v1.AttachRequest
+ */
+type AttachRequest = Message<"hedgerow.v1.AttachRequest"> & {
+    /**
+     * Name of the process in the node's log and status, such as its host and process id. Maximum 256 bytes.
+     *
+     * @generated from field: string process = 1;
+     */
+    process: string;
+};
+/**
+ * Describes the message hedgerow.v1.AttachRequest.
+ * Use `create(AttachRequestSchema)` to create a new message.
+ */
+declare const AttachRequestSchema: GenMessage<AttachRequest>;
+/**
+ * @generated from message hedgerow.v1.AttachResponse
+ */
+type AttachResponse = Message<"hedgerow.v1.AttachResponse"> & {
+    /**
+     * Id of the attachment. It has only characters that are valid in a header.
+     *
+     * @generated from field: string attachment = 1;
+     */
+    attachment: string;
+    /**
+     * `host:port` of the node's peer listener.
+     *
+     * @generated from field: string node = 2;
+     */
+    node: string;
+    /**
+     * Name of the node.
+     *
+     * @generated from field: string name = 3;
+     */
+    name: string;
+    /**
+     * The attachment ends this long after its last renewal.
+     *
+     * @generated from field: google.protobuf.Duration lease = 4;
+     */
+    lease?: Duration | undefined;
+    /**
+     * Name of the leader lock, for Fence.name. Empty without a store: no process leads.
+     *
+     * @generated from field: string leader_lock = 5;
+     */
+    leaderLock: string;
+    /**
+     * Number of shards. A key's shard is the XXH64 of its UTF-8 with seed 0, modulo this number. 0: keys have no owners.
+     *
+     * @generated from field: uint32 shards = 6;
+     */
+    shards: number;
+    /**
+     * The name of a shard's lock is this prefix and the shard's decimal number.
+     *
+     * @generated from field: string shard_lock_prefix = 7;
+     */
+    shardLockPrefix: string;
+    /**
+     * Maximum bytes of a message and of a reply.
+     *
+     * @generated from field: uint32 max_message_bytes = 8;
+     */
+    maxMessageBytes: number;
+};
+/**
+ * Describes the message hedgerow.v1.AttachResponse.
+ * Use `create(AttachResponseSchema)` to create a new message.
+ */
+declare const AttachResponseSchema: GenMessage<AttachResponse>;
+/**
+ * @generated from message hedgerow.v1.RenewAttachmentRequest
+ */
+type RenewAttachmentRequest = Message<"hedgerow.v1.RenewAttachmentRequest"> & {
+    /**
+     * Id of the attachment.
+     *
+     * @generated from field: string attachment = 1;
+     */
+    attachment: string;
+    /**
+     * Number of this request: 1 for the attachment's first, and greater for each later one.
+     *
+     * @generated from field: uint64 sequence = 2;
+     */
+    sequence: bigint;
+    /**
+     * `sequence` of the newest request whose response the process has applied. 0: none.
+     *
+     * @generated from field: uint64 applied = 3;
+     */
+    applied: bigint;
+    /**
+     * The grants that the process holds, and lost ones whose work has not yet ended or had its second. Omitting a grant
+     * confirms its end, if `applied` has reached the first response that listed the grant.
+     *
+     * @generated from field: hedgerow.v1.Grants in_use = 4;
+     */
+    inUse?: Grants | undefined;
+    /**
+     * The work that the process offers. Absent: none, as when the process closes.
+     *
+     * @generated from field: hedgerow.v1.ProcessRoles roles = 5;
+     */
+    roles?: ProcessRoles | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.RenewAttachmentRequest.
+ * Use `create(RenewAttachmentRequestSchema)` to create a new message.
+ */
+declare const RenewAttachmentRequestSchema: GenMessage<RenewAttachmentRequest>;
+/**
+ * @generated from message hedgerow.v1.RenewAttachmentResponse
+ */
+type RenewAttachmentResponse = Message<"hedgerow.v1.RenewAttachmentResponse"> & {
+    /**
+     * The grants that the process holds. An omitted grant is lost, and no later response lists its token.
+     *
+     * @generated from field: hedgerow.v1.Grants held = 1;
+     */
+    held?: Grants | undefined;
+    /**
+     * The process leads for this long from when it sent the request. Measure with a monotonic clock.
+     *
+     * @generated from field: google.protobuf.Duration leader_lease = 2;
+     */
+    leaderLease?: Duration | undefined;
+    /**
+     * The process holds its shards for this long from when it sent the request.
+     *
+     * @generated from field: google.protobuf.Duration shards_lease = 3;
+     */
+    shardsLease?: Duration | undefined;
+    /**
+     * Send the next request after this time at the latest.
+     *
+     * @generated from field: google.protobuf.Duration renew_after = 4;
+     */
+    renewAfter?: Duration | undefined;
+    /**
+     * `host:port` of the leader's peer listener. Empty if the node knows no leader.
+     *
+     * @generated from field: string leader = 5;
+     */
+    leader: string;
+};
+/**
+ * Describes the message hedgerow.v1.RenewAttachmentResponse.
+ * Use `create(RenewAttachmentResponseSchema)` to create a new message.
+ */
+declare const RenewAttachmentResponseSchema: GenMessage<RenewAttachmentResponse>;
+/**
+ * The leadership and shards of an attached process. Tokens are decimal microseconds since the epoch.
+ *
+ * @generated from message hedgerow.v1.Grants
+ */
+type Grants = Message<"hedgerow.v1.Grants"> & {
+    /**
+     * Fencing token of the leadership. Empty: the process does not lead.
+     *
+     * @generated from field: string leader_token = 1;
+     */
+    leaderToken: string;
+    /**
+     * Fencing tokens by the number of the shard.
+     *
+     * @generated from field: map<uint32, string> shard_tokens = 2;
+     */
+    shardTokens: {
+        [key: number]: string;
+    };
+};
+/**
+ * Describes the message hedgerow.v1.Grants.
+ * Use `create(GrantsSchema)` to create a new message.
+ */
+declare const GrantsSchema: GenMessage<Grants>;
+/**
+ * The work that an attached process offers.
+ *
+ * @generated from message hedgerow.v1.ProcessRoles
+ */
+type ProcessRoles = Message<"hedgerow.v1.ProcessRoles"> & {
+    /**
+     * Whether the process has a handler or task for the leadership.
+     *
+     * @generated from field: bool leads = 1;
+     */
+    leads: boolean;
+    /**
+     * Whether the process has a handler, task or observer for keys.
+     *
+     * @generated from field: bool owns = 2;
+     */
+    owns: boolean;
+    /**
+     * Whether the process handles messages to the leader. Needs `leads`.
+     *
+     * @generated from field: bool handles_send = 3;
+     */
+    handlesSend: boolean;
+    /**
+     * Whether the process handles broadcasts.
+     *
+     * @generated from field: bool handles_broadcast = 4;
+     */
+    handlesBroadcast: boolean;
+    /**
+     * Whether the process handles messages to the owner of a key. Needs `owns`.
+     *
+     * @generated from field: bool handles_key = 5;
+     */
+    handlesKey: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.ProcessRoles.
+ * Use `create(ProcessRolesSchema)` to create a new message.
+ */
+declare const ProcessRolesSchema: GenMessage<ProcessRoles>;
+/**
+ * @generated from message hedgerow.v1.WatchAttachmentRequest
+ */
+type WatchAttachmentRequest = Message<"hedgerow.v1.WatchAttachmentRequest"> & {
+    /**
+     * Id of the attachment.
+     *
+     * @generated from field: string attachment = 1;
+     */
+    attachment: string;
+    /**
+     * Greatest Delivery.number that the process has accepted. It must accept no more from earlier streams. The node
+     * counts later deliveries as never handed over.
+     *
+     * @generated from field: uint64 received = 2;
+     */
+    received: bigint;
+    /**
+     * Number of this stream: greater for each later one of the attachment. The node refuses a late one with `conflict`.
+     *
+     * @generated from field: uint64 sequence = 3;
+     */
+    sequence: bigint;
+};
+/**
+ * Describes the message hedgerow.v1.WatchAttachmentRequest.
+ * Use `create(WatchAttachmentRequestSchema)` to create a new message.
+ */
+declare const WatchAttachmentRequestSchema: GenMessage<WatchAttachmentRequest>;
+/**
+ * @generated from message hedgerow.v1.WatchAttachmentResponse
+ */
+type WatchAttachmentResponse = Message<"hedgerow.v1.WatchAttachmentResponse"> & {
+    /**
+     * New messages, in the order of their numbers.
+     *
+     * @generated from field: repeated hedgerow.v1.Delivery deliveries = 1;
+     */
+    deliveries: Delivery[];
+    /**
+     * Numbers of deliveries whose senders no longer wait. Apply them after `deliveries`, and ignore unknown ones.
+     *
+     * @generated from field: repeated uint64 canceled = 2;
+     */
+    canceled: bigint[];
+    /**
+     * All members, sorted by address. Empty if nothing has changed.
+     *
+     * @generated from field: repeated hedgerow.v1.MemberStatus members = 3;
+     */
+    members: MemberStatus[];
+    /**
+     * Whether the grants or the leader have changed. Call RenewAttachment at once.
+     *
+     * @generated from field: bool renew_now = 4;
+     */
+    renewNow: boolean;
+    /**
+     * Whether the process may have missed a broadcast.
+     *
+     * @generated from field: bool gap = 5;
+     */
+    gap: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.WatchAttachmentResponse.
+ * Use `create(WatchAttachmentResponseSchema)` to create a new message.
+ */
+declare const WatchAttachmentResponseSchema: GenMessage<WatchAttachmentResponse>;
+/**
+ * One attempt of a message, handed to an attached process.
+ *
+ * @generated from message hedgerow.v1.Delivery
+ */
+type Delivery = Message<"hedgerow.v1.Delivery"> & {
+    /**
+     * Greater for each delivery of the attachment, from 1.
+     *
+     * @generated from field: uint64 number = 1;
+     */
+    number: bigint;
+    /**
+     * @generated from field: hedgerow.v1.DeliveryKind kind = 2;
+     */
+    kind: DeliveryKind;
+    /**
+     * The message.
+     *
+     * @generated from field: bytes data = 3;
+     */
+    data: Uint8Array;
+    /**
+     * Id of the message. All its attempts, and all receivers of a broadcast, have the same id.
+     *
+     * @generated from field: string id = 4;
+     */
+    id: string;
+    /**
+     * Number of the attempt, from 1.
+     *
+     * @generated from field: uint32 attempt = 5;
+     */
+    attempt: number;
+    /**
+     * Address of the sending node.
+     *
+     * @generated from field: string from = 6;
+     */
+    from: string;
+    /**
+     * Milliseconds until the sender's timeout.
+     *
+     * @generated from field: uint32 timeout_ms = 7;
+     */
+    timeoutMs: number;
+    /**
+     * Fencing token of the leadership or of the key's shard. The process has listed it in `in_use`. Refuse the delivery
+     * if the process no longer holds that grant. Empty for a broadcast.
+     *
+     * @generated from field: string token = 8;
+     */
+    token: string;
+    /**
+     * The key, for DELIVERY_KIND_KEY.
+     *
+     * @generated from field: string key = 9;
+     */
+    key: string;
+    /**
+     * Number of the key's shard.
+     *
+     * @generated from field: uint32 shard = 10;
+     */
+    shard: number;
+    /**
+     * Pass this on in SendToOwnerRequest.callers.
+     *
+     * @generated from field: string callers = 11;
+     */
+    callers: string;
+    /**
+     * W3C trace context of the message. Empty if the message is not traced.
+     *
+     * @generated from field: string traceparent = 12;
+     */
+    traceparent: string;
+    /**
+     * @generated from field: string tracestate = 13;
+     */
+    tracestate: string;
+};
+/**
+ * Describes the message hedgerow.v1.Delivery.
+ * Use `create(DeliverySchema)` to create a new message.
+ */
+declare const DeliverySchema: GenMessage<Delivery>;
+/**
+ * @generated from message hedgerow.v1.FinishDeliveriesRequest
+ */
+type FinishDeliveriesRequest = Message<"hedgerow.v1.FinishDeliveriesRequest"> & {
+    /**
+     * Id of the attachment.
+     *
+     * @generated from field: string attachment = 1;
+     */
+    attachment: string;
+    /**
+     * Maximum 256 results. Their replies together have at most 256 KiB, unless there is only one.
+     *
+     * @generated from field: repeated hedgerow.v1.DeliveryResult results = 2;
+     */
+    results: DeliveryResult[];
+};
+/**
+ * Describes the message hedgerow.v1.FinishDeliveriesRequest.
+ * Use `create(FinishDeliveriesRequestSchema)` to create a new message.
+ */
+declare const FinishDeliveriesRequestSchema: GenMessage<FinishDeliveriesRequest>;
+/**
+ * @generated from message hedgerow.v1.DeliveryResult
+ */
+type DeliveryResult = Message<"hedgerow.v1.DeliveryResult"> & {
+    /**
+     * Delivery.number.
+     *
+     * @generated from field: uint64 number = 1;
+     */
+    number: bigint;
+    /**
+     * @generated from oneof hedgerow.v1.DeliveryResult.result
+     */
+    result: {
+        /**
+         * The handler's reply.
+         *
+         * @generated from field: bytes reply = 2;
+         */
+        value: Uint8Array;
+        case: "reply";
+    } | {
+        /**
+         * The message of the handler's error. The sender gets its first 500 characters with `handler_failed`.
+         *
+         * @generated from field: string failure = 3;
+         */
+        value: string;
+        case: "failure";
+    } | {
+        /**
+         * The handler was not called, so the message may go to another process.
+         *
+         * @generated from field: bool refused = 4;
+         */
+        value: boolean;
+        case: "refused";
+    } | {
+        case: undefined;
+        value?: undefined;
+    };
+};
+/**
+ * Describes the message hedgerow.v1.DeliveryResult.
+ * Use `create(DeliveryResultSchema)` to create a new message.
+ */
+declare const DeliveryResultSchema: GenMessage<DeliveryResult>;
+/**
+ * @generated from message hedgerow.v1.FinishDeliveriesResponse
+ */
+type FinishDeliveriesResponse = Message<"hedgerow.v1.FinishDeliveriesResponse"> & {};
+/**
+ * Describes the message hedgerow.v1.FinishDeliveriesResponse.
+ * Use `create(FinishDeliveriesResponseSchema)` to create a new message.
+ */
+declare const FinishDeliveriesResponseSchema: GenMessage<FinishDeliveriesResponse>;
+/**
+ * @generated from message hedgerow.v1.DetachRequest
+ */
+type DetachRequest = Message<"hedgerow.v1.DetachRequest"> & {
+    /**
+     * Id of the attachment.
+     *
+     * @generated from field: string attachment = 1;
+     */
+    attachment: string;
+    /**
+     * As WatchAttachmentRequest.received. Senders of earlier deliveries without a result get `outcome_unknown`.
+     *
+     * @generated from field: uint64 received = 2;
+     */
+    received: bigint;
+};
+/**
+ * Describes the message hedgerow.v1.DetachRequest.
+ * Use `create(DetachRequestSchema)` to create a new message.
+ */
+declare const DetachRequestSchema: GenMessage<DetachRequest>;
+/**
+ * @generated from message hedgerow.v1.DetachResponse
+ */
+type DetachResponse = Message<"hedgerow.v1.DetachResponse"> & {};
+/**
+ * Describes the message hedgerow.v1.DetachResponse.
+ * Use `create(DetachResponseSchema)` to create a new message.
+ */
+declare const DetachResponseSchema: GenMessage<DetachResponse>;
+/**
+ * @generated from message hedgerow.v1.LookUpSharderRequest
+ */
+type LookUpSharderRequest = Message<"hedgerow.v1.LookUpSharderRequest"> & {
+    /**
+     * @generated from field: string key = 1;
+     */
+    key: string;
+    /**
+     * Number of distinct members. 0: one.
+     *
+     * @generated from field: uint32 count = 2;
+     */
+    count: number;
+    /**
+     * Includes terminating members, which still serve reads.
+     *
+     * @generated from field: bool for_reading = 3;
+     */
+    forReading: boolean;
+};
+/**
+ * Describes the message hedgerow.v1.LookUpSharderRequest.
+ * Use `create(LookUpSharderRequestSchema)` to create a new message.
+ */
+declare const LookUpSharderRequestSchema: GenMessage<LookUpSharderRequest>;
+/**
+ * @generated from message hedgerow.v1.LookUpSharderResponse
+ */
+type LookUpSharderResponse = Message<"hedgerow.v1.LookUpSharderResponse"> & {
+    /**
+     * The members, in order of preference.
+     *
+     * @generated from field: repeated hedgerow.v1.MemberStatus members = 1;
+     */
+    members: MemberStatus[];
+};
+/**
+ * Describes the message hedgerow.v1.LookUpSharderResponse.
+ * Use `create(LookUpSharderResponseSchema)` to create a new message.
+ */
+declare const LookUpSharderResponseSchema: GenMessage<LookUpSharderResponse>;
+/**
  * Detail of every error. In gRPC, `grpc-status-details-bin` has this message.
  *
  * @generated from message hedgerow.v1.ErrorDetail
@@ -3414,6 +3999,37 @@ type LostRecords = Message<"hedgerow.v1.LostRecords"> & {
  * Use `create(LostRecordsSchema)` to create a new message.
  */
 declare const LostRecordsSchema: GenMessage<LostRecords>;
+/**
+ * The handler that a delivery is for.
+ *
+ * @generated from enum hedgerow.v1.DeliveryKind
+ */
+declare enum DeliveryKind {
+    /**
+     * @generated from enum value: DELIVERY_KIND_UNSPECIFIED = 0;
+     */
+    UNSPECIFIED = 0,
+    /**
+     * A message to the leader.
+     *
+     * @generated from enum value: DELIVERY_KIND_SEND = 1;
+     */
+    SEND = 1,
+    /**
+     * @generated from enum value: DELIVERY_KIND_BROADCAST = 2;
+     */
+    BROADCAST = 2,
+    /**
+     * A message to the owner of a key.
+     *
+     * @generated from enum value: DELIVERY_KIND_KEY = 3;
+     */
+    KEY = 3
+}
+/**
+ * Describes the enum hedgerow.v1.DeliveryKind.
+ */
+declare const DeliveryKindSchema: GenEnum<DeliveryKind>;
 /**
  * Any node accepts any call, and forwards it to the leader or to other members where needed. Calls for a spill store
  * are the exception: send them to the node that created the store.
@@ -4052,7 +4668,179 @@ declare const HedgerowService: GenService<{
         input: typeof BatchClaimsRequestSchema;
         output: typeof BatchClaimsResponseSchema;
     };
+    /**
+     * Attaches a process to this node. The process can then lead, own keys and handle messages in the node's place. It
+     * holds nothing until it calls RenewAttachment. Use a client's `attach`, or follow src/client/DESIGN.md.
+     *
+     * Send the attachment's id in the header `hedgerow-attachment` of all calls. A stopping node serves such calls until
+     * the process has confirmed the end of its grants.
+     *
+     * - `not_supported`: the node runs without `--attach`, or is older than 0.5.0.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.Attach
+     */
+    attach: {
+        methodKind: "unary";
+        input: typeof AttachRequestSchema;
+        output: typeof AttachResponseSchema;
+    };
+    /**
+     * Renews an attachment. The request lists the grants that the process still uses, and the response lists those that
+     * it holds. A grant is the leadership or a shard, under one fencing token.
+     *
+     * - `claim_lost`: the attachment has ended, or the node has restarted. Drop all grants, and call Attach again.
+     * - `wrong_node`: the attachment belongs to another member. Use the address of one node, not of a load balancer.
+     * - `conflict`: the node has served a request with this `sequence` or a greater one. Ignore this error.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.RenewAttachment
+     */
+    renewAttachment: {
+        methodKind: "unary";
+        input: typeof RenewAttachmentRequestSchema;
+        output: typeof RenewAttachmentResponseSchema;
+    };
+    /**
+     * Sends the messages for an attached process, and the list of members. The first response follows at once, and has
+     * the members. An idle stream has an empty response each second. A new stream ends the attachment's previous one.
+     * The end of a stream ends no grant. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.WatchAttachment
+     */
+    watchAttachment: {
+        methodKind: "server_streaming";
+        input: typeof WatchAttachmentRequestSchema;
+        output: typeof WatchAttachmentResponseSchema;
+    };
+    /**
+     * Reports the results of deliveries. Each delivery needs one result, even a canceled one. Repeating a result has no
+     * effect. Fails with `claim_lost` and `wrong_node` like RenewAttachment.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.FinishDeliveries
+     */
+    finishDeliveries: {
+        methodKind: "unary";
+        input: typeof FinishDeliveriesRequestSchema;
+        output: typeof FinishDeliveriesResponseSchema;
+    };
+    /**
+     * Ends an attachment, and confirms the end of all its grants. Succeeds if the attachment has ended already.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.Detach
+     */
+    detach: {
+        methodKind: "unary";
+        input: typeof DetachRequestSchema;
+        output: typeof DetachResponseSchema;
+    };
+    /**
+     * Returns the members to which the node's sharder (`--sharder`) maps a key. Needs no store, and gives no lock: nodes
+     * that know different members name different ones.
+     *
+     * - `not_enough_nodes`: fewer members than `count` own keys.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.LookUpSharder
+     */
+    lookUpSharder: {
+        methodKind: "unary";
+        input: typeof LookUpSharderRequestSchema;
+        output: typeof LookUpSharderResponseSchema;
+    };
 }>;
+
+type Fetch = (url: string, init: RequestInit) => Promise<Response>;
+
+interface ClientOptions {
+    /**
+     * URLs of the HTTP listeners of one or more nodes, such as `http://127.0.0.1:9090`. Any node accepts any call. If
+     * one fails, the client calls the next.
+     */
+    readonly addresses: string | readonly string[];
+    /** Bearer token for the listeners, or a function that returns the current token. Default: no token. */
+    readonly token?: string | (() => string | undefined | Promise<string | undefined>) | undefined;
+    /**
+     * Timeout in milliseconds of a unary call without its own `timeoutMs`, including all attempts. Default 10,000.
+     * Streams have no default timeout.
+     */
+    readonly timeoutMs?: number | undefined;
+    /**
+     * Maximum retries of a call. The client retries only where this is safe: the attempt had no effect, or the call is
+     * idempotent. Reads are idempotent, and so are puts, since the client gives each an id. Default: no limit before the
+     * timeout; 20 retries within about 12 s for a stream without a timeout.
+     */
+    readonly retries?: number | undefined;
+    /** Called before each retry, with the error of the failed attempt. */
+    readonly onRetry?: ((error: HedgerowError) => void) | undefined;
+    /** Milliseconds that a call waits past its timeout for the node's own error, which is more specific. Default 0. */
+    readonly graceMs?: number | undefined;
+    /** Connect's interceptors, which see each attempt. */
+    readonly interceptors?: readonly Interceptor[] | undefined;
+    /** TLS on Bun, such as the `ca` of your own authority in PEM. Other platforms ignore it: give a `fetch` there. */
+    readonly tls?: {
+        readonly ca?: string;
+        readonly rejectUnauthorized?: boolean;
+    } | undefined;
+    /** Default: the platform's fetch, which bypasses the environment's proxy for this machine's own addresses. */
+    readonly fetch?: Fetch | undefined;
+    /**
+     * Whether concurrent reads, writes and calls of locks may share a request, which is faster. Default true. Never with
+     * `interceptors` or `fetch`, which see each call.
+     */
+    readonly shareRequests?: boolean | undefined;
+}
+
+interface ConnectOptions extends Pick<ClientOptions, "addresses" | "token" | "shareRequests"> {
+    /** TLS settings for `https` addresses, on Node and Bun. Default: the platform's certificate authorities. */
+    readonly tls?: ConnectTls | undefined;
+    /** Default timeout of a call in milliseconds, including all its attempts. Default 10,000. */
+    readonly timeoutMs?: number | undefined;
+    /** Logs the failures of tasks, jobs and mirrors. Default: warnings and errors go to the console. */
+    readonly logger?: Logger | undefined;
+    /**
+     * Called when the client's ephemeral keys without a fence are lost, since it could not renew their lease. Put them
+     * again here. Called again until a call succeeds.
+     */
+    readonly onEphemeralLost?: (() => unknown) | undefined;
+    /** Connect's interceptors, which see each attempt. */
+    readonly interceptors?: readonly Interceptor[] | undefined;
+    /** Sends all requests, such as through a forward proxy. Excludes `tls`. Default: HTTP/2 on Node and Bun, else `fetch`. */
+    readonly fetch?: Fetch | undefined;
+}
+/** Certificates and keys, in PEM. */
+interface ConnectTls {
+    /** Certificates of your own certificate authority. */
+    readonly ca?: string;
+    /** The client's certificate, for servers that ask for one. */
+    readonly cert?: string;
+    readonly key?: string;
+    /** false accepts any certificate. Default true. */
+    readonly rejectUnauthorized?: boolean;
+}
+
+interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"> {
+    /** Milliseconds that `attach` waits for a node that is starting. Default 60,000. */
+    readonly waitMs?: number | undefined;
+    /** Ends that wait with `canceled`. Has no effect once `attach` has returned. */
+    readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Attaches this process to the node beside it, which runs with `--attach`. The process then leads, owns keys and
+ * handles messages in the node's place. It outlasts the node's restarts, and stays alive until you close the result.
+ * No handler runs before this call has returned.
+ *
+ * Waits for a node that is starting. Throws `invalid_argument`, `unavailable`, `unauthenticated`, `forbidden`,
+ * `wrong_node`, and `not_supported` for a node without the flag, or without the store or shards that a handler needs.
+ *
+ * @example
+ * const attached = await attach("http://127.0.0.1:9090", {
+ *   async onKey(line, owned) {
+ *     await attached.put(owned.key, new TextDecoder().decode(line), { fence: owned });
+ *     return "saved";
+ *   },
+ * });
+ * process.once("SIGTERM", () => attached.close());
+ */
+declare function attach(address: string, options?: AttachOptions): Promise<AttachedNode>;
 
 /** The client calls the batch methods by itself. */
 type Methods = Omit<Client<typeof HedgerowService>, "batchReads" | "batchWrites" | "batchClaims">;
@@ -4314,48 +5102,41 @@ type MethodExamples = {
      * const { stores } = await client.spillStats({ name: "orders" });
      */
     spillStats: Methods["spillStats"];
+    /**
+     * @example
+     * const { attachment, shards } = await client.attach({ process: "orders/1" }); // `attach` does all this for you
+     */
+    attach: Methods["attach"];
+    /**
+     * @example
+     * const { attachment } = await client.attach({});
+     * const { held, renewAfter } = await client.renewAttachment({ attachment, sequence: 1n, roles: { leads: true } });
+     */
+    renewAttachment: Methods["renewAttachment"];
+    /**
+     * @example
+     * const { attachment } = await client.attach({});
+     * for await (const { members } of client.watchAttachment({ attachment, sequence: 1n })) console.log(members.length);
+     */
+    watchAttachment: Methods["watchAttachment"];
+    /**
+     * @example
+     * const { attachment } = await client.attach({});
+     * await client.finishDeliveries({ attachment, results: [{ number: 1n, result: { case: "refused", value: true } }] });
+     */
+    finishDeliveries: Methods["finishDeliveries"];
+    /**
+     * @example
+     * const { attachment } = await client.attach({});
+     * await client.detach({ attachment });
+     */
+    detach: Methods["detach"];
+    /**
+     * @example
+     * const { members } = await client.lookUpSharder({ key: "tenant-1", count: 2 });
+     */
+    lookUpSharder: Methods["lookUpSharder"];
 };
-
-type Fetch = (url: string, init: RequestInit) => Promise<Response>;
-
-interface ClientOptions {
-    /**
-     * URLs of the HTTP listeners of one or more nodes, such as `http://127.0.0.1:9090`. Any node accepts any call. If
-     * one fails, the client calls the next.
-     */
-    readonly addresses: string | readonly string[];
-    /** Bearer token for the listeners, or a function that returns the current token. Default: no token. */
-    readonly token?: string | (() => string | undefined | Promise<string | undefined>) | undefined;
-    /**
-     * Timeout in milliseconds of a unary call without its own `timeoutMs`, including all attempts. Default 10,000.
-     * Streams have no default timeout.
-     */
-    readonly timeoutMs?: number | undefined;
-    /**
-     * Maximum retries of a call. The client retries only where this is safe: the attempt had no effect, or the call is
-     * idempotent. Reads are idempotent, and so are puts, since the client gives each an id. Default: no limit before the
-     * timeout; 20 retries within about 12 s for a stream without a timeout.
-     */
-    readonly retries?: number | undefined;
-    /** Called before each retry, with the error of the failed attempt. */
-    readonly onRetry?: ((error: HedgerowError) => void) | undefined;
-    /** Milliseconds that a call waits past its timeout for the node's own error, which is more specific. Default 0. */
-    readonly graceMs?: number | undefined;
-    /** Connect's interceptors, which see each attempt. */
-    readonly interceptors?: readonly Interceptor[] | undefined;
-    /** TLS on Bun, such as the `ca` of your own authority in PEM. Other platforms ignore it: give a `fetch` there. */
-    readonly tls?: {
-        readonly ca?: string;
-        readonly rejectUnauthorized?: boolean;
-    } | undefined;
-    /** Default: the platform's fetch, which bypasses the environment's proxy for this machine's own addresses. */
-    readonly fetch?: Fetch | undefined;
-    /**
-     * Whether concurrent reads, writes and calls of locks may share a request, which is faster. Default true. Never with
-     * `interceptors` or `fetch`, which see each call.
-     */
-    readonly shareRequests?: boolean | undefined;
-}
 
 /**
  * Creates a client for browsers, Node, Deno and Bun. All errors are HedgerowErrors. Leaving a stream by `break` or
@@ -4368,34 +5149,6 @@ interface ClientOptions {
  */
 declare function createClient(options: ClientOptions): HedgerowClient;
 
-interface ConnectOptions extends Pick<ClientOptions, "addresses" | "token" | "shareRequests"> {
-    /** TLS settings for `https` addresses, on Node and Bun. Default: the platform's certificate authorities. */
-    readonly tls?: ConnectTls | undefined;
-    /** Default timeout of a call in milliseconds, including all its attempts. Default 10,000. */
-    readonly timeoutMs?: number | undefined;
-    /** Logs the failures of tasks, jobs and mirrors. Default: warnings and errors go to the console. */
-    readonly logger?: Logger | undefined;
-    /**
-     * Called when the client's ephemeral keys without a fence are lost, since it could not renew their lease. Put them
-     * again here. Called again until a call succeeds.
-     */
-    readonly onEphemeralLost?: (() => unknown) | undefined;
-    /** Connect's interceptors, which see each attempt. */
-    readonly interceptors?: readonly Interceptor[] | undefined;
-    /** Sends all requests, such as through a forward proxy. Excludes `tls`. Default: HTTP/2 on Node and Bun, else `fetch`. */
-    readonly fetch?: Fetch | undefined;
-}
-/** Certificates and keys, in PEM. */
-interface ConnectTls {
-    /** Certificates of your own certificate authority. */
-    readonly ca?: string;
-    /** The client's certificate, for servers that ask for one. */
-    readonly cert?: string;
-    readonly key?: string;
-    /** false accepts any certificate. Default true. */
-    readonly rejectUnauthorized?: boolean;
-}
-
 /**
  * Returns a client with the library's methods, for Node, Deno, Bun and browsers. It connects at its first call, and
  * uses the next address when a node fails. Throws `invalid_argument` for invalid options.
@@ -4406,5 +5159,5 @@ interface ConnectTls {
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ClusterClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterClient, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, Logger, LostRecordsSchema, MemberStatusSchema, NodeConditionSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, connect, createClient, file_hedgerow_v1_hedgerow };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, ConnectOptions, ConnectTls, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Entry, ErrorDetail, Fence, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterClient, ClusterMember, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyHandler, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, Logger, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberInfo, MemberStatusSchema, MessageHandler, NodeConditionSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, ProcessRolesSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, attach, connect, createClient, file_hedgerow_v1_hedgerow };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachHandlers, AttachOptions, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, ConnectOptions, ConnectTls, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorDetail, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, Grants, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, ProcessRoles, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };

@@ -61,6 +61,23 @@ interface DeleteOptions extends TransactionOptions {
      */
     readonly ifVersion?: string | undefined;
 }
+/**
+ * Returns a key's new value, or undefined to write nothing. `value` is undefined if the key is absent or deleted. The
+ * function may be called several times, so it should have no other effect.
+ */
+type ValueChange<Value extends string | undefined = string | undefined> = (value: string | undefined) => Value | Promise<Value>;
+/** Without `ttl` and `ephemeral` the key keeps its ttl, which starts again, and an ephemeral key is refused. */
+interface UpdateOptions extends Omit<TransactionOptions, "id">, Lifetime {
+}
+/** A key after an update. */
+interface UpdateResult<Value extends string | undefined = string | undefined> {
+    /** Undefined if the key is still absent. */
+    readonly value: string | Value;
+    /** "" if the key is still absent. */
+    readonly version: string;
+    /** False if the change returned undefined. */
+    readonly changed: boolean;
+}
 /** Selects all keys that begin with `prefix`, which must not be empty. */
 interface KeyPrefix {
     readonly prefix: string;
@@ -175,6 +192,118 @@ interface Seat {
     readonly key: string;
     /** Greater than 0. */
     readonly weight: number;
+}
+
+interface Lock {
+    readonly name: string;
+    /**
+     * Waits for the lock, in FIFO order. Locks are not reentrant: the call also waits if this program holds the lock.
+     * Default timeout: none; with `timeoutMs: 0` it works like `tryAcquire`. Throws `timeout`, `canceled`, `stopped`,
+     * `overloaded`.
+     *
+     * @example
+     * await using held = await node.lock("nightly").acquire({ timeoutMs: 60_000 });
+     * await node.put("report", "done", { fence: held }); // throws `fenced` if the lock was lost
+     */
+    acquire(options?: CallOptions): Promise<HeldLock>;
+    /**
+     * Acquires the lock if it is free now, even before queued callers. Throws `taken` if another caller holds the lock,
+     * and the store's errors. After `outcome_unknown` nobody holds the lock, and it is free when the lease has expired.
+     * Default timeout: 10 s.
+     *
+     * @example
+     * try {
+     *   await using held = await node.lock("nightly").tryAcquire();
+     *   console.log("holds token", held.token);
+     * } catch (error) {
+     *   if (!HedgerowError.is(error, "taken")) throw error;
+     * }
+     */
+    tryAcquire(options?: CallOptions): Promise<HeldLock>;
+}
+interface LockOptions {
+    /** Lease in milliseconds, the same for all users of the lock. Default 10,000, minimum 1,000. */
+    readonly leaseMs?: number | undefined;
+    /**
+     * Name of the holder in `hedgerow locks` and on the dashboard, maximum 200 bytes. Default: `HOST/PID` for `connect`
+     * on Node and Bun, else none.
+     */
+    readonly label?: string | undefined;
+}
+interface HeldLock extends Claim {
+    readonly name: string;
+    /**
+     * Fencing token: decimal microseconds since the epoch, greater for each new holder. Pass it to other systems, so they
+     * can reject the writes of a previous holder.
+     */
+    readonly token: string;
+}
+/** The lock that a task of `whileLocked` holds. Pass it to `put` as `fence`. */
+interface LockTenure {
+    /** Name of the lock. */
+    readonly name: string;
+    /** Fencing token: decimal microseconds since the epoch, greater for each new holder. */
+    readonly token: string;
+    /** Aborts before another process can acquire the lock, and when the task is ended. */
+    readonly signal: AbortSignal;
+}
+/** A held lock or permit. It ends when it is released, disposed or lost. */
+interface Claim extends AsyncDisposable {
+    /** Aborts with `claim_lost` before another caller can get the lock or permit. */
+    readonly signal: AbortSignal;
+    /** Milliseconds until the claim expires unless it is renewed; 0 once it is lost or released. */
+    readonly heldForMs: number;
+    /**
+     * Releases the lock or permit. Idempotent. Disposing does the same.
+     *
+     * @example
+     * const held = await node.lock("nightly").acquire();
+     * try {
+     *   await node.put("report", "done", { fence: held });
+     * } finally {
+     *   await held.release();
+     * }
+     */
+    release(): Promise<void>;
+}
+interface Semaphore {
+    readonly name: string;
+    readonly limit: number;
+    /**
+     * Waits in FIFO order until fewer than `limit` permits are held. Default timeout: none; with `timeoutMs: 0` it
+     * works like `tryAcquire`. Throws `already_held`, `timeout`, `canceled`, `stopped`, `overloaded`, `not_supported`.
+     *
+     * @example
+     * await using permit = await node.semaphore("exports", 3).acquire({ owner: "orders" });
+     * await fetch("http://127.0.0.1:3001/export", { signal: permit.signal }); // aborts if the permit is lost
+     */
+    acquire(options?: PermitOptions): Promise<HeldPermit>;
+    /**
+     * Acquires a permit if one is free now. Throws `taken` if none is free, or if other callers wait for the free
+     * permits. Default timeout: as for `send`.
+     *
+     * @example
+     * try {
+     *   await using permit = await node.semaphore("exports", 3).tryAcquire();
+     *   console.log("holds a permit as", permit.owner);
+     * } catch (error) {
+     *   if (!HedgerowError.is(error, "taken")) throw error;
+     * }
+     */
+    tryAcquire(options?: PermitOptions): Promise<HeldPermit>;
+}
+interface PermitOptions extends CallOptions {
+    /** Name of the permit's owner. Each owner can hold one permit. Default: the node's address. */
+    readonly owner?: string | undefined;
+    /**
+     * Keeps the permit when this process ends, because the work runs elsewhere. The permit is then free when its lease
+     * expires. Default false: a restart of this process at its address frees the permit at once.
+     */
+    readonly detached?: boolean | undefined;
+}
+interface HeldPermit extends Claim {
+    readonly semaphore: string;
+    readonly owner: string;
 }
 
 /** A hashed key: the halves of its XXH64 (seed 0), as 32-bit integers of either sign. */
@@ -573,6 +702,10 @@ declare const ERROR_CODES: {
     readonly wrong_cluster: {
         readonly http: 409;
     };
+    /** The attachment belongs to another node. Nothing was done. */
+    readonly wrong_node: {
+        readonly http: 409;
+    };
     /** The store returned an error. Nothing was done. */
     readonly store_failed: {
         readonly http: 503;
@@ -707,118 +840,6 @@ interface MirrorChange {
     readonly previous: LogEntry | undefined;
 }
 
-interface Lock {
-    readonly name: string;
-    /**
-     * Waits for the lock, in FIFO order. Locks are not reentrant: the call also waits if this program holds the lock.
-     * Default timeout: none; with `timeoutMs: 0` it works like `tryAcquire`. Throws `timeout`, `canceled`, `stopped`,
-     * `overloaded`.
-     *
-     * @example
-     * await using held = await node.lock("nightly").acquire({ timeoutMs: 60_000 });
-     * await node.put("report", "done", { fence: held }); // throws `fenced` if the lock was lost
-     */
-    acquire(options?: CallOptions): Promise<HeldLock>;
-    /**
-     * Acquires the lock if it is free now, even before queued callers. Throws `taken` if another caller holds the lock,
-     * and the store's errors. After `outcome_unknown` nobody holds the lock, and it is free when the lease has expired.
-     * Default timeout: 10 s.
-     *
-     * @example
-     * try {
-     *   await using held = await node.lock("nightly").tryAcquire();
-     *   console.log("holds token", held.token);
-     * } catch (error) {
-     *   if (!HedgerowError.is(error, "taken")) throw error;
-     * }
-     */
-    tryAcquire(options?: CallOptions): Promise<HeldLock>;
-}
-interface LockOptions {
-    /** Lease in milliseconds, the same for all users of the lock. Default 10,000, minimum 1,000. */
-    readonly leaseMs?: number | undefined;
-    /**
-     * Name of the holder in `hedgerow locks` and on the dashboard, maximum 200 bytes. Default: `HOST/PID` for `connect`
-     * on Node and Bun, else none.
-     */
-    readonly label?: string | undefined;
-}
-interface HeldLock extends Claim {
-    readonly name: string;
-    /**
-     * Fencing token: decimal microseconds since the epoch, greater for each new holder. Pass it to other systems, so they
-     * can reject the writes of a previous holder.
-     */
-    readonly token: string;
-}
-/** The lock that a task of `whileLocked` holds. Pass it to `put` as `fence`. */
-interface LockTenure {
-    /** Name of the lock. */
-    readonly name: string;
-    /** Fencing token: decimal microseconds since the epoch, greater for each new holder. */
-    readonly token: string;
-    /** Aborts before another process can acquire the lock, and when the task is ended. */
-    readonly signal: AbortSignal;
-}
-/** A held lock or permit. It ends when it is released, disposed or lost. */
-interface Claim extends AsyncDisposable {
-    /** Aborts with `claim_lost` before another caller can get the lock or permit. */
-    readonly signal: AbortSignal;
-    /** Milliseconds until the claim expires unless it is renewed; 0 once it is lost or released. */
-    readonly heldForMs: number;
-    /**
-     * Releases the lock or permit. Idempotent. Disposing does the same.
-     *
-     * @example
-     * const held = await node.lock("nightly").acquire();
-     * try {
-     *   await node.put("report", "done", { fence: held });
-     * } finally {
-     *   await held.release();
-     * }
-     */
-    release(): Promise<void>;
-}
-interface Semaphore {
-    readonly name: string;
-    readonly limit: number;
-    /**
-     * Waits in FIFO order until fewer than `limit` permits are held. Default timeout: none; with `timeoutMs: 0` it
-     * works like `tryAcquire`. Throws `already_held`, `timeout`, `canceled`, `stopped`, `overloaded`, `not_supported`.
-     *
-     * @example
-     * await using permit = await node.semaphore("exports", 3).acquire({ owner: "orders" });
-     * await fetch("http://127.0.0.1:3001/export", { signal: permit.signal }); // aborts if the permit is lost
-     */
-    acquire(options?: PermitOptions): Promise<HeldPermit>;
-    /**
-     * Acquires a permit if one is free now. Throws `taken` if none is free, or if other callers wait for the free
-     * permits. Default timeout: as for `send`.
-     *
-     * @example
-     * try {
-     *   await using permit = await node.semaphore("exports", 3).tryAcquire();
-     *   console.log("holds a permit as", permit.owner);
-     * } catch (error) {
-     *   if (!HedgerowError.is(error, "taken")) throw error;
-     * }
-     */
-    tryAcquire(options?: PermitOptions): Promise<HeldPermit>;
-}
-interface PermitOptions extends CallOptions {
-    /** Name of the permit's owner. Each owner can hold one permit. Default: the node's address. */
-    readonly owner?: string | undefined;
-    /**
-     * Keeps the permit when this process ends, because the work runs elsewhere. The permit is then free when its lease
-     * expires. Default false: a restart of this process at its address frees the permit at once.
-     */
-    readonly detached?: boolean | undefined;
-}
-interface HeldPermit extends Claim {
-    readonly semaphore: string;
-    readonly owner: string;
-}
-
 /** One run of a scheduled job. Pass it to `put` as `fence`. */
 interface ScheduledRun {
     /** Scheduled time of the run. For a manual run: the time of the request. */
@@ -911,6 +932,19 @@ interface Cluster extends AsyncDisposable {
      * await cluster.put("session/7", "active", { ttl: "30s" }); // expires unless it is put again
      */
     put(key: string, value: string, options?: PutOptions): Promise<PutResult>;
+    /**
+     * Reads `key`, calls `change`, and writes the result unless another write came first. It then starts again, until
+     * its timeout, by default that of `put`. The change is applied at most once. Updates of one key through this node or
+     * client take turns, so `change` must not wait for another one.
+     *
+     * Throws the error of `change`, and the errors of `put`. Nothing was written after `conflict` (other writes came
+     * first until the timeout) and `overloaded` (no turn in time). After `timeout`, `outcome_unknown`, `canceled` and
+     * `stopped` the change may have been applied.
+     *
+     * @example
+     * const { value } = await cluster.update("visits", (count = "0") => `${Number(count) + 1}`);
+     */
+    update<Value extends string | undefined>(key: string, change: ValueChange<Value>, options?: UpdateOptions): Promise<UpdateResult<Value>>;
     /**
      * Deletes a key by writing a version with `deleted: true`, even if the key does not exist. The key's history is kept.
      * Has the default timeout and the errors of `put`.
@@ -1206,6 +1240,151 @@ interface ClusterClient extends Cluster {
     close(): Promise<void>;
 }
 
+/** One term of this node as leader. Pass it to `put` as `fence`. */
+interface LeaderTerm {
+    /** Name of the leader lock. */
+    readonly name: string;
+    /** Fencing token: decimal microseconds since the epoch, greater for each new leader. */
+    readonly token: string;
+    /** Aborts when the node no longer leads, and when the task is ended. */
+    readonly signal: AbortSignal;
+}
+interface StepDownOptions extends CallOptions {
+    /**
+     * Address or name of the member that should lead next. If this member does not take over within a second, another
+     * member does. If it leads already, nothing changes. Default: any other member.
+     */
+    readonly to?: string | undefined;
+    /** Only the leader with this fencing token steps down. Default: the current leader. */
+    readonly token?: string | undefined;
+}
+interface StepDownResult {
+    /** Address of the previous leader. */
+    readonly former: string;
+    /** Address of the node that leads now. */
+    readonly leader: string;
+    /** Fencing token of that leader. */
+    readonly token: string;
+}
+
+/**
+ * Gives each key one owner, with the option `shards`. Any node accepts a message or request for a key, and the key's
+ * owner handles it. Without the option these methods throw `not_supported`.
+ */
+interface KeyOwners extends Pick<Cluster, "sendToOwner"> {
+    /**
+     * Returns the member that should own a key; null if none is known. Needs no I/O.
+     *
+     * @example
+     * console.log(node.ownerOf("document-1")?.address ?? "no owner yet");
+     */
+    ownerOf(key: string): MemberInfo | null;
+    /**
+     * Returns this node's ownership of a key; null if this node does not own the key now. Needs no I/O. Pass the result
+     * to `put` as `fence`: the put fails once another node owns the key. When the node stops, work for its keys has 1 s
+     * to finish and can call the node until then.
+     *
+     * @example
+     * const owned = node.owned("document-1");
+     * if (owned !== null) await node.put("document-1", "text", { fence: owned });
+     */
+    owned(key: string): OwnedKey | null;
+    /**
+     * Calls `observer` when this node gains or loses keys, until you call the returned function.
+     *
+     * @example
+     * const cache = new Map<string, string>();
+     * node.observeOwned(({ lost }) => {
+     *   for (const key of cache.keys()) if (lost.has(key)) cache.delete(key);
+     * });
+     */
+    observeOwned(observer: OwnedObserver): () => void;
+    /**
+     * Runs `task` while this node owns the key, again each time the key returns to this node. If the task throws, it runs
+     * again after 1 s, then with back-off up to a minute. Ends when you call the returned function.
+     *
+     * @example
+     * node.whileOwner("acme", async (owned) => {
+     *   const fromId = (await node.get("done/acme"))[0]?.value ?? ""; // the position survives a crash
+     *   for await (const order of node.watch("orders/acme", { fromId, signal: owned.signal })) {
+     *     console.log(order.value);
+     *     await node.put("done/acme", order.id, { fence: owned });
+     *   }
+     * });
+     */
+    whileOwner(key: string, task: (owned: OwnedKey) => unknown): () => void;
+}
+/** This node's ownership of a key. Pass it to `put` as `fence`. */
+interface OwnedKey {
+    readonly key: string;
+    /** Name of the lock of the key's shard. */
+    readonly name: string;
+    /** Fencing token: decimal microseconds since the epoch, greater for each new owner. */
+    readonly token: string;
+    /** Aborts when this node no longer owns the key. */
+    readonly signal: AbortSignal;
+    /** Milliseconds for which this node owns the key unless it renews its lease; 0 once the key is lost. */
+    readonly heldForMs: number;
+}
+type KeyHandler = (data: Uint8Array, owned: OwnedKey & MessageContext) => ReturnType<MessageHandler>;
+/** The keys of some shards. */
+interface KeySet {
+    /**
+     * Whether the key belongs to one of the shards.
+     *
+     * @example
+     * node.observeOwned(({ gained }) => console.log(gained.has("document-1")));
+     */
+    has(key: string): boolean;
+}
+/** Keys that this node has gained or lost. */
+interface OwnedChange {
+    readonly gained: KeySet;
+    readonly lost: KeySet;
+}
+type OwnedObserver = (change: OwnedChange) => unknown;
+
+/**
+ * The methods that the library's nodes and the processes of `attach` have in common. Code that takes this type runs on
+ * both. An attached process leads and owns keys in its node's place.
+ */
+interface ClusterMember extends Cluster, Pick<KeyOwners, "owned" | "observeOwned" | "whileOwner"> {
+    /** Name of the node; its address unless the option `name` is set. */
+    readonly name: string;
+    /** `host:port` of the peer listener, as other nodes reach it. */
+    readonly address: string;
+    /** Whether this node is the leader now. Needs no I/O. */
+    readonly isLeader: boolean;
+    /** Address of the leader that this node knows; null if it knows none. */
+    readonly leader: string | null;
+    /**
+     * Runs `task` on the leader while it leads. Retries and ends like `whileOwner`.
+     *
+     * @example
+     * node.whileLeader(async (term) => {
+     *   await node.put("leader", node.name, { fence: term }); // `fenced` once another node leads
+     * });
+     */
+    whileLeader(task: (term: LeaderTerm) => unknown): () => void;
+    /**
+     * Returns the members that this node knows, including itself, sorted by address.
+     *
+     * @example
+     * for (const { address, state, suspect } of node.members()) console.log(address, state, suspect);
+     */
+    members(): MemberInfo[];
+    /**
+     * Calls `observer` with all members when a member joins, leaves, changes its state, or starts or stops being suspect.
+     * Observers run in the background, in order of registration, and get only the latest state. Observation ends when the
+     * observer returns false, or when you call the returned function. Throws `stopped`.
+     *
+     * @example
+     * const stopObserving = node.observe((members) => console.log(members.length, "members"));
+     * stopObserving();
+     */
+    observe(observer: MembersObserver, options?: ObserveOptions): () => void;
+}
+
 /** Additional facts of a log line, such as addresses, tokens and durations. Never users' values or messages. */
 type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
 /** The logging interface of all of Hedgerow. */
@@ -1218,5 +1397,5 @@ interface Logger {
 /** Logs nothing, not even errors. */
 declare const silentLogger: Logger;
 
-export { HedgerowError as H, Sharder as af, maglev as aj, multiprobe as ak, rendezvous as al, ring as am, ringHash as an, shardKey as ao, silentLogger as z };
-export type { SharderChoice as $, CallOptions as A, BroadcastOptions as B, ClusterClient as C, DeleteOptions as D, ErrorCode as E, MessageContext as F, GetOptions as G, MessageHandler as I, PeerStateName as J, KeyPage as K, Logger as L, MemberInfo as M, Bytes as N, SendToLeaderOptions as O, PageOptions as P, StreamInput as Q, RunInfo as R, ScheduleInfo as S, Transaction as T, StreamOptions as U, VersionPage as V, WatchBatch as W, StreamBroadcastOptions as X, MembersObserver as Y, ObserveOptions as Z, MemberSharder as _, BroadcastReply as a, StreamHandler as a0, MembersChange as a1, KeyPrefix as a2, PrefixDeleteOptions as a3, KeyHistory as a4, Lifetime as a5, LogFields as a6, LostRecords as a7, MaglevOptions as a8, ReadLimit as a9, RingHashOptions as aa, RunOutcome as ab, ShardKey as ac, ShardNode as ad, ShardView as ae, SharderOptions as ag, StoredEntry as ah, StreamContext as ai, Cluster as b, HeldLock as c, HeldPermit as d, KeysOptions as e, LeaderHint as f, ListOptions as g, ListPage as h, Lock as i, LockOptions as j, LockTenure as k, LogEntry as l, Mirror as m, MirrorChange as n, MirrorOptions as o, PermitOptions as p, PrefixWatchOptions as q, PutOptions as r, PutResult as s, ScheduleOptions as t, ScheduledJob as u, ScheduledRun as v, Semaphore as w, TransactionOptions as x, WatchOptions as y };
+export { HedgerowError as H, silentLogger as a2, ringHash as aA, shardKey as aB, Sharder as as, maglev as aw, multiprobe as ax, rendezvous as ay, ring as az };
+export type { VersionPage as $, PermitOptions as A, BroadcastOptions as B, ClusterMember as C, DeleteOptions as D, ErrorCode as E, PrefixWatchOptions as F, GetOptions as G, PutOptions as I, PutResult as J, KeyHandler as K, Logger as L, MessageHandler as M, ScheduleInfo as N, ObserveOptions as O, PageOptions as P, ScheduleOptions as Q, RunInfo as R, ShardView as S, ScheduledJob as T, ScheduledRun as U, Semaphore as V, Transaction as W, TransactionOptions as X, UpdateOptions as Y, UpdateResult as Z, ValueChange as _, ClusterClient as a, WatchBatch as a0, WatchOptions as a1, KeyOwners as a3, PeerStateName as a4, Bytes as a5, SendToLeaderOptions as a6, StreamInput as a7, StreamOptions as a8, StreamBroadcastOptions as a9, StepDownOptions as aa, StepDownResult as ab, MemberSharder as ac, SharderChoice as ad, StreamHandler as ae, MembersChange as af, KeyPrefix as ag, PrefixDeleteOptions as ah, KeyHistory as ai, Lifetime as aj, LogFields as ak, LostRecords as al, MaglevOptions as am, ReadLimit as an, RingHashOptions as ao, RunOutcome as ap, ShardKey as aq, ShardNode as ar, SharderOptions as at, StoredEntry as au, StreamContext as av, CallOptions as b, MemberInfo as c, BroadcastReply as d, Cluster as e, HeldLock as f, HeldPermit as g, KeyPage as h, KeySet as i, KeysOptions as j, LeaderHint as k, LeaderTerm as l, ListOptions as m, ListPage as n, Lock as o, LockOptions as p, LockTenure as q, LogEntry as r, MembersObserver as s, MessageContext as t, Mirror as u, MirrorChange as v, MirrorOptions as w, OwnedChange as x, OwnedKey as y, OwnedObserver as z };

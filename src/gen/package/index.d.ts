@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" />
-import { A as CallOptions, b as Cluster, M as MemberInfo, F as MessageContext, I as MessageHandler, J as PeerStateName, N as Bytes, O as SendToLeaderOptions, B as BroadcastOptions, a as BroadcastReply, Q as StreamInput, U as StreamOptions, X as StreamBroadcastOptions, Y as MembersObserver, Z as ObserveOptions, _ as MemberSharder, $ as SharderChoice, L as Logger, a0 as StreamHandler, a1 as MembersChange, r as PutOptions, s as PutResult, D as DeleteOptions, a2 as KeyPrefix, a3 as PrefixDeleteOptions, T as Transaction, x as TransactionOptions, G as GetOptions, l as LogEntry, P as PageOptions, V as VersionPage, e as KeysOptions, K as KeyPage, g as ListOptions, h as ListPage, y as WatchOptions, q as PrefixWatchOptions, W as WatchBatch, o as MirrorOptions, m as Mirror, j as LockOptions, i as Lock, c as HeldLock, k as LockTenure, w as Semaphore, u as ScheduledJob, t as ScheduleOptions, S as ScheduleInfo, R as RunInfo } from './cluster.js';
-export { E as ErrorCode, H as HedgerowError, d as HeldPermit, a4 as KeyHistory, f as LeaderHint, a5 as Lifetime, a6 as LogFields, a7 as LostRecords, a8 as MaglevOptions, n as MirrorChange, p as PermitOptions, a9 as ReadLimit, aa as RingHashOptions, ab as RunOutcome, v as ScheduledRun, ac as ShardKey, ad as ShardNode, ae as ShardView, af as Sharder, ag as SharderOptions, ah as StoredEntry, ai as StreamContext, aj as maglev, ak as multiprobe, al as rendezvous, am as ring, an as ringHash, ao as shardKey, z as silentLogger } from './cluster.js';
+import { b as CallOptions, C as ClusterMember, a3 as KeyOwners, a4 as PeerStateName, a5 as Bytes, a6 as SendToLeaderOptions, B as BroadcastOptions, d as BroadcastReply, a7 as StreamInput, a8 as StreamOptions, a9 as StreamBroadcastOptions, aa as StepDownOptions, ab as StepDownResult, ac as MemberSharder, c as MemberInfo, ad as SharderChoice, L as Logger, M as MessageHandler, ae as StreamHandler, K as KeyHandler, af as MembersChange, I as PutOptions, J as PutResult, _ as ValueChange, Y as UpdateOptions, Z as UpdateResult, D as DeleteOptions, ag as KeyPrefix, ah as PrefixDeleteOptions, W as Transaction, X as TransactionOptions, G as GetOptions, r as LogEntry, P as PageOptions, $ as VersionPage, j as KeysOptions, h as KeyPage, m as ListOptions, n as ListPage, a1 as WatchOptions, F as PrefixWatchOptions, a0 as WatchBatch, w as MirrorOptions, u as Mirror, p as LockOptions, o as Lock, f as HeldLock, q as LockTenure, V as Semaphore, s as MembersObserver, O as ObserveOptions, y as OwnedKey, z as OwnedObserver, l as LeaderTerm, T as ScheduledJob, Q as ScheduleOptions, N as ScheduleInfo, R as RunInfo } from './cluster.js';
+export { e as Cluster, E as ErrorCode, H as HedgerowError, g as HeldPermit, ai as KeyHistory, i as KeySet, k as LeaderHint, aj as Lifetime, ak as LogFields, al as LostRecords, am as MaglevOptions, t as MessageContext, v as MirrorChange, x as OwnedChange, A as PermitOptions, an as ReadLimit, ao as RingHashOptions, ap as RunOutcome, U as ScheduledRun, aq as ShardKey, ar as ShardNode, S as ShardView, as as Sharder, at as SharderOptions, au as StoredEntry, av as StreamContext, aw as maglev, ax as multiprobe, ay as rendezvous, az as ring, aA as ringHash, aB as shardKey, a2 as silentLogger } from './cluster.js';
 
 interface ClaimListOptions extends CallOptions {
     /** Lists only the lock and the semaphore of this name. Default: all. */
@@ -55,110 +55,6 @@ interface Revocation {
     /** Milliseconds until another caller can acquire the lock or permit. */
     readonly freeInMs: number;
 }
-
-/** One term of this node as leader. Pass it to `put` as `fence`. */
-interface LeaderTerm {
-    /** Name of the leader lock. */
-    readonly name: string;
-    /** Fencing token: decimal microseconds since the epoch, greater for each new leader. */
-    readonly token: string;
-    /** Aborts when the node no longer leads, and when the task is ended. */
-    readonly signal: AbortSignal;
-}
-interface StepDownOptions extends CallOptions {
-    /**
-     * Address or name of the member that should lead next. If this member does not take over within a second, another
-     * member does. If it leads already, nothing changes. Default: any other member.
-     */
-    readonly to?: string | undefined;
-    /** Only the leader with this fencing token steps down. Default: the current leader. */
-    readonly token?: string | undefined;
-}
-interface StepDownResult {
-    /** Address of the previous leader. */
-    readonly former: string;
-    /** Address of the node that leads now. */
-    readonly leader: string;
-    /** Fencing token of that leader. */
-    readonly token: string;
-}
-
-/**
- * Gives each key one owner, with the option `shards`. Any node accepts a message or request for a key, and the key's
- * owner handles it. Without the option these methods throw `not_supported`.
- */
-interface KeyOwners extends Pick<Cluster, "sendToOwner"> {
-    /**
-     * Returns the member that should own a key; null if none is known. Needs no I/O.
-     *
-     * @example
-     * console.log(node.ownerOf("document-1")?.address ?? "no owner yet");
-     */
-    ownerOf(key: string): MemberInfo | null;
-    /**
-     * Returns this node's ownership of a key; null if this node does not own the key now. Needs no I/O. Pass the result
-     * to `put` as `fence`: the put fails once another node owns the key. When the node stops, work for its keys has 1 s
-     * to finish and can call the node until then.
-     *
-     * @example
-     * const owned = node.owned("document-1");
-     * if (owned !== null) await node.put("document-1", "text", { fence: owned });
-     */
-    owned(key: string): OwnedKey | null;
-    /**
-     * Calls `observer` when this node gains or loses keys, until you call the returned function.
-     *
-     * @example
-     * const cache = new Map<string, string>();
-     * node.observeOwned(({ lost }) => {
-     *   for (const key of cache.keys()) if (lost.has(key)) cache.delete(key);
-     * });
-     */
-    observeOwned(observer: OwnedObserver): () => void;
-    /**
-     * Runs `task` while this node owns the key, again each time the key returns to this node. If the task throws, it runs
-     * again after 1 s, then with back-off up to a minute. Ends when you call the returned function.
-     *
-     * @example
-     * node.whileOwner("acme", async (owned) => {
-     *   const fromId = (await node.get("done/acme"))[0]?.value ?? ""; // the position survives a crash
-     *   for await (const order of node.watch("orders/acme", { fromId, signal: owned.signal })) {
-     *     console.log(order.value);
-     *     await node.put("done/acme", order.id, { fence: owned });
-     *   }
-     * });
-     */
-    whileOwner(key: string, task: (owned: OwnedKey) => unknown): () => void;
-}
-/** This node's ownership of a key. Pass it to `put` as `fence`. */
-interface OwnedKey {
-    readonly key: string;
-    /** Name of the lock of the key's shard. */
-    readonly name: string;
-    /** Fencing token: decimal microseconds since the epoch, greater for each new owner. */
-    readonly token: string;
-    /** Aborts when this node no longer owns the key. */
-    readonly signal: AbortSignal;
-    /** Milliseconds for which this node owns the key unless it renews its lease; 0 once the key is lost. */
-    readonly heldForMs: number;
-}
-type KeyHandler = (data: Uint8Array, owned: OwnedKey & MessageContext) => ReturnType<MessageHandler>;
-/** The keys of some shards. */
-interface KeySet {
-    /**
-     * Whether the key belongs to one of the shards.
-     *
-     * @example
-     * node.observeOwned(({ gained }) => console.log(gained.has("document-1")));
-     */
-    has(key: string): boolean;
-}
-/** Keys that this node has gained or lost. */
-interface OwnedChange {
-    readonly gained: KeySet;
-    readonly lost: KeySet;
-}
-type OwnedObserver = (change: OwnedChange) => unknown;
 
 /** The four tiers of records, in the order in which they are filled. */
 declare const TIERS: readonly ["localMemory", "localDisk", "remoteMemory", "remoteDisk"];
@@ -356,15 +252,7 @@ interface TierStats {
 }
 
 /** A node of the cluster. */
-interface HedgerowNode extends Cluster, KeyOwners, ClusterTasks {
-    /** Name of the node; its address unless the option `name` is set. */
-    readonly name: string;
-    /** `host:port` of the peer listener, as other nodes reach it. */
-    readonly address: string;
-    /** Whether this node is the leader now. Needs no I/O. */
-    readonly isLeader: boolean;
-    /** Address of the leader that this node knows; null if it knows none. */
-    readonly leader: string | null;
+interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
     /** Fencing token of that leader: decimal microseconds since the epoch; null if this node knows no leader. */
     readonly token: string | null;
     /** State that this node announced last. Other nodes may still see an older state. */
@@ -483,23 +371,6 @@ interface HedgerowNode extends Cluster, KeyOwners, ClusterTasks {
      */
     spillStores(): SpillStore[];
     /**
-     * Returns the members that this node knows, including itself, sorted by address.
-     *
-     * @example
-     * for (const { address, state, suspect } of node.members()) console.log(address, state, suspect);
-     */
-    members(): MemberInfo[];
-    /**
-     * Calls `observer` with all members when a member joins, leaves, changes its state, or starts or stops being suspect.
-     * Observers run in the background, in order of registration, and get only the latest state. Observation ends when the
-     * observer returns false, or when you call the returned function. Throws `stopped`.
-     *
-     * @example
-     * const stopObserving = node.observe((members) => console.log(members.length, "members"));
-     * stopObserving();
-     */
-    observe(observer: MembersObserver, options?: ObserveOptions): () => void;
-    /**
      * Returns the handler for requests from other nodes, for use in your own server. With `listen: false` the node
      * opens no port of its own. Mount the handler first, then call `join`. In a
      * `new Hono<{ Bindings: Bun.Server<undefined> }>()`, mount it by `app.all(route, (c) => fetch(c.req.raw, c.env))`.
@@ -587,16 +458,7 @@ interface HedgerowNode extends Cluster, KeyOwners, ClusterTasks {
     stop(): Promise<void>;
 }
 /** Work that exactly one node of the cluster does. Call these methods on all nodes. */
-interface ClusterTasks extends Pick<Cluster, "whileLocked" | "schedule" | "schedules" | "runs" | "runSchedule" | "deleteSchedule"> {
-    /**
-     * Runs `task` on the leader while it leads. Retries and ends like `whileOwner`.
-     *
-     * @example
-     * node.whileLeader(async (term) => {
-     *   await node.put("leader", node.name, { fence: term }); // `fenced` once another node leads
-     * });
-     */
-    whileLeader(task: (term: LeaderTerm) => unknown): () => void;
+interface ClusterTasks extends Pick<ClusterMember, "whileLeader" | "whileLocked" | "schedule" | "schedules" | "runs" | "runSchedule" | "deleteSchedule"> {
 }
 interface NodeStatus {
     /** `host:port` of the peer listener. */
@@ -940,6 +802,7 @@ declare class Hedgerow implements HedgerowNode {
     get state(): PeerStateName;
     get running(): boolean;
     put(key: string, value: string, options?: PutOptions): Promise<PutResult>;
+    update<Value extends string | undefined>(key: string, change: ValueChange<Value>, options?: UpdateOptions): Promise<UpdateResult<Value>>;
     /**
      * Deletes a key, and keeps its history. See HedgerowNode.delete.
      *
@@ -1057,5 +920,5 @@ declare class ShardError extends Error {
     constructor(code: ShardErrorCode, message: string);
 }
 
-export { BroadcastOptions, BroadcastReply, Bytes, CallOptions, Cluster, DeleteOptions, GetOptions, Hedgerow, HeldLock, KeyPage, KeyPrefix, KeysOptions, ListOptions, ListPage, Lock, LockOptions, LockTenure, LogEntry, Logger, MemberInfo, MemberSharder, MembersChange, MembersObserver, MessageContext, MessageHandler, Mirror, MirrorOptions, ObserveOptions, PageOptions, PeerStateName, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, RunInfo, ScheduleInfo, ScheduleOptions, ScheduledJob, Semaphore, SendToLeaderOptions, ShardError, SharderChoice, StreamBroadcastOptions, StreamHandler, StreamInput, StreamOptions, Transaction, TransactionOptions, VersionPage, WatchBatch, WatchOptions, memoryNetwork };
-export type { ClaimInfo, ClaimListOptions, ClaimsInfo, ClusterTasks, HedgerowNode, HedgerowOptions, HolderInfo, HttpOptions, KeyHandler, KeyOwners, KeySet, LeaderTerm, MemoryNetwork, MetricsOptions, NodeHandler, NodeStatus, OwnedChange, OwnedKey, OwnedObserver, Revocation, RevokeLockOptions, ShardErrorCode, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, StepDownOptions, StepDownResult, Tier, TierStats, WaiterInfo };
+export { BroadcastOptions, BroadcastReply, Bytes, CallOptions, ClusterMember, DeleteOptions, GetOptions, Hedgerow, HeldLock, KeyHandler, KeyOwners, KeyPage, KeyPrefix, KeysOptions, LeaderTerm, ListOptions, ListPage, Lock, LockOptions, LockTenure, LogEntry, Logger, MemberInfo, MemberSharder, MembersChange, MembersObserver, MessageHandler, Mirror, MirrorOptions, ObserveOptions, OwnedKey, OwnedObserver, PageOptions, PeerStateName, PrefixDeleteOptions, PrefixWatchOptions, PutOptions, PutResult, RunInfo, ScheduleInfo, ScheduleOptions, ScheduledJob, Semaphore, SendToLeaderOptions, ShardError, SharderChoice, StepDownOptions, StepDownResult, StreamBroadcastOptions, StreamHandler, StreamInput, StreamOptions, Transaction, TransactionOptions, UpdateOptions, UpdateResult, ValueChange, VersionPage, WatchBatch, WatchOptions, memoryNetwork };
+export type { ClaimInfo, ClaimListOptions, ClaimsInfo, ClusterTasks, HedgerowNode, HedgerowOptions, HolderInfo, HttpOptions, MemoryNetwork, MetricsOptions, NodeHandler, NodeStatus, Revocation, RevokeLockOptions, ShardErrorCode, SpillBatch, SpillLimits, SpillReadOptions, SpillReader, SpillStats, SpillStore, SpillWriter, Tier, TierStats, WaiterInfo };

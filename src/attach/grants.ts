@@ -94,13 +94,16 @@ export class Grants {
     attachment: Attachment,
     request: RenewAttachmentRequest,
   ): MessageInitShape<typeof RenewAttachmentResponseSchema> {
-    const { inUse, applied, sequence } = request;
+    const { inUse } = request;
     // First, so the node takes no new token for a process that has just dropped its role.
     this.#chooseActive(attachment);
-    this.leadership?.ledger.confirm(attachment, applied, () => inUse?.leaderToken);
-    this.#shards?.ledger.confirm(attachment, applied, (shard) => inUse?.shardTokens[shard]);
-    const leader = this.#list(this.leadership, attachment, sequence);
-    const shards = this.#list(this.#shards, attachment, sequence);
+    const leader = this.#renewRole(this.leadership, attachment, request, () => inUse?.leaderToken);
+    const shards = this.#renewRole(
+      this.#shards,
+      attachment,
+      request,
+      (shard) => inUse?.shardTokens[shard],
+    );
     const afterMs = Math.min(attachment.leaseMs / 3, leader.renewAfterMs, shards.renewAfterMs);
     const shardTokens = shards.claims.map(({ shard, token }) => [shard, String(token)] as const);
     return {
@@ -176,10 +179,20 @@ export class Grants {
     this.options.node.config.logger.warn(`${problem}: give both the same handlers`, fields);
   }
 
-  #list(role: GrantedRole<Attachment> | null, attachment: Attachment, sequence: bigint): Listing {
+  /** `inUse` returns the token that the request lists for a shard. */
+  #renewRole(
+    role: GrantedRole<Attachment> | null,
+    attachment: Attachment,
+    { applied, sequence }: RenewAttachmentRequest,
+    inUse: (shard: number) => string | undefined,
+  ): Listing {
     if (role === null) return NO_LISTING;
+    role.ledger.confirm(attachment, applied, inUse);
+    // A request has one token per shard. While it lists a former one, it would seem to confirm the end of the next.
+    const isListable = ({ shard, token }: GrantableClaim) =>
+      !inUse(shard) || inUse(shard) === String(token);
     const attachedMs = attachment.expiresAt - this.options.runtime.clock.now();
-    const offered = role.active === attachment ? role.claims() : [];
+    const offered = role.active === attachment ? role.claims().filter(isListable) : [];
     const forMs = Math.max(0, Math.floor(Math.min(role.heldForMs, attachedMs * MIN_CLOCK_RATE)));
     const claims = role.ledger.list(attachment, sequence, offered, forMs);
     const listing =

@@ -60,6 +60,20 @@ test("a process whose time has run out gets new tokens on the same attachment", 
   for (const { what, token } of before) expect(Number(process.token(what))).toBeGreaterThan(+token);
 });
 
+test("a process that still works with an expired token gets the next one only afterwards", () => {
+  const story = new AttachStory({ nodes: 1, leaseMs: 5_000 });
+  const process = story.attachAll({ workMs: 3_000 });
+  const before = process.gained.length;
+  story.cluster.pause(process.node);
+  story.until("the loss", 5_000, () => process.uses.length === 0);
+  story.cluster.resume(process.node);
+  story.pass(2_500);
+  expect(process.gained).toHaveLength(before);
+  story.untilServed([process], 6_000);
+  story.pass(3_000);
+  expect(process.gained).toHaveLength(2 * before);
+});
+
 test("a standby with other handlers causes one warning", () => {
   const warnings: string[] = [];
   const logger = { ...silentLogger, warn: (message: string) => void warnings.push(message) };

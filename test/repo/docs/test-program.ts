@@ -135,14 +135,14 @@ export class ProgramTest {
 }
 
 /** Kills a shell with its commands, which would otherwise outlive it and keep its pipes open. */
-function killGroup({ child }: Process): void {
+export function killGroup({ child }: Process): void {
   if (isAlive(-child.pid)) process.kill(-child.pid, "SIGKILL");
 }
 
 let python: Promise<string> | null = null;
 
 /** Test processes take turns to install, since they share one virtual environment. */
-function installedPython(): Promise<string> {
+export function installedPython(): Promise<string> {
   python ??= Bun.$`flock ${import.meta.path} ${PYTHON_TOOL}`.then(installPythonClient);
   return python;
 }

@@ -1,0 +1,207 @@
+import { describe, expect } from "bun:test";
+import { join } from "node:path";
+import type { Hedgerow } from "../../../../src/index.ts";
+import { temporaryFolder } from "../../../kit/at-end.ts";
+import type { Process } from "../../../kit/cli/process-kit.ts";
+import { freePort } from "../../../kit/ports.ts";
+import { outputOf, type Project, projectTests, startNode } from "./project.ts";
+
+const PAGE = "docs/guide/frameworks.md";
+const FORK_ERROR = "RuntimeError: this process was forked after its parent had called a cluster";
+
+describe("uvicorn", () => {
+  const test = projectTests(PAGE, "FastAPI", "python");
+  const startUvicorn = (project: Project): Process =>
+    project.start(`${project.commandWith("uvicorn")} --port ${project.port}`);
+
+  test("one of three workers has the lock, and SIGTERM releases it", async (project) => {
+    await project.addPageFiles();
+    const server = startUvicorn(project);
+    await project.expectService(server, 3);
+    await project.expectCleanStop(server);
+  });
+
+  test("control: without `async with`, the lock stays held after SIGTERM", async (project) => {
+    await project.addPageFiles();
+    await project.edit("main.py", /async with (.*) as cluster:/, "if cluster := $1:");
+    const server = startUvicorn(project);
+    await project.untilMailerHas(server, 2);
+    await project.stop(server);
+    expect(await project.isMailerLocked()).toBe(true);
+  });
+});
+
+describe("gunicorn and runserver", () => {
+  const test = projectTests(PAGE, "Django", "python");
+
+  const URLS = `
+from django.http import JsonResponse
+from mysite.background import cluster
+urlpatterns = [path("greeting", lambda request: JsonResponse(cluster.get("greeting").value, safe=False))]
+`;
+  const APP_CONFIG = `
+from django.apps import AppConfig
+class Config(AppConfig):
+    name = "mysite"
+    def ready(self):
+        from mysite import background
+        background.start()
+`;
+
+  async function createSite(project: Project): Promise<void> {
+    await project.run("django-admin startproject mysite .");
+    await project.addPageFiles();
+    await project.append("mysite/urls.py", URLS);
+  }
+
+  /** The site that the page warns of. */
+  async function createSiteWithReady(project: Project): Promise<void> {
+    await createSite(project);
+    for (const path of ["gunicorn.conf.py", "mysite/wsgi.py"])
+      await project.edit(path, "background.start()", "pass");
+    await project.append("mysite/apps.py", APP_CONFIG);
+    await project.append("mysite/settings.py", 'INSTALLED_APPS += ["mysite"]\n');
+  }
+
+  async function startGunicorn(project: Project, ...flags: string[]): Promise<Process> {
+    const socket = join(await temporaryFolder(), "gunicorn.ctl"); // by default in the home folder
+    const own = ["--control-socket", socket, "--bind", `127.0.0.1:${project.port}`];
+    return project.start([project.commandWith("gunicorn"), ...own, ...flags].join(" "));
+  }
+
+  const startRunserver = (project: Project): Process =>
+    project.start(`${project.commandWith("runserver")} ${project.port}`);
+
+  /** Edits the task, and waits for the new server. The reloader misses an edit before its first scan. */
+  async function editTask(project: Project, server: Process): Promise<void> {
+    await project.untilPrinted(server, "sending mail");
+    await project.edit("mysite/background.py", "sending mail", "sending letters");
+    await project.until(server, async () => {
+      await project.append("mysite/background.py", "\n");
+      await Bun.sleep(300);
+      return outputOf(server).includes("changed, reloading");
+    });
+    await project.until(server, () => outputOf(server).split("Quit the server").length > 2);
+  }
+
+  for (const flags of [[], ["--preload"]]) {
+    const command = ["gunicorn", ...flags].join(" ");
+    test(`one of three workers of ${command} has the lock, and SIGTERM releases it`, async (project) => {
+      await createSite(project);
+      const server = await startGunicorn(project, ...flags);
+      await project.expectService(server, 3);
+      await project.expectCleanStop(server);
+    });
+  }
+
+  test("control: after a start in ready(), the views fail under --preload", async (project) => {
+    await createSiteWithReady(project);
+    const server = await startGunicorn(project, "--preload");
+    expect((await project.get(server, "/greeting")).status).toBe(500);
+    await project.untilPrinted(server, FORK_ERROR);
+  });
+
+  test("after an edit under runserver, the new code has the lock", async (project) => {
+    await createSite(project);
+    const server = startRunserver(project);
+    await editTask(project, server);
+    await project.untilPrinted(server, "sending letters");
+    expect(await project.untilMailerHas(server, 0)).not.toBe(server.child.pid);
+  });
+
+  test("control: after a start in ready(), the reloader's parent keeps the lock", async (project) => {
+    await createSiteWithReady(project);
+    const server = startRunserver(project);
+    await editTask(project, server);
+    expect(await project.untilMailerHas(server, 1)).toBe(server.child.pid);
+    const printed = server.stdout.length;
+    await project.until(server, () => server.stdout.includes("sending mail", printed));
+    expect(server.stdout).not.toContain("sending letters");
+  });
+
+  test("migrate starts no background work", async (project) => {
+    await createSite(project);
+    await project.run("python manage.py migrate");
+    expect(await project.node.schedules()).toEqual([]);
+  });
+
+  test("control: after a start in ready(), migrate starts the background work", async (project) => {
+    await createSiteWithReady(project);
+    await project.run("python manage.py migrate");
+    expect(await project.node.schedules()).toHaveLength(1);
+  });
+});
+
+describe("prefork", () => {
+  const test = projectTests(PAGE, "Celery", "python");
+
+  async function createApp(project: Project): Promise<void> {
+    if (Bun.which("redis-server") === null)
+      throw new Error("redis-server is missing: install it, as by apt-get install redis-server");
+    const port = freePort();
+    const broker = project.start(`redis-server --bind 127.0.0.1 --port ${port}`);
+    await project.untilPrinted(broker, "Ready to accept connections");
+    await project.addPageFiles();
+    await project.edit("tasks.py", ":6379", `:${port}`);
+  }
+
+  /** Celery replaces a pool process after each task. */
+  const startWorker = (project: Project): Process =>
+    project.start(`${project.commandWith("celery")} --max-tasks-per-child 1 --without-mingle`);
+
+  test("the schedule queues a task, pool processes change, and SIGTERM releases the lock", async (project) => {
+    await createApp(project);
+    const worker = startWorker(project);
+    await project.untilMailerHas(worker, 2);
+    await project.untilPrinted(worker, "sending mail");
+    const countReports = async () => (await project.node.get("last-report", { limit: 10 })).length;
+    for (let reports = 1; reports <= 4; reports++) {
+      await project.runReport(worker);
+      await project.until(worker, async () => (await countReports()) === reports);
+      await project.untilMailerHas(worker, 2);
+    }
+    await project.expectCleanStop(worker);
+  });
+
+  /** Starts a worker, and then its node, after each pool process has failed to declare the schedule. */
+  async function startBeforeNode(project: Project): Promise<{ worker: Process; node: Hedgerow }> {
+    const http = `127.0.0.1:${freePort()}`;
+    await project.edit("tasks.py", `"${project.node.httpUrl}"`, `"http://${http}", timeout=1`);
+    const worker = startWorker(project);
+    await project.until(worker, () => outputOf(worker).split("no schedule: ").length > 3);
+    return { worker, node: await startNode(http) };
+  }
+
+  test("a worker that starts before its node declares the schedule later", async (project) => {
+    await createApp(project);
+    const { worker, node } = await startBeforeNode(project);
+    await project.until(worker, async () => (await node.schedules()).length === 1);
+    await node.runSchedule("report");
+    await project.until(worker, async () => (await node.get("last-report")).length === 1);
+  });
+
+  test("control: without the exit, such a worker runs on without the schedule", async (project) => {
+    await createApp(project);
+    await project.edit("tasks.py", "sys.exit(", "print(");
+    const { worker, node } = await startBeforeNode(project);
+    await project.untilPrinted(worker, "sending mail");
+    expect(await node.schedules()).toEqual([]);
+  });
+
+  test("control: without worker_process_shutdown, the lock stays held after SIGTERM", async (project) => {
+    await createApp(project);
+    await project.edit("tasks.py", "@signals.worker_process_shutdown.connect", "");
+    const worker = startWorker(project);
+    await project.untilMailerHas(worker, 2);
+    await project.stop(worker);
+    expect(await project.isMailerLocked()).toBe(true);
+  });
+
+  test("control: after a start in worker_ready, tasks fail in new pool processes", async (project) => {
+    await createApp(project);
+    await project.edit("tasks.py", "worker_process_init", "worker_ready");
+    const worker = startWorker(project);
+    for (let reports = 1; reports <= 4; reports++) await project.runReport(worker);
+    await project.untilPrinted(worker, FORK_ERROR);
+  });
+});

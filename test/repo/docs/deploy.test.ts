@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { cp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { attach } from "../../../src/client/node.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 import { freePort } from "../../kit/ports.ts";
 import { findPostgres } from "../../kit/postgres/server.ts";
@@ -63,6 +64,22 @@ test.skipIf(!hasTools)(
     const check = blockWith(PAGE, "my-namespace --image").replace(/^hedgerow k8s .*/, "");
     const status = await deploy(namespace, blockWith(PAGE, "apply -k") + check);
     expect(status.match(/ (leader|follower) +participant /g)).toHaveLength(3);
+  },
+  TIMEOUT_MS,
+);
+
+test.skipIf(!hasTools)(
+  "with the manifest for an attached service, a process attaches with its container's token, and gets a key's message",
+  async () => {
+    const namespace = await LoopbackNamespace.create();
+    const rollOut = "kubectl -n my-namespace rollout status deployment/hedgerow";
+    await deploy(namespace, blockWith(PAGE, "--mode attach") + rollOut);
+    const { HEDGEROW_TOKEN: token } = namespace.serviceEnv();
+    await using node = await attach(`http://${namespace.http}`, {
+      token,
+      onKey: (_, { key }) => key,
+    });
+    expect(Buffer.from(await node.sendToOwner("a key", "")).toString()).toBe("a key");
   },
   TIMEOUT_MS,
 );

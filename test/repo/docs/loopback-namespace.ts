@@ -84,6 +84,11 @@ export class LoopbackNamespace {
     ).env;
   }
 
+  /** The variables of the service beside a node that is a native sidecar. */
+  serviceEnv(): Record<string, string> {
+    return this.envOf(this.#deployment().template.spec.containers[0].env);
+  }
+
   async #kubectl(words: readonly string[]): Promise<string> {
     const line = words.join(" ");
     const last = words.at(-1) ?? "";
@@ -136,7 +141,7 @@ export class LoopbackNamespace {
   /** Starts a new pod before each old one stops, as the manifest's strategy does. */
   async #rollOut(): Promise<void> {
     const { replicas, template } = this.#deployment();
-    const [container] = template.spec.containers;
+    const [container] = template.spec.initContainers ?? template.spec.containers;
     const secretName = template.spec.volumes.find(({ secret }) => secret)?.secret?.secretName ?? "";
     await writeFile(join(this.folder, "tokens"), this.#secret(secretName, "tokens"), {
       mode: 0o640,

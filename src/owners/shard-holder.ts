@@ -134,6 +134,8 @@ export class ShardHolder {
     this.#self = { ...this.#self, endpoint: this.#stopping ? null : endpoint };
     await this.#session.refresh();
     this.#notifyOthers();
+    // After a short time without an endpoint the placement may not have changed, although shards were dropped.
+    if (endpoint !== null) this.#checkNow();
   }
 
   /** Records in the session that attached processes get this node's shards. Call it before `participate`. */

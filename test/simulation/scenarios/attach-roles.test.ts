@@ -2,6 +2,8 @@
 import { expect, spyOn, test } from "bun:test";
 import { TermPacer } from "../../../src/attach/term-pacer.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
+import { NodeSession } from "../../../src/owners/node-session.ts";
+import { sleep } from "../../../src/runtime/operation.ts";
 import type { LogStore } from "../../../src/store/ports.ts";
 import type { AttachedProcess } from "../world/attached-process.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
@@ -72,6 +74,27 @@ test("a process that still works with an expired token gets the next one only af
   story.untilServed([process], 6_000);
   story.pass(3_000);
   expect(process.gained).toHaveLength(2 * before);
+});
+
+test("a process that follows another before the placement has changed gets the shards", () => {
+  const story = new AttachStory({ nodes: 1 });
+  const first = story.attachAll();
+  const next = story.attach(first.node, { roles: {} });
+  story.pass(1_000);
+  // The session's renewal that removes the node from the placement is slow.
+  const { shardHolder } = first.node.core.owners;
+  const { refresh } = NodeSession.prototype;
+  using _ = spyOn(NodeSession.prototype, "refresh").mockImplementation(async function (
+    this: NodeSession,
+  ) {
+    await sleep(first.node.machine, 100);
+    return refresh.call(this);
+  });
+  first.close();
+  story.pass(20);
+  expect(shardHolder.stats.held).toBe(0);
+  next.setRoles({ leads: true, owns: true });
+  story.untilServed([next], 1_000);
 });
 
 test("a standby with other handlers causes one warning", () => {

@@ -596,10 +596,10 @@ export class Core {
     // A leader's tasks continue while it waits for its jobs, since no other node can run them meanwhile.
     if (jobsEnded !== null) await jobsEnded;
     const leadsUntil = clock.now() + WORK_GRACE_MS;
-    const grantEnded = this.#grantedLeadership?.stop();
+    const grantEnded = this.#grantedLeadership?.stop() ?? null;
     const tasksEnded = this.tasks.stop();
     if (tasksEnded !== null) await tasksEnded;
-    if (grantEnded) await grantEnded;
+    if (grantEnded !== null) await grantEnded;
     // Without a next leader, an attached owner of keys needs this one for its last writes.
     if (this.#grantsClaims && !this.#hasSuccessor) await handedOver;
     const workEnded = this.#endWork();

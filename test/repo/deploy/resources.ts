@@ -22,7 +22,7 @@ export interface Container {
 
 export interface Pod {
   containers: [Container, ...Container[]];
-  initContainers?: Container[];
+  initContainers?: [Container];
   serviceAccountName: string;
   securityContext: { runAsUser: number; runAsGroup: number; fsGroup: number };
   terminationGracePeriodSeconds: number;

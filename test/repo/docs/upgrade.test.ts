@@ -39,7 +39,7 @@ test.skipIf(findPostgres() === null || Bun.which("kubectl") === null)(
     const status = () => namespace.run(`${IN_POD} status ${TOKEN}`);
     await until("format 2", async () => /^log +format 2$/m.test(await status()), 60_000);
     const checked = await namespace.run(blockWith(PAGE, "/hedgerow status"));
-    expect(checked.match(/ participant +\d+ +0\.4\.0$/gm)).toHaveLength(3);
+    expect(checked.match(/ participant +\d+ +0\.5\.0$/gm)).toHaveLength(3);
     expect(checked).toContain("0.5.0 everywhere");
     await namespace.run(`${IN_POD} put after new --ttl 1h ${TOKEN}`);
 

@@ -28,7 +28,12 @@ class Signal(asyncio.Event):
         self._poll = poll or (lambda: None)
         self._reason: HedgerowError | None = None
         self._listeners: set[Callable[[], object]] = set()
-        self.for_threads = ThreadSignal(self)
+        self._latches: set[Latch] = set()
+        """One for each waiting thread."""
+
+    @property
+    def for_threads(self) -> "ThreadSignal":
+        return ThreadSignal(self)
 
     @property
     def reason(self) -> HedgerowError | None:
@@ -52,9 +57,13 @@ class Signal(asyncio.Event):
             return
         self._reason = self._poll() or reason
         self.set()
-        self.for_threads.set()
+        self._wake_threads()
         for listener in list(self._listeners):
             listener()
+
+    def _wake_threads(self) -> None:
+        for latch in list(self._latches):
+            latch.set()
 
     def add_listener(self, listener: Callable[[], object]) -> None:
         """Calls `listener` at a later `abort`."""
@@ -77,17 +86,21 @@ class Signal(asyncio.Event):
 
 
 class ThreadSignal(threading.Event):
-    """A thread's view of a `Signal`."""
+    """A thread's view of a `Signal`. Each message has one, so it creates no lock until a thread waits."""
 
     def __init__(self, source: Signal) -> None:
-        super().__init__()
         self.source = source
         self._is_set = False
-        self._latch = Latch()
+
+    def __repr__(self) -> str:
+        return f"<Event: {'set' if self.is_set() else 'unset'}>"
 
     def set(self) -> None:
         self._is_set = True
-        self._latch.set()
+        self.source._wake_threads()
+
+    def clear(self) -> None:
+        """Has no effect, since a loss is final."""
 
     def is_set(self) -> bool:
         return self._is_set or self.source.is_set()
@@ -96,7 +109,12 @@ class ThreadSignal(threading.Event):
         """Polls the source, so it notices a loss even while the client's loop is blocked."""
         deadline = math.inf if timeout is None else now() + timeout
         while not self.is_set() and (remaining := deadline - now()) > 0:
-            self._latch.wait(min(remaining, self.source.poll_delay(), _MAX_POLL_INTERVAL))
+            self.source._latches.add(latch := Latch())
+            try:
+                if not self.is_set():  # it may have been set before the latch was added
+                    latch.wait(min(remaining, self.source.poll_delay(), _MAX_POLL_INTERVAL))
+            finally:
+                self.source._latches.discard(latch)
         return self.is_set()
 
 

@@ -71,7 +71,7 @@ class Connection:
             "tls_include_system_certs": ca is None and address.startswith("https:"),
             "http_version": pyqwest.HTTPVersion.HTTP1,
             # An explicit proxy that excludes the host turns off the environment's proxy.
-            "proxy": pyqwest.Proxy(address, no_proxy=host) if _is_loopback(host) else None,
+            "proxy": pyqwest.Proxy(address, no_proxy=host) if is_loopback(host) else None,
             "connect_timeout": 5,
             "pool_idle_timeout": 5,  # a node closes idle connections after 10 seconds
             "pool_max_idle_per_host": 64,
@@ -83,7 +83,7 @@ class Connection:
     async def call(
         self, method: Method[Request, Awaitable[Response]], request: Request, timeout: float, closed: Signal
     ) -> Response:
-        service, headers = self._open(), self._headers()
+        service, headers = self._open(), self.headers()
 
         async def send_alone(timeout: float) -> Response:
             timed = {**headers, "connect-timeout-ms": str(math.ceil(timeout * 1000))}
@@ -121,7 +121,7 @@ class Connection:
         idle_timeout: float = _STREAM_IDLE_TIMEOUT,
     ) -> AsyncGenerator[Response, None]:
         """Yields the responses of a stream with heartbeats. Raises when the stream ends."""
-        responses = method(self._open(), request, headers=self._headers(), timeout_ms=None)
+        responses = method(self._open(), request, headers=self.headers(), timeout_ms=None)
         timeout = first_timeout or idle_timeout
         try:
             while (response := await self._await_stream(anext(responses, None), timeout)) is not None:
@@ -146,7 +146,7 @@ class Connection:
             self._service = Service(self.address, self._options)
         return self._service
 
-    def _headers(self) -> Mapping[str, str]:
+    def headers(self) -> Mapping[str, str]:
         headers = self._token_headers()
         return {**headers, **self._attachment_headers} if self._attachment_headers else headers
 
@@ -197,7 +197,7 @@ def _host_of(address: str) -> str:
     return url.hostname
 
 
-def _is_loopback(host: str) -> bool:
+def is_loopback(host: str) -> bool:
     try:
         return ipaddress.ip_address(host).is_loopback
     except ValueError:

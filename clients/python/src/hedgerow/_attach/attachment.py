@@ -15,6 +15,7 @@ from .._signal import Signal
 from .grant import Grant
 from .grants import Grants
 from .result_sender import ResultSender
+from .result_shortcut import ResultShortcut
 
 _ENDING_CODES = ("claim_lost", "wrong_node")
 _MIN_RENEWAL_INTERVAL = 0.01
@@ -47,6 +48,7 @@ class Attachment:
         self.results = ResultSender(self._send_results, self._on_error)
         self._calls = calls
         self._connection = connection
+        self._shortcut = ResultShortcut(connection)
         self._listener = listener
         self._leader = ""
         self._renewed_at = now()
@@ -73,6 +75,7 @@ class Attachment:
         self.grants.close(reason.message)
         self.ended.abort(reason)
         self.results.close()
+        self._shortcut.close()
         for task in self._tasks:
             task.cancel()
 
@@ -171,7 +174,8 @@ class Attachment:
 
     async def _send_results(self, results: list[pb.DeliveryResult]) -> None:
         request = pb.FinishDeliveriesRequest(attachment=self.node.attachment, results=results)
-        await self._calls.attempt(Service.finish_deliveries, request, self.lease / 2)
+        if not await self._shortcut.send(request, self.lease / 4):
+            await self._calls.attempt(Service.finish_deliveries, request, self.lease / 2)
 
     def _on_error(self, error: HedgerowError) -> None:
         if error.code in _ENDING_CODES:

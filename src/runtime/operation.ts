@@ -98,6 +98,11 @@ export class Operation {
     this.#end(new HedgerowError("canceled", `${this.what}: no caller waits any more`));
   }
 
+  /** Ends the operation like an abort of the caller's signal, which costs more. Does nothing if it has ended. */
+  cancel(reason: HedgerowError): void {
+    if (this.#reason === null && !this.#disposed) this.#end(this.ended ?? reason);
+  }
+
   [Symbol.dispose](): void {
     this.#disposed = true;
     this.#timer?.cancel();

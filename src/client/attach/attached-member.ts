@@ -72,7 +72,7 @@ export class AttachedMember {
     const { runtime, logger, handlers } = options;
     const shardOf = (key: string) => this.#shardOf(key);
     this.#roles = new OfferedRoles(handlers, logger, () => this.#attachment?.renewer.renewSoon());
-    this.#deliveries = new DeliveryRunner(runtime.clock, handlers, this.#work);
+    this.#deliveries = new DeliveryRunner(handlers, this.#work);
     this.#tasks = new GrantedTasks({
       ...{ runtime, logger, shardOf, work: this.#work, shutdown: this.#closed.signal },
       held: (shard) => this.#held(shard),
@@ -129,7 +129,7 @@ export class AttachedMember {
     checkRole("owned", this.node, "owns");
     this.#roles.warnUnlessOffered("owns");
     const grant = this.#held(this.#shardOf(key));
-    return grant?.ownedKey(key, { signal: grant.signal }) ?? null;
+    return grant?.ownedKey(key, () => grant.signal) ?? null;
   }
 
   whileLeader(task: (term: LeaderTerm) => unknown): () => void {
@@ -212,10 +212,10 @@ export class AttachedMember {
       if (this.#hasOpened) logger.error("the node has other flags now", errorFields(unsupported));
       else this.#opened.reject(unsupported);
     }
-    const attachment: ClientAttachment = new ClientAttachment({
+    const attachment = new ClientAttachment({
       ...{ runtime, calls, node, ready: this.#ready.promise },
       roles: () => this.#roles.offerTo(node),
-      handle: (delivery, canceled) => this.#deliveries.run(delivery, canceled, attachment),
+      handle: (open) => this.#deliveries.run(open, node.maxMessageBytes),
       onGained: (grants) => {
         this.#tasks.begin(grants);
         this.#notifyOwned(grants, []);

@@ -1,15 +1,18 @@
 import { HedgerowError } from "../../errors.ts";
-import type {
-  AttachResponse,
-  Delivery,
-  DeliveryResult,
-  MemberStatus,
-  WatchAttachmentResponse,
+import {
+  type AttachResponse,
+  type Delivery,
+  DeliveryKind,
+  type DeliveryResult,
+  type MemberStatus,
+  type WatchAttachmentResponse,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { AttachmentCalls, AttachmentLink } from "./attachment-calls.ts";
 import { AttachmentRenewer, type RenewalRoles } from "./attachment-renewer.ts";
+import { LEADERSHIP } from "./client-grant.ts";
+import type { OpenDelivery } from "./delivery-runner.ts";
 import { GrantTable, type GrantTableOptions, leaseMsOf } from "./grant-table.ts";
 import { ResultSender } from "./result-sender.ts";
 import { retryPause } from "./retry-pause.ts";
@@ -31,8 +34,8 @@ export interface ClientAttachmentOptions
   readonly onStreamOpened: () => void;
   /** Called when a stream breaks, and when the node reports a missed broadcast. */
   readonly onGap: () => void;
-  /** Handles a delivery until the end of its handler. `canceled` aborts when the sender has left. Never rejects. */
-  readonly handle: (delivery: Delivery, canceled: AbortSignal) => Promise<DeliveryResult["result"]>;
+  /** Resolves when the delivery's handler has ended. Never rejects. */
+  readonly handle: (open: OpenDelivery) => Promise<DeliveryResult["result"]>;
 }
 
 /** One attachment at the node, from `Attach` to its loss or `Detach`. It renews, reads the stream, and sends results. */
@@ -44,8 +47,8 @@ export class ClientAttachment {
   readonly #results: ResultSender;
   readonly #end = new AbortController();
   readonly #streamEnd = new AbortController();
-  /** The deliveries without a result by number, each with the controller that cancels it. */
-  readonly #open = new Map<bigint, AbortController>();
+  /** The deliveries without a result by number. */
+  readonly #open = new Map<bigint, Operation>();
   #received = 0n;
   #isWatching = false;
 
@@ -78,7 +81,7 @@ export class ClientAttachment {
 
   /** Aborts the signals of all handlers that run or wait. */
   cancelDeliveries(reason: HedgerowError): void {
-    for (const cancel of this.#open.values()) cancel.abort(reason);
+    for (const operation of this.#open.values()) operation.cancel(reason);
   }
 
   /** Ends the attachment. Call it when no grant is in use, since it confirms the end of all. */
@@ -142,16 +145,19 @@ export class ClientAttachment {
       if (delivery.number > this.#received) void this.#deliver(delivery);
     }
     for (const number of canceled) {
-      this.#open.get(number)?.abort(new HedgerowError("canceled", "the sender no longer waits"));
+      this.#open.get(number)?.cancel(new HedgerowError("canceled", "the sender no longer waits"));
     }
   }
 
   async #deliver(delivery: Delivery): Promise<void> {
-    const { number } = delivery;
-    const cancel = new AbortController();
+    const { runtime, handle } = this.options;
+    const { number, kind, shard, token, timeoutMs } = delivery;
+    const held = this.grants.held(kind === DeliveryKind.KEY ? shard : LEADERSHIP);
+    const grant = held?.token === token ? held : null;
+    using operation = new Operation(runtime.clock, "handler", {}, timeoutMs, grant?.signal);
     this.#received = number;
-    this.#open.set(number, cancel);
-    const result = await this.options.handle(delivery, cancel.signal);
+    this.#open.set(number, operation);
+    const result = await handle({ delivery, grant, operation });
     this.#open.delete(number);
     this.#results.add({ number, result });
   }

@@ -34,14 +34,20 @@ export class ClientGrant {
     return this.#end.signal;
   }
 
-  /** Adds the ownership of one of the shard's keys to an object that has a signal. */
-  ownedKey<Context extends { readonly signal: AbortSignal }>(
-    key: string,
-    context: Context,
-  ): Context & OwnedKey {
-    const owned = Object.assign(context, { key, name: this.name, token: this.token });
-    const heldForMs = { enumerable: true, get: () => this.heldForMs };
-    return Object.defineProperty(owned, "heldForMs", heldForMs) as Context & OwnedKey;
+  /** The ownership of one of the shard's keys. */
+  ownedKey(key: string, signal: () => AbortSignal): OwnedKey {
+    const grant = this;
+    return {
+      key,
+      name: grant.name,
+      token: grant.token,
+      get signal() {
+        return signal();
+      },
+      get heldForMs() {
+        return grant.heldForMs;
+      },
+    };
   }
 
   abort(): void {

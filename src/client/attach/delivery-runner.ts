@@ -1,5 +1,5 @@
 import type { AttachHandlers } from "../../api/attached-node.ts";
-import type { MessageContext, MessageHandler } from "../../api/messages.ts";
+import type { MessageContext } from "../../api/messages.ts";
 import type { CallGate } from "../../concurrency/call-gate.ts";
 import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
 import { HedgerowError, messageOf } from "../../errors.ts";
@@ -12,14 +12,26 @@ import { checkBytes } from "../../limits.ts";
 import { inProgramTrace } from "../../observe/program-sdk.ts";
 import { checkOnRead } from "../../runtime/abort.ts";
 import { AsyncContext } from "../../runtime/async-context.ts";
-import { Operation } from "../../runtime/operation.ts";
-import type { Clock } from "../../runtime/runtime.ts";
+import type { Operation } from "../../runtime/operation.ts";
 import { isBytes, kindOf } from "../../runtime/value-kinds.ts";
-import type { ClientAttachment } from "./client-attachment.ts";
-import { type ClientGrant, LEADERSHIP } from "./client-grant.ts";
+import type { ClientGrant } from "./client-grant.ts";
 
 /** Maximum characters of a handler's error. The node passes on no more. */
 const MAX_FAILURE_CHARACTERS = 500;
+
+/** A delivery without a result. */
+export interface OpenDelivery {
+  readonly delivery: Delivery;
+  /** The grant with the delivery's token; null if the process does not hold it, and for a broadcast. */
+  readonly grant: ClientGrant | null;
+  /** Ends at the delivery's timeout or cancellation, and with its grant or attachment. */
+  readonly operation: Operation;
+}
+
+interface HandlerRun {
+  readonly callers: string;
+  hasEnded: boolean;
+}
 
 type Outcome = DeliveryResult["result"];
 
@@ -28,13 +40,11 @@ const REFUSED: Outcome = { case: "refused", value: true };
 /** Runs the program's handlers, for all attachments of a process: rules 10 and 11 of "Attaching" in ../DESIGN.md. */
 export class DeliveryRunner {
   readonly #keys = new KeyedMutex("keys");
-  /** The callers of the running handler's message. Empty once that handler has ended. */
-  readonly #running = new AsyncContext<{ callers: string }>();
+  readonly #running = new AsyncContext<HandlerRun>();
   readonly #utf8 = new TextEncoder();
   #isStopped = false;
 
   constructor(
-    private readonly clock: Clock,
     private readonly handlers: AttachHandlers,
     /** Counts the running handlers. */
     private readonly work: CallGate,
@@ -42,7 +52,8 @@ export class DeliveryRunner {
 
   /** The callers of a message that the running code sends; undefined outside of handlers. */
   get callers(): string | undefined {
-    return this.#running.current?.callers || undefined;
+    const run = this.#running.current;
+    return run?.hasEnded === false ? run.callers : undefined;
   }
 
   /** Refuses all deliveries whose handlers have not begun. */
@@ -51,42 +62,53 @@ export class DeliveryRunner {
   }
 
   /** Resolves when the delivery's handler has ended. Never rejects. */
-  async run(
-    delivery: Delivery,
-    canceled: AbortSignal,
-    { grants, node }: Pick<ClientAttachment, "grants" | "node">,
-  ): Promise<Outcome> {
-    const { kind, key, shard, token, timeoutMs } = delivery;
-    const isBroadcast = kind === DeliveryKind.BROADCAST;
-    const grant = isBroadcast ? null : grants.held(kind === DeliveryKind.KEY ? shard : LEADERSHIP);
-    const handler = this.#handlerOf(delivery, grant);
-    if (handler === undefined || (!isBroadcast && grant?.token !== token)) return REFUSED;
-    const call = { timeoutMs, signal: canceled };
-    using operation = new Operation(this.clock, "handler", call, timeoutMs, grant?.signal);
+  async run(open: OpenDelivery, maxReplyBytes: number): Promise<Outcome> {
+    const { delivery, grant, operation } = open;
+    const { kind, key, callers } = delivery;
+    const run: HandlerRun = { callers, hasEnded: false };
+    const handle = this.#handlerOf(open, run);
+    if (handle === undefined) return REFUSED;
     using turn = await this.#turnOf(kind === DeliveryKind.KEY ? key : null, operation);
-    if (turn === null || this.#isStopped || (!isBroadcast && operation.ended)) return REFUSED;
+    const isWanted = kind === DeliveryKind.BROADCAST || operation.ended === null;
+    if (turn === null || !isWanted || this.#isStopped) return REFUSED;
 
     const leaves = [this.work.enter(), grant?.work.enter()];
-    const running = { callers: delivery.callers };
     try {
-      const context = contextOf(delivery, operation, grant);
-      const begin = () => inProgramTrace(delivery, () => handler(delivery.data, context));
-      const reply = await (running.callers === "" ? begin() : this.#running.run(running, begin));
-      return { case: "reply", value: this.#replyBytes(reply, node.maxMessageBytes) };
+      const begin = () => inProgramTrace(delivery, handle);
+      const reply = await (callers === "" ? begin() : this.#running.run(run, begin));
+      return { case: "reply", value: this.#replyBytes(reply, maxReplyBytes) };
     } catch (error) {
       return { case: "failure", value: messageOf(error).slice(0, MAX_FAILURE_CHARACTERS) };
     } finally {
-      running.callers = "";
+      run.hasEnded = true;
       for (const leave of leaves) leave?.();
     }
   }
 
-  #handlerOf({ kind, key }: Delivery, grant: ClientGrant | null): MessageHandler | undefined {
+  /** The call of the delivery's handler; undefined if the process lacks the handler or the grant. */
+  #handlerOf(
+    { delivery, grant, operation }: OpenDelivery,
+    run: HandlerRun,
+  ): (() => unknown) | undefined {
     const { onSend, onBroadcast, onKey } = this.handlers;
-    if (kind === DeliveryKind.SEND) return onSend;
-    if (kind === DeliveryKind.BROADCAST) return onBroadcast;
-    if (kind !== DeliveryKind.KEY || onKey === undefined || grant === null) return undefined;
-    return (data, context) => onKey(data, grant.ownedKey(key, context));
+    const { kind, data, key, id, attempt, from } = delivery;
+    // Created at first use, since most handlers never read it. A context that outlives its handler follows the grant.
+    const signal = () =>
+      run.hasEnded && grant !== null
+        ? grant.signal
+        : checkOnRead(operation.signal, () => grant?.signal.aborted);
+    const facts = () => ({ timeoutMs: operation.remainingMs(), id, attempt, from });
+    const context = (): MessageContext => ({
+      ...facts(),
+      get signal() {
+        return signal();
+      },
+    });
+    if (kind === DeliveryKind.BROADCAST) return onBroadcast && (() => onBroadcast(data, context()));
+    if (grant === null) return undefined;
+    if (kind === DeliveryKind.SEND) return onSend && (() => onSend(data, context()));
+    if (kind !== DeliveryKind.KEY || onKey === undefined) return undefined;
+    return () => onKey(data, Object.assign(grant.ownedKey(key, signal), facts()));
   }
 
   /** Waits until the key's previous handler has ended. Returns null if the delivery ends first, or too many wait. */
@@ -108,19 +130,4 @@ export class DeliveryRunner {
     checkBytes("reply", bytes, maxBytes);
     return bytes;
   }
-}
-
-function contextOf(
-  delivery: Delivery,
-  operation: Operation,
-  grant: ClientGrant | null,
-): MessageContext {
-  const { id, attempt, from } = delivery;
-  return {
-    ...{ timeoutMs: operation.remainingMs(), id, attempt, from },
-    // Created at first use, since most handlers never read it.
-    get signal() {
-      return checkOnRead(operation.signal, () => grant?.signal.aborted);
-    },
-  };
 }

@@ -36,7 +36,8 @@ export class GrantedTasks {
 
   /** The returned function ends the task. */
   whileOwner(key: string, task: (owned: OwnedKey) => unknown): () => void {
-    const run = (grant: ClientGrant, signal: AbortSignal) => task(grant.ownedKey(key, { signal }));
+    const run = (grant: ClientGrant, signal: AbortSignal) =>
+      task(grant.ownedKey(key, () => signal));
     return this.#add(`whileOwner ${key}`, () => this.options.shardOf(key), run);
   }
 

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { context, propagation, trace } from "@opentelemetry/api";
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
 import { W3CTraceContextPropagator } from "@opentelemetry/core";
+import type { OwnedKey } from "../../../../src/api/owners.ts";
 import { DeliveryKind } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { Blocker, GRANT_MS, ScriptedNode } from "./scripted-node.ts";
@@ -91,6 +92,15 @@ test("a handler's signal aborts at its timeout, its cancellation, and the loss o
   ]);
   await node.breakStream("wrong_node");
   expect(work.reasons[3]).toBe("claim_lost");
+});
+
+test("an owned key that outlives its handler still shows the loss of the key", async () => {
+  const kept: OwnedKey[] = [];
+  const node = await ScriptedNode.granting({ onKey: (_, owned) => void kept.push(owned) });
+  await node.deliver({});
+  expect(kept[0]?.signal.aborted).toBe(false);
+  await node.grant("");
+  expect([kept[0]?.signal.aborted, kept[0]?.heldForMs]).toEqual([true, 0]);
 });
 
 test("only the code of a running handler has its callers", async () => {

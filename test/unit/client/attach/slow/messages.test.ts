@@ -111,3 +111,8 @@ test("a stream without a byte for a lease is replaced", async () => {
   await until("the next stream", () => gaps >= 2);
   expect(await node.broadcast("")).toMatchObject([{ data: new TextEncoder().encode("here") }]);
 });
+
+test("a message that finds no process fails with unavailable", async () => {
+  const node = await attachTo((await serveAlone()).url);
+  await expectCode(node.send("", { timeoutMs: 3_000 }), "unavailable");
+});

@@ -28,6 +28,7 @@ const BENCHMARKS: Benchmarks = {
   many: () => import("./many.ts"),
   shard: () => import("./shard.ts"),
   route: () => import("./route.ts"),
+  attach: () => import("./attach.ts"),
   spill: () => import("./spill.ts"),
   start: () => import("./start.ts"),
 };

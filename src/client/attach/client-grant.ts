@@ -11,6 +11,7 @@ export class ClientGrant {
   /** The handlers and tasks that run under this grant. */
   readonly work = new CallGate();
   readonly #end = new AbortController();
+  #isAborted = false;
 
   constructor(
     /** Number of the shard, or LEADERSHIP. */
@@ -51,6 +52,8 @@ export class ClientGrant {
   }
 
   abort(): void {
+    if (this.#isAborted) return; // Deno's `abort` reads the signal, which calls this method again
+    this.#isAborted = true;
     this.#end.abort(grantLostError(this.shard));
   }
 }

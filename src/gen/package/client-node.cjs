@@ -1726,6 +1726,10 @@ class Operation {
       return;
     this.#end(new HedgerowError("canceled", `${this.what}: no caller waits any more`));
   }
+  cancel(reason) {
+    if (this.#reason === null && !this.#disposed)
+      this.#end(this.ended ?? reason);
+  }
   [disposeSymbol]() {
     this.#disposed = true;
     this.#timer?.cancel();
@@ -6075,6 +6079,7 @@ class ClientGrant {
   remainingMs;
   work = new CallGate;
   #end = new AbortController;
+  #isAborted = false;
   constructor(shard, name, token, remainingMs) {
     this.shard = shard;
     this.name = name;
@@ -6088,12 +6093,24 @@ class ClientGrant {
   get signal() {
     return this.#end.signal;
   }
-  ownedKey(key, context) {
-    const owned = Object.assign(context, { key, name: this.name, token: this.token });
-    const heldForMs = { enumerable: true, get: () => this.heldForMs };
-    return Object.defineProperty(owned, "heldForMs", heldForMs);
+  ownedKey(key, signal) {
+    const grant = this;
+    return {
+      key,
+      name: grant.name,
+      token: grant.token,
+      get signal() {
+        return signal();
+      },
+      get heldForMs() {
+        return grant.heldForMs;
+      }
+    };
   }
   abort() {
+    if (this.#isAborted)
+      return;
+    this.#isAborted = true;
     this.#end.abort(grantLostError(this.shard));
   }
 }
@@ -6410,8 +6427,8 @@ class ClientAttachment {
     return this.#end.signal;
   }
   cancelDeliveries(reason) {
-    for (const cancel of this.#open.values())
-      cancel.abort(reason);
+    for (const operation of this.#open.values())
+      operation.cancel(reason);
   }
   async detach(reason) {
     let __stack = [];
@@ -6485,17 +6502,27 @@ class ClientAttachment {
         this.#deliver(delivery);
     }
     for (const number of canceled) {
-      this.#open.get(number)?.abort(new HedgerowError("canceled", "the sender no longer waits"));
+      this.#open.get(number)?.cancel(new HedgerowError("canceled", "the sender no longer waits"));
     }
   }
   async #deliver(delivery) {
-    const { number } = delivery;
-    const cancel = new AbortController;
-    this.#received = number;
-    this.#open.set(number, cancel);
-    const result = await this.options.handle(delivery, cancel.signal);
-    this.#open.delete(number);
-    this.#results.add({ number, result });
+    let __stack = [];
+    try {
+      const { runtime, handle } = this.options;
+      const { number, kind, shard, token, timeoutMs } = delivery;
+      const held = this.grants.held(kind === 3 /* KEY */ ? shard : LEADERSHIP);
+      const grant = held?.token === token ? held : null;
+      const operation = __using(__stack, new Operation(runtime.clock, "handler", {}, timeoutMs, grant?.signal), 0);
+      this.#received = number;
+      this.#open.set(number, operation);
+      const result = await handle({ delivery, grant, operation });
+      this.#open.delete(number);
+      this.#results.add({ number, result });
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
   }
 }
 
@@ -6538,49 +6565,45 @@ var MAX_FAILURE_CHARACTERS = 500;
 var REFUSED = { case: "refused", value: true };
 
 class DeliveryRunner {
-  clock;
   handlers;
   work;
   #keys = new KeyedMutex("keys");
   #running = new AsyncContext;
   #utf8 = new TextEncoder;
   #isStopped = false;
-  constructor(clock, handlers, work) {
-    this.clock = clock;
+  constructor(handlers, work) {
     this.handlers = handlers;
     this.work = work;
   }
   get callers() {
-    return this.#running.current?.callers || undefined;
+    const run = this.#running.current;
+    return run?.hasEnded === false ? run.callers : undefined;
   }
   stop() {
     this.#isStopped = true;
   }
-  async run(delivery, canceled, { grants, node }) {
+  async run(open, maxReplyBytes) {
     let __stack = [];
     try {
-      const { kind, key, shard, token, timeoutMs } = delivery;
-      const isBroadcast = kind === 2 /* BROADCAST */;
-      const grant = isBroadcast ? null : grants.held(kind === 3 /* KEY */ ? shard : LEADERSHIP);
-      const handler = this.#handlerOf(delivery, grant);
-      if (handler === undefined || !isBroadcast && grant?.token !== token)
+      const { delivery, grant, operation } = open;
+      const { kind, key, callers } = delivery;
+      const run = { callers, hasEnded: false };
+      const handle = this.#handlerOf(open, run);
+      if (handle === undefined)
         return REFUSED;
-      const call = { timeoutMs, signal: canceled };
-      const operation = __using(__stack, new Operation(this.clock, "handler", call, timeoutMs, grant?.signal), 0);
       const turn = __using(__stack, await this.#turnOf(kind === 3 /* KEY */ ? key : null, operation), 0);
-      if (turn === null || this.#isStopped || !isBroadcast && operation.ended)
+      const isWanted = kind === 2 /* BROADCAST */ || operation.ended === null;
+      if (turn === null || !isWanted || this.#isStopped)
         return REFUSED;
       const leaves = [this.work.enter(), grant?.work.enter()];
-      const running = { callers: delivery.callers };
       try {
-        const context = contextOf(delivery, operation, grant);
-        const begin = () => inProgramTrace(delivery, () => handler(delivery.data, context));
-        const reply = await (running.callers === "" ? begin() : this.#running.run(running, begin));
-        return { case: "reply", value: this.#replyBytes(reply, node.maxMessageBytes) };
+        const begin = () => inProgramTrace(delivery, handle);
+        const reply = await (callers === "" ? begin() : this.#running.run(run, begin));
+        return { case: "reply", value: this.#replyBytes(reply, maxReplyBytes) };
       } catch (error) {
         return { case: "failure", value: messageOf(error).slice(0, MAX_FAILURE_CHARACTERS) };
       } finally {
-        running.callers = "";
+        run.hasEnded = true;
         for (const leave of leaves)
           leave?.();
       }
@@ -6590,15 +6613,26 @@ class DeliveryRunner {
       __callDispose(__stack, _err, _hasErr);
     }
   }
-  #handlerOf({ kind, key }, grant) {
+  #handlerOf({ delivery, grant, operation }, run) {
     const { onSend, onBroadcast, onKey } = this.handlers;
-    if (kind === 1 /* SEND */)
-      return onSend;
+    const { kind, data, key, id, attempt, from } = delivery;
+    const signal = () => run.hasEnded && grant !== null ? grant.signal : checkOnRead(operation.signal, () => grant?.signal.aborted);
+    const facts = () => ({ timeoutMs: operation.remainingMs(), id, attempt, from });
+    const context = () => ({
+      ...facts(),
+      get signal() {
+        return signal();
+      }
+    });
     if (kind === 2 /* BROADCAST */)
-      return onBroadcast;
-    if (kind !== 3 /* KEY */ || onKey === undefined || grant === null)
+      return onBroadcast && (() => onBroadcast(data, context()));
+    if (grant === null)
       return;
-    return (data, context) => onKey(data, grant.ownedKey(key, context));
+    if (kind === 1 /* SEND */)
+      return onSend && (() => onSend(data, context()));
+    if (kind !== 3 /* KEY */ || onKey === undefined)
+      return;
+    return () => onKey(data, Object.assign(grant.ownedKey(key, signal), facts()));
   }
   async #turnOf(key, operation) {
     try {
@@ -6616,15 +6650,6 @@ class DeliveryRunner {
     checkBytes("reply", bytes, maxBytes);
     return bytes;
   }
-}
-function contextOf(delivery, operation, grant) {
-  const { id, attempt, from } = delivery;
-  return {
-    ...{ timeoutMs: operation.remainingMs(), id, attempt, from },
-    get signal() {
-      return checkOnRead(operation.signal, () => grant?.signal.aborted);
-    }
-  };
 }
 
 // src/portable/abandoned-handlers.ts
@@ -6696,7 +6721,7 @@ class GrantedTasks {
     return this.#add("whileLeader", () => LEADERSHIP, run);
   }
   whileOwner(key, task) {
-    const run = (grant, signal) => task(grant.ownedKey(key, { signal }));
+    const run = (grant, signal) => task(grant.ownedKey(key, () => signal));
     return this.#add(`whileOwner ${key}`, () => this.options.shardOf(key), run);
   }
   begin(gained) {
@@ -6858,7 +6883,7 @@ class AttachedMember {
     const { runtime, logger, handlers } = options;
     const shardOf = (key) => this.#shardOf(key);
     this.#roles = new OfferedRoles(handlers, logger, () => this.#attachment?.renewer.renewSoon());
-    this.#deliveries = new DeliveryRunner(runtime.clock, handlers, this.#work);
+    this.#deliveries = new DeliveryRunner(handlers, this.#work);
     this.#tasks = new GrantedTasks({
       ...{ runtime, logger, shardOf, work: this.#work, shutdown: this.#closed.signal },
       held: (shard) => this.#held(shard)
@@ -6906,7 +6931,7 @@ class AttachedMember {
     checkRole("owned", this.node, "owns");
     this.#roles.warnUnlessOffered("owns");
     const grant = this.#held(this.#shardOf(key));
-    return grant?.ownedKey(key, { signal: grant.signal }) ?? null;
+    return grant?.ownedKey(key, () => grant.signal) ?? null;
   }
   whileLeader(task) {
     checkRole("whileLeader", this.node, "leads");
@@ -6982,7 +7007,7 @@ class AttachedMember {
     const attachment = new ClientAttachment({
       ...{ runtime, calls, node, ready: this.#ready.promise },
       roles: () => this.#roles.offerTo(node),
-      handle: (delivery, canceled) => this.#deliveries.run(delivery, canceled, attachment),
+      handle: (open) => this.#deliveries.run(open, node.maxMessageBytes),
       onGained: (grants) => {
         this.#tasks.begin(grants);
         this.#notifyOwned(grants, []);

@@ -42,6 +42,7 @@ def test_handlers_get_their_context_and_can_use_the_node(server: Node) -> None:
     with attach(server.url, on_key=on_key, on_send=on_send, on_broadcast=lambda *_: None) as node:
         written = node.send_to_owner("k", "text").decode()
         assert [(entry.id, entry.value) for entry in node.history("k")] == [(written, "text")]
+        assert node.owned("k") == until_owned(node, "k")
         assert node.send("leads") == b"leads True"
         assert node.broadcast("x") == [hedgerow.Reply(server.address, b"", None)]
         assert node.leader == node.address == server.address

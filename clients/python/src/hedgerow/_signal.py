@@ -92,6 +92,12 @@ class ThreadSignal(threading.Event):
         self.source = source
         self._is_set = False
 
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, ThreadSignal) and other.source is self.source
+
+    def __hash__(self) -> int:
+        return hash(self.source)
+
     def __repr__(self) -> str:
         return f"<Event: {'set' if self.is_set() else 'unset'}>"
 

@@ -15,8 +15,27 @@ export type HttpClient = (
   isStreamed: boolean,
 ) => Promise<UniversalClientResponse>;
 
+const IS_DENO = "Deno" in globalThis;
 /** Deno's `fetch` sends a request again if its connection breaks, unless the body is a stream. */
-const REPEATS_WHOLE_BODIES = "Deno" in globalThis;
+const REPEATS_WHOLE_BODIES = IS_DENO;
+
+/** After a garbage collection, Deno's `fetch` misses the abort of an open response. A watch would outlast its signal. */
+function abortable(response: Response, signal: AbortSignal | undefined): Response {
+  if (!IS_DENO || signal === undefined || response.body === null) return response;
+  const reader = response.body.getReader();
+  const cancel = () => reader.cancel().catch(() => {}); // the body has failed already
+  signal.addEventListener("abort", cancel, { once: true });
+  const chunks: UnderlyingDefaultSource<Uint8Array> = {
+    async pull(controller) {
+      const { done, value } = await reader.read();
+      signal.throwIfAborted();
+      if (done) controller.close();
+      else controller.enqueue(value);
+    },
+    cancel,
+  };
+  return new Response(new ReadableStream(chunks, { highWaterMark: 0 }), response);
+}
 
 /** An HTTP client that calls `fetch`. Outside Deno it streams only where it must, since browsers cannot. */
 export function fetchClient(fetch: Fetch): HttpClient {
@@ -35,7 +54,7 @@ export function fetchClient(fetch: Fetch): HttpClient {
     } else if (body !== undefined) {
       init.body = await bytesOf(body);
     }
-    const response = universalClientResponseFromFetch(await fetch(url, init));
+    const response = universalClientResponseFromFetch(abortable(await fetch(url, init), signal));
     return { ...response, header: decodedHeader(response.header) };
   };
 }

@@ -9,14 +9,15 @@ import { blocksOf, ROOT } from "../docs/manual.ts";
 
 // `attach` on Node, Deno and Bun, with the package's generated files.
 
-const DENO_FLAGS = ["run", "--allow-all", "--node-modules-dir=manual"];
+const DENO_FLAGS = ["run", "--allow-all", "--v8-flags=--expose-gc", "--node-modules-dir=manual"];
 const RUNTIMES = [
   ...(process.env.TEST_NODES ?? "node").split(":").map((node) => [node]),
   ...(process.env.TEST_DENO?.split(":") ?? []).map((deno) => [deno, ...DENO_FLAGS]),
   [process.execPath],
 ].map((command) => ({ name: command[0], command }));
 
-const CLOSE_AT_SIGTERM = 'process.once("SIGTERM", () => node.close());';
+/** After a garbage collection, Deno's `fetch` misses the abort of an open response. */
+const CLOSE_AT_SIGTERM = 'process.once("SIGTERM", () => (globalThis.gc?.(), node.close()));';
 
 /** A project that has the package. */
 async function makeProject(): Promise<string> {

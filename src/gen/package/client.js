@@ -980,7 +980,27 @@ function retryDelayFromWire(ms) {
 import {
   universalClientResponseFromFetch
 } from "@connectrpc/connect/protocol";
-var REPEATS_WHOLE_BODIES = "Deno" in globalThis;
+var IS_DENO = "Deno" in globalThis;
+var REPEATS_WHOLE_BODIES = IS_DENO;
+function abortable(response, signal) {
+  if (!IS_DENO || signal === undefined || response.body === null)
+    return response;
+  const reader = response.body.getReader();
+  const cancel = () => reader.cancel().catch(() => {});
+  signal.addEventListener("abort", cancel, { once: true });
+  const chunks = {
+    async pull(controller) {
+      const { done, value } = await reader.read();
+      signal.throwIfAborted();
+      if (done)
+        controller.close();
+      else
+        controller.enqueue(value);
+    },
+    cancel
+  };
+  return new Response(new ReadableStream(chunks, { highWaterMark: 0 }), response);
+}
 function fetchClient(fetch2) {
   return async ({ url, method, header, body, signal }, isStreamed) => {
     const init = {
@@ -997,7 +1017,7 @@ function fetchClient(fetch2) {
     } else if (body !== undefined) {
       init.body = await bytesOf(body);
     }
-    const response = universalClientResponseFromFetch(await fetch2(url, init));
+    const response = universalClientResponseFromFetch(abortable(await fetch2(url, init), signal));
     return { ...response, header: decodedHeader(response.header) };
   };
 }

@@ -1,8 +1,50 @@
 import { expect } from "bun:test";
+import { connect } from "../../../src/client/index.ts";
+import type { Process } from "../../kit/cli/process-kit.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
 import { until } from "../../kit/wait.ts";
+import { serveFlags } from "./serve-flags.ts";
 import { testProgram } from "./test-program.ts";
 
 const PAGE = "docs/guide/leader-and-messages.md";
+
+const START_MS = 60_000;
+
+const text = (data: Uint8Array): string => new TextDecoder().decode(data);
+const hasWorked = ({ stdout }: Process): boolean => stdout === "removing expired sessions\n";
+
+testProgram(PAGE, "service", "one of two leads and replies, and then the other", async (page) => {
+  const { url } = await serve(page.folder, [...serveFlags(PAGE, "node", {}), "--lease", "5s"]);
+  await using cluster = connect(url);
+  const both = await Promise.all([page.start({ url }), page.start({ url })]);
+  const first = await until("one leads", () => both.find(hasWorked), START_MS);
+  const second = both.find((service) => service !== first) as Process;
+  expect(text(await cluster.send("Ada"))).toBe("hello Ada");
+  const replies = await cluster.broadcast("user-1");
+  expect(replies.map((reply) => "data" in reply && text(reply.data))).toEqual(["dropped"]);
+  expect(second.stdout).toBe("");
+
+  await page.stop(first);
+  await until("the second leads", () => hasWorked(second));
+  expect(text(await cluster.send("Bob"))).toBe("hello Bob");
+  await page.stop(second);
+});
+
+testProgram(
+  PAGE,
+  "service",
+  "with the library, one of two works, and then the other",
+  async (page) => {
+    const pods = await Promise.all([page.startAsLibrary(), page.startAsLibrary()]);
+    const leader = await until("a leader", () => pods.find(hasWorked), START_MS);
+    const node = await page.node({ passive: true });
+    expect(text(await node.send("Ada"))).toBe("hello Ada");
+    expect(pods.filter(hasWorked)).toHaveLength(1);
+    leader.child.kill("SIGTERM");
+    await until("the next leader", () => pods.every(hasWorked));
+  },
+  "js",
+);
 
 testProgram(PAGE, "send", "prints the replies, and a member's error", async (page) => {
   let fails = false;
@@ -13,24 +55,9 @@ testProgram(PAGE, "send", "prints the replies, and a member's error", async (pag
       return `dropped ${new TextDecoder().decode(data)}`;
     },
   });
-  expect(await page.run()).toBe(`the leader got 5 bytes\n${node.address} dropped user-1\n`);
+  expect(await page.run()).toBe(`the leader got 3 bytes\n${node.address} dropped user-1\n`);
   fails = true;
   expect(await page.run()).toMatch(/\n127\.0\.0\.1:\d+ .*no cache/);
-});
-
-testProgram(PAGE, "cache", "all pods drop a changed value", async (page) => {
-  const pods = await Promise.all([page.start(), page.start()]);
-  await until("a pod has both replies", () =>
-    pods.some(({ stdout }) => stdout.startsWith("dropped\ndropped\n")),
-  );
-});
-
-testProgram(PAGE, "housekeeping", "runs on the leader, then on the next", async (page) => {
-  const pods = await Promise.all([page.start(), page.start()]);
-  const working = () => pods.filter(({ stdout }) => stdout === "removing expired sessions\n");
-  await until("a leader", () => working().length === 1);
-  working()[0]?.child.kill("SIGTERM");
-  await until("the next leader", () => working().length === 2);
 });
 
 testProgram(PAGE, "streams", "gets a reply to each message", async (page) => {

@@ -1,92 +1,153 @@
-import { expect } from "bun:test";
+import { expect, test } from "bun:test";
+import { attach, connect } from "../../../src/client/index.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
-import { freePort, freePortRange } from "../../kit/ports.ts";
-import { until } from "../../kit/wait.ts";
+import { freePort } from "../../kit/ports.ts";
+import { failureOf, until } from "../../kit/wait.ts";
+import { blocksOf } from "./manual.ts";
 import { serveFlags } from "./serve-flags.ts";
-import { testProgram } from "./test-program.ts";
+import { type ProgramTest, testProgram } from "./test-program.ts";
 
 const PAGE = "docs/guide/owners.md";
+const START_MS = 60_000;
+const KEYS = Array.from({ length: 40 }, (_, i) => `calls/${i}`);
 
-function request(port: number, line: string, headers: Record<string, string> = {}) {
-  return fetch(`http://127.0.0.1:${port}/documents/one`, { method: "POST", body: line, headers });
+const text = (data: Uint8Array): string => new TextDecoder().decode(data);
+
+/** Starts the page's node, and its service. `startNode` starts the node again at the same addresses. */
+async function startPod(page: ProgramTest) {
+  const listeners = ["--peer-addr", "--http-addr"].flatMap((flag) => [
+    flag,
+    `127.0.0.1:${freePort()}`,
+  ]);
+  const flags = [...serveFlags(PAGE, "node", {}), ...listeners, "--lease", "5s"];
+  const startNode = () => serve(page.folder, flags);
+  const node = await startNode();
+  return { node, startNode, service: await page.start({ url: node.url }) };
 }
 
-async function post(port: number, line: string): Promise<string> {
-  return (await request(port, line)).text();
-}
-
-testProgram(PAGE, "tenants", "the count survives a move of the tenant, and back", async (page) => {
-  const startNode = (port: number) => serve(page.folder, serveFlags(PAGE, "nodes", { 3000: port }));
-  const node = await page.node({ lease: "2s", shards: 251, state: "viewer" });
-  const send = async () => new TextDecoder().decode(await node.sendToOwner("acme", "a call"));
-  const first = freePortRange(2);
-  const ports = [first, first + 1];
-  const services = await Promise.all(ports.map((port) => page.start({ args: [`${port}`] })));
-  const listens = (port: number) =>
-    Bun.connect({ hostname: "127.0.0.1", port, socket: { data() {} } }).then(
-      (socket) => socket.end() !== null,
-      () => false,
-    );
-  for (const port of ports) await until("the service listens", () => listens(port));
-
-  let calls = 0;
-  for (const port of [first, first + 1, first]) {
-    const owner = await startNode(port);
-    const printed = await page.run({ name: "send", url: owner.url });
-    expect(printed).toStartWith(`call ${++calls} at port ${port}`);
-    const replies = await Promise.all(Array.from({ length: 5 }, send));
-    expect(new Set(replies)).toEqual(new Set(replies.map(() => `call ${++calls} at port ${port}`)));
-    owner.process.child.kill("SIGTERM");
-    await owner.process.ended();
+test("the service has at most 25 lines, and 50 in Go", () => {
+  const services = blocksOf(PAGE).filter(({ name }) => name === "service");
+  expect(services.map(({ language }) => language)).toEqual(["python", "go", "js"]);
+  for (const { language, source } of services) {
+    const lines = source.trimEnd().split("\n");
+    expect(lines.length, language).toBeLessThanOrEqual(language === "go" ? 50 : 25);
   }
-  expect(await node.get("calls/acme")).toMatchObject([{ value: "18" }]);
-
-  // A request with a former owner's token writes nothing.
-  const headers = { "hedgerow-key": "acme", "hedgerow-lock": "former", "hedgerow-token": "1" };
-  expect(services.map(({ stderr }) => stderr)).toEqual(["", ""]);
-  const refused = await request(first, "late", headers).catch(() => null);
-  expect(refused?.status).not.toBe(200);
-  expect(await node.get("calls/acme")).toMatchObject([{ value: "18" }]);
-  if (page.language === "python" && services[1]) await page.stop(services[1]);
-});
-
-testProgram(PAGE, "documents", "no line of any pod is lost when the owner ends", async (page) => {
-  const first = freePortRange(2);
-  const [pod] = await Promise.all([page.start({ port: first }), page.start({ port: first + 1 })]);
-  const answers = (port: number) => post(port, "begin").catch(() => "");
-  await until("both answer", async () => (await answers(first)) && (await answers(first + 1)));
-  await post(first, "by the first");
-  expect(await post(first + 1, "by the second")).toEndWith("by the first\nby the second\n");
-  pod.child.kill("SIGTERM");
-  await pod.ended();
-  expect(await post(first + 1, "after a stop")).toEndWith(
-    "by the first\nby the second\nafter a stop\n",
-  );
 });
 
 testProgram(
   PAGE,
-  "documents",
-  "if a sender gives up after 200 ms while its handler takes 600 ms, the next line is not lost",
+  "service",
+  "leads, drops and counts on three nodes, across moves",
   async (page) => {
-    const node = await page.node();
-    const port = freePort();
-    const edit = (source: string) =>
-      source
-        .replace("documents.delete(key);", `$& if (text.endsWith("slow\\n")) await Bun.sleep(600);`)
-        .replace("return text;", `console.log("wrote " + line.length + " bytes"); $&`)
-        .replace(
-          "request.bytes()",
-          `$&, request.headers.has("impatient") ? { timeoutMs: 200 } : {}`,
-        );
-    const pod = await page.start({ port, edit });
-    await until("the pod answers", () => post(port, "begin").catch(() => ""));
-    expect((await request(port, "slow", { impatient: "yes" })).status).toBe(500);
-    expect(await post(port, "the next")).toEndWith("slow\nthe next\n");
-    await until("the slow handler has written", () => pod.stdout.includes("wrote 4 bytes"));
-    const [stored] = await node.get("one");
-    expect(stored?.value).toEndWith("slow\nthe next\n");
+    const pods = [await startPod(page), await startPod(page), await startPod(page)] as const;
+    const [stopped, restarted, lasting] = pods;
+    await using cluster = await attach(lasting.node.url, { timeoutMs: START_MS }); // has no role
+
+    let calls = 0;
+    /** Waits until these pods share the keys, and counts each key once. */
+    async function expectCountsAt(...owners: (typeof lasting)[]): Promise<void> {
+      const expected = new Set(owners.map(({ node }) => node.peer));
+      const isSettled = async () => {
+        const found = await Promise.all(KEYS.map((key) => cluster.ownerOf(key)));
+        return Bun.deepEquals(new Set(found.map((owner) => owner?.address)), expected);
+      };
+      await until("the pods share the keys", isSettled, START_MS);
+      const replies = await Promise.all(KEYS.map((key) => cluster.sendToOwner(key, "a call")));
+      expect(new Set(replies.map(text))).toEqual(new Set([`${++calls}`]));
+    }
+    const hadEntry = async ({ node }: typeof lasting) => {
+      const [reply] = await cluster.broadcast("user-1", { onlySendTo: [node.peer] });
+      return reply && "data" in reply ? text(reply.data).toLowerCase() : reply?.error;
+    };
+    const untilLeaderHasWorked = (...candidates: (typeof lasting)[]) =>
+      until("the leader's work", async () => {
+        const [written] = await cluster.get("leader");
+        const isCandidate = candidates.some(({ node }) => node.peer === written?.value);
+        return isCandidate && written?.value === cluster.leader;
+      });
+
+    await expectCountsAt(...pods);
+    await expectCountsAt(...pods);
+    await untilLeaderHasWorked(...pods);
+    expect([await hadEntry(stopped), await hadEntry(stopped)]).toEqual(["true", "false"]);
+
+    // The keys of a service leave it, are counted elsewhere, and return. It may have missed a broadcast.
+    restarted.node.process.child.kill("SIGTERM");
+    await restarted.node.process.ended();
+    await expectCountsAt(stopped, lasting);
+    await restarted.startNode();
+    await expectCountsAt(...pods);
+    expect(await hadEntry(restarted)).toBe("false");
+
+    await page.stop(stopped.service);
+    await expectCountsAt(restarted, lasting);
+    await untilLeaderHasWorked(restarted, lasting);
+
+    // A write that the owner does not know of, like a late put, fails one message and is not overwritten.
+    await cluster.put("calls/0", "100");
+    expect(await failureOf(cluster.sendToOwner("calls/0", ""))).toMatchObject({
+      code: "handler_failed",
+    });
+    expect(text(await cluster.sendToOwner("calls/0", ""))).toBe("101");
+    expect(await page.run({ name: "send", url: lasting.node.url })).toStartWith("1");
   },
+);
+
+for (const [language, reply, size] of [
+  ["python", /str\(cache\.pop.*/, "str(len(counters))"],
+  ["js", /`\$\{cache\.delete.*`/, "String(counters.size)"],
+] as const) {
+  const forgetsKeys = async (page: ProgramTest) => {
+    const { url, peer } = await serve(page.folder, [...serveFlags(PAGE, "node", {}), "--lease=5s"]);
+    await page.start({ url, edit: (source) => source.replace(reply, size) });
+    await using cluster = connect(url, { timeoutMs: START_MS });
+    const countInMemory = async () => {
+      const [reply] = await cluster.broadcast("", { onlySendTo: [peer] });
+      return reply && "data" in reply ? Number(text(reply.data)) : null;
+    };
+    await Promise.all(KEYS.map((key) => cluster.sendToOwner(key, "")));
+    expect(await countInMemory()).toBe(KEYS.length);
+    const other = await page.node({ lease: "5s", shards: 251, onKey: () => "" });
+    await until("only its own keys are in memory", async () => {
+      const kept = KEYS.filter((key) => other.owned(key) === null).length;
+      return kept < KEYS.length && (await countInMemory()) === kept;
+    });
+  };
+  testProgram(PAGE, "service", "forgets the keys that move away", forgetsKeys, language);
+}
+
+testProgram(
+  PAGE,
+  "service",
+  "with the library, the count continues after its owner's stop",
+  async (page) => {
+    const node = await page.node({ shards: 251, state: "viewer" });
+    for (const count of ["1", "2"]) {
+      const pod = await page.startAsLibrary({ shards: 251 });
+      expect(text(await node.sendToOwner("calls/acme", "", { timeoutMs: START_MS }))).toBe(count);
+      pod.child.kill("SIGTERM");
+      await pod.ended();
+    }
+  },
+  "js",
+);
+
+testProgram(
+  PAGE,
+  "service",
+  "if a sender gives up after 200 ms while its handler takes 600 ms, the next count is not lost",
+  async (page) => {
+    const { url } = await serve(page.folder, [...serveFlags(PAGE, "node", {}), "--lease", "5s"]);
+    const pause = "if (data.length > 0) await new Promise((resolve) => setTimeout(resolve, 600));";
+    await page.start({ url, edit: (source) => source.replace("const { version }", `${pause} $&`) });
+    await using cluster = connect(url, { timeoutMs: START_MS });
+    expect(text(await cluster.sendToOwner("calls/acme", ""))).toBe("1");
+    const failure = await failureOf(cluster.sendToOwner("calls/acme", "slow", { timeoutMs: 200 }));
+    expect(failure).toMatchObject({ code: "timeout" });
+    expect(text(await cluster.sendToOwner("calls/acme", ""))).toBe("3");
+    expect(await cluster.get("calls/acme")).toMatchObject([{ value: "3" }]);
+  },
+  "js",
 );
 
 testProgram(PAGE, "watchers", "gets each order once, also after a stop", async (page) => {

@@ -14,7 +14,7 @@ testProgram(PAGE, "service", "replies to its node, and refuses other requests", 
   await page.run({ name: "node", edit: withoutNode, url: "http://127.0.0.1:1" });
   const key = (await Bun.file(`${page.folder}/callback.key`).text()).trim();
   const port = freePort();
-  const service = await page.start({ port });
+  await page.start({ port });
   const post = async (ageSeconds: number, keys: string[], sent = "hello") => {
     const timestamp = `${Math.floor(Date.now() / 1000) - ageSeconds}`;
     const headers = { "hedgerow-kind": "send", "hedgerow-timestamp": timestamp };
@@ -35,5 +35,4 @@ testProgram(PAGE, "service", "replies to its node, and refuses other requests", 
   expect(await cluster.broadcast("hi")).toMatchObject([
     { data: new TextEncoder().encode("broadcast: 2 bytes") },
   ]);
-  if (page.language === "python") await page.stop(service);
 });

@@ -88,6 +88,16 @@ export class ProgramTest {
     return program;
   }
 
+  /** Starts an attaching program for Node as a node of its own on Bun, with the changes that the guide lists. */
+  async startAsLibrary(options: HedgerowOptions = {}): Promise<Process> {
+    const source = this.block.source
+      .replace('{ attach } from "hedgerow/client"', '{ Hedgerow } from "hedgerow"')
+      .replace(/attach\(".*?", \{/, `Hedgerow.start({ ...${JSON.stringify(options)},`)
+      .replace(/^.*(onGap|"SIGTERM").*\n/gm, "");
+    const command = await this.#commandOf({ ...this.block, language: "ts" }, source);
+    return startProcess([], this.folder, {}, command);
+  }
+
   /** Runs the program to its end, and expects exit code 0 and nothing on stderr. Returns its stdout. */
   async run(options: StartOptions = {}): Promise<string> {
     const program = await this.start(options);
@@ -158,14 +168,17 @@ async function makeProject(): Promise<string> {
   return folder;
 }
 
-/** Declares one test for each block of `page` that has the comment `<!-- name -->` above it. */
+/** Declares one test for each block of `page` that has the comment `<!-- name -->` above it, or for that in `language`. */
 export function testProgram(
   page: string,
   name: string,
   title: string,
   body: (program: ProgramTest) => Promise<void>,
+  language?: string,
 ): void {
-  const blocks = blocksOf(page).filter((block) => block.name === name);
+  const blocks = blocksOf(page).filter(
+    (block) => block.name === name && block.language === (language ?? block.language),
+  );
   if (blocks.length === 0) throw new Error(`${page} has no program ${name}`);
   for (const block of blocks) {
     const run = async () => body(new ProgramTest(block, await makeProject()));

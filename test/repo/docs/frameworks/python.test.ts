@@ -1,9 +1,12 @@
 import { describe, expect } from "bun:test";
 import { join } from "node:path";
+import { connect } from "../../../../src/client/index.ts";
 import type { Hedgerow } from "../../../../src/index.ts";
 import { temporaryFolder } from "../../../kit/at-end.ts";
 import type { Process } from "../../../kit/cli/process-kit.ts";
+import { serve } from "../../../kit/cli/serve-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
+import { blockWith } from "../shell.ts";
 import { outputOf, type Project, projectTests, startNode } from "./project.ts";
 
 const PAGE = "docs/guide/frameworks.md";
@@ -93,6 +96,53 @@ class Config(AppConfig):
       await project.expectCleanStop(server);
     });
   }
+
+  test("of three workers that attach, one leads and owns, all get broadcasts, and another takes over", async (project) => {
+    const { url } = await serve(await temporaryFolder(), [
+      "--attach",
+      "--shards=251",
+      "--lease=5s",
+    ]);
+    // The service of the guide to owners, which attaches in `start`, and says which worker acts.
+    const service = blockWith("docs/guide/owners.md", "on_key=count", {
+      "import hedgerow": "import hedgerow, os",
+      "http://127.0.0.1:9090": url,
+      "with hedgerow.attach": "def start():\n    node = hedgerow.attach",
+      " as node:": "",
+      "node.wait_closed()": 'os.write(1, b"attached\\n")',
+      "node.address": "str(os.getpid())",
+      "return str(calls + 1)": 'return f"{calls + 1} at {os.getpid()}"',
+      "def drop(key, message):": 'def drop(key, message):\n    os.write(1, b"dropped\\n")',
+    });
+    await project.run("django-admin startproject mysite .");
+    await project.addPageFiles();
+    await project.edit("mysite/background.py", /.*/s, service);
+    const server = await startGunicorn(project, "--preload");
+    await project.untilPrinted(server, "attached\n".repeat(3));
+
+    await using cluster = connect(url, { timeoutMs: 60_000 });
+    await cluster.broadcast("user-1");
+    await project.untilPrinted(server, "dropped\n".repeat(3));
+
+    /** Counts twenty keys, and returns the id of the one worker that has them all. */
+    async function expectOneOwner(calls: number): Promise<number> {
+      const sent = Array.from({ length: 20 }, (_, i) => cluster.sendToOwner(`calls/${i}`, ""));
+      const replies = new Set((await Promise.all(sent)).map((data) => `${Buffer.from(data)}`));
+      expect([...replies]).toEqual([expect.stringMatching(`^${calls} at `)]);
+      return Number([...replies][0]?.split(" ").at(-1));
+    }
+    const leaders = async () =>
+      (await cluster.get("leader", { limit: 10 })).map(({ value }) => Number(value));
+    const owner = await expectOneOwner(1);
+    const leader = await project.until(server, async () => (await leaders())[0]);
+    expect(new Set(await leaders())).toEqual(new Set([leader]));
+
+    for (const worker of new Set([owner, leader])) process.kill(worker, "SIGKILL");
+    await project.until(server, async () => (await leaders())[0] !== leader);
+    expect(await expectOneOwner(2)).not.toBe(owner);
+    await project.stop(server);
+    expect(outputOf(server)).not.toContain("Traceback");
+  });
 
   test("control: after a start in ready(), the views fail under --preload", async (project) => {
     await createSiteWithReady(project);

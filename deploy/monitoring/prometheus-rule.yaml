@@ -98,6 +98,18 @@ spec:
             summary: "{{ $labels.instance }} lost the keys that it owned."
             description: The node stalled, or the database responded too late. Check the CPU limit and the latency of the database.
             runbook: docs/operate/runbook.md#the-leader-is-sick
+        # A service that crashes again and again has a process most of the time.
+        - alert: HedgerowProcessMissing
+          expr: |
+            hedgerow_attached_processes == 0
+              or increase(hedgerow_attachments_expired_total[15m]) > 2
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} has no attached process, or keeps losing its processes."
+            description: The service beside the node is down, crashes or hangs. Check its log, and run hedgerow status.
+            runbook: docs/operate/runbook.md#a-node-has-no-process
         # The ranges of 3 minutes bridge a change of the leader, which reports all schedules.
         - alert: HedgerowScheduleFails
           expr: |

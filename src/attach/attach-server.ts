@@ -5,11 +5,12 @@ import { HedgerowError } from "../errors.ts";
 import type * as wire from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { lockRowName } from "../lease/row-name.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
+import type { Family } from "../observe/families.ts";
 import { memberToWire } from "../rpc/member-wire.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { ShardRowNames } from "../store/shard-rows.ts";
+import { attachMetrics } from "./attach-metrics.ts";
 import type { AttachNode } from "./attach-node.ts";
-import type { Roles } from "./attachment.ts";
 import { Attachments } from "./attachments.ts";
 import { Grants } from "./grants.ts";
 import { MessageRelay } from "./message-relay.ts";
@@ -21,14 +22,6 @@ const NO_STORE_LEASE_MS = 5_000;
 const LAST_RESULTS_MS = 1_000;
 /** A joining member that is older than this many milliseconds has run without this node. */
 const NEW_MEMBER_MS = 5_000;
-
-/** An attached process, for the node's status. */
-export interface AttachedProcess {
-  readonly process: string;
-  readonly roles: Roles;
-  /** The roles for which it is the node's active process. It stands by for its other roles. */
-  readonly active: { readonly leads: boolean; readonly owns: boolean };
-}
 
 /**
  * The node's side of `attach`: serves the calls of attached processes.
@@ -123,12 +116,33 @@ export class AttachServer {
   }
 
   /** The attached processes, oldest first. */
-  processes(): AttachedProcess[] {
-    return Array.from(this.#attachments.all(), (attachment) => ({
-      process: attachment.process,
-      roles: attachment.roles,
-      active: this.grants.isActive(attachment),
-    }));
+  processes(): MessageInitShape<typeof wire.ProcessStatusSchema>[] {
+    return Array.from(this.#attachments.all(), (attachment) => {
+      const { leads, owns, handlesBroadcast } = attachment.roles;
+      const active = this.grants.isActive(attachment);
+      return {
+        name: attachment.process,
+        active: trueKeys({
+          leadership: active.leads,
+          keys: active.owns,
+          broadcasts: handlesBroadcast,
+        }),
+        standby: trueKeys({ leadership: leads && !active.leads, keys: owns && !active.owns }),
+      };
+    });
+  }
+
+  /** Whether the process that is active for the leadership handles messages to the leader. */
+  get handlesSend(): boolean {
+    return this.grants.leadership?.active?.roles.handlesSend ?? false;
+  }
+
+  metrics(): Family[] {
+    return attachMetrics({
+      roles: Array.from(this.#attachments.all(), ({ roles }) => roles),
+      expiredAttachments: this.#attachments.expired,
+      expiredGrants: this.grants.expired,
+    });
   }
 
   /** Refuses new attachments, and resolves when the processes have let go of their grants and messages. */
@@ -143,6 +157,10 @@ export class AttachServer {
     this.#isStopping = true;
     this.#attachments.close(stoppingError());
   }
+}
+
+function trueKeys(flags: Readonly<Record<string, boolean>>): string[] {
+  return Object.keys(flags).filter((key) => flags[key]);
 }
 
 function stoppingError(): HedgerowError {

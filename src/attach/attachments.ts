@@ -24,6 +24,8 @@ interface AttachmentsOptions {
 /** The live attachments of a node, by id. */
 export class Attachments {
   readonly leaseMs: number;
+  /** Number of attachments that have expired. */
+  expired = 0;
   readonly #live = new Map<string, Attachment>();
 
   constructor(private readonly options: AttachmentsOptions) {
@@ -94,6 +96,7 @@ export class Attachments {
     const { logger, onEnd } = this.options;
     const { id, process } = attachment;
     this.#live.delete(id);
+    if (how === "expired") this.expired++;
     if (how === "detached") logger.info("process detached", { process });
     else logger.warn("an attached process stopped renewing: see its log", { process });
     attachment.close(attachmentEndedError(), received);

@@ -43,6 +43,8 @@ export interface GrantLedgerOptions {
  * granted once. Has no I/O. DESIGN.md shows why that is safe.
  */
 export class GrantLedger<Process> {
+  /** Number of grants that have ended by time, without a confirmation. */
+  expired = 0;
   readonly #open = new Map<number, OpenGrant<Process>>();
   /** The last granted token of each shard. */
   readonly #granted = new Map<number, number>();
@@ -147,7 +149,9 @@ export class GrantLedger<Process> {
 
   #expire(): void {
     const now = this.options.clock.now();
-    this.#end([...this.#open.values()].filter(({ until }) => now >= until));
+    const over = [...this.#open.values()].filter(({ until }) => now >= until);
+    this.expired += over.length;
+    this.#end(over);
   }
 
   #end(grants: readonly OpenGrant<Process>[]): void {

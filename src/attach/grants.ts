@@ -154,6 +154,12 @@ export class Grants {
     };
   }
 
+  /** Numbers of grants that have ended by time, without a confirmation. */
+  get expired(): Record<"leader" | "shard", number> {
+    const leader = this.leadership?.ledger.expired ?? 0;
+    return { leader, shard: this.#shards?.ledger.expired ?? 0 };
+  }
+
   /** A process stays active while it has the role. Then the oldest one follows. `renewing` is about to get a response. */
   #chooseActive(renewing: Attachment | null): void {
     for (const [name, role] of this.#roles) {

@@ -40,6 +40,7 @@ import { Schedules } from "../schedules/schedules.ts";
 import type * as api from "../api/index.ts";
 import type { NodeConfig } from "./config.ts";
 import { ClusterReporter } from "./cluster-reporter.ts";
+import { ProcessReporter } from "./process-reporter.ts";
 import { ClientWaits } from "../claim-admin/client-waits.ts";
 import { ClusterClaims } from "../claim-admin/cluster-claims.ts";
 import { HoldDirectory } from "../claim-admin/older-hold-directory.ts";
@@ -109,6 +110,7 @@ export interface ClientParts extends Pick<
   | "semaphores"
 > {
   readonly reporter: Pick<ClusterReporter, "report">;
+  readonly processReporter: Pick<ProcessReporter, "report">;
 }
 
 /**
@@ -137,6 +139,7 @@ export class Core {
   readonly holds: HoldDirectory;
   readonly waits: ClientWaits;
   readonly reporter: ClusterReporter;
+  readonly processReporter: ProcessReporter;
   readonly joining: SeedJoiner;
   /** null: no process may attach. */
   readonly attachServer: AttachServer | null;
@@ -346,6 +349,15 @@ export class Core {
     this.reporter = this.#add(
       new ClusterReporter({ runtime, peers, limits, config, gossip, node: this }),
     );
+    this.processReporter = this.#add(
+      new ProcessReporter({
+        address: config.address,
+        peers,
+        gossip,
+        owners: this.#owners,
+        processes: () => this.attachServer?.processes(),
+      }),
+    );
     this.#sharder = new MemberSharder(config.sharder, logger, () => this.members());
     if (goNodes !== undefined) {
       this.#add(goNodes).attach({
@@ -448,7 +460,8 @@ export class Core {
 
   /** Names of the program's handlers that run only on the leader. */
   get leaderHandlers(): string[] {
-    const { config, tasks } = this;
+    const { config, tasks, attachServer } = this;
+    if (attachServer !== null) return attachServer.handlesSend ? ["onSend"] : [];
     const given = (["onSend", "onStream"] as const).filter(
       (name) => config[name] !== undefined && config.demoHandlers?.includes(name) !== true,
     );
@@ -502,11 +515,12 @@ export class Core {
       label: this.config.label,
     });
     const { election, log, locks, semaphores } = this;
-    if (election === null) return members;
+    const attached = this.attachServer?.metrics() ?? [];
+    if (election === null) return [...members, ...attached];
     const { lease, leader } = election;
     const shards = this.#owners?.shardHolder.stats ?? {};
     const stored = storeMetrics({ lease, leader, log, locks, semaphores, shards });
-    return [...members, ...stored, ...taskMetrics(this.tasks, this.schedules)];
+    return [...members, ...stored, ...taskMetrics(this.tasks, this.schedules), ...attached];
   }
 
   get state(): api.PeerStateName {

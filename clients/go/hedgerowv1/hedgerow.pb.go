@@ -87,7 +87,9 @@ type StatusRequest struct {
 	// Fills `StatusResponse.log_time`, for which the node may read the database.
 	AskLogTime *bool `protobuf:"varint,2,opt,name=ask_log_time,json=askLogTime,proto3,oneof" json:"ask_log_time,omitempty"`
 	// Fills `StatusResponse.problem`, for which the node pings the database. Takes up to a second.
-	AskReadiness  *bool `protobuf:"varint,3,opt,name=ask_readiness,json=askReadiness,proto3,oneof" json:"ask_readiness,omitempty"`
+	AskReadiness *bool `protobuf:"varint,3,opt,name=ask_readiness,json=askReadiness,proto3,oneof" json:"ask_readiness,omitempty"`
+	// Adds the other members to `StatusResponse.attach`. Takes up to a second.
+	AskProcesses  *bool `protobuf:"varint,4,opt,name=ask_processes,json=askProcesses,proto3,oneof" json:"ask_processes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -143,6 +145,13 @@ func (x *StatusRequest) GetAskReadiness() bool {
 	return false
 }
 
+func (x *StatusRequest) GetAskProcesses() bool {
+	if x != nil && x.AskProcesses != nil {
+		return *x.AskProcesses
+	}
+	return false
+}
+
 type StatusResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// `host:port` of this node's peer listener.
@@ -169,7 +178,10 @@ type StatusResponse struct {
 	LogTime *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=log_time,json=logTime,proto3" json:"log_time,omitempty"`
 	// Reason why the node is not ready, as `/readyz` gives it. Absent if the node is ready, without `ask_readiness`, and
 	// on nodes before 0.3.0.
-	Problem       *string `protobuf:"bytes,11,opt,name=problem,proto3,oneof" json:"problem,omitempty"`
+	Problem *string `protobuf:"bytes,11,opt,name=problem,proto3,oneof" json:"problem,omitempty"`
+	// This node's attached processes, and with `ask_processes` those of all members. Absent if none of these nodes is
+	// known to run with `--attach`, and on nodes before 0.5.0.
+	Attach        *AttachReport `protobuf:"bytes,12,opt,name=attach,proto3,oneof" json:"attach,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -281,6 +293,195 @@ func (x *StatusResponse) GetProblem() string {
 	return ""
 }
 
+func (x *StatusResponse) GetAttach() *AttachReport {
+	if x != nil {
+		return x.Attach
+	}
+	return nil
+}
+
+// The processes that are attached to nodes.
+type AttachReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The nodes with `--attach`, and the members that did not respond, sorted by address.
+	Nodes []*NodeProcesses `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	// Number of shards for which the called node knows no owner. 0 without `--shards`.
+	ShardsWithoutOwner uint32 `protobuf:"varint,2,opt,name=shards_without_owner,json=shardsWithoutOwner,proto3" json:"shards_without_owner,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
+}
+
+func (x *AttachReport) Reset() {
+	*x = AttachReport{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttachReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttachReport) ProtoMessage() {}
+
+func (x *AttachReport) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttachReport.ProtoReflect.Descriptor instead.
+func (*AttachReport) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *AttachReport) GetNodes() []*NodeProcesses {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *AttachReport) GetShardsWithoutOwner() uint32 {
+	if x != nil {
+		return x.ShardsWithoutOwner
+	}
+	return 0
+}
+
+type NodeProcesses struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// `host:port` of the node's peer listener.
+	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	// Oldest first.
+	Processes []*ProcessStatus `protobuf:"bytes,2,rep,name=processes,proto3" json:"processes,omitempty"`
+	// Error code if the member did not respond.
+	Error         string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NodeProcesses) Reset() {
+	*x = NodeProcesses{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NodeProcesses) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NodeProcesses) ProtoMessage() {}
+
+func (x *NodeProcesses) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NodeProcesses.ProtoReflect.Descriptor instead.
+func (*NodeProcesses) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *NodeProcesses) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *NodeProcesses) GetProcesses() []*ProcessStatus {
+	if x != nil {
+		return x.Processes
+	}
+	return nil
+}
+
+func (x *NodeProcesses) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+// An attached process. Its roles are `leadership`, `keys` and `broadcasts`.
+type ProcessStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name from `AttachRequest.process`.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Roles for which it is its node's active process. With `leadership` it leads while its node does.
+	Active []string `protobuf:"bytes,2,rep,name=active,proto3" json:"active,omitempty"`
+	// Roles that it offers while another process of its node is active.
+	Standby       []string `protobuf:"bytes,3,rep,name=standby,proto3" json:"standby,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProcessStatus) Reset() {
+	*x = ProcessStatus{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProcessStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProcessStatus) ProtoMessage() {}
+
+func (x *ProcessStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProcessStatus.ProtoReflect.Descriptor instead.
+func (*ProcessStatus) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ProcessStatus) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ProcessStatus) GetActive() []string {
+	if x != nil {
+		return x.Active
+	}
+	return nil
+}
+
+func (x *ProcessStatus) GetStandby() []string {
+	if x != nil {
+		return x.Standby
+	}
+	return nil
+}
+
 // Conditions of all nodes, for troubleshooting. `hedgerow doctor` shows them.
 type ClusterReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -292,7 +493,7 @@ type ClusterReport struct {
 
 func (x *ClusterReport) Reset() {
 	*x = ClusterReport{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[2]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -304,7 +505,7 @@ func (x *ClusterReport) String() string {
 func (*ClusterReport) ProtoMessage() {}
 
 func (x *ClusterReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[2]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -317,7 +518,7 @@ func (x *ClusterReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterReport.ProtoReflect.Descriptor instead.
 func (*ClusterReport) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{2}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ClusterReport) GetNodes() []*NodeReport {
@@ -347,7 +548,7 @@ type NodeReport struct {
 
 func (x *NodeReport) Reset() {
 	*x = NodeReport{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[3]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -359,7 +560,7 @@ func (x *NodeReport) String() string {
 func (*NodeReport) ProtoMessage() {}
 
 func (x *NodeReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[3]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -372,7 +573,7 @@ func (x *NodeReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeReport.ProtoReflect.Descriptor instead.
 func (*NodeReport) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{3}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *NodeReport) GetAddress() string {
@@ -434,7 +635,7 @@ type NodeCondition struct {
 
 func (x *NodeCondition) Reset() {
 	*x = NodeCondition{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[4]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -446,7 +647,7 @@ func (x *NodeCondition) String() string {
 func (*NodeCondition) ProtoMessage() {}
 
 func (x *NodeCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[4]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -459,7 +660,7 @@ func (x *NodeCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeCondition.ProtoReflect.Descriptor instead.
 func (*NodeCondition) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{4}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *NodeCondition) GetRelease() string {
@@ -532,7 +733,7 @@ type NodeRole struct {
 
 func (x *NodeRole) Reset() {
 	*x = NodeRole{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[5]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -544,7 +745,7 @@ func (x *NodeRole) String() string {
 func (*NodeRole) ProtoMessage() {}
 
 func (x *NodeRole) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[5]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -557,7 +758,7 @@ func (x *NodeRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRole.ProtoReflect.Descriptor instead.
 func (*NodeRole) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{5}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *NodeRole) GetPassive() bool {
@@ -593,7 +794,7 @@ type ProcessLimits struct {
 
 func (x *ProcessLimits) Reset() {
 	*x = ProcessLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[6]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -605,7 +806,7 @@ func (x *ProcessLimits) String() string {
 func (*ProcessLimits) ProtoMessage() {}
 
 func (x *ProcessLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[6]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -618,7 +819,7 @@ func (x *ProcessLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessLimits.ProtoReflect.Descriptor instead.
 func (*ProcessLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{6}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ProcessLimits) GetMemoryLimitBytes() uint64 {
@@ -680,7 +881,7 @@ type NodeSettings struct {
 
 func (x *NodeSettings) Reset() {
 	*x = NodeSettings{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[7]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -692,7 +893,7 @@ func (x *NodeSettings) String() string {
 func (*NodeSettings) ProtoMessage() {}
 
 func (x *NodeSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[7]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -705,7 +906,7 @@ func (x *NodeSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSettings.ProtoReflect.Descriptor instead.
 func (*NodeSettings) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{7}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *NodeSettings) GetStore() string {
@@ -763,7 +964,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[8]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -775,7 +976,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[8]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -788,7 +989,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{8}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MemberStatus) GetAddress() string {
@@ -845,7 +1046,7 @@ type WatchMembersRequest struct {
 
 func (x *WatchMembersRequest) Reset() {
 	*x = WatchMembersRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[9]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -857,7 +1058,7 @@ func (x *WatchMembersRequest) String() string {
 func (*WatchMembersRequest) ProtoMessage() {}
 
 func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[9]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -870,7 +1071,7 @@ func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersRequest.ProtoReflect.Descriptor instead.
 func (*WatchMembersRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{9}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *WatchMembersRequest) GetParticipantsOnly() bool {
@@ -897,7 +1098,7 @@ type WatchMembersResponse struct {
 
 func (x *WatchMembersResponse) Reset() {
 	*x = WatchMembersResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[10]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -909,7 +1110,7 @@ func (x *WatchMembersResponse) String() string {
 func (*WatchMembersResponse) ProtoMessage() {}
 
 func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[10]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -922,7 +1123,7 @@ func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersResponse.ProtoReflect.Descriptor instead.
 func (*WatchMembersResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{10}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *WatchMembersResponse) GetMembers() []*MemberStatus {
@@ -966,7 +1167,7 @@ type PutRequest struct {
 
 func (x *PutRequest) Reset() {
 	*x = PutRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[11]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -978,7 +1179,7 @@ func (x *PutRequest) String() string {
 func (*PutRequest) ProtoMessage() {}
 
 func (x *PutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[11]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -991,7 +1192,7 @@ func (x *PutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRequest.ProtoReflect.Descriptor instead.
 func (*PutRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{11}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PutRequest) GetKey() string {
@@ -1064,7 +1265,7 @@ type Fence struct {
 
 func (x *Fence) Reset() {
 	*x = Fence{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[12]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1076,7 +1277,7 @@ func (x *Fence) String() string {
 func (*Fence) ProtoMessage() {}
 
 func (x *Fence) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[12]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1089,7 +1290,7 @@ func (x *Fence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fence.ProtoReflect.Descriptor instead.
 func (*Fence) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{12}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Fence) GetName() string {
@@ -1120,7 +1321,7 @@ type PutResponse struct {
 
 func (x *PutResponse) Reset() {
 	*x = PutResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[13]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1132,7 +1333,7 @@ func (x *PutResponse) String() string {
 func (*PutResponse) ProtoMessage() {}
 
 func (x *PutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[13]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1145,7 +1346,7 @@ func (x *PutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutResponse.ProtoReflect.Descriptor instead.
 func (*PutResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{13}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PutResponse) GetId() string {
@@ -1194,7 +1395,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[14]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1206,7 +1407,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[14]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1219,7 +1420,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{14}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TransactRequest) GetConditions() []*KeyCondition {
@@ -1289,7 +1490,7 @@ type KeyCondition struct {
 
 func (x *KeyCondition) Reset() {
 	*x = KeyCondition{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[15]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1301,7 +1502,7 @@ func (x *KeyCondition) String() string {
 func (*KeyCondition) ProtoMessage() {}
 
 func (x *KeyCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[15]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1314,7 +1515,7 @@ func (x *KeyCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyCondition.ProtoReflect.Descriptor instead.
 func (*KeyCondition) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{15}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *KeyCondition) GetKey() string {
@@ -1351,7 +1552,7 @@ type KeyPut struct {
 
 func (x *KeyPut) Reset() {
 	*x = KeyPut{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[16]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1363,7 +1564,7 @@ func (x *KeyPut) String() string {
 func (*KeyPut) ProtoMessage() {}
 
 func (x *KeyPut) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[16]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1376,7 +1577,7 @@ func (x *KeyPut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyPut.ProtoReflect.Descriptor instead.
 func (*KeyPut) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{16}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *KeyPut) GetKey() string {
@@ -1421,7 +1622,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[17]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1433,7 +1634,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[17]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1446,7 +1647,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{17}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *TransactResponse) GetId() string {
@@ -1492,7 +1693,7 @@ type DeleteRequest struct {
 
 func (x *DeleteRequest) Reset() {
 	*x = DeleteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[18]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1504,7 +1705,7 @@ func (x *DeleteRequest) String() string {
 func (*DeleteRequest) ProtoMessage() {}
 
 func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[18]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1517,7 +1718,7 @@ func (x *DeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{18}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DeleteRequest) GetKey() string {
@@ -1585,7 +1786,7 @@ type DeleteResponse struct {
 
 func (x *DeleteResponse) Reset() {
 	*x = DeleteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[19]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1597,7 +1798,7 @@ func (x *DeleteResponse) String() string {
 func (*DeleteResponse) ProtoMessage() {}
 
 func (x *DeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[19]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1610,7 +1811,7 @@ func (x *DeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteResponse.ProtoReflect.Descriptor instead.
 func (*DeleteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{19}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeleteResponse) GetId() string {
@@ -1657,7 +1858,7 @@ type PurgeRequest struct {
 
 func (x *PurgeRequest) Reset() {
 	*x = PurgeRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[20]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1669,7 +1870,7 @@ func (x *PurgeRequest) String() string {
 func (*PurgeRequest) ProtoMessage() {}
 
 func (x *PurgeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[20]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1682,7 +1883,7 @@ func (x *PurgeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeRequest.ProtoReflect.Descriptor instead.
 func (*PurgeRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{20}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PurgeRequest) GetKey() string {
@@ -1747,7 +1948,7 @@ type PurgeResponse struct {
 
 func (x *PurgeResponse) Reset() {
 	*x = PurgeResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[21]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1759,7 +1960,7 @@ func (x *PurgeResponse) String() string {
 func (*PurgeResponse) ProtoMessage() {}
 
 func (x *PurgeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[21]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1772,7 +1973,7 @@ func (x *PurgeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeResponse.ProtoReflect.Descriptor instead.
 func (*PurgeResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{21}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PurgeResponse) GetId() string {
@@ -1821,7 +2022,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[22]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1833,7 +2034,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[22]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1846,7 +2047,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{22}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetRequest) GetKey() string {
@@ -1883,7 +2084,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[23]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1895,7 +2096,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[23]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1908,7 +2109,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{23}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GetResponse) GetEntries() []*Entry {
@@ -1952,7 +2153,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[24]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1964,7 +2165,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[24]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1977,7 +2178,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{24}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Entry) GetKey() string {
@@ -2057,7 +2258,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[25]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2069,7 +2270,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[25]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2082,7 +2283,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{25}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListRequest) GetPrefix() string {
@@ -2122,7 +2323,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[26]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2134,7 +2335,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[26]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2147,7 +2348,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{26}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListResponse) GetEntries() []*Entry {
@@ -2185,7 +2386,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[27]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2197,7 +2398,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[27]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2210,7 +2411,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{27}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *KeysRequest) GetPrefix() string {
@@ -2246,7 +2447,7 @@ type KeysResponse struct {
 
 func (x *KeysResponse) Reset() {
 	*x = KeysResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[28]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2258,7 +2459,7 @@ func (x *KeysResponse) String() string {
 func (*KeysResponse) ProtoMessage() {}
 
 func (x *KeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[28]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2271,7 +2472,7 @@ func (x *KeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysResponse.ProtoReflect.Descriptor instead.
 func (*KeysResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{28}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *KeysResponse) GetKeys() []*KeyInfo {
@@ -2301,7 +2502,7 @@ type KeyInfo struct {
 
 func (x *KeyInfo) Reset() {
 	*x = KeyInfo{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[29]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2313,7 +2514,7 @@ func (x *KeyInfo) String() string {
 func (*KeyInfo) ProtoMessage() {}
 
 func (x *KeyInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[29]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2326,7 +2527,7 @@ func (x *KeyInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyInfo.ProtoReflect.Descriptor instead.
 func (*KeyInfo) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{29}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *KeyInfo) GetKey() string {
@@ -2360,7 +2561,7 @@ type SendRequest struct {
 
 func (x *SendRequest) Reset() {
 	*x = SendRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[30]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2372,7 +2573,7 @@ func (x *SendRequest) String() string {
 func (*SendRequest) ProtoMessage() {}
 
 func (x *SendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[30]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2385,7 +2586,7 @@ func (x *SendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendRequest.ProtoReflect.Descriptor instead.
 func (*SendRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{30}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SendRequest) GetData() []byte {
@@ -2405,7 +2606,7 @@ type SendResponse struct {
 
 func (x *SendResponse) Reset() {
 	*x = SendResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[31]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2417,7 +2618,7 @@ func (x *SendResponse) String() string {
 func (*SendResponse) ProtoMessage() {}
 
 func (x *SendResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[31]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2430,7 +2631,7 @@ func (x *SendResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendResponse.ProtoReflect.Descriptor instead.
 func (*SendResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{31}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SendResponse) GetData() []byte {
@@ -2449,7 +2650,7 @@ type OwnerRequest struct {
 
 func (x *OwnerRequest) Reset() {
 	*x = OwnerRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[32]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2461,7 +2662,7 @@ func (x *OwnerRequest) String() string {
 func (*OwnerRequest) ProtoMessage() {}
 
 func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[32]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2474,7 +2675,7 @@ func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnerRequest.ProtoReflect.Descriptor instead.
 func (*OwnerRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{32}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *OwnerRequest) GetKey() string {
@@ -2506,7 +2707,7 @@ type OwnerResponse struct {
 
 func (x *OwnerResponse) Reset() {
 	*x = OwnerResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[33]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2518,7 +2719,7 @@ func (x *OwnerResponse) String() string {
 func (*OwnerResponse) ProtoMessage() {}
 
 func (x *OwnerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[33]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2531,7 +2732,7 @@ func (x *OwnerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnerResponse.ProtoReflect.Descriptor instead.
 func (*OwnerResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{33}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *OwnerResponse) GetOwner() string {
@@ -2590,7 +2791,7 @@ type SendToOwnerRequest struct {
 
 func (x *SendToOwnerRequest) Reset() {
 	*x = SendToOwnerRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[34]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2602,7 +2803,7 @@ func (x *SendToOwnerRequest) String() string {
 func (*SendToOwnerRequest) ProtoMessage() {}
 
 func (x *SendToOwnerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[34]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2615,7 +2816,7 @@ func (x *SendToOwnerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendToOwnerRequest.ProtoReflect.Descriptor instead.
 func (*SendToOwnerRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{34}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SendToOwnerRequest) GetKey() string {
@@ -2649,7 +2850,7 @@ type SendToOwnerResponse struct {
 
 func (x *SendToOwnerResponse) Reset() {
 	*x = SendToOwnerResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[35]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2661,7 +2862,7 @@ func (x *SendToOwnerResponse) String() string {
 func (*SendToOwnerResponse) ProtoMessage() {}
 
 func (x *SendToOwnerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[35]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2674,7 +2875,7 @@ func (x *SendToOwnerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendToOwnerResponse.ProtoReflect.Descriptor instead.
 func (*SendToOwnerResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{35}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SendToOwnerResponse) GetData() []byte {
@@ -2698,7 +2899,7 @@ type BroadcastRequest struct {
 
 func (x *BroadcastRequest) Reset() {
 	*x = BroadcastRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[36]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2710,7 +2911,7 @@ func (x *BroadcastRequest) String() string {
 func (*BroadcastRequest) ProtoMessage() {}
 
 func (x *BroadcastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[36]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2723,7 +2924,7 @@ func (x *BroadcastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroadcastRequest.ProtoReflect.Descriptor instead.
 func (*BroadcastRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{36}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *BroadcastRequest) GetData() []byte {
@@ -2762,7 +2963,7 @@ type BroadcastResponse struct {
 
 func (x *BroadcastResponse) Reset() {
 	*x = BroadcastResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[37]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2774,7 +2975,7 @@ func (x *BroadcastResponse) String() string {
 func (*BroadcastResponse) ProtoMessage() {}
 
 func (x *BroadcastResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[37]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2787,7 +2988,7 @@ func (x *BroadcastResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroadcastResponse.ProtoReflect.Descriptor instead.
 func (*BroadcastResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{37}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *BroadcastResponse) GetNode() string {
@@ -2853,7 +3054,7 @@ type StreamToLeaderRequest struct {
 
 func (x *StreamToLeaderRequest) Reset() {
 	*x = StreamToLeaderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[38]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2865,7 +3066,7 @@ func (x *StreamToLeaderRequest) String() string {
 func (*StreamToLeaderRequest) ProtoMessage() {}
 
 func (x *StreamToLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[38]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2878,7 +3079,7 @@ func (x *StreamToLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamToLeaderRequest.ProtoReflect.Descriptor instead.
 func (*StreamToLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{38}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *StreamToLeaderRequest) GetPart() isStreamToLeaderRequest_Part {
@@ -2935,7 +3136,7 @@ type StreamToLeaderOpen struct {
 
 func (x *StreamToLeaderOpen) Reset() {
 	*x = StreamToLeaderOpen{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[39]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2947,7 +3148,7 @@ func (x *StreamToLeaderOpen) String() string {
 func (*StreamToLeaderOpen) ProtoMessage() {}
 
 func (x *StreamToLeaderOpen) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[39]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2960,7 +3161,7 @@ func (x *StreamToLeaderOpen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamToLeaderOpen.ProtoReflect.Descriptor instead.
 func (*StreamToLeaderOpen) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{39}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *StreamToLeaderOpen) GetMetadata() map[string]string {
@@ -2980,7 +3181,7 @@ type StreamToLeaderResponse struct {
 
 func (x *StreamToLeaderResponse) Reset() {
 	*x = StreamToLeaderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[40]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2992,7 +3193,7 @@ func (x *StreamToLeaderResponse) String() string {
 func (*StreamToLeaderResponse) ProtoMessage() {}
 
 func (x *StreamToLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[40]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3005,7 +3206,7 @@ func (x *StreamToLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamToLeaderResponse.ProtoReflect.Descriptor instead.
 func (*StreamToLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{40}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *StreamToLeaderResponse) GetData() []byte {
@@ -3028,7 +3229,7 @@ type StreamBroadcastRequest struct {
 
 func (x *StreamBroadcastRequest) Reset() {
 	*x = StreamBroadcastRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[41]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3040,7 +3241,7 @@ func (x *StreamBroadcastRequest) String() string {
 func (*StreamBroadcastRequest) ProtoMessage() {}
 
 func (x *StreamBroadcastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[41]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3053,7 +3254,7 @@ func (x *StreamBroadcastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamBroadcastRequest.ProtoReflect.Descriptor instead.
 func (*StreamBroadcastRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{41}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *StreamBroadcastRequest) GetPart() isStreamBroadcastRequest_Part {
@@ -3114,7 +3315,7 @@ type StreamBroadcastOpen struct {
 
 func (x *StreamBroadcastOpen) Reset() {
 	*x = StreamBroadcastOpen{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[42]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3126,7 +3327,7 @@ func (x *StreamBroadcastOpen) String() string {
 func (*StreamBroadcastOpen) ProtoMessage() {}
 
 func (x *StreamBroadcastOpen) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[42]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3139,7 +3340,7 @@ func (x *StreamBroadcastOpen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamBroadcastOpen.ProtoReflect.Descriptor instead.
 func (*StreamBroadcastOpen) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{42}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *StreamBroadcastOpen) GetMetadata() map[string]string {
@@ -3178,7 +3379,7 @@ type StreamBroadcastResponse struct {
 
 func (x *StreamBroadcastResponse) Reset() {
 	*x = StreamBroadcastResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[43]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3190,7 +3391,7 @@ func (x *StreamBroadcastResponse) String() string {
 func (*StreamBroadcastResponse) ProtoMessage() {}
 
 func (x *StreamBroadcastResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[43]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3203,7 +3404,7 @@ func (x *StreamBroadcastResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamBroadcastResponse.ProtoReflect.Descriptor instead.
 func (*StreamBroadcastResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{43}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *StreamBroadcastResponse) GetNode() string {
@@ -3267,7 +3468,7 @@ type StreamFailure struct {
 
 func (x *StreamFailure) Reset() {
 	*x = StreamFailure{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[44]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3279,7 +3480,7 @@ func (x *StreamFailure) String() string {
 func (*StreamFailure) ProtoMessage() {}
 
 func (x *StreamFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[44]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3292,7 +3493,7 @@ func (x *StreamFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamFailure.ProtoReflect.Descriptor instead.
 func (*StreamFailure) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{44}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *StreamFailure) GetCode() string {
@@ -3323,7 +3524,7 @@ type WatchLogRequest struct {
 
 func (x *WatchLogRequest) Reset() {
 	*x = WatchLogRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[45]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3335,7 +3536,7 @@ func (x *WatchLogRequest) String() string {
 func (*WatchLogRequest) ProtoMessage() {}
 
 func (x *WatchLogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[45]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3348,7 +3549,7 @@ func (x *WatchLogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchLogRequest.ProtoReflect.Descriptor instead.
 func (*WatchLogRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{45}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *WatchLogRequest) GetKey() string {
@@ -3382,7 +3583,7 @@ type WatchLogResponse struct {
 
 func (x *WatchLogResponse) Reset() {
 	*x = WatchLogResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[46]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3394,7 +3595,7 @@ func (x *WatchLogResponse) String() string {
 func (*WatchLogResponse) ProtoMessage() {}
 
 func (x *WatchLogResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[46]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3407,7 +3608,7 @@ func (x *WatchLogResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchLogResponse.ProtoReflect.Descriptor instead.
 func (*WatchLogResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{46}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *WatchLogResponse) GetEntry() *Entry {
@@ -3434,7 +3635,7 @@ type WatchPrefixRequest struct {
 
 func (x *WatchPrefixRequest) Reset() {
 	*x = WatchPrefixRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[47]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3446,7 +3647,7 @@ func (x *WatchPrefixRequest) String() string {
 func (*WatchPrefixRequest) ProtoMessage() {}
 
 func (x *WatchPrefixRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[47]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3459,7 +3660,7 @@ func (x *WatchPrefixRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPrefixRequest.ProtoReflect.Descriptor instead.
 func (*WatchPrefixRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{47}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *WatchPrefixRequest) GetPrefix() string {
@@ -3513,7 +3714,7 @@ type WatchPrefixResponse struct {
 
 func (x *WatchPrefixResponse) Reset() {
 	*x = WatchPrefixResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[48]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3525,7 +3726,7 @@ func (x *WatchPrefixResponse) String() string {
 func (*WatchPrefixResponse) ProtoMessage() {}
 
 func (x *WatchPrefixResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[48]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3538,7 +3739,7 @@ func (x *WatchPrefixResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPrefixResponse.ProtoReflect.Descriptor instead.
 func (*WatchPrefixResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{48}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *WatchPrefixResponse) GetEntries() []*Entry {
@@ -3603,7 +3804,7 @@ type HoldLockRequest struct {
 
 func (x *HoldLockRequest) Reset() {
 	*x = HoldLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[49]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3615,7 +3816,7 @@ func (x *HoldLockRequest) String() string {
 func (*HoldLockRequest) ProtoMessage() {}
 
 func (x *HoldLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[49]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3628,7 +3829,7 @@ func (x *HoldLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLockRequest.ProtoReflect.Descriptor instead.
 func (*HoldLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{49}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *HoldLockRequest) GetName() string {
@@ -3682,7 +3883,7 @@ type HoldLockResponse struct {
 
 func (x *HoldLockResponse) Reset() {
 	*x = HoldLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[50]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3694,7 +3895,7 @@ func (x *HoldLockResponse) String() string {
 func (*HoldLockResponse) ProtoMessage() {}
 
 func (x *HoldLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[50]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3707,7 +3908,7 @@ func (x *HoldLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldLockResponse.ProtoReflect.Descriptor instead.
 func (*HoldLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{50}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *HoldLockResponse) GetToken() string {
@@ -3744,7 +3945,7 @@ type HoldSemaphoreRequest struct {
 
 func (x *HoldSemaphoreRequest) Reset() {
 	*x = HoldSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[51]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3756,7 +3957,7 @@ func (x *HoldSemaphoreRequest) String() string {
 func (*HoldSemaphoreRequest) ProtoMessage() {}
 
 func (x *HoldSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[51]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3769,7 +3970,7 @@ func (x *HoldSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*HoldSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{51}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *HoldSemaphoreRequest) GetName() string {
@@ -3822,7 +4023,7 @@ type HoldSemaphoreResponse struct {
 
 func (x *HoldSemaphoreResponse) Reset() {
 	*x = HoldSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[52]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3834,7 +4035,7 @@ func (x *HoldSemaphoreResponse) String() string {
 func (*HoldSemaphoreResponse) ProtoMessage() {}
 
 func (x *HoldSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[52]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3847,7 +4048,7 @@ func (x *HoldSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*HoldSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{52}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *HoldSemaphoreResponse) GetOwner() string {
@@ -3874,7 +4075,7 @@ type KeepHoldRequest struct {
 
 func (x *KeepHoldRequest) Reset() {
 	*x = KeepHoldRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3886,7 +4087,7 @@ func (x *KeepHoldRequest) String() string {
 func (*KeepHoldRequest) ProtoMessage() {}
 
 func (x *KeepHoldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[53]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3899,7 +4100,7 @@ func (x *KeepHoldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepHoldRequest.ProtoReflect.Descriptor instead.
 func (*KeepHoldRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{53}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *KeepHoldRequest) GetHold() string {
@@ -3920,7 +4121,7 @@ type KeepHoldResponse struct {
 
 func (x *KeepHoldResponse) Reset() {
 	*x = KeepHoldResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3932,7 +4133,7 @@ func (x *KeepHoldResponse) String() string {
 func (*KeepHoldResponse) ProtoMessage() {}
 
 func (x *KeepHoldResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[54]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3945,7 +4146,7 @@ func (x *KeepHoldResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepHoldResponse.ProtoReflect.Descriptor instead.
 func (*KeepHoldResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{54}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *KeepHoldResponse) GetLease() *durationpb.Duration {
@@ -3979,7 +4180,7 @@ type AcquireLockRequest struct {
 
 func (x *AcquireLockRequest) Reset() {
 	*x = AcquireLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3991,7 +4192,7 @@ func (x *AcquireLockRequest) String() string {
 func (*AcquireLockRequest) ProtoMessage() {}
 
 func (x *AcquireLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[55]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4004,7 +4205,7 @@ func (x *AcquireLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLockRequest.ProtoReflect.Descriptor instead.
 func (*AcquireLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{55}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AcquireLockRequest) GetName() string {
@@ -4070,7 +4271,7 @@ type AcquireLockResponse struct {
 
 func (x *AcquireLockResponse) Reset() {
 	*x = AcquireLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4082,7 +4283,7 @@ func (x *AcquireLockResponse) String() string {
 func (*AcquireLockResponse) ProtoMessage() {}
 
 func (x *AcquireLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[56]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4095,7 +4296,7 @@ func (x *AcquireLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLockResponse.ProtoReflect.Descriptor instead.
 func (*AcquireLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{56}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AcquireLockResponse) GetToken() string {
@@ -4123,7 +4324,7 @@ type ReleaseLockRequest struct {
 
 func (x *ReleaseLockRequest) Reset() {
 	*x = ReleaseLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4135,7 +4336,7 @@ func (x *ReleaseLockRequest) String() string {
 func (*ReleaseLockRequest) ProtoMessage() {}
 
 func (x *ReleaseLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[57]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4148,7 +4349,7 @@ func (x *ReleaseLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLockRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{57}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ReleaseLockRequest) GetName() string {
@@ -4175,7 +4376,7 @@ type ReleaseLockResponse struct {
 
 func (x *ReleaseLockResponse) Reset() {
 	*x = ReleaseLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4187,7 +4388,7 @@ func (x *ReleaseLockResponse) String() string {
 func (*ReleaseLockResponse) ProtoMessage() {}
 
 func (x *ReleaseLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[58]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4200,7 +4401,7 @@ func (x *ReleaseLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLockResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{58}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ReleaseLockResponse) GetReleased() bool {
@@ -4236,7 +4437,7 @@ type AcquireSemaphoreRequest struct {
 
 func (x *AcquireSemaphoreRequest) Reset() {
 	*x = AcquireSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4248,7 +4449,7 @@ func (x *AcquireSemaphoreRequest) String() string {
 func (*AcquireSemaphoreRequest) ProtoMessage() {}
 
 func (x *AcquireSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[59]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4261,7 +4462,7 @@ func (x *AcquireSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*AcquireSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{59}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *AcquireSemaphoreRequest) GetName() string {
@@ -4326,7 +4527,7 @@ type AcquireSemaphoreResponse struct {
 
 func (x *AcquireSemaphoreResponse) Reset() {
 	*x = AcquireSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4338,7 +4539,7 @@ func (x *AcquireSemaphoreResponse) String() string {
 func (*AcquireSemaphoreResponse) ProtoMessage() {}
 
 func (x *AcquireSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[60]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4351,7 +4552,7 @@ func (x *AcquireSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*AcquireSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{60}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *AcquireSemaphoreResponse) GetOwner() string {
@@ -4382,7 +4583,7 @@ type ReleaseSemaphoreRequest struct {
 
 func (x *ReleaseSemaphoreRequest) Reset() {
 	*x = ReleaseSemaphoreRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4394,7 +4595,7 @@ func (x *ReleaseSemaphoreRequest) String() string {
 func (*ReleaseSemaphoreRequest) ProtoMessage() {}
 
 func (x *ReleaseSemaphoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[61]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4407,7 +4608,7 @@ func (x *ReleaseSemaphoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSemaphoreRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseSemaphoreRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{61}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ReleaseSemaphoreRequest) GetName() string {
@@ -4441,7 +4642,7 @@ type ReleaseSemaphoreResponse struct {
 
 func (x *ReleaseSemaphoreResponse) Reset() {
 	*x = ReleaseSemaphoreResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4453,7 +4654,7 @@ func (x *ReleaseSemaphoreResponse) String() string {
 func (*ReleaseSemaphoreResponse) ProtoMessage() {}
 
 func (x *ReleaseSemaphoreResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[62]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4466,7 +4667,7 @@ func (x *ReleaseSemaphoreResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseSemaphoreResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseSemaphoreResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{62}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ReleaseSemaphoreResponse) GetReleased() bool {
@@ -4486,7 +4687,7 @@ type CancelWaitRequest struct {
 
 func (x *CancelWaitRequest) Reset() {
 	*x = CancelWaitRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4498,7 +4699,7 @@ func (x *CancelWaitRequest) String() string {
 func (*CancelWaitRequest) ProtoMessage() {}
 
 func (x *CancelWaitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[63]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4511,7 +4712,7 @@ func (x *CancelWaitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelWaitRequest.ProtoReflect.Descriptor instead.
 func (*CancelWaitRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{63}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *CancelWaitRequest) GetWaitId() string {
@@ -4529,7 +4730,7 @@ type CancelWaitResponse struct {
 
 func (x *CancelWaitResponse) Reset() {
 	*x = CancelWaitResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4541,7 +4742,7 @@ func (x *CancelWaitResponse) String() string {
 func (*CancelWaitResponse) ProtoMessage() {}
 
 func (x *CancelWaitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[64]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4554,7 +4755,7 @@ func (x *CancelWaitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelWaitResponse.ProtoReflect.Descriptor instead.
 func (*CancelWaitResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{64}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{67}
 }
 
 type ClaimsRequest struct {
@@ -4567,7 +4768,7 @@ type ClaimsRequest struct {
 
 func (x *ClaimsRequest) Reset() {
 	*x = ClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4579,7 +4780,7 @@ func (x *ClaimsRequest) String() string {
 func (*ClaimsRequest) ProtoMessage() {}
 
 func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[65]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4592,7 +4793,7 @@ func (x *ClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsRequest.ProtoReflect.Descriptor instead.
 func (*ClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{65}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ClaimsRequest) GetName() string {
@@ -4618,7 +4819,7 @@ type ClaimsResponse struct {
 
 func (x *ClaimsResponse) Reset() {
 	*x = ClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4630,7 +4831,7 @@ func (x *ClaimsResponse) String() string {
 func (*ClaimsResponse) ProtoMessage() {}
 
 func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[66]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4643,7 +4844,7 @@ func (x *ClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimsResponse.ProtoReflect.Descriptor instead.
 func (*ClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{66}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ClaimsResponse) GetLeaseLeft() *durationpb.Duration {
@@ -4699,7 +4900,7 @@ type ClaimStatus struct {
 
 func (x *ClaimStatus) Reset() {
 	*x = ClaimStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4711,7 +4912,7 @@ func (x *ClaimStatus) String() string {
 func (*ClaimStatus) ProtoMessage() {}
 
 func (x *ClaimStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[67]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4724,7 +4925,7 @@ func (x *ClaimStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimStatus.ProtoReflect.Descriptor instead.
 func (*ClaimStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{67}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ClaimStatus) GetName() string {
@@ -4804,7 +5005,7 @@ type Claimant struct {
 
 func (x *Claimant) Reset() {
 	*x = Claimant{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4816,7 +5017,7 @@ func (x *Claimant) String() string {
 func (*Claimant) ProtoMessage() {}
 
 func (x *Claimant) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[68]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4829,7 +5030,7 @@ func (x *Claimant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claimant.ProtoReflect.Descriptor instead.
 func (*Claimant) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{68}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Claimant) GetNode() string {
@@ -4885,7 +5086,7 @@ type RevokeLockRequest struct {
 
 func (x *RevokeLockRequest) Reset() {
 	*x = RevokeLockRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4897,7 +5098,7 @@ func (x *RevokeLockRequest) String() string {
 func (*RevokeLockRequest) ProtoMessage() {}
 
 func (x *RevokeLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[69]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4910,7 +5111,7 @@ func (x *RevokeLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeLockRequest.ProtoReflect.Descriptor instead.
 func (*RevokeLockRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{69}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RevokeLockRequest) GetName() string {
@@ -4939,7 +5140,7 @@ type RevokeLockResponse struct {
 
 func (x *RevokeLockResponse) Reset() {
 	*x = RevokeLockResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4951,7 +5152,7 @@ func (x *RevokeLockResponse) String() string {
 func (*RevokeLockResponse) ProtoMessage() {}
 
 func (x *RevokeLockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[70]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4964,7 +5165,7 @@ func (x *RevokeLockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeLockResponse.ProtoReflect.Descriptor instead.
 func (*RevokeLockResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{70}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RevokeLockResponse) GetHolder() *Claimant {
@@ -4993,7 +5194,7 @@ type RevokePermitRequest struct {
 
 func (x *RevokePermitRequest) Reset() {
 	*x = RevokePermitRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5005,7 +5206,7 @@ func (x *RevokePermitRequest) String() string {
 func (*RevokePermitRequest) ProtoMessage() {}
 
 func (x *RevokePermitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[71]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5018,7 +5219,7 @@ func (x *RevokePermitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitRequest.ProtoReflect.Descriptor instead.
 func (*RevokePermitRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{71}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RevokePermitRequest) GetName() string {
@@ -5047,7 +5248,7 @@ type RevokePermitResponse struct {
 
 func (x *RevokePermitResponse) Reset() {
 	*x = RevokePermitResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5059,7 +5260,7 @@ func (x *RevokePermitResponse) String() string {
 func (*RevokePermitResponse) ProtoMessage() {}
 
 func (x *RevokePermitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[72]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5072,7 +5273,7 @@ func (x *RevokePermitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokePermitResponse.ProtoReflect.Descriptor instead.
 func (*RevokePermitResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{72}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RevokePermitResponse) GetHolder() *Claimant {
@@ -5102,7 +5303,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5114,7 +5315,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[73]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5127,7 +5328,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{73}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -5158,7 +5359,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5170,7 +5371,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[74]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5183,7 +5384,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{74}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *StepDownResponse) GetFormer() string {
@@ -5215,7 +5416,7 @@ type ShardsRequest struct {
 
 func (x *ShardsRequest) Reset() {
 	*x = ShardsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5227,7 +5428,7 @@ func (x *ShardsRequest) String() string {
 func (*ShardsRequest) ProtoMessage() {}
 
 func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[75]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5240,7 +5441,7 @@ func (x *ShardsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsRequest.ProtoReflect.Descriptor instead.
 func (*ShardsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{75}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{78}
 }
 
 type ShardsResponse struct {
@@ -5255,7 +5456,7 @@ type ShardsResponse struct {
 
 func (x *ShardsResponse) Reset() {
 	*x = ShardsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5267,7 +5468,7 @@ func (x *ShardsResponse) String() string {
 func (*ShardsResponse) ProtoMessage() {}
 
 func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[76]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5280,7 +5481,7 @@ func (x *ShardsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardsResponse.ProtoReflect.Descriptor instead.
 func (*ShardsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{76}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ShardsResponse) GetShards() uint32 {
@@ -5310,7 +5511,7 @@ type ShardOwner struct {
 
 func (x *ShardOwner) Reset() {
 	*x = ShardOwner{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5322,7 +5523,7 @@ func (x *ShardOwner) String() string {
 func (*ShardOwner) ProtoMessage() {}
 
 func (x *ShardOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[77]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5335,7 +5536,7 @@ func (x *ShardOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardOwner.ProtoReflect.Descriptor instead.
 func (*ShardOwner) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{77}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ShardOwner) GetAddress() string {
@@ -5360,7 +5561,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5372,7 +5573,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[78]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5385,7 +5586,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{78}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{81}
 }
 
 type SchedulesResponse struct {
@@ -5398,7 +5599,7 @@ type SchedulesResponse struct {
 
 func (x *SchedulesResponse) Reset() {
 	*x = SchedulesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5410,7 +5611,7 @@ func (x *SchedulesResponse) String() string {
 func (*SchedulesResponse) ProtoMessage() {}
 
 func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[79]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5423,7 +5624,7 @@ func (x *SchedulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesResponse.ProtoReflect.Descriptor instead.
 func (*SchedulesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{79}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SchedulesResponse) GetSchedules() []*ScheduleStatus {
@@ -5455,7 +5656,7 @@ type ScheduleStatus struct {
 
 func (x *ScheduleStatus) Reset() {
 	*x = ScheduleStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5467,7 +5668,7 @@ func (x *ScheduleStatus) String() string {
 func (*ScheduleStatus) ProtoMessage() {}
 
 func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[80]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5480,7 +5681,7 @@ func (x *ScheduleStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleStatus.ProtoReflect.Descriptor instead.
 func (*ScheduleStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{80}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ScheduleStatus) GetName() string {
@@ -5558,7 +5759,7 @@ type RunStatus struct {
 
 func (x *RunStatus) Reset() {
 	*x = RunStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5570,7 +5771,7 @@ func (x *RunStatus) String() string {
 func (*RunStatus) ProtoMessage() {}
 
 func (x *RunStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[81]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5583,7 +5784,7 @@ func (x *RunStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStatus.ProtoReflect.Descriptor instead.
 func (*RunStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{81}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *RunStatus) GetTime() *timestamppb.Timestamp {
@@ -5652,7 +5853,7 @@ type ScheduleRunsRequest struct {
 
 func (x *ScheduleRunsRequest) Reset() {
 	*x = ScheduleRunsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5664,7 +5865,7 @@ func (x *ScheduleRunsRequest) String() string {
 func (*ScheduleRunsRequest) ProtoMessage() {}
 
 func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[82]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5677,7 +5878,7 @@ func (x *ScheduleRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsRequest.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{82}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ScheduleRunsRequest) GetName() string {
@@ -5697,7 +5898,7 @@ type ScheduleRunsResponse struct {
 
 func (x *ScheduleRunsResponse) Reset() {
 	*x = ScheduleRunsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5709,7 +5910,7 @@ func (x *ScheduleRunsResponse) String() string {
 func (*ScheduleRunsResponse) ProtoMessage() {}
 
 func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[83]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5722,7 +5923,7 @@ func (x *ScheduleRunsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleRunsResponse.ProtoReflect.Descriptor instead.
 func (*ScheduleRunsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{83}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ScheduleRunsResponse) GetRuns() []*RunStatus {
@@ -5742,7 +5943,7 @@ type RunScheduleRequest struct {
 
 func (x *RunScheduleRequest) Reset() {
 	*x = RunScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5754,7 +5955,7 @@ func (x *RunScheduleRequest) String() string {
 func (*RunScheduleRequest) ProtoMessage() {}
 
 func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[84]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5767,7 +5968,7 @@ func (x *RunScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleRequest.ProtoReflect.Descriptor instead.
 func (*RunScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{84}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RunScheduleRequest) GetName() string {
@@ -5787,7 +5988,7 @@ type RunScheduleResponse struct {
 
 func (x *RunScheduleResponse) Reset() {
 	*x = RunScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5799,7 +6000,7 @@ func (x *RunScheduleResponse) String() string {
 func (*RunScheduleResponse) ProtoMessage() {}
 
 func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[85]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5812,7 +6013,7 @@ func (x *RunScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunScheduleResponse.ProtoReflect.Descriptor instead.
 func (*RunScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{85}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RunScheduleResponse) GetRun() *RunStatus {
@@ -5832,7 +6033,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5844,7 +6045,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[86]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5857,7 +6058,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{86}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -5875,7 +6076,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5887,7 +6088,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[87]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5900,7 +6101,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{87}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
 }
 
 type AcquireRunRequest struct {
@@ -5935,7 +6136,7 @@ type AcquireRunRequest struct {
 
 func (x *AcquireRunRequest) Reset() {
 	*x = AcquireRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5947,7 +6148,7 @@ func (x *AcquireRunRequest) String() string {
 func (*AcquireRunRequest) ProtoMessage() {}
 
 func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[88]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5960,7 +6161,7 @@ func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{88}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *AcquireRunRequest) GetName() string {
@@ -6061,7 +6262,7 @@ type AcquireRunResponse struct {
 
 func (x *AcquireRunResponse) Reset() {
 	*x = AcquireRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6073,7 +6274,7 @@ func (x *AcquireRunResponse) String() string {
 func (*AcquireRunResponse) ProtoMessage() {}
 
 func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6086,7 +6287,7 @@ func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunResponse.ProtoReflect.Descriptor instead.
 func (*AcquireRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *AcquireRunResponse) GetRun() *RunStatus {
@@ -6143,7 +6344,7 @@ type RenewRunRequest struct {
 
 func (x *RenewRunRequest) Reset() {
 	*x = RenewRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6155,7 +6356,7 @@ func (x *RenewRunRequest) String() string {
 func (*RenewRunRequest) ProtoMessage() {}
 
 func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6168,7 +6369,7 @@ func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RenewRunRequest) GetName() string {
@@ -6198,7 +6399,7 @@ type RenewRunResponse struct {
 
 func (x *RenewRunResponse) Reset() {
 	*x = RenewRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6210,7 +6411,7 @@ func (x *RenewRunResponse) String() string {
 func (*RenewRunResponse) ProtoMessage() {}
 
 func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6223,7 +6424,7 @@ func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *RenewRunResponse) GetLease() *durationpb.Duration {
@@ -6258,7 +6459,7 @@ type FinishRunRequest struct {
 
 func (x *FinishRunRequest) Reset() {
 	*x = FinishRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6270,7 +6471,7 @@ func (x *FinishRunRequest) String() string {
 func (*FinishRunRequest) ProtoMessage() {}
 
 func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6283,7 +6484,7 @@ func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunRequest.ProtoReflect.Descriptor instead.
 func (*FinishRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *FinishRunRequest) GetName() string {
@@ -6324,7 +6525,7 @@ type FinishRunResponse struct {
 
 func (x *FinishRunResponse) Reset() {
 	*x = FinishRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6336,7 +6537,7 @@ func (x *FinishRunResponse) String() string {
 func (*FinishRunResponse) ProtoMessage() {}
 
 func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6349,7 +6550,7 @@ func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunResponse.ProtoReflect.Descriptor instead.
 func (*FinishRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *FinishRunResponse) GetRun() *RunStatus {
@@ -6374,7 +6575,7 @@ type SpillWriteRequest struct {
 
 func (x *SpillWriteRequest) Reset() {
 	*x = SpillWriteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6386,7 +6587,7 @@ func (x *SpillWriteRequest) String() string {
 func (*SpillWriteRequest) ProtoMessage() {}
 
 func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6399,7 +6600,7 @@ func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteRequest.ProtoReflect.Descriptor instead.
 func (*SpillWriteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SpillWriteRequest) GetName() string {
@@ -6437,7 +6638,7 @@ type SpillLimits struct {
 
 func (x *SpillLimits) Reset() {
 	*x = SpillLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6449,7 +6650,7 @@ func (x *SpillLimits) String() string {
 func (*SpillLimits) ProtoMessage() {}
 
 func (x *SpillLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6462,7 +6663,7 @@ func (x *SpillLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillLimits.ProtoReflect.Descriptor instead.
 func (*SpillLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *SpillLimits) GetMemoryBytes() uint64 {
@@ -6501,7 +6702,7 @@ type SpillWriteResponse struct {
 
 func (x *SpillWriteResponse) Reset() {
 	*x = SpillWriteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6513,7 +6714,7 @@ func (x *SpillWriteResponse) String() string {
 func (*SpillWriteResponse) ProtoMessage() {}
 
 func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6526,7 +6727,7 @@ func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteResponse.ProtoReflect.Descriptor instead.
 func (*SpillWriteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *SpillWriteResponse) GetRecords() uint64 {
@@ -6579,7 +6780,7 @@ type SpillStatus struct {
 
 func (x *SpillStatus) Reset() {
 	*x = SpillStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6591,7 +6792,7 @@ func (x *SpillStatus) String() string {
 func (*SpillStatus) ProtoMessage() {}
 
 func (x *SpillStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6604,7 +6805,7 @@ func (x *SpillStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatus.ProtoReflect.Descriptor instead.
 func (*SpillStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SpillStatus) GetRecords() uint64 {
@@ -6695,7 +6896,7 @@ type SpillTier struct {
 
 func (x *SpillTier) Reset() {
 	*x = SpillTier{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6707,7 +6908,7 @@ func (x *SpillTier) String() string {
 func (*SpillTier) ProtoMessage() {}
 
 func (x *SpillTier) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6720,7 +6921,7 @@ func (x *SpillTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillTier.ProtoReflect.Descriptor instead.
 func (*SpillTier) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SpillTier) GetRecords() uint64 {
@@ -6748,7 +6949,7 @@ type SpillReadRequest struct {
 
 func (x *SpillReadRequest) Reset() {
 	*x = SpillReadRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6760,7 +6961,7 @@ func (x *SpillReadRequest) String() string {
 func (*SpillReadRequest) ProtoMessage() {}
 
 func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6773,7 +6974,7 @@ func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadRequest.ProtoReflect.Descriptor instead.
 func (*SpillReadRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SpillReadRequest) GetName() string {
@@ -6801,7 +7002,7 @@ type SpillReadResponse struct {
 
 func (x *SpillReadResponse) Reset() {
 	*x = SpillReadResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6813,7 +7014,7 @@ func (x *SpillReadResponse) String() string {
 func (*SpillReadResponse) ProtoMessage() {}
 
 func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6826,7 +7027,7 @@ func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadResponse.ProtoReflect.Descriptor instead.
 func (*SpillReadResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SpillReadResponse) GetFirst() uint64 {
@@ -6852,7 +7053,7 @@ type SpillCloseRequest struct {
 
 func (x *SpillCloseRequest) Reset() {
 	*x = SpillCloseRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6864,7 +7065,7 @@ func (x *SpillCloseRequest) String() string {
 func (*SpillCloseRequest) ProtoMessage() {}
 
 func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6877,7 +7078,7 @@ func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseRequest.ProtoReflect.Descriptor instead.
 func (*SpillCloseRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SpillCloseRequest) GetName() string {
@@ -6895,7 +7096,7 @@ type SpillCloseResponse struct {
 
 func (x *SpillCloseResponse) Reset() {
 	*x = SpillCloseResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6907,7 +7108,7 @@ func (x *SpillCloseResponse) String() string {
 func (*SpillCloseResponse) ProtoMessage() {}
 
 func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6920,7 +7121,7 @@ func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseResponse.ProtoReflect.Descriptor instead.
 func (*SpillCloseResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
 }
 
 type SpillStatsRequest struct {
@@ -6933,7 +7134,7 @@ type SpillStatsRequest struct {
 
 func (x *SpillStatsRequest) Reset() {
 	*x = SpillStatsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6945,7 +7146,7 @@ func (x *SpillStatsRequest) String() string {
 func (*SpillStatsRequest) ProtoMessage() {}
 
 func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6958,7 +7159,7 @@ func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsRequest.ProtoReflect.Descriptor instead.
 func (*SpillStatsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *SpillStatsRequest) GetName() string {
@@ -6977,7 +7178,7 @@ type SpillStatsResponse struct {
 
 func (x *SpillStatsResponse) Reset() {
 	*x = SpillStatsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6989,7 +7190,7 @@ func (x *SpillStatsResponse) String() string {
 func (*SpillStatsResponse) ProtoMessage() {}
 
 func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7002,7 +7203,7 @@ func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsResponse.ProtoReflect.Descriptor instead.
 func (*SpillStatsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *SpillStatsResponse) GetStores() []*SpillStatus {
@@ -7022,7 +7223,7 @@ type BatchReadsRequest struct {
 
 func (x *BatchReadsRequest) Reset() {
 	*x = BatchReadsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7034,7 +7235,7 @@ func (x *BatchReadsRequest) String() string {
 func (*BatchReadsRequest) ProtoMessage() {}
 
 func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7047,7 +7248,7 @@ func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
 func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
@@ -7067,7 +7268,7 @@ type BatchReadsResponse struct {
 
 func (x *BatchReadsResponse) Reset() {
 	*x = BatchReadsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7079,7 +7280,7 @@ func (x *BatchReadsResponse) String() string {
 func (*BatchReadsResponse) ProtoMessage() {}
 
 func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7092,7 +7293,7 @@ func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
 func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *BatchReadsResponse) GetResults() []*BatchedResult {
@@ -7112,7 +7313,7 @@ type BatchWritesRequest struct {
 
 func (x *BatchWritesRequest) Reset() {
 	*x = BatchWritesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7124,7 +7325,7 @@ func (x *BatchWritesRequest) String() string {
 func (*BatchWritesRequest) ProtoMessage() {}
 
 func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7137,7 +7338,7 @@ func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
 func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
@@ -7157,7 +7358,7 @@ type BatchWritesResponse struct {
 
 func (x *BatchWritesResponse) Reset() {
 	*x = BatchWritesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7169,7 +7370,7 @@ func (x *BatchWritesResponse) String() string {
 func (*BatchWritesResponse) ProtoMessage() {}
 
 func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7182,7 +7383,7 @@ func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
 func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *BatchWritesResponse) GetResults() []*BatchedResult {
@@ -7202,7 +7403,7 @@ type BatchClaimsRequest struct {
 
 func (x *BatchClaimsRequest) Reset() {
 	*x = BatchClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7214,7 +7415,7 @@ func (x *BatchClaimsRequest) String() string {
 func (*BatchClaimsRequest) ProtoMessage() {}
 
 func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7227,7 +7428,7 @@ func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
 func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
@@ -7247,7 +7448,7 @@ type BatchClaimsResponse struct {
 
 func (x *BatchClaimsResponse) Reset() {
 	*x = BatchClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7259,7 +7460,7 @@ func (x *BatchClaimsResponse) String() string {
 func (*BatchClaimsResponse) ProtoMessage() {}
 
 func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7272,7 +7473,7 @@ func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
 func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
@@ -7301,7 +7502,7 @@ type BatchedCall struct {
 
 func (x *BatchedCall) Reset() {
 	*x = BatchedCall{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7313,7 +7514,7 @@ func (x *BatchedCall) String() string {
 func (*BatchedCall) ProtoMessage() {}
 
 func (x *BatchedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7326,7 +7527,7 @@ func (x *BatchedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
 func (*BatchedCall) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *BatchedCall) GetMethod() string {
@@ -7381,7 +7582,7 @@ type BatchedResult struct {
 
 func (x *BatchedResult) Reset() {
 	*x = BatchedResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7393,7 +7594,7 @@ func (x *BatchedResult) String() string {
 func (*BatchedResult) ProtoMessage() {}
 
 func (x *BatchedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7406,7 +7607,7 @@ func (x *BatchedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
 func (*BatchedResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *BatchedResult) GetIndex() uint32 {
@@ -7488,7 +7689,7 @@ type BatchedError struct {
 
 func (x *BatchedError) Reset() {
 	*x = BatchedError{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7500,7 +7701,7 @@ func (x *BatchedError) String() string {
 func (*BatchedError) ProtoMessage() {}
 
 func (x *BatchedError) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7513,7 +7714,7 @@ func (x *BatchedError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
 func (*BatchedError) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *BatchedError) GetStatus() uint32 {
@@ -7547,7 +7748,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7559,7 +7760,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7572,7 +7773,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *AttachRequest) GetProcess() string {
@@ -7606,7 +7807,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7618,7 +7819,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7631,7 +7832,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *AttachResponse) GetAttachment() string {
@@ -7709,7 +7910,7 @@ type RenewAttachmentRequest struct {
 
 func (x *RenewAttachmentRequest) Reset() {
 	*x = RenewAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7721,7 +7922,7 @@ func (x *RenewAttachmentRequest) String() string {
 func (*RenewAttachmentRequest) ProtoMessage() {}
 
 func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7734,7 +7935,7 @@ func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RenewAttachmentRequest) GetAttachment() string {
@@ -7790,7 +7991,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7802,7 +8003,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7815,7 +8016,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -7866,7 +8067,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7878,7 +8079,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7891,7 +8092,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -7927,7 +8128,7 @@ type ProcessRoles struct {
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7939,7 +8140,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7952,7 +8153,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -8005,7 +8206,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8017,7 +8218,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8030,7 +8231,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -8072,7 +8273,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8084,7 +8285,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8097,7 +8298,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -8169,7 +8370,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8181,7 +8382,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8194,7 +8395,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -8300,7 +8501,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8312,7 +8513,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8325,7 +8526,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -8358,7 +8559,7 @@ type DeliveryResult struct {
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8370,7 +8571,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8383,7 +8584,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -8460,7 +8661,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8472,7 +8673,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8485,7 +8686,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
 }
 
 type DetachRequest struct {
@@ -8500,7 +8701,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8512,7 +8713,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8525,7 +8726,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -8550,7 +8751,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8562,7 +8763,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8575,7 +8776,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
 }
 
 type LookUpSharderRequest struct {
@@ -8591,7 +8792,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8603,7 +8804,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8616,7 +8817,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -8650,7 +8851,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8662,7 +8863,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8675,7 +8876,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -8711,7 +8912,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8723,7 +8924,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8736,7 +8937,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -8808,7 +9009,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8820,7 +9021,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8833,7 +9034,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -8854,15 +9055,17 @@ var File_hedgerow_v1_hedgerow_proto protoreflect.FileDescriptor
 
 const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\n" +
-	"\x1ahedgerow/v1/hedgerow.proto\x12\vhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa4\x01\n" +
+	"\x1ahedgerow/v1/hedgerow.proto\x12\vhedgerow.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe0\x01\n" +
 	"\rStatusRequest\x12\x1f\n" +
 	"\vask_members\x18\x01 \x01(\bR\n" +
 	"askMembers\x12%\n" +
 	"\fask_log_time\x18\x02 \x01(\bH\x00R\n" +
 	"askLogTime\x88\x01\x01\x12(\n" +
-	"\rask_readiness\x18\x03 \x01(\bH\x01R\faskReadiness\x88\x01\x01B\x0f\n" +
+	"\rask_readiness\x18\x03 \x01(\bH\x01R\faskReadiness\x88\x01\x01\x12(\n" +
+	"\rask_processes\x18\x04 \x01(\bH\x02R\faskProcesses\x88\x01\x01B\x0f\n" +
 	"\r_ask_log_timeB\x10\n" +
-	"\x0e_ask_readiness\"\xaf\x03\n" +
+	"\x0e_ask_readinessB\x10\n" +
+	"\x0e_ask_processes\"\xf2\x03\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1b\n" +
@@ -8876,9 +9079,22 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\tgo_leader\x18\t \x01(\tR\bgoLeader\x125\n" +
 	"\blog_time\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\alogTime\x12\x1d\n" +
-	"\aproblem\x18\v \x01(\tH\x00R\aproblem\x88\x01\x01B\n" +
+	"\aproblem\x18\v \x01(\tH\x00R\aproblem\x88\x01\x01\x126\n" +
+	"\x06attach\x18\f \x01(\v2\x19.hedgerow.v1.AttachReportH\x01R\x06attach\x88\x01\x01B\n" +
 	"\n" +
-	"\b_problem\">\n" +
+	"\b_problemB\t\n" +
+	"\a_attach\"r\n" +
+	"\fAttachReport\x120\n" +
+	"\x05nodes\x18\x01 \x03(\v2\x1a.hedgerow.v1.NodeProcessesR\x05nodes\x120\n" +
+	"\x14shards_without_owner\x18\x02 \x01(\rR\x12shardsWithoutOwner\"y\n" +
+	"\rNodeProcesses\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x128\n" +
+	"\tprocesses\x18\x02 \x03(\v2\x1a.hedgerow.v1.ProcessStatusR\tprocesses\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\"U\n" +
+	"\rProcessStatus\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06active\x18\x02 \x03(\tR\x06active\x12\x18\n" +
+	"\astandby\x18\x03 \x03(\tR\astandby\">\n" +
 	"\rClusterReport\x12-\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x17.hedgerow.v1.NodeReportR\x05nodes\"\xbb\x01\n" +
 	"\n" +
@@ -9602,366 +9818,372 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 136)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 139)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(DeliveryKind)(0),                // 0: hedgerow.v1.DeliveryKind
 	(*StatusRequest)(nil),            // 1: hedgerow.v1.StatusRequest
 	(*StatusResponse)(nil),           // 2: hedgerow.v1.StatusResponse
-	(*ClusterReport)(nil),            // 3: hedgerow.v1.ClusterReport
-	(*NodeReport)(nil),               // 4: hedgerow.v1.NodeReport
-	(*NodeCondition)(nil),            // 5: hedgerow.v1.NodeCondition
-	(*NodeRole)(nil),                 // 6: hedgerow.v1.NodeRole
-	(*ProcessLimits)(nil),            // 7: hedgerow.v1.ProcessLimits
-	(*NodeSettings)(nil),             // 8: hedgerow.v1.NodeSettings
-	(*MemberStatus)(nil),             // 9: hedgerow.v1.MemberStatus
-	(*WatchMembersRequest)(nil),      // 10: hedgerow.v1.WatchMembersRequest
-	(*WatchMembersResponse)(nil),     // 11: hedgerow.v1.WatchMembersResponse
-	(*PutRequest)(nil),               // 12: hedgerow.v1.PutRequest
-	(*Fence)(nil),                    // 13: hedgerow.v1.Fence
-	(*PutResponse)(nil),              // 14: hedgerow.v1.PutResponse
-	(*TransactRequest)(nil),          // 15: hedgerow.v1.TransactRequest
-	(*KeyCondition)(nil),             // 16: hedgerow.v1.KeyCondition
-	(*KeyPut)(nil),                   // 17: hedgerow.v1.KeyPut
-	(*TransactResponse)(nil),         // 18: hedgerow.v1.TransactResponse
-	(*DeleteRequest)(nil),            // 19: hedgerow.v1.DeleteRequest
-	(*DeleteResponse)(nil),           // 20: hedgerow.v1.DeleteResponse
-	(*PurgeRequest)(nil),             // 21: hedgerow.v1.PurgeRequest
-	(*PurgeResponse)(nil),            // 22: hedgerow.v1.PurgeResponse
-	(*GetRequest)(nil),               // 23: hedgerow.v1.GetRequest
-	(*GetResponse)(nil),              // 24: hedgerow.v1.GetResponse
-	(*Entry)(nil),                    // 25: hedgerow.v1.Entry
-	(*ListRequest)(nil),              // 26: hedgerow.v1.ListRequest
-	(*ListResponse)(nil),             // 27: hedgerow.v1.ListResponse
-	(*KeysRequest)(nil),              // 28: hedgerow.v1.KeysRequest
-	(*KeysResponse)(nil),             // 29: hedgerow.v1.KeysResponse
-	(*KeyInfo)(nil),                  // 30: hedgerow.v1.KeyInfo
-	(*SendRequest)(nil),              // 31: hedgerow.v1.SendRequest
-	(*SendResponse)(nil),             // 32: hedgerow.v1.SendResponse
-	(*OwnerRequest)(nil),             // 33: hedgerow.v1.OwnerRequest
-	(*OwnerResponse)(nil),            // 34: hedgerow.v1.OwnerResponse
-	(*SendToOwnerRequest)(nil),       // 35: hedgerow.v1.SendToOwnerRequest
-	(*SendToOwnerResponse)(nil),      // 36: hedgerow.v1.SendToOwnerResponse
-	(*BroadcastRequest)(nil),         // 37: hedgerow.v1.BroadcastRequest
-	(*BroadcastResponse)(nil),        // 38: hedgerow.v1.BroadcastResponse
-	(*StreamToLeaderRequest)(nil),    // 39: hedgerow.v1.StreamToLeaderRequest
-	(*StreamToLeaderOpen)(nil),       // 40: hedgerow.v1.StreamToLeaderOpen
-	(*StreamToLeaderResponse)(nil),   // 41: hedgerow.v1.StreamToLeaderResponse
-	(*StreamBroadcastRequest)(nil),   // 42: hedgerow.v1.StreamBroadcastRequest
-	(*StreamBroadcastOpen)(nil),      // 43: hedgerow.v1.StreamBroadcastOpen
-	(*StreamBroadcastResponse)(nil),  // 44: hedgerow.v1.StreamBroadcastResponse
-	(*StreamFailure)(nil),            // 45: hedgerow.v1.StreamFailure
-	(*WatchLogRequest)(nil),          // 46: hedgerow.v1.WatchLogRequest
-	(*WatchLogResponse)(nil),         // 47: hedgerow.v1.WatchLogResponse
-	(*WatchPrefixRequest)(nil),       // 48: hedgerow.v1.WatchPrefixRequest
-	(*WatchPrefixResponse)(nil),      // 49: hedgerow.v1.WatchPrefixResponse
-	(*HoldLockRequest)(nil),          // 50: hedgerow.v1.HoldLockRequest
-	(*HoldLockResponse)(nil),         // 51: hedgerow.v1.HoldLockResponse
-	(*HoldSemaphoreRequest)(nil),     // 52: hedgerow.v1.HoldSemaphoreRequest
-	(*HoldSemaphoreResponse)(nil),    // 53: hedgerow.v1.HoldSemaphoreResponse
-	(*KeepHoldRequest)(nil),          // 54: hedgerow.v1.KeepHoldRequest
-	(*KeepHoldResponse)(nil),         // 55: hedgerow.v1.KeepHoldResponse
-	(*AcquireLockRequest)(nil),       // 56: hedgerow.v1.AcquireLockRequest
-	(*AcquireLockResponse)(nil),      // 57: hedgerow.v1.AcquireLockResponse
-	(*ReleaseLockRequest)(nil),       // 58: hedgerow.v1.ReleaseLockRequest
-	(*ReleaseLockResponse)(nil),      // 59: hedgerow.v1.ReleaseLockResponse
-	(*AcquireSemaphoreRequest)(nil),  // 60: hedgerow.v1.AcquireSemaphoreRequest
-	(*AcquireSemaphoreResponse)(nil), // 61: hedgerow.v1.AcquireSemaphoreResponse
-	(*ReleaseSemaphoreRequest)(nil),  // 62: hedgerow.v1.ReleaseSemaphoreRequest
-	(*ReleaseSemaphoreResponse)(nil), // 63: hedgerow.v1.ReleaseSemaphoreResponse
-	(*CancelWaitRequest)(nil),        // 64: hedgerow.v1.CancelWaitRequest
-	(*CancelWaitResponse)(nil),       // 65: hedgerow.v1.CancelWaitResponse
-	(*ClaimsRequest)(nil),            // 66: hedgerow.v1.ClaimsRequest
-	(*ClaimsResponse)(nil),           // 67: hedgerow.v1.ClaimsResponse
-	(*ClaimStatus)(nil),              // 68: hedgerow.v1.ClaimStatus
-	(*Claimant)(nil),                 // 69: hedgerow.v1.Claimant
-	(*RevokeLockRequest)(nil),        // 70: hedgerow.v1.RevokeLockRequest
-	(*RevokeLockResponse)(nil),       // 71: hedgerow.v1.RevokeLockResponse
-	(*RevokePermitRequest)(nil),      // 72: hedgerow.v1.RevokePermitRequest
-	(*RevokePermitResponse)(nil),     // 73: hedgerow.v1.RevokePermitResponse
-	(*StepDownRequest)(nil),          // 74: hedgerow.v1.StepDownRequest
-	(*StepDownResponse)(nil),         // 75: hedgerow.v1.StepDownResponse
-	(*ShardsRequest)(nil),            // 76: hedgerow.v1.ShardsRequest
-	(*ShardsResponse)(nil),           // 77: hedgerow.v1.ShardsResponse
-	(*ShardOwner)(nil),               // 78: hedgerow.v1.ShardOwner
-	(*SchedulesRequest)(nil),         // 79: hedgerow.v1.SchedulesRequest
-	(*SchedulesResponse)(nil),        // 80: hedgerow.v1.SchedulesResponse
-	(*ScheduleStatus)(nil),           // 81: hedgerow.v1.ScheduleStatus
-	(*RunStatus)(nil),                // 82: hedgerow.v1.RunStatus
-	(*ScheduleRunsRequest)(nil),      // 83: hedgerow.v1.ScheduleRunsRequest
-	(*ScheduleRunsResponse)(nil),     // 84: hedgerow.v1.ScheduleRunsResponse
-	(*RunScheduleRequest)(nil),       // 85: hedgerow.v1.RunScheduleRequest
-	(*RunScheduleResponse)(nil),      // 86: hedgerow.v1.RunScheduleResponse
-	(*DeleteScheduleRequest)(nil),    // 87: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),   // 88: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),        // 89: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),       // 90: hedgerow.v1.AcquireRunResponse
-	(*RenewRunRequest)(nil),          // 91: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),         // 92: hedgerow.v1.RenewRunResponse
-	(*FinishRunRequest)(nil),         // 93: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),        // 94: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),        // 95: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),              // 96: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),       // 97: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),              // 98: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                // 99: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),         // 100: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),        // 101: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),        // 102: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),       // 103: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),        // 104: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),       // 105: hedgerow.v1.SpillStatsResponse
-	(*BatchReadsRequest)(nil),        // 106: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),       // 107: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),       // 108: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),      // 109: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),       // 110: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),      // 111: hedgerow.v1.BatchClaimsResponse
-	(*BatchedCall)(nil),              // 112: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),            // 113: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),             // 114: hedgerow.v1.BatchedError
-	(*AttachRequest)(nil),            // 115: hedgerow.v1.AttachRequest
-	(*AttachResponse)(nil),           // 116: hedgerow.v1.AttachResponse
-	(*RenewAttachmentRequest)(nil),   // 117: hedgerow.v1.RenewAttachmentRequest
-	(*RenewAttachmentResponse)(nil),  // 118: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                   // 119: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),             // 120: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),   // 121: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),  // 122: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                 // 123: hedgerow.v1.Delivery
-	(*FinishDeliveriesRequest)(nil),  // 124: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),           // 125: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil), // 126: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),            // 127: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),           // 128: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),     // 129: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),    // 130: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),              // 131: hedgerow.v1.ErrorDetail
-	(*LostRecords)(nil),              // 132: hedgerow.v1.LostRecords
-	nil,                              // 133: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                              // 134: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                              // 135: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                              // 136: hedgerow.v1.Grants.ShardTokensEntry
-	(*timestamppb.Timestamp)(nil),    // 137: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 138: google.protobuf.Duration
+	(*AttachReport)(nil),             // 3: hedgerow.v1.AttachReport
+	(*NodeProcesses)(nil),            // 4: hedgerow.v1.NodeProcesses
+	(*ProcessStatus)(nil),            // 5: hedgerow.v1.ProcessStatus
+	(*ClusterReport)(nil),            // 6: hedgerow.v1.ClusterReport
+	(*NodeReport)(nil),               // 7: hedgerow.v1.NodeReport
+	(*NodeCondition)(nil),            // 8: hedgerow.v1.NodeCondition
+	(*NodeRole)(nil),                 // 9: hedgerow.v1.NodeRole
+	(*ProcessLimits)(nil),            // 10: hedgerow.v1.ProcessLimits
+	(*NodeSettings)(nil),             // 11: hedgerow.v1.NodeSettings
+	(*MemberStatus)(nil),             // 12: hedgerow.v1.MemberStatus
+	(*WatchMembersRequest)(nil),      // 13: hedgerow.v1.WatchMembersRequest
+	(*WatchMembersResponse)(nil),     // 14: hedgerow.v1.WatchMembersResponse
+	(*PutRequest)(nil),               // 15: hedgerow.v1.PutRequest
+	(*Fence)(nil),                    // 16: hedgerow.v1.Fence
+	(*PutResponse)(nil),              // 17: hedgerow.v1.PutResponse
+	(*TransactRequest)(nil),          // 18: hedgerow.v1.TransactRequest
+	(*KeyCondition)(nil),             // 19: hedgerow.v1.KeyCondition
+	(*KeyPut)(nil),                   // 20: hedgerow.v1.KeyPut
+	(*TransactResponse)(nil),         // 21: hedgerow.v1.TransactResponse
+	(*DeleteRequest)(nil),            // 22: hedgerow.v1.DeleteRequest
+	(*DeleteResponse)(nil),           // 23: hedgerow.v1.DeleteResponse
+	(*PurgeRequest)(nil),             // 24: hedgerow.v1.PurgeRequest
+	(*PurgeResponse)(nil),            // 25: hedgerow.v1.PurgeResponse
+	(*GetRequest)(nil),               // 26: hedgerow.v1.GetRequest
+	(*GetResponse)(nil),              // 27: hedgerow.v1.GetResponse
+	(*Entry)(nil),                    // 28: hedgerow.v1.Entry
+	(*ListRequest)(nil),              // 29: hedgerow.v1.ListRequest
+	(*ListResponse)(nil),             // 30: hedgerow.v1.ListResponse
+	(*KeysRequest)(nil),              // 31: hedgerow.v1.KeysRequest
+	(*KeysResponse)(nil),             // 32: hedgerow.v1.KeysResponse
+	(*KeyInfo)(nil),                  // 33: hedgerow.v1.KeyInfo
+	(*SendRequest)(nil),              // 34: hedgerow.v1.SendRequest
+	(*SendResponse)(nil),             // 35: hedgerow.v1.SendResponse
+	(*OwnerRequest)(nil),             // 36: hedgerow.v1.OwnerRequest
+	(*OwnerResponse)(nil),            // 37: hedgerow.v1.OwnerResponse
+	(*SendToOwnerRequest)(nil),       // 38: hedgerow.v1.SendToOwnerRequest
+	(*SendToOwnerResponse)(nil),      // 39: hedgerow.v1.SendToOwnerResponse
+	(*BroadcastRequest)(nil),         // 40: hedgerow.v1.BroadcastRequest
+	(*BroadcastResponse)(nil),        // 41: hedgerow.v1.BroadcastResponse
+	(*StreamToLeaderRequest)(nil),    // 42: hedgerow.v1.StreamToLeaderRequest
+	(*StreamToLeaderOpen)(nil),       // 43: hedgerow.v1.StreamToLeaderOpen
+	(*StreamToLeaderResponse)(nil),   // 44: hedgerow.v1.StreamToLeaderResponse
+	(*StreamBroadcastRequest)(nil),   // 45: hedgerow.v1.StreamBroadcastRequest
+	(*StreamBroadcastOpen)(nil),      // 46: hedgerow.v1.StreamBroadcastOpen
+	(*StreamBroadcastResponse)(nil),  // 47: hedgerow.v1.StreamBroadcastResponse
+	(*StreamFailure)(nil),            // 48: hedgerow.v1.StreamFailure
+	(*WatchLogRequest)(nil),          // 49: hedgerow.v1.WatchLogRequest
+	(*WatchLogResponse)(nil),         // 50: hedgerow.v1.WatchLogResponse
+	(*WatchPrefixRequest)(nil),       // 51: hedgerow.v1.WatchPrefixRequest
+	(*WatchPrefixResponse)(nil),      // 52: hedgerow.v1.WatchPrefixResponse
+	(*HoldLockRequest)(nil),          // 53: hedgerow.v1.HoldLockRequest
+	(*HoldLockResponse)(nil),         // 54: hedgerow.v1.HoldLockResponse
+	(*HoldSemaphoreRequest)(nil),     // 55: hedgerow.v1.HoldSemaphoreRequest
+	(*HoldSemaphoreResponse)(nil),    // 56: hedgerow.v1.HoldSemaphoreResponse
+	(*KeepHoldRequest)(nil),          // 57: hedgerow.v1.KeepHoldRequest
+	(*KeepHoldResponse)(nil),         // 58: hedgerow.v1.KeepHoldResponse
+	(*AcquireLockRequest)(nil),       // 59: hedgerow.v1.AcquireLockRequest
+	(*AcquireLockResponse)(nil),      // 60: hedgerow.v1.AcquireLockResponse
+	(*ReleaseLockRequest)(nil),       // 61: hedgerow.v1.ReleaseLockRequest
+	(*ReleaseLockResponse)(nil),      // 62: hedgerow.v1.ReleaseLockResponse
+	(*AcquireSemaphoreRequest)(nil),  // 63: hedgerow.v1.AcquireSemaphoreRequest
+	(*AcquireSemaphoreResponse)(nil), // 64: hedgerow.v1.AcquireSemaphoreResponse
+	(*ReleaseSemaphoreRequest)(nil),  // 65: hedgerow.v1.ReleaseSemaphoreRequest
+	(*ReleaseSemaphoreResponse)(nil), // 66: hedgerow.v1.ReleaseSemaphoreResponse
+	(*CancelWaitRequest)(nil),        // 67: hedgerow.v1.CancelWaitRequest
+	(*CancelWaitResponse)(nil),       // 68: hedgerow.v1.CancelWaitResponse
+	(*ClaimsRequest)(nil),            // 69: hedgerow.v1.ClaimsRequest
+	(*ClaimsResponse)(nil),           // 70: hedgerow.v1.ClaimsResponse
+	(*ClaimStatus)(nil),              // 71: hedgerow.v1.ClaimStatus
+	(*Claimant)(nil),                 // 72: hedgerow.v1.Claimant
+	(*RevokeLockRequest)(nil),        // 73: hedgerow.v1.RevokeLockRequest
+	(*RevokeLockResponse)(nil),       // 74: hedgerow.v1.RevokeLockResponse
+	(*RevokePermitRequest)(nil),      // 75: hedgerow.v1.RevokePermitRequest
+	(*RevokePermitResponse)(nil),     // 76: hedgerow.v1.RevokePermitResponse
+	(*StepDownRequest)(nil),          // 77: hedgerow.v1.StepDownRequest
+	(*StepDownResponse)(nil),         // 78: hedgerow.v1.StepDownResponse
+	(*ShardsRequest)(nil),            // 79: hedgerow.v1.ShardsRequest
+	(*ShardsResponse)(nil),           // 80: hedgerow.v1.ShardsResponse
+	(*ShardOwner)(nil),               // 81: hedgerow.v1.ShardOwner
+	(*SchedulesRequest)(nil),         // 82: hedgerow.v1.SchedulesRequest
+	(*SchedulesResponse)(nil),        // 83: hedgerow.v1.SchedulesResponse
+	(*ScheduleStatus)(nil),           // 84: hedgerow.v1.ScheduleStatus
+	(*RunStatus)(nil),                // 85: hedgerow.v1.RunStatus
+	(*ScheduleRunsRequest)(nil),      // 86: hedgerow.v1.ScheduleRunsRequest
+	(*ScheduleRunsResponse)(nil),     // 87: hedgerow.v1.ScheduleRunsResponse
+	(*RunScheduleRequest)(nil),       // 88: hedgerow.v1.RunScheduleRequest
+	(*RunScheduleResponse)(nil),      // 89: hedgerow.v1.RunScheduleResponse
+	(*DeleteScheduleRequest)(nil),    // 90: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),   // 91: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),        // 92: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),       // 93: hedgerow.v1.AcquireRunResponse
+	(*RenewRunRequest)(nil),          // 94: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),         // 95: hedgerow.v1.RenewRunResponse
+	(*FinishRunRequest)(nil),         // 96: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),        // 97: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),        // 98: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),              // 99: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),       // 100: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),              // 101: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                // 102: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),         // 103: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),        // 104: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),        // 105: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),       // 106: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),        // 107: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),       // 108: hedgerow.v1.SpillStatsResponse
+	(*BatchReadsRequest)(nil),        // 109: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),       // 110: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),       // 111: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),      // 112: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),       // 113: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),      // 114: hedgerow.v1.BatchClaimsResponse
+	(*BatchedCall)(nil),              // 115: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),            // 116: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),             // 117: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),            // 118: hedgerow.v1.AttachRequest
+	(*AttachResponse)(nil),           // 119: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),   // 120: hedgerow.v1.RenewAttachmentRequest
+	(*RenewAttachmentResponse)(nil),  // 121: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                   // 122: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),             // 123: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),   // 124: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),  // 125: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                 // 126: hedgerow.v1.Delivery
+	(*FinishDeliveriesRequest)(nil),  // 127: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),           // 128: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil), // 129: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),            // 130: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),           // 131: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),     // 132: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),    // 133: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),              // 134: hedgerow.v1.ErrorDetail
+	(*LostRecords)(nil),              // 135: hedgerow.v1.LostRecords
+	nil,                              // 136: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                              // 137: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                              // 138: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                              // 139: hedgerow.v1.Grants.ShardTokensEntry
+	(*timestamppb.Timestamp)(nil),    // 140: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 141: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
-	9,   // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
-	8,   // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
-	3,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	137, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
-	4,   // 4: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
-	5,   // 5: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	133, // 6: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
-	7,   // 7: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
-	6,   // 8: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	138, // 9: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
-	9,   // 10: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
-	13,  // 11: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	137, // 12: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	137, // 13: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
-	16,  // 14: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
-	17,  // 15: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
-	13,  // 16: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	137, // 17: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	138, // 18: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	137, // 19: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
-	13,  // 20: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	137, // 21: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	137, // 22: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
-	13,  // 23: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	137, // 24: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	137, // 25: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
-	25,  // 26: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	137, // 27: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	138, // 28: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
-	25,  // 29: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
-	30,  // 30: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	137, // 31: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	137, // 32: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
-	40,  // 33: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	134, // 34: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	43,  // 35: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	135, // 36: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	45,  // 37: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
-	25,  // 38: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
-	25,  // 39: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
-	45,  // 40: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	138, // 41: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
-	138, // 42: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	138, // 43: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	138, // 44: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	138, // 45: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	138, // 46: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	138, // 47: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	138, // 48: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	138, // 49: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	138, // 50: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	138, // 51: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	138, // 52: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	138, // 53: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
-	68,  // 54: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
-	68,  // 55: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
-	69,  // 56: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
-	69,  // 57: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	138, // 58: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	138, // 59: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	137, // 60: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
-	69,  // 61: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	138, // 62: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
-	69,  // 63: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	138, // 64: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
-	78,  // 65: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
-	81,  // 66: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	137, // 67: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	137, // 68: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
-	82,  // 69: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	137, // 70: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	137, // 71: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	137, // 72: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	82,  // 73: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	82,  // 74: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	138, // 75: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	138, // 76: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	82,  // 77: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	138, // 78: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	138, // 79: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	82,  // 80: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	96,  // 81: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	138, // 82: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	98,  // 83: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	99,  // 84: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	99,  // 85: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	99,  // 86: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	99,  // 87: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	96,  // 88: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	98,  // 89: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	112, // 90: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	113, // 91: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	112, // 92: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	113, // 93: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	112, // 94: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	113, // 95: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	114, // 96: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	131, // 97: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	138, // 98: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	119, // 99: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	120, // 100: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	119, // 101: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	138, // 102: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	138, // 103: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	138, // 104: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	136, // 105: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	123, // 106: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	9,   // 107: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	0,   // 108: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	125, // 109: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	9,   // 110: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	132, // 111: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	1,   // 112: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	12,  // 113: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	15,  // 114: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	19,  // 115: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	21,  // 116: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	23,  // 117: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	28,  // 118: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	26,  // 119: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	31,  // 120: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	33,  // 121: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	35,  // 122: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	37,  // 123: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	39,  // 124: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	42,  // 125: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	10,  // 126: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	46,  // 127: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	48,  // 128: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	50,  // 129: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	52,  // 130: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	54,  // 131: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	56,  // 132: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	58,  // 133: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	60,  // 134: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	62,  // 135: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	64,  // 136: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	66,  // 137: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	70,  // 138: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	72,  // 139: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	74,  // 140: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	76,  // 141: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	79,  // 142: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	83,  // 143: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	85,  // 144: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	87,  // 145: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	89,  // 146: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	91,  // 147: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	93,  // 148: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	95,  // 149: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	100, // 150: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	102, // 151: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	104, // 152: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	106, // 153: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	108, // 154: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	110, // 155: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	115, // 156: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	117, // 157: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	121, // 158: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	124, // 159: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	127, // 160: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	129, // 161: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	2,   // 162: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	14,  // 163: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	18,  // 164: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	20,  // 165: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	22,  // 166: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	24,  // 167: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	29,  // 168: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	27,  // 169: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	32,  // 170: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	34,  // 171: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	36,  // 172: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	38,  // 173: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	41,  // 174: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	44,  // 175: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	11,  // 176: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	47,  // 177: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	49,  // 178: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	51,  // 179: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	53,  // 180: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	55,  // 181: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	57,  // 182: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	59,  // 183: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	61,  // 184: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	63,  // 185: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	65,  // 186: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	67,  // 187: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	71,  // 188: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	73,  // 189: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	75,  // 190: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	77,  // 191: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	80,  // 192: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	84,  // 193: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	86,  // 194: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	88,  // 195: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	90,  // 196: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	92,  // 197: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	94,  // 198: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	97,  // 199: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	101, // 200: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	103, // 201: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	105, // 202: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	107, // 203: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	109, // 204: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	111, // 205: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	116, // 206: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	118, // 207: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	122, // 208: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	126, // 209: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	128, // 210: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	130, // 211: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	162, // [162:212] is the sub-list for method output_type
-	112, // [112:162] is the sub-list for method input_type
-	112, // [112:112] is the sub-list for extension type_name
-	112, // [112:112] is the sub-list for extension extendee
-	0,   // [0:112] is the sub-list for field type_name
+	12,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
+	11,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
+	6,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
+	140, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	3,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
+	4,   // 5: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
+	5,   // 6: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
+	7,   // 7: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
+	8,   // 8: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
+	136, // 9: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	10,  // 10: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
+	9,   // 11: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
+	141, // 12: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	12,  // 13: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
+	16,  // 14: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
+	140, // 15: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	140, // 16: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	19,  // 17: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
+	20,  // 18: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
+	16,  // 19: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
+	140, // 20: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	141, // 21: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	140, // 22: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	16,  // 23: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
+	140, // 24: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	140, // 25: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	16,  // 26: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
+	140, // 27: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	140, // 28: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	28,  // 29: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
+	140, // 30: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	141, // 31: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	28,  // 32: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
+	33,  // 33: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
+	140, // 34: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	140, // 35: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	43,  // 36: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
+	137, // 37: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	46,  // 38: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
+	138, // 39: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	48,  // 40: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
+	28,  // 41: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
+	28,  // 42: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
+	48,  // 43: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
+	141, // 44: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	141, // 45: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
+	141, // 46: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
+	141, // 47: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	141, // 48: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	141, // 49: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
+	141, // 50: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	141, // 51: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	141, // 52: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	141, // 53: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	141, // 54: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	141, // 55: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	141, // 56: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	71,  // 57: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
+	71,  // 58: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
+	72,  // 59: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
+	72,  // 60: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
+	141, // 61: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	141, // 62: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	140, // 63: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	72,  // 64: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
+	141, // 65: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	72,  // 66: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
+	141, // 67: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	81,  // 68: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
+	84,  // 69: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
+	140, // 70: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	140, // 71: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	85,  // 72: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
+	140, // 73: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	140, // 74: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	140, // 75: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	85,  // 76: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	85,  // 77: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	141, // 78: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	141, // 79: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	85,  // 80: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	141, // 81: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	141, // 82: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	85,  // 83: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	99,  // 84: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	141, // 85: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	101, // 86: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	102, // 87: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	102, // 88: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	102, // 89: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	102, // 90: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	99,  // 91: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	101, // 92: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	115, // 93: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	116, // 94: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	115, // 95: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	116, // 96: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	115, // 97: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	116, // 98: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	117, // 99: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	134, // 100: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	141, // 101: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	122, // 102: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	123, // 103: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	122, // 104: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	141, // 105: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	141, // 106: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	141, // 107: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	139, // 108: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	126, // 109: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	12,  // 110: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	0,   // 111: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	128, // 112: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	12,  // 113: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	135, // 114: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	1,   // 115: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	15,  // 116: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	18,  // 117: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	22,  // 118: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	24,  // 119: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	26,  // 120: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	31,  // 121: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	29,  // 122: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	34,  // 123: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	36,  // 124: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	38,  // 125: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	40,  // 126: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	42,  // 127: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	45,  // 128: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	13,  // 129: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	49,  // 130: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	51,  // 131: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	53,  // 132: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
+	55,  // 133: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
+	57,  // 134: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
+	59,  // 135: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	61,  // 136: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	63,  // 137: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	65,  // 138: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	67,  // 139: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	69,  // 140: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	73,  // 141: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	75,  // 142: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	77,  // 143: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	79,  // 144: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	82,  // 145: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	86,  // 146: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	88,  // 147: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	90,  // 148: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	92,  // 149: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	94,  // 150: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	96,  // 151: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	98,  // 152: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	103, // 153: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	105, // 154: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	107, // 155: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	109, // 156: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	111, // 157: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	113, // 158: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	118, // 159: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	120, // 160: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	124, // 161: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	127, // 162: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	130, // 163: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	132, // 164: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	2,   // 165: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	17,  // 166: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	21,  // 167: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	23,  // 168: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	25,  // 169: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	27,  // 170: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	32,  // 171: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	30,  // 172: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	35,  // 173: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	37,  // 174: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	39,  // 175: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	41,  // 176: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	44,  // 177: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	47,  // 178: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	14,  // 179: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	50,  // 180: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	52,  // 181: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	54,  // 182: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
+	56,  // 183: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
+	58,  // 184: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
+	60,  // 185: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	62,  // 186: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	64,  // 187: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	66,  // 188: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	68,  // 189: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	70,  // 190: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	74,  // 191: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	76,  // 192: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	78,  // 193: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	80,  // 194: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	83,  // 195: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	87,  // 196: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	89,  // 197: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	91,  // 198: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	93,  // 199: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	95,  // 200: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	97,  // 201: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	100, // 202: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	104, // 203: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	106, // 204: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	108, // 205: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	110, // 206: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	112, // 207: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	114, // 208: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	119, // 209: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	121, // 210: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	125, // 211: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	129, // 212: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	131, // 213: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	133, // 214: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	165, // [165:215] is the sub-list for method output_type
+	115, // [115:165] is the sub-list for method input_type
+	115, // [115:115] is the sub-list for extension type_name
+	115, // [115:115] is the sub-list for extension extendee
+	0,   // [0:115] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -9971,57 +10193,57 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[0].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[1].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[11].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[18].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[19].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[20].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[14].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[21].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[22].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[23].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[34].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[37].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[24].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[25].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[26].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[37].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[40].OneofWrappers = []any{
 		(*BroadcastResponse_Data)(nil),
 		(*BroadcastResponse_Error)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[38].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[41].OneofWrappers = []any{
 		(*StreamToLeaderRequest_Data)(nil),
 		(*StreamToLeaderRequest_Open)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[41].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[44].OneofWrappers = []any{
 		(*StreamBroadcastRequest_Data)(nil),
 		(*StreamBroadcastRequest_Open)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[43].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[46].OneofWrappers = []any{
 		(*StreamBroadcastResponse_Data)(nil),
 		(*StreamBroadcastResponse_Failure)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[45].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[47].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[49].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[55].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[59].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[61].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[65].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[88].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[95].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[112].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[48].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[50].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[52].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[58].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[62].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[64].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[68].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[91].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[98].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[115].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[124].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[127].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[130].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[133].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   136,
+			NumMessages:   139,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -3,15 +3,16 @@ import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS } from "../flags.ts";
 import { printJson, table } from "../output.ts";
+import { attachReportJson, attachReportRows, ownerlessKeysProblem } from "./attach-report.ts";
 import { memberRows, membersJson } from "./members.ts";
 
 export default command({
   flags: CLIENT_FLAGS,
   async run(context, config) {
     const status = await withClient(context, config, (client) =>
-      client.status({ askReadiness: true }),
+      client.status({ askReadiness: true, askProcesses: true }),
     );
-    const { node, leader, isLeader, token, goLeader, problem = "", logFormat } = status;
+    const { node, leader, isLeader, token, goLeader, problem = "", logFormat, attach } = status;
     if (config.json) {
       printJson(context.stdout, {
         node,
@@ -22,9 +23,11 @@ export default command({
         ...(problem !== "" && { problem }),
         logFormat,
         members: membersJson(status),
+        ...(attach && { attach: attachReportJson(attach) }),
       });
       return;
     }
+    const ownerless = attach && ownerlessKeysProblem(attach);
     context.stdout.write(
       table([
         ["node", node],
@@ -32,9 +35,11 @@ export default command({
         ["token", token === "" ? "-" : token],
         ...(problem === "" ? [] : [["not ready", problem]]),
         ...(goLeader === "" ? [] : [["warning", `${goLeaderProblem(goLeader)}: ${GO_LEADER_FIX}`]]),
+        ...(ownerless ? [["warning", ownerless.join(": ")]] : []),
         ...(logFormat === 0 ? [] : [["log", `format ${logFormat}`]]),
       ]),
     );
     context.stdout.write(`\n${table(memberRows(status))}`);
+    if (attach !== undefined) context.stdout.write(`\n${table(attachReportRows(attach))}`);
   },
 });

@@ -96,6 +96,7 @@ export default command({
         control,
         view: devView(context.stdout, config.json, context.environment),
         leaderless: store === NO_STORE,
+        attach: config.attach,
         ownsStore: temporary !== null,
         removesOld: config.keepVersions !== null || config.keepAge !== null,
       }).run();

@@ -1,4 +1,5 @@
 import type { StatusResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { type ProcessJson, processJson } from "../commands/attach-report.ts";
 import { type MemberRole, roleOf } from "../commands/members.ts";
 import type { LocalNode } from "./local-node.ts";
 import { DEV_HOST, type PlannedNode } from "./plan.ts";
@@ -27,6 +28,8 @@ export interface NodeRow {
   readonly state: NodeState;
   /** Reason for the state, if there is one. */
   readonly note: string;
+  /** The attached processes. Absent without `--attach`, and if the node does not respond. */
+  readonly processes?: readonly ProcessJson[];
 }
 
 /** State of a node's process. */
@@ -49,6 +52,7 @@ export function nodeRow(
   const shown = exit === null ? status : null;
   const state = stateOf(node, status, leaderless);
   const how = exit?.signal ?? `exit code ${exit?.code}`;
+  const processes = shown?.attach?.nodes[0]?.processes.map(processJson);
   return {
     node: planned.number,
     http: httpUrl(planned),
@@ -59,6 +63,7 @@ export function nodeRow(
     pid,
     state,
     note: state === "dead" ? how + (lastLine && `: ${lastLine}`) : "",
+    ...(processes && { processes }),
   };
 }
 

@@ -20,6 +20,8 @@ interface SessionOptions {
   readonly control: ControlServer;
   /** Whether the nodes have no store, and so no leader. */
   readonly leaderless: boolean;
+  /** Whether the nodes run with `--attach`. */
+  readonly attach: boolean;
   readonly removesOld: boolean;
   /** Whether only this cluster uses the database. Then `dev` may write a key to check the database. */
   readonly ownsStore: boolean;
@@ -108,9 +110,9 @@ export class DevSession {
 
   /** Called once, when all nodes are ready and know each other. */
   #introduce(): void {
-    const { view, leaderless, ownsStore } = this.options;
+    const { view, ownsStore } = this.options;
     const planned = this.nodes.map((node) => node.planned);
-    view.say(introduction(planned, leaderless));
+    view.say(introduction(planned, this.options));
     if (!view.isLive) return;
     if (ownsStore) this.#startPuts(planned.map(httpUrl));
     const controls = new Controls(this.nodes, this.#reporter, view, () => this.#quit.abort());

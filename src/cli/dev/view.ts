@@ -1,4 +1,5 @@
 import { oneLine, terminalText } from "../../observe/format.ts";
+import { exclusiveRoles, summarizeProcesses } from "../commands/attach-report.ts";
 import type { Output } from "../context.ts";
 import type { Environment } from "../flag.ts";
 import { columnWidths, table } from "../output.ts";
@@ -50,14 +51,17 @@ class LineView implements DevView {
 }
 
 function plainLine(row: NodeRow, reported: string): string {
-  const { node, state, note, role, http, peer, members, token, pid } = row;
+  const { node, state, note, role, http, peer, members, token, pid, processes } = row;
   const known = role === "" ? "" : `  ${role}, members ${members}, token ${token}`;
   const why = note === "" || note === reported ? "" : ` (${oneLine(note)})`;
-  return `node ${node} ${state}${why}${known}  ${http}  peer ${peer}  pid ${pid}\n`;
+  const attached = processes ? `  attached: ${oneLine(summarizeProcesses(processes))}` : "";
+  return `node ${node} ${state}${why}${known}  ${http}  peer ${peer}  pid ${pid}${attached}\n`;
 }
 
 /** Columns by importance. A narrow terminal omits the last ones. */
 const HEADING = ["NODE", "ADDRESS", "ROLE", "HEALTH", "PID", "MEMBERS"];
+/** Index of the column that `--attach` adds. */
+const ATTACHED_COLUMN = 4;
 
 /** Spaces between two columns. */
 const GAP = 2;
@@ -112,7 +116,7 @@ class LiveView implements DevView {
     if (this.#rows.length === 0) return [];
     // Cuts long lines, since a wrapped line would take two rows and shift the next redraw.
     const width = this.output.columns() - 1;
-    const [heading = "", ...rows] = fittingTable([HEADING, ...this.#rows.map(cells)], width);
+    const [heading = "", ...rows] = fittingTable(tableCells(this.#rows), width);
     return [
       this.#styled("dim", heading),
       ...rows.map((line, index) => this.#styled(styleOf(this.#rows[index]), line)),
@@ -141,6 +145,22 @@ function fittingTable(rows: readonly string[][], width: number): string[] {
   return lines.slice(0, -1).map((line) => line.slice(0, width));
 }
 
+/** The heading, and the cells of each row. */
+function tableCells(rows: readonly NodeRow[]): string[][] {
+  const all = [HEADING, ...rows.map(cells)];
+  if (rows.every(({ processes }) => processes === undefined)) return all;
+  const column = ["ATTACHED", ...rows.map(attachedCell)];
+  return all.map((row, index) => row.toSpliced(ATTACHED_COLUMN, 0, column[index] ?? ""));
+}
+
+/** Omits the names of the processes, which would not fit in 80 columns. */
+function attachedCell({ processes }: NodeRow): string {
+  if (processes === undefined) return "";
+  if (processes.length === 0) return "none";
+  const roles = processes.flatMap(exclusiveRoles).join(", ");
+  return roles === "" ? `${processes.length}` : `${processes.length}: ${roles}`;
+}
+
 /** Pads the texts that change, so columns keep their places. */
 function cells({ node, role, pid, state, members, http }: NodeRow): string[] {
   const padded = (text: string) => text.padEnd("follower".length);
@@ -148,17 +168,29 @@ function cells({ node, role, pid, state, members, http }: NodeRow): string[] {
 }
 
 /** Text for the user when all nodes are ready. */
-export function introduction(nodes: readonly PlannedNode[], leaderless: boolean): string {
+export function introduction(
+  nodes: readonly PlannedNode[],
+  cluster: { readonly leaderless: boolean; readonly attach: boolean },
+): string {
+  const { leaderless, attach } = cluster;
   const grpc = nodes.flatMap(({ grpcPort }) => grpcPort ?? []);
   const http = nodes.map(({ httpPort }) => httpPort);
   return [
     `${nodes.length} ${nodes.length === 1 ? "node is" : "nodes are"} up: ${nodes.map(httpUrl).join(" ")}`,
     ...(grpc.length === 0 ? [] : [`gRPC: ${grpc.map((port) => `${DEV_HOST}:${port}`).join(" ")}`]),
-    "Try, in another terminal:",
+    ...(attach ? attachAdvice(nodes) : []),
+    attach ? "Then try, in another terminal:" : "Try, in another terminal:",
     ...examples(http, leaderless).map((line) => `  ${line}`),
     "Ctrl-C stops all.",
     "",
   ].join("\n");
+}
+
+function attachAdvice(nodes: readonly PlannedNode[]): string[] {
+  return [
+    "Start your service once for each node, and attach it to that node's address:",
+    ...nodes.map((node) => `  attach("${httpUrl(node)}")`),
+  ];
 }
 
 /** Requests of the examples. Only the last one works without a leader. */

@@ -1,5 +1,6 @@
 import type {
   NodeCondition,
+  NodeProcesses,
   NodeReport,
   ProcessLimits,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -15,11 +16,12 @@ interface NodeResponse extends NodeCondition {
 
 /**
  * Compares the reports of a cluster's nodes. The first report is from the node that `doctor` called. `holder`: the
- * leader in the store; null: none; undefined: there is no store, or Go's hedge leads.
+ * leader in the store; null: none; undefined: there is no store, or Go's hedge leads. `attached`: the nodes with `--attach`.
  */
 export function checkCluster(
   nodes: readonly NodeReport[],
   holder: string | null | undefined,
+  attached: readonly NodeProcesses[] = [],
 ): Finding[] {
   const [asked] = nodes;
   if (asked === undefined) return [];
@@ -36,7 +38,7 @@ export function checkCluster(
     checkSettings(responses),
     ...checkHedgePeers(responses),
     checkReleases(nodes),
-    ...(holder === undefined ? [] : checkHandlers(responses)),
+    ...(holder === undefined ? [] : checkHandlers(responses, attached)),
     ...checkLimits(responses),
   ];
 }
@@ -131,11 +133,22 @@ function checkReleases(nodes: readonly NodeReport[]): Finding {
 }
 
 /** Warns of nodes that may lead, but lack a handler that others have. Nodes of older releases report no handlers. */
-function checkHandlers(responses: readonly NodeResponse[]): Finding[] {
+function checkHandlers(
+  responses: readonly NodeResponse[],
+  attached: readonly NodeProcesses[],
+): Finding[] {
+  // A node with `--attach` knows only of its process's `onSend`. Without such a process it leaves the leadership to others.
+  const isComparable = (at: string, name: string) => {
+    const processes = attached.find(({ address }) => address === at)?.processes;
+    if (processes === undefined) return true;
+    return name === "onSend" && processes.some(({ active }) => active.includes("leadership"));
+  };
   const candidates = responses.filter(({ role }) => role?.passive === false);
   const names = new Set(candidates.flatMap(({ role }) => role?.leaderHandlers ?? []));
   const gaps = [...names].flatMap((name) => {
-    const lacking = candidates.filter(({ role }) => role?.leaderHandlers.includes(name) !== true);
+    const lacking = candidates.filter(
+      ({ address, role }) => isComparable(address, name) && !role?.leaderHandlers.includes(name),
+    );
     return lacking.length === 0 ? [] : [`${addressesOf(lacking)} may lead without ${name}`];
   });
   if (gaps.length === 0) return [];

@@ -17,6 +17,7 @@ import type { CliContext } from "../context.ts";
 import { checkClocks } from "./clock.ts";
 import { checkCluster } from "./cluster.ts";
 import { checkGrpcPort, checkHttpPort, checkPeerPort, checkPeers } from "./network.ts";
+import { checkProcesses } from "./processes.ts";
 import { checkStore, type StoreTarget } from "./store.ts";
 import { stoppable } from "../exit.ts";
 import { JSON_FLAG, SERVE_FLAGS, type ServeConfig } from "../flags.ts";
@@ -27,6 +28,7 @@ import { printJson, table } from "../output.ts";
 const ASK_TIMEOUT_MS = 1_000;
 /** Longer than the node waits for its peers. */
 const ASK_MEMBERS_TIMEOUT_MS = 6_000;
+const WHOLE_CLUSTER = { askMembers: true, askProcesses: true };
 
 const { peerAddr, httpAddr, grpcAddr, clientTokenFile, clientTlsCert } = SERVE_FLAGS;
 const { store, lockTable, lockName, logTable, lease, join } = SERVE_FLAGS;
@@ -44,8 +46,7 @@ export default command({
     await checkListeners(config);
     const running = await readNodeStatus(context, config, ASK_TIMEOUT_MS);
     const answered =
-      running &&
-      (await readNodeStatus(context, config, ASK_MEMBERS_TIMEOUT_MS, { askMembers: true }));
+      running && (await readNodeStatus(context, config, ASK_MEMBERS_TIMEOUT_MS, WHOLE_CLUSTER));
     const members = running?.members.map(({ address }) => address) ?? [];
     const target = { ...storeOf(config, running?.settings), leaseMs: config.lease, members };
     const own = running?.members.find(({ name }) => name === running.node);
@@ -64,7 +65,12 @@ export default command({
       await checkPeerPort(peerAddr, running, clock),
       ...(await asking.race(checkPeers(peers, clock))),
       ...(running === null ? [noNodeFinding(config.httpAddr)] : []),
-      ...checkCluster(answered?.cluster?.nodes ?? [], hasOwnLeader ? storage.leader : undefined),
+      ...checkCluster(
+        answered?.cluster?.nodes ?? [],
+        hasOwnLeader ? storage.leader : undefined,
+        answered?.attach?.nodes,
+      ),
+      ...checkProcesses(answered?.attach),
     ];
     const rows = findings.map(({ ok, check, says }) => [ok ? "ok" : "FAIL", check, says]);
     const stdout = maskedOutput(context.stdout, context);

@@ -11,6 +11,7 @@ import { messageOf } from "../../errors.ts";
 import {
   type BroadcastRequest,
   type BroadcastResponseSchema,
+  type AttachReportSchema,
   type ClusterReportSchema,
   type GetRequest,
   type NodeSettings,
@@ -112,7 +113,8 @@ export function createClientApi(
     return { ...route, handle };
   };
   const gated = [
-    serve(status, async ({ askMembers, askLogTime, askReadiness }) => {
+    serve(status, async ({ askMembers, askLogTime, askReadiness, askProcesses = false }) => {
+      const reporting = parts.processReporter.report(askProcesses); // never rejects
       const problem = askReadiness
         ? await checkReadiness(node, clock).then(() => undefined, messageOf)
         : undefined;
@@ -120,7 +122,8 @@ export function createClientApi(
       const cluster = askMembers ? await parts.reporter.report() : undefined;
       const time = askLogTime ? await parts.logTime() : 0;
       const logTime = time === 0 ? undefined : timestampOf(time);
-      return { ...statusResponse(node, settings, cluster), logFormat, logTime, problem };
+      const response = statusResponse(node, settings, cluster, await reporting);
+      return { ...response, logFormat, logTime, problem };
     }),
     ...writeRoutes(node),
     serve(get, (request, call) => getVersions(node, clock, maxBytes, request, call)),
@@ -247,6 +250,7 @@ function statusResponse(
   node: HedgerowNode,
   settings: ReportedSettings | undefined,
   cluster: MessageInitShape<typeof ClusterReportSchema> | undefined,
+  attach: MessageInitShape<typeof AttachReportSchema> | undefined,
 ): MessageInitShape<typeof StatusResponseSchema> {
   const { leader, token, members, leaseMs, ...known } = node.status();
   const lease = leaseMs === 0 ? undefined : durationFromMs(leaseMs);
@@ -257,5 +261,6 @@ function statusResponse(
     members: members.map(memberToWire),
     settings: settings && { ...settings, lease },
     ...(cluster && { cluster }),
+    ...(attach && { attach }),
   };
 }

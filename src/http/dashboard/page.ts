@@ -51,6 +51,10 @@ const CLUSTER = `
     <h2>Events</h2>
     <ol id="events" tabindex="0"><li class="empty">None since this page was opened.</li></ol>
   </section>
+  <section id="attached" class="wide" aria-label="Attached processes" hidden>
+    <div class="title"><h2>Attached processes</h2><small id="processes-note"></small></div>
+    ${table("processes", "Table of attached processes", "Node", "Process", "Active for", "Standby for")}
+  </section>
   <section id="owners" class="wide" aria-label="Owners" hidden>
     <div class="title"><h2>Owners</h2><small id="owners-note"></small></div>
     <ul id="shards"></ul>

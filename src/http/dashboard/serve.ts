@@ -14,6 +14,7 @@ import * as keyTree from "./browser/key-tree.ts" with { type: "text" };
 import * as main from "./browser/main.ts" with { type: "text" };
 import * as owners from "./browser/owners.ts" with { type: "text" };
 import * as poller from "./browser/poller.ts" with { type: "text" };
+import * as processes from "./browser/processes.ts" with { type: "text" };
 import * as rates from "./browser/rates.ts" with { type: "text" };
 import * as route from "./browser/route.ts" with { type: "text" };
 import * as schedules from "./browser/schedules.ts" with { type: "text" };
@@ -49,6 +50,7 @@ const scripts = {
   main,
   owners,
   poller,
+  processes,
   rates,
   route,
   schedules,

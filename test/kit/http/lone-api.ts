@@ -31,6 +31,7 @@ export function loneParts(clock: Clock): ClientParts {
     owners: missingPart("an owner of keys"),
     schedules: missingPart("a schedule"),
     semaphores: missingPart("a semaphore"),
+    processReporter: { report: async () => undefined },
     reporter: { report: async () => ({}) },
   };
 }

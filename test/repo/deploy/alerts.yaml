@@ -251,3 +251,25 @@ tests:
           - { labels: '{alertname="HedgerowScheduleOverruns", job="h"}', value: 1 }
           - { labels: '{alertname="HedgerowScheduleSkipped", job="h"}', value: 1 }
           - { labels: '{alertname="HedgerowScheduleFails", job="h"}', value: 1 }
+  - name: a service that is down or keeps crashing alerts, and one that starts late or crashes once does not
+    interval: 1m
+    input_series:
+      - { series: 'hedgerow_build_info{job="h", instance="down"}', values: "1x30" }
+      - { series: 'hedgerow_attached_processes{job="h", instance="down"}', values: "1x10 0x20" }
+      - { series: 'hedgerow_attached_processes{job="h", instance="crashing"}', values: "1x30" }
+      - {
+          series: 'hedgerow_attachments_expired_total{job="h", instance="crashing"}',
+          values: "0+1x30",
+        }
+      - { series: 'hedgerow_attached_processes{job="h", instance="late"}', values: "0x3 1x27" }
+      - { series: 'hedgerow_attached_processes{job="h", instance="once"}', values: "1x10 0x1 1x18" }
+      - {
+          series: 'hedgerow_attachments_expired_total{job="h", instance="once"}',
+          values: "0x10 1x20",
+        }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (count_over_time(ALERTS{alertstate="firing"}[30m]))
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="HedgerowProcessMissing", instance="down"}', value: 1 }
+          - { labels: '{alertname="HedgerowProcessMissing", instance="crashing"}', value: 1 }

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { RealNode } from "../../fuzz/kit/real-node.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { serve } from "../../kit/cli/serve-kit.ts";
 import { parseExposition } from "../../kit/observe/exposition.ts";
 
 const folder = join(import.meta.dir, "../../../deploy/monitoring");
@@ -28,8 +29,8 @@ async function expressions(): Promise<string[]> {
 }
 
 test("alerts and dashboard use metrics that a node exposes", async () => {
-  await using real = await RealNode.start();
-  const page = await real.ask(new Request("http://127.0.0.1/metrics"));
+  const { url } = await serve(await testFolder(), ["--attach"]);
+  const page = await fetch(`${url}/metrics`);
   const exposed = parseExposition(await page.text());
   const used = (await expressions()).flatMap(
     (expr) => expr.match(/\b(hedgerow|process)_\w+/g) ?? [],

@@ -87,6 +87,21 @@ describe("the live table", () => {
     ]);
   });
 
+  test("with --attach, 80 columns also have the number and the roles of the attached processes", () => {
+    const { view, written } = viewOf();
+    const processes = [
+      { name: "web/1", active: ["leadership", "keys", "broadcasts"], standby: [] },
+      { name: "web/2", active: ["broadcasts"], standby: ["keys"] },
+    ];
+    view.update([{ ...row({}, status), processes }, { ...row({}, status), processes: [] }, row()]);
+    expect(written.text.split("\n").slice(0, 4)).toEqual([
+      "NODE  ADDRESS                 ROLE      HEALTH    ATTACHED             PID",
+      "20    http://127.0.0.1:65500  follower  ready     2: leadership, keys  4194304",
+      "20    http://127.0.0.1:65500  follower  ready     none                 4194304",
+      "20    http://127.0.0.1:65500            starting                       4194304",
+    ]);
+  });
+
   test("events are above the table, the keys below; a ^C at the cursor shifts no line", () => {
     const { view, written } = viewOf();
     view.update([row()]);

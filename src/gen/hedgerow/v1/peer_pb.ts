@@ -6,7 +6,7 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { LostRecords, NodeCondition } from "./hedgerow_pb.ts";
+import type { LostRecords, NodeCondition, NodeProcesses } from "./hedgerow_pb.ts";
 import { file_hedgerow_v1_hedgerow } from "./hedgerow_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file hedgerow/v1/peer.proto.
  */
 export const file_hedgerow_v1_peer: GenFile = /*@__PURE__*/
-  fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUitgEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCI+CgpMZWFkZXJIaW50Eg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSEAoIcmVsZWFzZWQYAyABKAgiiAEKDUFwcGVuZFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARISCgpmZW5jZV9uYW1lGAUgASgJEhMKC2ZlbmNlX3Rva2VuGAYgASgEQg0KC19pZl92ZXJzaW9uIiMKDkFwcGVuZFJlc3BvbnNlEhEKCXRpbWVzdGFtcBgBIAEoASJiCg5EZWxpdmVyUmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iHwoPRGVsaXZlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiawoXRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIigKGERlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRIMCgRkYXRhGAEgASgMIjoKD0Fubm91bmNlUmVxdWVzdBInCgZsZWFkZXIYASABKAsyFy5oZWRnZXJvdy52MS5MZWFkZXJIaW50IhIKEEFubm91bmNlUmVzcG9uc2UiMAoTUmVzaWduTGVhZGVyUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoBCJFChRSZXNpZ25MZWFkZXJSZXNwb25zZRIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEg0KBXN0YXlzGAMgASgIIjoKFlByZWZlclN1Y2Nlc3NvclJlcXVlc3QSDQoFdG9rZW4YASABKAQSEQoJc3VjY2Vzc29yGAIgASgJIhkKF1ByZWZlclN1Y2Nlc3NvclJlc3BvbnNlIhAKDkV4YW1pbmVSZXF1ZXN0IkAKD0V4YW1pbmVSZXNwb25zZRItCgljb25kaXRpb24YASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uIjgKDENhcnJ5UmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSI5Cg1DYXJyeVJlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIl4KC0xpbmtSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIl8KDExpbmtSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSKDAgoJQ2FsbEZyYW1lEgoKAmlkGAEgASgNEg4KBm1ldGhvZBgCIAEoDRISCgp0aW1lb3V0X21zGAMgASgNEg8KB21lc3NhZ2UYBCABKAwSJgoFZXJyb3IYBSABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yEgwKBG5hbWUYBiABKAkSDgoGY2FuY2VsGAcgASgIEg8KB2xlYXZpbmcYCCABKAgSEAoIZmluaXNoZWQYCSABKAgSEwoLdG90YWxfYnl0ZXMYCiABKA0SDgoGY3JlZGl0GAsgASgNEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAkimgEKC1N0cmVhbUZyYW1lEg4KBnN0cmVhbRgBIAEoDRIQCghtZXNzYWdlcxgCIAMoDBIOCgZjcmVkaXQYAyABKA0SJQoEb3BlbhgEIAEoCzIXLmhlZGdlcm93LnYxLlN0cmVhbU9wZW4SDQoFdGFrZW4YBSABKAgSIwoDZW5kGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3RyZWFtRW5kIlQKClN0cmVhbU9wZW4SDAoEa2luZBgBIAEoCRIPCgdvcGVuaW5nGAIgASgMEhMKC3RyYWNlcGFyZW50GAMgASgJEhIKCnRyYWNlc3RhdGUYBCABKAkiMwoJU3RyZWFtRW5kEiYKBWVycm9yGAEgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvciKKAQoNU3RyZWFtT3BlbmluZxI6CghtZXRhZGF0YRgBIAMoCzIoLmhlZGdlcm93LnYxLlN0cmVhbU9wZW5pbmcuTWV0YWRhdGFFbnRyeRIMCgRmcm9tGAIgASgJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ATL+BQoLUGVlclNlcnZpY2USPgoFQmF0Y2gSGS5oZWRnZXJvdy52MS5CYXRjaFJlcXVlc3QaGi5oZWRnZXJvdy52MS5CYXRjaFJlc3BvbnNlEkEKBkFwcGVuZBIaLmhlZGdlcm93LnYxLkFwcGVuZFJlcXVlc3QaGy5oZWRnZXJvdy52MS5BcHBlbmRSZXNwb25zZRJECgdEZWxpdmVyEhsuaGVkZ2Vyb3cudjEuRGVsaXZlclJlcXVlc3QaHC5oZWRnZXJvdy52MS5EZWxpdmVyUmVzcG9uc2USXwoQRGVsaXZlckJyb2FkY2FzdBIkLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlc3BvbnNlEkcKCEFubm91bmNlEhwuaGVkZ2Vyb3cudjEuQW5ub3VuY2VSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuQW5ub3VuY2VSZXNwb25zZRJTCgxSZXNpZ25MZWFkZXISIC5oZWRnZXJvdy52MS5SZXNpZ25MZWFkZXJSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVzcG9uc2USXAoPUHJlZmVyU3VjY2Vzc29yEiMuaGVkZ2Vyb3cudjEuUHJlZmVyU3VjY2Vzc29yUmVxdWVzdBokLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlc3BvbnNlEkQKB0V4YW1pbmUSGy5oZWRnZXJvdy52MS5FeGFtaW5lUmVxdWVzdBocLmhlZGdlcm93LnYxLkV4YW1pbmVSZXNwb25zZRJCCgVDYXJyeRIZLmhlZGdlcm93LnYxLkNhcnJ5UmVxdWVzdBoaLmhlZGdlcm93LnYxLkNhcnJ5UmVzcG9uc2UoATABEj8KBExpbmsSGC5oZWRnZXJvdy52MS5MaW5rUmVxdWVzdBoZLmhlZGdlcm93LnYxLkxpbmtSZXNwb25zZSgBMAFiBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
+  fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUitgEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCI+CgpMZWFkZXJIaW50Eg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSEAoIcmVsZWFzZWQYAyABKAgiiAEKDUFwcGVuZFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARISCgpmZW5jZV9uYW1lGAUgASgJEhMKC2ZlbmNlX3Rva2VuGAYgASgEQg0KC19pZl92ZXJzaW9uIiMKDkFwcGVuZFJlc3BvbnNlEhEKCXRpbWVzdGFtcBgBIAEoASJiCg5EZWxpdmVyUmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iHwoPRGVsaXZlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiawoXRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIigKGERlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRIMCgRkYXRhGAEgASgMIjoKD0Fubm91bmNlUmVxdWVzdBInCgZsZWFkZXIYASABKAsyFy5oZWRnZXJvdy52MS5MZWFkZXJIaW50IhIKEEFubm91bmNlUmVzcG9uc2UiMAoTUmVzaWduTGVhZGVyUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoBCJFChRSZXNpZ25MZWFkZXJSZXNwb25zZRIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEg0KBXN0YXlzGAMgASgIIjoKFlByZWZlclN1Y2Nlc3NvclJlcXVlc3QSDQoFdG9rZW4YASABKAQSEQoJc3VjY2Vzc29yGAIgASgJIhkKF1ByZWZlclN1Y2Nlc3NvclJlc3BvbnNlIhAKDkV4YW1pbmVSZXF1ZXN0IkAKD0V4YW1pbmVSZXNwb25zZRItCgljb25kaXRpb24YASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uIhYKFExpc3RQcm9jZXNzZXNSZXF1ZXN0IkEKFUxpc3RQcm9jZXNzZXNSZXNwb25zZRIoCgRub2RlGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcyI4CgxDYXJyeVJlcXVlc3QSKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUiOQoNQ2FycnlSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSJeCgtMaW5rUmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSJfCgxMaW5rUmVzcG9uc2USKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUSJQoFY2FsbHMYAiADKAsyFi5oZWRnZXJvdy52MS5DYWxsRnJhbWUigwIKCUNhbGxGcmFtZRIKCgJpZBgBIAEoDRIOCgZtZXRob2QYAiABKA0SEgoKdGltZW91dF9tcxgDIAEoDRIPCgdtZXNzYWdlGAQgASgMEiYKBWVycm9yGAUgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvchIMCgRuYW1lGAYgASgJEg4KBmNhbmNlbBgHIAEoCBIPCgdsZWF2aW5nGAggASgIEhAKCGZpbmlzaGVkGAkgASgIEhMKC3RvdGFsX2J5dGVzGAogASgNEg4KBmNyZWRpdBgLIAEoDRITCgt0cmFjZXBhcmVudBgMIAEoCRISCgp0cmFjZXN0YXRlGA0gASgJIpoBCgtTdHJlYW1GcmFtZRIOCgZzdHJlYW0YASABKA0SEAoIbWVzc2FnZXMYAiADKAwSDgoGY3JlZGl0GAMgASgNEiUKBG9wZW4YBCABKAsyFy5oZWRnZXJvdy52MS5TdHJlYW1PcGVuEg0KBXRha2VuGAUgASgIEiMKA2VuZBgGIAEoCzIWLmhlZGdlcm93LnYxLlN0cmVhbUVuZCJUCgpTdHJlYW1PcGVuEgwKBGtpbmQYASABKAkSDwoHb3BlbmluZxgCIAEoDBITCgt0cmFjZXBhcmVudBgDIAEoCRISCgp0cmFjZXN0YXRlGAQgASgJIjMKCVN0cmVhbUVuZBImCgVlcnJvchgBIAEoCzIXLmhlZGdlcm93LnYxLkJhdGNoRXJyb3IiigEKDVN0cmVhbU9wZW5pbmcSOgoIbWV0YWRhdGEYASADKAsyKC5oZWRnZXJvdy52MS5TdHJlYW1PcGVuaW5nLk1ldGFkYXRhRW50cnkSDAoEZnJvbRgCIAEoCRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEy1gYKC1BlZXJTZXJ2aWNlEj4KBUJhdGNoEhkuaGVkZ2Vyb3cudjEuQmF0Y2hSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQmF0Y2hSZXNwb25zZRJBCgZBcHBlbmQSGi5oZWRnZXJvdy52MS5BcHBlbmRSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQXBwZW5kUmVzcG9uc2USRAoHRGVsaXZlchIbLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRGVsaXZlclJlc3BvbnNlEl8KEERlbGl2ZXJCcm9hZGNhc3QSJC5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVxdWVzdBolLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRJHCghBbm5vdW5jZRIcLmhlZGdlcm93LnYxLkFubm91bmNlUmVxdWVzdBodLmhlZGdlcm93LnYxLkFubm91bmNlUmVzcG9uc2USUwoMUmVzaWduTGVhZGVyEiAuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVxdWVzdBohLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlc3BvbnNlElwKD1ByZWZlclN1Y2Nlc3NvchIjLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlcXVlc3QaJC5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXNwb25zZRJECgdFeGFtaW5lEhsuaGVkZ2Vyb3cudjEuRXhhbWluZVJlcXVlc3QaHC5oZWRnZXJvdy52MS5FeGFtaW5lUmVzcG9uc2USVgoNTGlzdFByb2Nlc3NlcxIhLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEkIKBUNhcnJ5EhkuaGVkZ2Vyb3cudjEuQ2FycnlSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQ2FycnlSZXNwb25zZSgBMAESPwoETGluaxIYLmhlZGdlcm93LnYxLkxpbmtSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlua1Jlc3BvbnNlKAEwAWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
 
 /**
  * @generated from message hedgerow.v1.BatchRequest
@@ -568,6 +568,38 @@ export const ExamineResponseSchema: GenMessage<ExamineResponse> = /*@__PURE__*/
   messageDesc(file_hedgerow_v1_peer, 19);
 
 /**
+ * @generated from message hedgerow.v1.ListProcessesRequest
+ */
+export type ListProcessesRequest = Message<"hedgerow.v1.ListProcessesRequest"> & {
+};
+
+/**
+ * Describes the message hedgerow.v1.ListProcessesRequest.
+ * Use `create(ListProcessesRequestSchema)` to create a new message.
+ */
+export const ListProcessesRequestSchema: GenMessage<ListProcessesRequest> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_peer, 20);
+
+/**
+ * @generated from message hedgerow.v1.ListProcessesResponse
+ */
+export type ListProcessesResponse = Message<"hedgerow.v1.ListProcessesResponse"> & {
+  /**
+   * Absent without `--attach`.
+   *
+   * @generated from field: hedgerow.v1.NodeProcesses node = 1;
+   */
+  node?: NodeProcesses | undefined;
+};
+
+/**
+ * Describes the message hedgerow.v1.ListProcessesResponse.
+ * Use `create(ListProcessesResponseSchema)` to create a new message.
+ */
+export const ListProcessesResponseSchema: GenMessage<ListProcessesResponse> = /*@__PURE__*/
+  messageDesc(file_hedgerow_v1_peer, 21);
+
+/**
  * @generated from message hedgerow.v1.CarryRequest
  */
 export type CarryRequest = Message<"hedgerow.v1.CarryRequest"> & {
@@ -582,7 +614,7 @@ export type CarryRequest = Message<"hedgerow.v1.CarryRequest"> & {
  * Use `create(CarryRequestSchema)` to create a new message.
  */
 export const CarryRequestSchema: GenMessage<CarryRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 20);
+  messageDesc(file_hedgerow_v1_peer, 22);
 
 /**
  * @generated from message hedgerow.v1.CarryResponse
@@ -599,7 +631,7 @@ export type CarryResponse = Message<"hedgerow.v1.CarryResponse"> & {
  * Use `create(CarryResponseSchema)` to create a new message.
  */
 export const CarryResponseSchema: GenMessage<CarryResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 21);
+  messageDesc(file_hedgerow_v1_peer, 23);
 
 /**
  * @generated from message hedgerow.v1.LinkRequest
@@ -621,7 +653,7 @@ export type LinkRequest = Message<"hedgerow.v1.LinkRequest"> & {
  * Use `create(LinkRequestSchema)` to create a new message.
  */
 export const LinkRequestSchema: GenMessage<LinkRequest> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 22);
+  messageDesc(file_hedgerow_v1_peer, 24);
 
 /**
  * @generated from message hedgerow.v1.LinkResponse
@@ -643,7 +675,7 @@ export type LinkResponse = Message<"hedgerow.v1.LinkResponse"> & {
  * Use `create(LinkResponseSchema)` to create a new message.
  */
 export const LinkResponseSchema: GenMessage<LinkResponse> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 23);
+  messageDesc(file_hedgerow_v1_peer, 25);
 
 /**
  * A request, a response, or a notice about the calls of a link.
@@ -745,7 +777,7 @@ export type CallFrame = Message<"hedgerow.v1.CallFrame"> & {
  * Use `create(CallFrameSchema)` to create a new message.
  */
 export const CallFrameSchema: GenMessage<CallFrame> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 24);
+  messageDesc(file_hedgerow_v1_peer, 26);
 
 /**
  * A part of one stream.
@@ -800,7 +832,7 @@ export type StreamFrame = Message<"hedgerow.v1.StreamFrame"> & {
  * Use `create(StreamFrameSchema)` to create a new message.
  */
 export const StreamFrameSchema: GenMessage<StreamFrame> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 25);
+  messageDesc(file_hedgerow_v1_peer, 27);
 
 /**
  * @generated from message hedgerow.v1.StreamOpen
@@ -838,7 +870,7 @@ export type StreamOpen = Message<"hedgerow.v1.StreamOpen"> & {
  * Use `create(StreamOpenSchema)` to create a new message.
  */
 export const StreamOpenSchema: GenMessage<StreamOpen> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 26);
+  messageDesc(file_hedgerow_v1_peer, 28);
 
 /**
  * @generated from message hedgerow.v1.StreamEnd
@@ -857,7 +889,7 @@ export type StreamEnd = Message<"hedgerow.v1.StreamEnd"> & {
  * Use `create(StreamEndSchema)` to create a new message.
  */
 export const StreamEndSchema: GenMessage<StreamEnd> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 27);
+  messageDesc(file_hedgerow_v1_peer, 29);
 
 /**
  * Opens a stream to the leader's stream handler, or to the broadcast stream handler of a member.
@@ -885,7 +917,7 @@ export type StreamOpening = Message<"hedgerow.v1.StreamOpening"> & {
  * Use `create(StreamOpeningSchema)` to create a new message.
  */
 export const StreamOpeningSchema: GenMessage<StreamOpening> = /*@__PURE__*/
-  messageDesc(file_hedgerow_v1_peer, 28);
+  messageDesc(file_hedgerow_v1_peer, 30);
 
 /**
  * @generated from service hedgerow.v1.PeerService
@@ -970,6 +1002,16 @@ export const PeerService: GenService<{
     methodKind: "unary";
     input: typeof ExamineRequestSchema;
     output: typeof ExamineResponseSchema;
+  },
+  /**
+   * Returns the node's attached processes. Nodes before 0.5.0 lack this method.
+   *
+   * @generated from rpc hedgerow.v1.PeerService.ListProcesses
+   */
+  listProcesses: {
+    methodKind: "unary";
+    input: typeof ListProcessesRequestSchema;
+    output: typeof ListProcessesResponseSchema;
   },
   /**
    * Carries all streams that one node opens to another. Each stream has its own flow control. A message without frames

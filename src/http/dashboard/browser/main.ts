@@ -7,6 +7,7 @@ import { keyPoller, openKey } from "./key-details.ts";
 import { openKeyTree } from "./key-tree.ts";
 import { ownersPoller } from "./owners.ts";
 import { Poller } from "./poller.ts";
+import { processesPoller } from "./processes.ts";
 import { showRates } from "./rates.ts";
 import { currentView, parameter, VIEWS, type ViewName } from "./route.ts";
 import { openSchedules, runsPoller, schedulesPoller } from "./schedules.ts";
@@ -78,8 +79,9 @@ async function showSpillStores(): Promise<void> {
 /** Reads the database only for the open view. */
 function tick(): void {
   statusPoller.tick();
-  if (settings?.lease === undefined) return;
   const view = currentView();
+  if (view === "cluster") processesPoller.tick();
+  if (settings?.lease === undefined) return;
   ownersPoller.tick();
   if (view === "cluster" || view === "locks") claimsPoller.tick();
   showLease(settings.lease);

@@ -1,0 +1,28 @@
+import { by, type Family, metrics } from "../observe/families.ts";
+import type { Roles } from "./attachment.ts";
+
+/** Sources of the metrics of a node with `--attach`. */
+export interface MeasuredAttachments {
+  /** The roles of each attached process. */
+  readonly roles: readonly Roles[];
+  readonly expiredAttachments: number;
+  readonly expiredGrants: Readonly<Record<"leader" | "shard", number>>;
+}
+
+export function attachMetrics(measured: MeasuredAttachments): Family[] {
+  const { roles, expiredAttachments, expiredGrants } = measured;
+  const countWith = (role: keyof Roles) => roles.filter((offered) => offered[role]).length;
+  const byRole = by("role", {
+    leadership: countWith("leads"),
+    keys: countWith("owns"),
+    broadcasts: countWith("handlesBroadcast"),
+  });
+  return metrics`
+    gauge hedgerow_attached_processes ${roles.length} Processes that are attached to this node.
+    gauge hedgerow_attached_role_processes ${byRole}
+      Attached processes with a role, active or on standby: leadership, keys or broadcasts.
+    counter hedgerow_attachments_expired_total ${expiredAttachments}
+      Attachments whose process stopped renewing without detaching.
+    counter hedgerow_grants_expired_total ${by("kind", expiredGrants)}
+      Grants of the leadership (leader) or a shard that ended by time, without the process's confirmation.`;
+}

@@ -1,0 +1,160 @@
+// What `status`, `doctor` and the metrics say about attached processes.
+import { expect, test } from "bun:test";
+import { join } from "node:path";
+import type { Finding } from "../../../../src/observe/finding.ts";
+import { cli } from "../../../kit/cli/cli-kit.ts";
+import { testFolder } from "../../../kit/cli/process-kit.ts";
+import { serve } from "../../../kit/cli/serve-kit.ts";
+import { parseExposition, sampleOf } from "../../../kit/observe/exposition.ts";
+import { RELEASE_3CA1CB9, RELEASE_83E23D28 } from "../../../kit/released.ts";
+import { until } from "../../../kit/wait.ts";
+import { attachingNode, SHARDS, WITH_SHARDS, WITHOUT_STORE } from "./nodes.ts";
+import { apiAt, LEADER, LISTENER, OWNER, RawProcess } from "./raw-process.ts";
+
+const status = async (url: string, ...flags: string[]) =>
+  (await cli(["status", "--server", url, ...flags])).stdout;
+const reportAt = async (url: string) => JSON.parse(await status(url, "--json")).attach;
+const untilMembers = (url: string, count: number) =>
+  until(`${count} members`, async () => (await apiAt(url).status({})).members.length === count);
+
+/** The lines of `doctor` for these checks. */
+async function doctor(url: string, checks = ["processes", "owners"]): Promise<string[]> {
+  const { stdout } = await cli(["doctor", "--http-addr", new URL(url).host, "--json"]);
+  return (JSON.parse(stdout) as Finding[])
+    .filter(({ check }) => checks.includes(check))
+    .map(({ ok, says }) => `${ok ? "ok" : "FAIL"} ${says}`);
+}
+
+test("status at any member lists the processes of each node with --attach, and their roles", async () => {
+  const folder = await testFolder();
+  const plain = await serve(folder, WITH_SHARDS);
+  expect(await reportAt(plain.url)).toBeUndefined();
+  expect(await status(plain.url)).not.toContain("PROCESS");
+  expect(await doctor(plain.url)).toEqual([]);
+
+  const busy = await attachingNode(WITH_SHARDS, folder);
+  const empty = await attachingNode(WITH_SHARDS, folder);
+  await RawProcess.attach(busy.url, { ...LEADER, ...LISTENER }, "web/1");
+  await RawProcess.attach(busy.url, { ...LEADER, ...OWNER }, "web/2\n");
+  await untilMembers(plain.url, 3);
+  const processes = [
+    { name: "web/1", active: ["leadership", "broadcasts"], standby: [] },
+    { name: "web/2\n", active: ["keys"], standby: ["leadership"] },
+  ];
+  const nodes = [
+    { address: busy.peer, processes },
+    { address: empty.peer, processes: [] },
+  ].toSorted((a, b) => (a.address < b.address ? -1 : 1));
+  expect((await reportAt(plain.url)).nodes).toEqual(nodes);
+  const text = (await status(plain.url)).replace(/ {2,}/g, "|");
+  expect(text).toContain("\nNODE|PROCESS|ACTIVE FOR|STANDBY FOR\n");
+  expect(text).toContain(`\n${busy.peer}|web/1|leadership, broadcasts|-\n`);
+  expect(text).toContain(`\n${busy.peer}|web/2\\n|keys|leadership\n`);
+  expect(text).toContain(`\n${empty.peer}|none|-|-\n`);
+
+  empty.process.child.kill("SIGSTOP");
+  expect((await reportAt(busy.url)).nodes).toContainEqual({
+    address: empty.peer,
+    error: "timeout",
+  });
+}, 60_000);
+
+test.each([RELEASE_3CA1CB9, RELEASE_83E23D28])(
+  "a member of $name counts as one without --attach",
+  async (release) => {
+    const folder = await testFolder();
+    const main = await release.extract(join(folder, "release"));
+    const node = await attachingNode([], folder);
+    const older = await serve(folder, [], [process.execPath, main]);
+    await untilMembers(node.url, 2);
+    expect((await reportAt(node.url)).nodes).toEqual([{ address: node.peer, processes: [] }]);
+    expect(await reportAt(older.url)).toBeUndefined();
+  },
+  60_000,
+);
+
+test("doctor names the fix for a node without a process, and for keys without an owner", async () => {
+  const { url, peer } = await attachingNode(WITH_SHARDS);
+  const ownerless = `the keys of ${SHARDS} shards have no owner: attach a process with a handler`;
+  expect(await doctor(url)).toEqual([
+    expect.stringContaining(`FAIL ${peer} runs with --attach, but has no process: start the`),
+    expect.stringContaining(`FAIL ${ownerless}`),
+  ]);
+  expect(await status(url)).toContain(ownerless);
+
+  await RawProcess.attach(url, LISTENER, "web/1");
+  expect(await doctor(url)).toEqual([
+    `ok ${peer}: 1 without leadership or keys`,
+    expect.stringContaining(`FAIL ${ownerless}`),
+  ]);
+
+  const owner = await RawProcess.attach(url, OWNER, "worker/1");
+  await owner.untilShards(SHARDS);
+  expect(await doctor(url)).toEqual([`ok ${peer}: worker/1 (keys), 1 more`]);
+  await owner.detach(0n);
+  await until(async () => (await reportAt(url)).shardsWithoutOwner === SHARDS);
+});
+
+test("doctor compares the onSend of an attached process with the callback of another node", async () => {
+  const folder = await testFolder();
+  using service = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response() });
+  await serve(folder, ["--on-send", service.url.href]);
+  const { url, peer } = await attachingNode([], folder);
+  await untilMembers(url, 2);
+  expect(await doctor(url, ["handlers"])).toEqual([]);
+  const attached = await RawProcess.attach(url, { leads: true });
+  const warning = expect.stringContaining(`${peer} may lead without onSend`);
+  expect(await doctor(url, ["handlers"])).toEqual([warning]);
+  attached.roles = LEADER;
+  await attached.renew();
+  expect(await doctor(url, ["handlers"])).toEqual([]);
+});
+
+test("the metrics count a crashed process and its grants, but not a detached one", async () => {
+  const { url } = await attachingNode(WITH_SHARDS);
+  const measure = async () => {
+    const page = parseExposition(await (await fetch(`${url}/metrics`)).text());
+    const each = (name: string, label: string, ...values: string[]) =>
+      values.map((value) => sampleOf(page, name, `{${label}="${value}"}`));
+    return {
+      processes: sampleOf(page, "hedgerow_attached_processes"),
+      roles: each("hedgerow_attached_role_processes", "role", "leadership", "keys", "broadcasts"),
+      attachments: sampleOf(page, "hedgerow_attachments_expired_total"),
+      grants: each("hedgerow_grants_expired_total", "kind", "leader", "shard"),
+    };
+  };
+  const attachHolder = async () => {
+    const holder = await RawProcess.attach(url, { ...LEADER, ...OWNER });
+    await holder.untilShards(SHARDS);
+    await until(() => holder.held?.leaderToken);
+    return holder;
+  };
+  await (await attachHolder()).detach(0n);
+  const holder = await attachHolder();
+  await RawProcess.attach(url, LISTENER);
+  expect(await measure()).toEqual({
+    processes: 2,
+    roles: [1, 1, 1],
+    attachments: 0,
+    grants: [0, 0],
+  });
+  holder.crash();
+  await until("the attachment expires", async () => (await measure()).processes === 1);
+  expect(await measure()).toEqual({
+    processes: 1,
+    roles: [0, 0, 1],
+    attachments: 1,
+    grants: [1, SHARDS],
+  });
+});
+
+test("a node without a store reports its processes", async () => {
+  const { url, peer } = await attachingNode(WITHOUT_STORE);
+  await RawProcess.attach(url, LISTENER, "web/1");
+  const processes = [{ name: "web/1", active: ["broadcasts"], standby: [] }];
+  expect(await reportAt(url)).toEqual({
+    nodes: [{ address: peer, processes }],
+    shardsWithoutOwner: 0,
+  });
+  expect(await (await fetch(`${url}/metrics`)).text()).toContain("hedgerow_attached_processes 1\n");
+});

@@ -181,6 +181,22 @@ func TestMirrorReportsOutageAndCatchesUp(t *testing.T) {
 	until(t, "the mirror is closed", func() bool { return errors.Is(mirror.Err(), hedgerow.ErrStopped) })
 }
 
+// The mirror and its watch notice the close in either order, so the test has many mirrors.
+func TestCloseLogsNoOutageOfMirrors(t *testing.T) {
+	ctx, _ := begin(t)
+	var logged logRecorder
+	config := logged.config()
+	config.Addresses, config.Token = addresses, token
+	for range 10 {
+		client := must(hedgerow.Connect(config))
+		for range 20 {
+			must(client.Mirror(ctx, "quiet/"))
+		}
+		client.Close()
+	}
+	expect(t, logged.count("the client is closed"), 0)
+}
+
 // Compare the two: go test -run '^$' -bench Put -count 5
 func BenchmarkPut(b *testing.B) {
 	client, generated := connect(b, hedgerow.Config{}), bare()

@@ -181,7 +181,7 @@ func (m *Mirror) follow(c *Client, prefix string, opened chan<- error) {
 			opened <- failure
 			return
 		}
-		if m.ctx.Err() != nil {
+		if m.ctx.Err() != nil || c.closed.Err() != nil { // the watch may notice the client's close before m.ctx does
 			return
 		}
 		fail(failure)

@@ -13,17 +13,30 @@ const KEYS = Array.from({ length: 40 }, (_, i) => `calls/${i}`);
 
 const text = (data: Uint8Array): string => new TextDecoder().decode(data);
 
-/** Starts the page's node, and its service. `startNode` starts the node again at the same addresses. */
-async function startPod(page: ProgramTest) {
+/** Starts the page's node. `startNode` starts it again at the same addresses. */
+async function startRestartableNode(page: ProgramTest) {
   const listeners = ["--peer-addr", "--http-addr"].flatMap((flag) => [
     flag,
     `127.0.0.1:${freePort()}`,
   ]);
   const flags = [...serveFlags(PAGE, "node", {}), ...listeners, "--lease", "5s"];
   const startNode = () => serve(page.folder, flags);
-  const node = await startNode();
-  return { node, startNode, service: await page.start({ url: node.url }) };
+  return { node: await startNode(), startNode };
 }
+
+/** Starts three nodes, and then their services: a node that joins later may cause a gap, which clears the caches. */
+async function startPods(page: ProgramTest) {
+  const nodes = await Promise.all([1, 2, 3].map(() => startRestartableNode(page)));
+  for (const { node } of nodes) {
+    await using cluster = connect(node.url);
+    await until("three members", async () => (await cluster.listMembers()).length === 3, START_MS);
+  }
+  return await Promise.all(
+    nodes.map(async (pod) => ({ ...pod, service: await page.start({ url: pod.node.url }) })),
+  );
+}
+
+type Pod = Awaited<ReturnType<typeof startPods>>[number];
 
 test("the service has at most 25 lines, and 50 in Go", () => {
   const services = blocksOf(PAGE).filter(({ name }) => name === "service");
@@ -39,13 +52,13 @@ testProgram(
   "service",
   "leads, drops and counts on three nodes, across moves",
   async (page) => {
-    const pods = [await startPod(page), await startPod(page), await startPod(page)] as const;
-    const [stopped, restarted, lasting] = pods;
+    const pods = await startPods(page);
+    const [stopped, restarted, lasting] = pods as [Pod, Pod, Pod];
     await using cluster = await attach(lasting.node.url, { timeoutMs: START_MS }); // has no role
 
     let calls = 0;
     /** Waits until these pods share the keys, and counts each key once. */
-    async function expectCountsAt(...owners: (typeof lasting)[]): Promise<void> {
+    async function expectCountsAt(...owners: Pod[]): Promise<void> {
       const expected = new Set(owners.map(({ node }) => node.peer));
       const isSettled = async () => {
         const found = await Promise.all(KEYS.map((key) => cluster.ownerOf(key)));
@@ -55,11 +68,11 @@ testProgram(
       const replies = await Promise.all(KEYS.map((key) => cluster.sendToOwner(key, "a call")));
       expect(new Set(replies.map(text))).toEqual(new Set([`${++calls}`]));
     }
-    const hadEntry = async ({ node }: typeof lasting) => {
+    const hadEntry = async ({ node }: Pod) => {
       const [reply] = await cluster.broadcast("user-1", { onlySendTo: [node.peer] });
       return reply && "data" in reply ? text(reply.data).toLowerCase() : reply?.error;
     };
-    const untilLeaderHasWorked = (...candidates: (typeof lasting)[]) =>
+    const untilLeaderHasWorked = (...candidates: Pod[]) =>
       until("the leader's work", async () => {
         const [written] = await cluster.get("leader");
         const isCandidate = candidates.some(({ node }) => node.peer === written?.value);

@@ -208,8 +208,8 @@ export class Lease implements Leadership {
 
   /** Releases the lease if this node holds it. Resolves to the released token, or null. */
   async #release(why: string): Promise<number | null> {
-    const grantEnded = this.options.endGrant?.();
-    if (grantEnded) await grantEnded;
+    const grantEnded = this.options.endGrant?.() ?? null;
+    if (grantEnded !== null) await grantEnded;
     await Promise.all(this.#renewals); // a renewal after the release would count as a lost lease
     const held = this.#state.kind === "leading" ? this.#state.token : null;
     if (held === null) return null;
@@ -324,8 +324,8 @@ export class Lease implements Leadership {
       const yields = await this.#mustYield();
       if (!yields || this.#leading(token) === null) return;
       // The node still leads meanwhile, so the other process can finish its writes.
-      const grantEnded = this.options.endGrant?.();
-      if (grantEnded) await grantEnded;
+      const grantEnded = this.options.endGrant?.() ?? null;
+      if (grantEnded !== null) await grantEnded;
       if (this.#leading(token) !== null) this.#yields = true;
     } catch (error) {
       this.#report("yield", error);

@@ -71,6 +71,7 @@ export class SimulatedCluster {
   databaseJumpedForwardAt = -Infinity;
   /** The connection of each address's newest process. */
   readonly #storeLinks = new Map<string, StoreLink>();
+  readonly #clocks: Prng;
   #healed = false;
 
   constructor(
@@ -83,18 +84,17 @@ export class SimulatedCluster {
     this.databaseMachine = new Machine(this.scheduler);
     this.postgres = options.postgres === true ? new PostgresLocks(this.databaseMachine) : null;
     this.database = new MemoryDatabase(this.databaseMachine, "memory", this.postgres ?? undefined);
-    const clocks = this.prng.fork();
+    this.#clocks = this.prng.fork();
     for (let i = 0; i < options.nodes; i++) {
       const address = `10.0.0.${i + 1}:8080`;
-      const rate = options.drift === true ? 1 + clocks.between(-MAX_DRIFT, MAX_DRIFT) : 1;
-      this.nodes.push({ address, ...this.#boot(address, new Machine(this.scheduler, rate)) });
+      this.nodes.push({ address, ...this.#boot(address, this.#newMachine()) });
     }
   }
 
   /** Adds a node at an unused address. */
   add(address: string): SimulatedNode {
     this.trace.add(this.scheduler.now, `add ${address}`);
-    const node = { address, ...this.#boot(address, new Machine(this.scheduler)) };
+    const node = { address, ...this.#boot(address, this.#newMachine()) };
     this.nodes.push(node);
     return node;
   }
@@ -116,7 +116,9 @@ export class SimulatedCluster {
   stop(node: SimulatedNode): void {
     this.trace.add(this.scheduler.now, `stop ${node.address}`);
     const { machine, core } = node;
-    void core.stop().then(() => {
+    // As `serve` does, the node first waits for its attached processes.
+    const stopped = core.attachServer?.release().then(() => core.stop()) ?? core.stop();
+    void stopped.then(() => {
       machine.kill();
       this.network.close(node.address);
       if (this.#healed) this.restart(node);
@@ -167,6 +169,11 @@ export class SimulatedCluster {
 
   leaders(): SimulatedNode[] {
     return this.nodes.filter(({ machine, core }) => machine.alive && core.isLeader);
+  }
+
+  #newMachine(): Machine {
+    const drift = this.options.drift === true ? this.#clocks.between(-MAX_DRIFT, MAX_DRIFT) : 0;
+    return new Machine(this.scheduler, 1 + drift);
   }
 
   #boot(address: string, machine: Machine): Booted {

@@ -1,10 +1,13 @@
 /** `bun run sim`: simulates a cluster for each seed, on all cores, or replays one seed. */
 import { parseArgs } from "node:util";
-import type { SeedTask } from "./worker.ts";
-import { type RunOptions, type RunResult, runSeed } from "./world/run-seed.ts";
+import { runSeedTask, type SeedResult, type SeedTask } from "./seed-task.ts";
+import type { RunOptions } from "./world/run-seed.ts";
 
-const USAGE = `bun run sim [--seeds N | --minutes M] [--from N] [--seconds N] [--postgres REPLICATION] [--control]
-       bun run sim --seed N [--seconds N] [--postgres REPLICATION] [--trace] [--control]`;
+const USAGE = `bun run sim [--seeds N | --minutes M] [--from N] [--seconds N] [--attach | --postgres REPLICATION] [--control]
+       bun run sim --seed N [--seconds N] [--attach | --postgres REPLICATION] [--trace] [--control]`;
+
+/** Without `--attach` and `--postgres`, one of this many seeds has attached processes. */
+const ATTACH_EVERY = 7;
 
 const options = {
   /** Runs only this seed, twice: both runs must have the same trace. */
@@ -18,6 +21,8 @@ const options = {
   seconds: { type: "string", default: "175" },
   /** Uses PostgreSQL's rules, and promotes synchronous or asynchronous replicas. */
   postgres: { type: "string" },
+  /** Attaches processes to the nodes, in every seed. */
+  attach: { type: "boolean", default: false },
   trace: { type: "boolean", default: false },
   /** Turns fence and deadline checks off. */
   control: { type: "boolean", default: false },
@@ -47,6 +52,10 @@ if (postgres !== undefined && postgres !== "synchronous" && postgres !== "asynch
   console.error(`--postgres ${postgres} is neither synchronous nor asynchronous\nusage: ${USAGE}`);
   process.exit(2);
 }
+if (postgres !== undefined && flags.attach) {
+  console.error(`--attach excludes --postgres, whose simulation has no shards\nusage: ${USAGE}`);
+  process.exit(2);
+}
 const runOptions: RunOptions = {
   faultsMs,
   protections: !flags.control,
@@ -54,14 +63,16 @@ const runOptions: RunOptions = {
   postgres,
 };
 const given = `${postgres === undefined ? "" : ` --postgres ${postgres}`}${flags.control ? " --control" : ""}`;
-const replay = (seed: number) => `bun run sim --seed ${seed} --seconds ${flags.seconds}${given}`;
+const replay = ({ seed, attach }: SeedTask) =>
+  `bun run sim --seed ${seed} --seconds ${flags.seconds}${attach ? " --attach" : ""}${given}`;
 
 process.exit(flags.seed === undefined ? await many() : one(numberOf("seed")));
 
 /** Replays a seed. Returns the exit code. */
 function one(seed: number): number {
-  const first = runSeed(seed, runOptions);
-  const second = runSeed(seed, runOptions);
+  const task = { seed, attach: flags.attach, options: runOptions };
+  const first = runSeedTask(task);
+  const second = runSeedTask(task);
   for (const line of first.lines) console.log(line);
   for (const violation of first.violations) console.log(`  ${violation}`);
   const { traceHash, events, takeOvers, acknowledged, simulatedMs } = first;
@@ -80,10 +91,10 @@ async function many(): Promise<number> {
   const last = flags.minutes === undefined ? from + numberOf("seeds", 1) : Infinity;
   const total = { seeds: 0, failed: 0, simulatedMs: 0, calls: 0, faults: 0, takeOvers: 0 };
   let next = from;
-  const nextSeed = () =>
-    next < last && performance.now() - startedAt < untilMs ? next++ : undefined;
-  const ended = (result: RunResult) => {
-    const { seed, violations } = result;
+  const nextTask = () =>
+    next < last && performance.now() - startedAt < untilMs ? taskOf(next++) : undefined;
+  const ended = (task: SeedTask, result: SeedResult) => {
+    const { violations } = result;
     total.seeds++;
     total.simulatedMs += result.simulatedMs;
     total.takeOvers += result.takeOvers;
@@ -92,10 +103,10 @@ async function many(): Promise<number> {
     if (violations.length === 0) return;
     total.failed++;
     for (const violation of violations.slice(0, 20)) console.log(`  ${violation}`);
-    console.log(`  replay: ${replay(seed)}`);
+    console.log(`  replay: ${replay(task)}`);
   };
   const cores = Math.max(1, navigator.hardwareConcurrency);
-  await Promise.all(Array.from({ length: cores }, () => runOnCore(nextSeed, ended)));
+  await Promise.all(Array.from({ length: cores }, () => runOnCore(nextTask, ended)));
   const seconds = ((performance.now() - startedAt) / 1e3).toFixed(1);
   const hours = (total.simulatedMs / 3.6e6).toFixed(1);
   console.log(
@@ -107,25 +118,30 @@ async function many(): Promise<number> {
   return total.failed > 0 ? 1 : 0;
 }
 
-/** Runs seeds on one core until `nextSeed` returns none. */
+function taskOf(seed: number): SeedTask {
+  const attach = flags.attach || (postgres === undefined && seed % ATTACH_EVERY === 0);
+  return { seed, attach, options: runOptions };
+}
+
+/** Runs seeds on one core until `nextTask` returns none. */
 function runOnCore(
-  nextSeed: () => number | undefined,
-  ended: (result: RunResult) => void,
+  nextTask: () => SeedTask | undefined,
+  ended: (task: SeedTask, result: SeedResult) => void,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const worker = new Worker(new URL("./worker.ts", import.meta.url));
     const runNext = () => {
-      const seed = nextSeed();
-      if (seed === undefined) {
+      const task = nextTask();
+      if (task === undefined) {
         worker.terminate();
         resolve();
         return;
       }
-      worker.postMessage({ seed, options: runOptions } satisfies SeedTask);
-    };
-    worker.onmessage = ({ data }: MessageEvent<RunResult>) => {
-      ended(data);
-      runNext();
+      worker.onmessage = ({ data }: MessageEvent<SeedResult>) => {
+        ended(task, data);
+        runNext();
+      };
+      worker.postMessage(task);
     };
     worker.onerror = ({ message }) => reject(new Error(message));
     runNext();

@@ -1,16 +1,11 @@
 /** Runs a seed for each message, and posts the result. */
-import { type RunOptions, runSeed } from "./world/run-seed.ts";
-
-export interface SeedTask {
-  readonly seed: number;
-  readonly options: RunOptions;
-}
+import { runSeedTask, type SeedTask } from "./seed-task.ts";
 
 declare const self: Worker;
 
 // A run creates many errors, and no code reads their stacks.
 Error.stackTraceLimit = 0;
 
-self.onmessage = ({ data: { seed, options } }: MessageEvent<SeedTask>) => {
-  self.postMessage(runSeed(seed, options));
+self.onmessage = ({ data }: MessageEvent<SeedTask>) => {
+  self.postMessage(runSeedTask(data));
 };

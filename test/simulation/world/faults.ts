@@ -187,6 +187,7 @@ export function injectFaults(
   return counts;
 }
 
-function usualLength(prng: Prng): number {
+/** Returns the length of a fault in leases. */
+export function usualLength(prng: Prng): number {
   return prng.chance(0.15) ? prng.between(3, 6) : prng.between(0.1, 2);
 }

@@ -255,7 +255,10 @@ function readNow<T>({ scheduler }: SimulatedCluster, reading: Promise<T>): T {
 }
 
 /** The versions of each key in the database, newest first. */
-function readAll(cluster: SimulatedCluster, keys: readonly string[]): Map<string, StoredEntry[]> {
+export function readAll(
+  cluster: SimulatedCluster,
+  keys: readonly string[],
+): Map<string, StoredEntry[]> {
   const { log } = cluster.database.connect();
   if (log === null) throw new Error("the simulated database has a log");
   const reading = Promise.all(keys.map((key) => log.read(key, -1)));

@@ -114,7 +114,7 @@ export class KeyMessages {
     if (claim === null) throw movedError(`shard ${shard}`);
     const turn =
       this.#queues.tryTake(message) ?? (await this.#queues.wait(message, operation, claim.signal));
-    if (shardHolder.claim(shard) !== claim) {
+    if (shardHolder.claim(shard) !== claim || claim.isDraining) {
       turn.release();
       throw movedError(message.key);
     }

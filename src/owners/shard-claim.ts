@@ -10,6 +10,7 @@ export class ShardClaim implements ShardToken {
   readonly #end = new AbortController();
   readonly #idle: (() => void)[] = [];
   #running = 0;
+  #drains = 0;
   #granted: Promise<void> | null = null;
   #endedAt = Number.POSITIVE_INFINITY;
 
@@ -30,6 +31,16 @@ export class ShardClaim implements ShardToken {
   /** Resolves when no attached process counts on this claim any more; null if none does. */
   get granted(): Promise<void> | null {
     return this.#granted;
+  }
+
+  /** Whether messages must wait for the shard's next owner. */
+  get isDraining(): boolean {
+    return this.#drains > 0;
+  }
+
+  /** Whether work runs for one of the shard's keys. */
+  get isBusy(): boolean {
+    return this.#running > 0;
   }
 
   /** Whether the next claim may begin: no grant is open, and all work has ended or its grace period is over. */
@@ -64,6 +75,16 @@ export class ShardClaim implements ShardToken {
   /** Resolves when the grant and all work have ended. */
   idle(): Promise<void> {
     if (this.#granted !== null) return this.#granted.then(() => this.idle());
+    return this.workEnded();
+  }
+
+  /** Keeps further messages from the handler until the result is disposed. */
+  drain(): Disposable {
+    this.#drains++;
+    return { [Symbol.dispose]: () => void this.#drains-- };
+  }
+
+  workEnded(): Promise<void> {
     if (this.#running === 0) return Promise.resolve();
     return new Promise((resolve) => void this.#idle.push(resolve));
   }

@@ -20,6 +20,8 @@ const CHECK_AGAIN_MS = 50;
 const ASK_TIMEOUT_MS = 3_000;
 /** Milliseconds for which a request for shards waits for their grants, after the work's grace period. */
 const CONFIRM_MS = 1_000;
+/** Maximum milliseconds for which a move waits for the running handlers of an attached process. */
+const DRAIN_MS = 500;
 /** Milliseconds for which a stopping node waits until other nodes have taken its shards. */
 const HAND_OVER_MS = 2_000;
 
@@ -221,7 +223,10 @@ export class ShardHolder {
       await this.#participants.settled();
     }
     if (this.#followsGranter === null) await this.#session.refresh();
-    const given = shards.filter((each) => !this.isOwn(each.shard) && this.#mayRelease(each));
+    const isGiven = (each: ShardToken) => !this.isOwn(each.shard) && this.#mayRelease(each);
+    using drains = new DisposableStack();
+    if (this.#self.grants) await this.#drain(shards.filter(isGiven), drains);
+    const given = shards.filter(isGiven);
     this.#endClaims(given.map(({ shard }) => shard).filter((each) => this.#ownership.drop(each)));
     // A row has the token of this node's last claim, if that claim is newer than the other node's request.
     const released = (await this.#idleShards(given)).map(({ shard, token }) => ({
@@ -300,6 +305,15 @@ export class ShardHolder {
     if (claims.length === 0) return;
     this.#signalChange();
     this.options.onLost?.(claims);
+  }
+
+  /** Lets the handlers of an attached process finish before their signals abort, which would fail their messages. */
+  async #drain(shards: readonly ShardToken[], drains: DisposableStack): Promise<void> {
+    const claims = shards.flatMap(({ shard }) => this.claim(shard) ?? []);
+    for (const claim of claims) drains.use(claim.drain());
+    const ends = claims.filter(({ isBusy }) => isBusy).map((claim) => claim.workEnded());
+    if (ends.length === 0) return;
+    await Promise.race([sleep(this.options.runtime.clock, DRAIN_MS), Promise.all(ends)]);
   }
 
   /** Waits until one of the shards has no running work. Returns all shards without running work. */

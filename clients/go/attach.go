@@ -12,6 +12,9 @@ import (
 // Time for which Attach waits for its node, if its context has no deadline.
 const defaultAttachTimeout = time.Minute
 
+// drainTimeout limits the wait of Close for running handlers, before it ends their contexts.
+const drainTimeout = 500 * time.Millisecond
+
 // AttachConfig has the settings of an [AttachedNode]. All are optional.
 //
 // A handler may be called before [Attach] has returned, so it must not read the variable that gets the result. It has
@@ -59,12 +62,14 @@ type AttachedNode struct {
 	established chan struct{}
 	refused     chan *Error
 
-	// leaving ends when Close starts. workEnded closes when the work has ended or had its time, and detached last.
+	// leaving ends when Close has drained the handlers. workEnded closes when the work has ended or had its time, and detached last.
 	leaving             context.Context
 	startLeaving        context.CancelCauseFunc
 	workEnded, detached chan struct{}
 	// The handlers, tasks and observers in progress.
 	work gate
+	// The handlers alone.
+	handlers gate
 }
 
 // Attach attaches this process to the node at address, such as "http://127.0.0.1:9090". The node needs the flag
@@ -183,6 +188,7 @@ func (n *AttachedNode) reportGap() {
 
 // leave is the first step of Close. The renewals go on until the work has ended, and confirm the end of each grant.
 func (n *AttachedNode) leave() {
+	n.handlers.closeWithin(drainTimeout)
 	n.grants.close()
 	n.startLeaving(closedError())
 	n.requestRenewal()

@@ -92,7 +92,11 @@ func (d *dispatcher) cancel(numbers []uint64) {
 func (d *dispatcher) start(delivery *pb.Delivery) bool {
 	n := d.process
 	handler, subject := n.config.handlerFor(delivery)
-	if handler == nil || n.leaving.Err() != nil || !n.work.enter() {
+	if handler == nil || !n.handlers.enter() {
+		return false
+	}
+	if !n.work.enter() {
+		n.handlers.leave()
 		return false
 	}
 	h := handling{delivery: delivery, handler: handler}
@@ -100,6 +104,7 @@ func (d *dispatcher) start(delivery *pb.Delivery) bool {
 	if subject != nil {
 		if h.grant = n.grants.useToken(subject, delivery.Token); h.grant == nil {
 			n.work.leave()
+			n.handlers.leave()
 			return false
 		}
 		parent = h.grant.ctx
@@ -175,6 +180,7 @@ func (d *dispatcher) finish(h handling, result *pb.DeliveryResult) {
 		h.grant.leave()
 	}
 	d.process.work.leave()
+	d.process.handlers.leave()
 }
 
 // handlerFor returns nil for an unknown kind. A broadcast has no subject.

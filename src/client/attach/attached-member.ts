@@ -31,6 +31,8 @@ const WAIT_MS = 60_000;
 const ATTACH_MS = 5_000;
 /** Maximum milliseconds that `close` waits for handlers and tasks. */
 const CLOSE_WORK_MS = 5_000;
+/** Maximum milliseconds for which `close` waits for running handlers before it aborts their signals. */
+const DRAIN_MS = 500;
 
 export interface AttachedMemberOptions {
   readonly runtime: Runtime;
@@ -173,14 +175,15 @@ export class AttachedMember {
 
   async #close(): Promise<void> {
     const reason = new HedgerowError("stopped", "the client is closed");
+    const { clock } = this.options.runtime;
     const attachment = this.#attachment;
     this.#closing.abort(reason);
     this.#ready.resolve();
+    const drained = this.#deliveries.drain(clock, DRAIN_MS);
+    if (drained !== null) await drained;
     this.#roles.withdrawAll();
-    this.#deliveries.stop();
     void attachment?.grants.close();
     attachment?.cancelDeliveries(reason);
-    const { clock } = this.options.runtime;
     await this.#work.drained(clock, CLOSE_WORK_MS);
     await sleep(clock, 0); // the last handler hands in its result
     await attachment?.detach(reason);

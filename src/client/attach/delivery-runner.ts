@@ -1,6 +1,6 @@
 import type { AttachHandlers } from "../../api/attached-node.ts";
 import type { MessageContext } from "../../api/messages.ts";
-import type { CallGate } from "../../concurrency/call-gate.ts";
+import { CallGate } from "../../concurrency/call-gate.ts";
 import { KeyedMutex } from "../../concurrency/keyed-mutex.ts";
 import { HedgerowError, messageOf } from "../../errors.ts";
 import {
@@ -13,6 +13,7 @@ import { inProgramTrace } from "../../observe/program-sdk.ts";
 import { checkOnRead } from "../../runtime/abort.ts";
 import { AsyncContext } from "../../runtime/async-context.ts";
 import type { Operation } from "../../runtime/operation.ts";
+import type { Clock } from "../../runtime/runtime.ts";
 import { isBytes, kindOf } from "../../runtime/value-kinds.ts";
 import type { ClientGrant } from "./client-grant.ts";
 
@@ -42,6 +43,7 @@ export class DeliveryRunner {
   readonly #keys = new KeyedMutex("keys");
   readonly #running = new AsyncContext<HandlerRun>();
   readonly #utf8 = new TextEncoder();
+  readonly #handling = new CallGate();
   #isStopped = false;
 
   constructor(
@@ -56,9 +58,10 @@ export class DeliveryRunner {
     return run?.hasEnded === false ? run.callers : undefined;
   }
 
-  /** Refuses all deliveries whose handlers have not begun. */
-  stop(): void {
+  /** Refuses all deliveries whose handlers have not begun. Returns null if none runs; else waits up to `boundMs` for their end. */
+  drain(clock: Clock, boundMs: number): Promise<void> | null {
     this.#isStopped = true;
+    return this.#handling.count === 0 ? null : this.#handling.drained(clock, boundMs);
   }
 
   /** Resolves when the delivery's handler has ended. Never rejects. */
@@ -72,7 +75,7 @@ export class DeliveryRunner {
     const isWanted = kind === DeliveryKind.BROADCAST || operation.ended === null;
     if (turn === null || !isWanted || this.#isStopped) return REFUSED;
 
-    const leaves = [this.work.enter(), grant?.work.enter()];
+    const leaves = [this.#handling.enter(), this.work.enter(), grant?.work.enter()];
     try {
       const begin = () => inProgramTrace(delivery, handle);
       const reply = await (callers === "" ? begin() : this.#running.run(run, begin));

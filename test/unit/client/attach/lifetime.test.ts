@@ -92,6 +92,7 @@ test("a closing process drops roles and grants, refuses deliveries, and detaches
   });
   await node.deliver({}, BROADCAST);
   const closed = node.process.close();
+  await node.pass(500);
   await node.grant("2");
   await node.deliver(BROADCAST);
   expect([work.reasons, node.process.owned("k")]).toEqual([["stopped", "moved"], null]);
@@ -104,6 +105,20 @@ test("a closing process drops roles and grants, refuses deliveries, and detaches
   expect(node.results.sort()).toEqual(["1 reply", "2 reply", "3 refused"]);
   expect(node.detaches).toMatchObject([{ attachment: "a1", received: 3n }]);
   expect([node.clock.timers.size, gaps, node.logged]).toEqual([0, 0, []]);
+});
+
+test("a closing process keeps its grants for up to half a second, until its running handlers have ended", async () => {
+  const work = new Blocker();
+  const node = await ScriptedNode.granting({ onKey: work.handler });
+  await node.deliver({});
+  const closed = node.process.close();
+  await node.deliver({ key: "other" });
+  await node.pass(400);
+  expect([work.reasons, node.process.owned("k")?.signal.aborted]).toEqual([[], false]);
+  work.end();
+  await Promise.all([closed, node.pass(0)]);
+  expect(node.results.sort()).toEqual(["1 reply", "2 refused"]);
+  expect(node.detaches).toHaveLength(1);
 });
 
 test("a closing process detaches after 5 s if a task ignores its signal", async () => {

@@ -61,9 +61,12 @@ class Dispatcher:
         for call in waiting:
             self._start(call)
 
-    def close(self, reason: HedgerowError) -> None:
-        """Refuses further deliveries, and sets `lost` for the present ones."""
+    def close(self) -> None:
+        """Refuses further deliveries."""
         self._is_closed = True
+
+    def abort_all(self, reason: HedgerowError) -> None:
+        """Sets `lost` for the present deliveries."""
         for call in list(self._calls.values()):
             if not call.has_ended:
                 call.abort(reason)

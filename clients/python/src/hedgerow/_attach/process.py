@@ -32,6 +32,8 @@ Role = Literal["leads", "owns"]
 
 _ATTACH_TIMEOUT = 5
 """Seconds for one call of Attach."""
+_DRAIN_TIMEOUT = 0.5
+"""Seconds for which `close` waits for running handlers before it sets their `lost`."""
 _CLOSE_TIMEOUT = 5
 """Seconds that `close` waits for handlers and tasks."""
 _DETACH_TIMEOUT = 2
@@ -142,6 +144,9 @@ class AttachedProcess:
         return self._member_observers.add(observer)
 
     async def close(self) -> None:
+        self._dispatcher.close()
+        if not self._dispatcher.idle.is_set():
+            await wait_for_event(self._dispatcher.idle, _DRAIN_TIMEOUT)
         self._closed.abort(reason := closed_error())
         self._settled.set()
         if self._attaching is not None:
@@ -151,7 +156,7 @@ class AttachedProcess:
         if attachment is not None:
             attachment.grants.close("the client is closed")
             attachment.renew_soon()
-        self._dispatcher.close(reason)
+        self._dispatcher.abort_all(reason)
         _, has_ended = await asyncio.gather(
             self._tasks.close(_CLOSE_TIMEOUT), wait_for_event(self._dispatcher.idle, _CLOSE_TIMEOUT)
         )

@@ -83,6 +83,7 @@ test("a handler that runs while its process closes still replies", async () => {
   const node: AttachedNode = await attachTo(url, {
     async onKey(_, owned) {
       void node.close();
+      await until(() => owned.signal.aborted);
       await node.put(owned.key, "last", { fence: owned });
       return `${owned.signal.aborted}`;
     },

@@ -9,6 +9,7 @@ import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import type * as api from "../api/messages.ts";
+import { GapReporter } from "./gap-reporter.ts";
 import { HandlerRunner, type Message, messageBytes, newMessage } from "./handler-runner.ts";
 
 /** Default timeout of a broadcast, and minimum default timeout of `sendToLeader`, in milliseconds. */
@@ -34,25 +35,15 @@ export interface MessagingOptions extends LeaderAccess, Handlers {
   readonly limits?: StreamLimits | undefined;
   /** Maximum running handlers of each kind. Default: no limit. */
   readonly maxCalls?: number | undefined;
-  /** Called when a broadcast has reached this node, but not its handler. */
+  /** Called when a broadcast may have missed this node's handler. */
   readonly onBroadcastDropped?: (() => void) | undefined;
 }
 
 /** Messages to the leader and to all members. */
 export class Messaging {
   /** Handlers for messages from all nodes, including this one. */
-  readonly routes: readonly PeerRoute[] = [
-    serve(deliver, async (message, call) => {
-      const { leadership, onSend } = this.options;
-      if (leadership.heldLease() === null) {
-        throw notLeaderError("send: this node does not lead", this.options);
-      }
-      return { data: await this.#sendRunner.run(onSend, message, call) };
-    }),
-    serve(deliverBroadcast, async (message, call) => ({
-      data: await this.#broadcastRunner.run(this.options.onBroadcast, message, call),
-    })),
-  ];
+  readonly routes: readonly PeerRoute[];
+  readonly #gaps: GapReporter;
   readonly #maxBytes: number;
   readonly #sends: CallLimiter;
   readonly #broadcasts: CallLimiter;
@@ -72,6 +63,24 @@ export class Messaging {
       option: "onBroadcast",
       onDropped: options.onBroadcastDropped,
     });
+    this.#gaps = new GapReporter(options);
+    this.routes = [
+      serve(deliver, async (message, call) => {
+        const { leadership, onSend } = this.options;
+        if (leadership.heldLease() === null) {
+          throw notLeaderError("send: this node does not lead", this.options);
+        }
+        return { data: await this.#sendRunner.run(onSend, message, call) };
+      }),
+      serve(deliverBroadcast, async (message, call) => ({
+        data: await this.#broadcastRunner.run(this.options.onBroadcast, message, call),
+      })),
+      this.#gaps.route,
+    ];
+  }
+
+  memberJoined(address: string): void {
+    void this.#gaps.onMemberJoined(address);
   }
 
   send(data: api.Bytes, options: CallOptions = {}): Promise<Uint8Array> {
@@ -93,6 +102,7 @@ export class Messaging {
     const { clock } = runtime;
     const message = newMessage(data, this.#maxBytes, this.options);
     const targets = targetsOf(this.options, options);
+    this.#gaps.onBroadcast();
     using operation = new Operation(clock, "broadcast", options, BROADCAST_TIMEOUT_MS, shutdown);
     const replies = targets.map(() => Promise.withResolvers<api.BroadcastReply>());
     let next = 0;

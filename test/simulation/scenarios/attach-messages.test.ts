@@ -1,0 +1,50 @@
+// Messages to attached processes while shards move and members return.
+import { expect, spyOn, test } from "bun:test";
+import type { AttachServer } from "../../../src/attach/attach-server.ts";
+import { sleep } from "../../../src/runtime/operation.ts";
+import type { SimulatedNode } from "../world/cluster.ts";
+import { AttachStory } from "./attach-kit.ts";
+
+const relayOf = ({ core }: SimulatedNode) => (core.attachServer as AttachServer).relay;
+
+/** Moves a key while it has two messages. Returns the node of each handler, and whether its signal had aborted at its end. */
+function handlersDuringMove(handlerMs: number): string[] {
+  const story = new AttachStory({ leaseMs: 10_000 });
+  story.attachAll();
+  const [former] = story.leaderFirst();
+  const keys = Array.from({ length: 100 }, (_, i) => `key-${i}`);
+  const key = keys.find((each) => former.core.owners.messages.owned(each) !== null) as string;
+  for (const node of story.cluster.nodes) {
+    spyOn(relayOf(node), "onKey").mockImplementation(async (_, { signal }) => {
+      await sleep(node.machine, handlerMs);
+      const outcome = signal.aborted ? "aborted" : "whole";
+      return new TextEncoder().encode(`${node === former ? "former" : "next"} ${outcome}`);
+    });
+  }
+  const send = () => story.follower().core.owners.messages.send(key, "");
+  const replies = Promise.all([send(), send()]);
+  story.pass(20);
+  void former.core.changeState("terminating");
+  return story.value(replies).map((reply) => new TextDecoder().decode(reply));
+}
+
+test("a move lets the running handler finish before its signal aborts, and begins no other", () => {
+  expect(handlersDuringMove(400).toSorted()).toEqual(["former whole", "next whole"]);
+});
+
+test("a move aborts the signal of a handler that needs over half a second", () => {
+  expect(handlersDuringMove(1_200).toSorted()).toEqual(["former aborted", "next whole"]);
+});
+
+test.each([true, false])(
+  "a member that joins is told of a gap only by a node that has broadcast: %p",
+  (hasBroadcast) => {
+    const story = new AttachStory();
+    const sender = story.settledLeader();
+    story.pass(1_000);
+    if (hasBroadcast) story.value(Array.fromAsync(sender.core.messaging.broadcast("drop")));
+    const reportGap = spyOn(relayOf(story.cluster.add("10.0.0.4:8080")), "reportGap");
+    story.pass(2_000);
+    expect(reportGap).toHaveBeenCalledTimes(hasBroadcast ? 1 : 0);
+  },
+);

@@ -44,22 +44,31 @@ const FROM_REPLY = [
   [/\{ id, lease, sentAt \}/, "{ id, lease, sentAt: runtime.clock.now() }"],
 ] as const;
 
-/** A pattern in the code of the client for Node, and its replacement. */
+/** A pattern in the code of a client, and its replacement. */
 export type CodeChange = readonly [right: RegExp, wrong: string];
+
+export function changedCode(code: string, changes: readonly CodeChange[]): string {
+  for (const [right, wrong] of changes) {
+    if (!right.test(code))
+      throw new Error(`the client has no ${right}: run bun run generate, or correct the control`);
+    code = code.replace(right, wrong);
+  }
+  return code;
+}
+
+/** A program for Node, with these changes of its client. */
+export function changedNodeProgram(path: string, changes: readonly CodeChange[]): PrepareDriver {
+  return async (folder) => {
+    const { outputs } = await Bun.build({ entrypoints: [path], target: "node" });
+    const code = (await outputs[0]?.text()) ?? "";
+    await Bun.write(join(folder, "control.mjs"), changedCode(code, changes));
+    return ["node", join(folder, "control.mjs")];
+  };
+}
 
 /** The driver for Node, with these changes of its client. */
 export function changedNodeDriver(...changes: readonly CodeChange[]): PrepareDriver {
-  return async (folder) => {
-    const { outputs } = await Bun.build({ entrypoints: [here("driver.mjs")], target: "node" });
-    let code = (await outputs[0]?.text()) ?? "";
-    for (const [right, wrong] of changes) {
-      if (!right.test(code))
-        throw new Error(`the client has no ${right}: run bun run generate, or correct the control`);
-      code = code.replace(right, wrong);
-    }
-    await Bun.write(join(folder, "control.mjs"), code);
-    return ["node", join(folder, "control.mjs")];
-  };
+  return changedNodeProgram(here("driver.mjs"), changes);
 }
 
 /** The driver for Node, with a client that counts each lease from the reply. */

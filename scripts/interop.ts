@@ -27,6 +27,6 @@ if (missing.length > 0) {
   console.error(`test:interop: programs are missing: install ${fixes.join(", ")}`);
   process.exit(1);
 }
-runBun(["scripts/build.ts", "--if-stale"]);
+runBun(["scripts/build.ts", "--all", "--if-stale"]);
 const tests = process.argv.length > 2 ? process.argv.slice(2) : ["test/interop"];
 runBun(["test", "--timeout", "60000", ...tests]);

@@ -179,6 +179,24 @@ func TestResultsShareTwoRequestsThatAreRepeated(t *testing.T) {
 	expect(t, []any{handled.Load(), len(proxy.seen("FinishDeliveries")) < count/2}, []any{count, true})
 }
 
+func TestCloseWaitsHalfASecondBeforeItEndsTheContextOfAHandler(t *testing.T) {
+	ctx, proxy := beginAttached(t)
+	started, ended := make(chan struct{}, 1), make(chan time.Time, 1)
+	node := attach(t, proxy.URL, hedgerow.AttachConfig{OnKey: func(ctx context.Context, _ hedgerow.Message) ([]byte, error) {
+		started <- struct{}{}
+		<-ctx.Done()
+		ended <- time.Now()
+		return nil, nil
+	}})
+	sender := connect(t, hedgerow.Config{Addresses: []string{proxy.node()}})
+	sent := inBackground(func() (err error) { _, err = sender.SendToOwner(ctx, "a", nil); return err })
+	receive(t, started)
+	closedAt := time.Now()
+	node.Close()
+	expect(t, receive(t, sent), nil)
+	expect(t, receive(t, ended).Sub(closedAt) >= 500*time.Millisecond, true)
+}
+
 func TestCloseSendsTheReplyOfARunningHandler(t *testing.T) {
 	ctx, proxy := beginAttached(t)
 	started := make(chan struct{}, 1)

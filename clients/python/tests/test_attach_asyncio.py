@@ -35,6 +35,26 @@ def test_a_message_that_waits_for_the_process_finds_the_client_in_its_variable(s
     asyncio.run(main())
 
 
+def test_close_lets_a_running_handler_finish_before_it_sets_lost(server: Node) -> None:
+    async def main() -> None:
+        began, closing = asyncio.Event(), asyncio.Event()
+
+        async def on_key(_: bytes, owned: KeyMessage) -> str:
+            began.set()
+            await closing.wait()
+            await asyncio.sleep(0.05)
+            return f"lost {owned.lost.is_set()}"
+
+        async with connect_async(server.url) as sender:
+            async with hedgerow.attach_async(server.url, on_key=on_key, timeout=LONG):
+                reply = asyncio.create_task(sender.send_to_owner("k", "x"))
+                await began.wait()
+                closing.set()
+            assert await reply == b"lost False"
+
+    asyncio.run(main())
+
+
 def test_a_canceled_handler_keeps_its_turn_until_it_has_ended(server: Node) -> None:
     events: list[str] = []
 

@@ -3,6 +3,7 @@ import { usageError } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import { isBytes, isObject, kindOf } from "../runtime/value-kinds.ts";
+import type { OpenResultShortcut } from "./attach/attachment-calls.ts";
 import type { Fetch, HttpClient } from "./transport/http-client.ts";
 import type { ClientOptions } from "./client-options.ts";
 
@@ -52,6 +53,8 @@ export interface Platform {
   processZone(runtimeZone: string, isZone: (name: string) => boolean): string | null;
   /** Returns null to use `fetch`. */
   openHttp(clock: Clock, tls: ConnectTls | undefined): OpenHttp | null;
+  /** Absent without plain sockets. */
+  readonly openResultShortcut?: OpenResultShortcut;
 }
 
 /** The fix in an error, and the test for a valid value. */

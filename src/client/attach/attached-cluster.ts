@@ -5,6 +5,7 @@ import { usageError } from "../../errors.ts";
 import { type AttachOptions, attachOptionsOf } from "../attach-options.ts";
 import { callOf } from "../cluster/client-keys.ts";
 import { memberFromWire } from "../cluster/from-wire.ts";
+import { checkClientOptions } from "../client-options.ts";
 import { RemoteCluster } from "../cluster/remote-cluster.ts";
 import type { Platform } from "../connect-options.ts";
 import { AttachedMember } from "./attached-member.ts";
@@ -33,9 +34,12 @@ export class AttachedCluster extends RemoteCluster implements AttachedNode {
   ) {
     super(client, platform);
     const { runtime, logger, calls } = this.parts;
+    const { headers, interceptors } = checkClientOptions(client);
+    const isObserved = client.fetch !== undefined || interceptors.length > 0; // these see each call
+    const shortcut = isObserved ? null : platform.openResultShortcut?.(calls.currentUrl, headers);
     this.attached = new AttachedMember({
       ...{ runtime, logger, handlers, process: platform.worker || "client" },
-      calls: attachmentCallsOf(calls),
+      calls: attachmentCallsOf(calls, shortcut ?? null),
     });
   }
 

@@ -1,4 +1,4 @@
-import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { create, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
 import { HedgerowService } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Calls } from "../transport/calls.ts";
 
@@ -24,14 +24,32 @@ export interface AttachmentCalls {
   ) => AsyncIterable<ResponseOf<"watchAttachment">>;
 }
 
-export function attachmentCallsOf(repeating: Calls): AttachmentCalls {
+/**
+ * A cheaper way to call `FinishDeliveries`. Returns whether the node has the results. Repeating a result has no effect,
+ * so after a failure the usual call follows, and reports the error.
+ */
+export type ResultShortcut = (...call: Parameters<Unary<"finishDeliveries">>) => Promise<boolean>;
+
+/** Returns null if there is no shortcut to this address. `headers`: those of the client's token. */
+export type OpenResultShortcut = (
+  address: string,
+  headers: () => Promise<Headers>,
+) => ResultShortcut | null;
+
+export function attachmentCallsOf(
+  repeating: Calls,
+  shortcut: ResultShortcut | null,
+): AttachmentCalls {
   const calls = repeating.with({ retries: 0, graceMs: 0 });
   const { attach, renewAttachment, finishDeliveries, detach, watchAttachment } =
     HedgerowService.method;
   return {
     attach: (request, options) => calls.unary(attach, request, options),
     renewAttachment: (request, options) => calls.unary(renewAttachment, request, options),
-    finishDeliveries: (request, options) => calls.unary(finishDeliveries, request, options),
+    finishDeliveries: async (request, options) =>
+      (await shortcut?.(request, options))
+        ? create(finishDeliveries.output)
+        : await calls.unary(finishDeliveries, request, options),
     detach: (request, options) => calls.unary(detach, request, options),
     watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options),
   };

@@ -1,63 +1,63 @@
-import { join } from "node:path";
-import { freePortRange } from "../test/kit/ports.ts";
-import type { Benchmark, Case } from "./harness.ts";
-import { pair, type Server, THROUGHPUT } from "./pair.ts";
-import {
-  accepts,
-  killProcess,
-  removeFolder,
-  repository,
-  requireProgram,
-  scratchFolder,
-  startProgram,
-} from "./processes.ts";
+import { createClient } from "../src/client/index.ts";
+import { freePort } from "../test/kit/ports.ts";
+import { serveArguments } from "./binary.ts";
+import { buildBinary, buildGoDriver, startDriver } from "./client-drivers.ts";
+import { newFile } from "./contenders/node.ts";
+import type { Benchmark, Case, Running } from "./harness.ts";
+import { THROUGHPUT } from "./pair.ts";
+import { accepts, endProcess, killProcess, repository, startProgram } from "./processes.ts";
+import { SERVICES, type Service } from "./services.ts";
 import { atLeastOf } from "./targets.ts";
 
-const CONTENDERS = join(import.meta.dir, "contenders");
-const ATTACHED = "--attach";
-const CALLED_BACK = "--on-key";
+const ATTACHED = "attached";
+const SHARDS = 251;
 
-/** Starts a node, and a service on Node that gets its messages by this flag. */
-async function startService(flag: typeof ATTACHED | typeof CALLED_BACK): Promise<Server> {
-  requireProgram("node", "nodejs");
+/** Starts a node with its service, and the senders: the Go driver of `bench client`, which needs the least CPU. */
+async function start(service: Service, mode: "attach" | "http", senders: number): Promise<Running> {
   await using stack = new AsyncDisposableStack();
-  const folder = stack.adopt(await scratchFolder(), removeFolder);
-  const start = async (command: string[], port: number) =>
-    stack.adopt(await startProgram(command, { folder, ready: () => accepts(port) }), killProcess);
-  const entrypoints = [join(CONTENDERS, "echo-service.ts")];
-  await Bun.build({ entrypoints, outdir: folder, target: "node", packages: "external" });
-  const port = freePortRange(2);
-  const url = `http://127.0.0.1:${port}`;
-  const node = [process.execPath, join(repository, "src/main.ts"), "serve", "--shards", "251"];
-  node.push("--peer-addr", "127.0.0.1:0", "--http-addr", `127.0.0.1:${port}`, flag);
-  if (flag === ATTACHED) {
-    await start(node, port);
-    await start(["node", "echo-service.js", "attach", url], port);
-  } else {
-    await start([...node, `http://127.0.0.1:${port + 1}`], port);
-    await start(["node", "echo-service.js", "listen", `${port + 1}`], port + 1);
-  }
+  const { store } = await newFile(stack);
+  const [peerPort, httpPort, servicePort] = [freePort(), freePort(), freePort()];
+  const url = `http://127.0.0.1:${httpPort}`;
+  const node = [
+    ...[await buildBinary(repository), ...serveArguments({ store, peerPort, httpPort })],
+    ...["--shards", `${SHARDS}`],
+    ...(mode === "attach" ? ["--attach"] : ["--on-key", `http://127.0.0.1:${servicePort}`]),
+  ];
+  if (mode === "http") await service.installServer?.(repository);
+  const program = await service.build(repository);
+  stack.adopt(await startProgram(node, { ready: () => accepts(httpPort) }), killProcess);
+  const client = createClient({ addresses: url });
+  const ready = (): Promise<boolean> =>
+    client.sendToOwner({ key: "first" }).then(
+      () => true,
+      () => false,
+    );
+  const words = mode === "attach" ? [url, "0"] : [`${servicePort}`];
+  // Not SIGKILL, which would leave gunicorn's worker running.
+  stack.adopt(await startProgram([...program, mode, ...words], { ready }), endProcess);
+  const job = { client: "hedgerow", url, work: "to owner", callers: senders, watchers: 0 } as const;
+  const driver = stack.use(await startDriver(await buildGoDriver(repository), job));
   const running = stack.move();
-  return { info: { url }, [Symbol.asyncDispose]: () => running.disposeAsync() };
+  return { measure: driver.measure, [Symbol.asyncDispose]: () => running.disposeAsync() };
 }
 
-function messages(title: string, callers: number, keys: number): Case {
-  const shared = { client: join(CONTENDERS, "key-sender.ts"), callers, options: { keys } };
+function caseOf(service: Service, senders: number): Case {
+  const callbacks = `--on-key, ${service.server}`;
   return {
-    title,
+    title: `${service.language}, ${senders} sender${senders === 1 ? "" : "s"}`,
     metrics: THROUGHPUT,
-    baseline: CALLED_BACK,
-    warmUpSeconds: 4, // Node compiles for that long
+    warmUpSeconds: service.language === "Node" ? 4 : 2, // Node compiles for that long
+    baseline: callbacks,
     contenders: [
-      pair({ ...shared, name: ATTACHED, role: "ours", server: () => startService(ATTACHED) }),
-      pair({ ...shared, name: CALLED_BACK, role: "peer", server: () => startService(CALLED_BACK) }),
+      { name: ATTACHED, role: "ours", start: () => start(service, "attach", senders) },
+      { name: callbacks, role: "peer", start: () => start(service, "http", senders) },
     ],
-    targets: [atLeastOf(ATTACHED, 1, CALLED_BACK)],
+    targets: [atLeastOf(ATTACHED, 1, callbacks)],
   };
 }
 
 export const benchmark: Benchmark = {
   summary:
-    "sendToOwner to a service on Node that attaches to its node, or that the node calls back",
-  cases: [messages("one caller", 1, 1), messages("64 callers, 1,000 keys", 64, 1_000)],
+    "64 B to the owner of a key: an attached process, against the same handler behind --on-key",
+  cases: SERVICES.flatMap((service) => [1, 64].map((senders) => caseOf(service, senders))),
 };

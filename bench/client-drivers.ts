@@ -1,13 +1,13 @@
 // The programs of `bench client`. A driver's last argument is a Job. It prepares the work and prints `{}`. For each line of
 // seconds on stdin it then prints a Sample, as one line of JSON. It exits with 1 if a call fails or the work was not done.
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { $ } from "bun";
 import { installPythonClient } from "../test/kit/python.ts";
 import { RELEASE_57A2479A } from "../test/kit/released.ts";
 import { hedgerowBinary } from "./binary.ts";
-import type { Job } from "./contenders/client-work.ts";
+import type { Job, WorkName } from "./contenders/client-work.ts";
 import { NotHere, type Running, type Sample } from "./harness.ts";
 import {
   killProcess,
@@ -21,6 +21,10 @@ import {
 /** Builds a driver with the client of the source tree at `root`. Returns its command. */
 export type BuildDriver = (root: string) => Promise<readonly string[]>;
 
+type PythonStyle = "threads" | "asyncio";
+/** Only the Go driver has the work `to owner`, for `bench attach`. */
+type DriverJob = Omit<Job, "work"> & { readonly work: WorkName | "to owner" };
+
 const CONTENDERS = join(import.meta.dir, "contenders");
 /** Maximum time for a driver's preparation, or beyond the end of a round. */
 const DRIVER_DEADLINE_MS = 60_000;
@@ -28,7 +32,7 @@ const DRIVER_DEADLINE_MS = 60_000;
 const outputOf = (root: string): string => join(root, "dist/bench");
 
 /** Builds once for each source tree. */
-function cached<T>(build: (root: string) => Promise<T>): (root: string) => Promise<T> {
+export function cached<T>(build: (root: string) => Promise<T>): (root: string) => Promise<T> {
   const built = new Map<string, Promise<T>>();
   return (root) => {
     const result = built.get(root) ?? build(root);
@@ -66,39 +70,51 @@ export const buildEtcd = cached(async (root: string): Promise<string> => {
 });
 
 /** The bundle lies in the source tree, so Node resolves `hedgerow/client` to that tree's src/gen/package. */
-export const buildNodeDriver: BuildDriver = cached(async (root) => {
-  requireProgram("node", "nodejs");
-  const { outputs } = await Bun.build({
-    entrypoints: [join(CONTENDERS, "on-node.ts")],
-    outdir: outputOf(root),
-    target: "node",
-    packages: "external",
-  });
-  return ["node", outputs[0]?.path ?? ""];
-});
-
-export const buildGoDriver: BuildDriver = cached(async (root) => {
-  requireProgram("go", "golang-go");
-  const folder = join(CONTENDERS, "on-go");
-  const program = join(outputOf(root), "on-go");
-  const module = `${program}.mod`;
-  await Bun.write(module, Bun.file(join(folder, "go.mod")));
-  await Bun.write(`${program}.sum`, Bun.file(join(folder, "go.sum")));
-  await $`go mod edit -replace hedgerow=${join(root, "clients/go")} ${module}`;
-  await $`go build -buildvcs=false -modfile ${module} -o ${program}`.cwd(folder);
-  return [program];
-});
-
-export function pythonDriver(style: "threads" | "asyncio"): BuildDriver {
+export function nodeProgram(file: string): BuildDriver {
   return cached(async (root) => {
-    requireProgram("python3", "python3-venv");
-    const sources = `PYTHONPATH=${join(root, "clients/python/src")}`;
-    return ["env", sources, await installPythonClient(), join(CONTENDERS, "on_python.py"), style];
+    requireProgram("node", "nodejs");
+    const { outputs } = await Bun.build({
+      entrypoints: [join(CONTENDERS, file)],
+      outdir: outputOf(root),
+      target: "node",
+      packages: "external",
+    });
+    return ["node", outputs[0]?.path ?? ""];
   });
 }
 
+/** `subfolder`: the program's folder within the module on-go. */
+export function goProgram(subfolder: string): BuildDriver {
+  return cached(async (root) => {
+    requireProgram("go", "golang-go");
+    const folder = join(CONTENDERS, "on-go");
+    const program = join(outputOf(root), basename(join(folder, subfolder)));
+    const module = `${program}.mod`;
+    await Bun.write(module, Bun.file(join(folder, "go.mod")));
+    await Bun.write(`${program}.sum`, Bun.file(join(folder, "go.sum")));
+    await $`go mod edit -replace hedgerow=${join(root, "clients/go")} ${module}`;
+    await $`go build -buildvcs=false -modfile ${module} -o ${program} ./${subfolder}`.cwd(folder);
+    return [program];
+  });
+}
+
+export function pythonProgram(file: string, style: PythonStyle): BuildDriver {
+  return cached(async (root) => {
+    requireProgram("python3", "python3-venv");
+    const sources = `PYTHONPATH=${join(root, "clients/python/src")}`;
+    return ["env", sources, await installPythonClient(), join(CONTENDERS, file), style];
+  });
+}
+
+export const buildNodeDriver: BuildDriver = nodeProgram("on-node.ts");
+export const buildGoDriver: BuildDriver = goProgram(".");
+
+export function pythonDriver(style: PythonStyle): BuildDriver {
+  return pythonProgram("on_python.py", style);
+}
+
 /** Starts a driver, and waits until it has prepared its work. */
-export async function startDriver(command: readonly string[], job: Job): Promise<Running> {
+export async function startDriver(command: readonly string[], job: DriverJob): Promise<Running> {
   const child = Bun.spawn([...command, JSON.stringify(job)], { stdin: "pipe", stderr: "inherit" });
   track(child);
   const lines = createInterface({ input: Readable.from(child.stdout) })[Symbol.asyncIterator]();

@@ -122,6 +122,12 @@ var works = map[string]func(j job, c, other client) work{
 			},
 		}
 	},
+	"to owner": func(j job, c, _ client) work {
+		return work{call: func(caller, n int) {
+			reply := must(c.(hedgerowClient).SendToOwner(ctx, j.ownName(keys, caller, n), []byte(valueAt(n))))
+			check(string(reply) == valueAt(n), "a reply differs from its message")
+		}}
+	},
 	"transaction": transactionWork,
 	"new lock":    func(j job, c, other client) work { return lockWork(j, c, other, newNames) },
 	"used lock": func(j job, c, other client) work {

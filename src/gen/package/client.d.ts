@@ -82,6 +82,12 @@ type StatusRequest = Message<"hedgerow.v1.StatusRequest"> & {
      * @generated from field: optional bool ask_readiness = 3;
      */
     askReadiness?: boolean | undefined;
+    /**
+     * Adds the other members to `StatusResponse.attach`. Takes up to a second.
+     *
+     * @generated from field: optional bool ask_processes = 4;
+     */
+    askProcesses?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.StatusRequest.
@@ -161,12 +167,101 @@ type StatusResponse = Message<"hedgerow.v1.StatusResponse"> & {
      * @generated from field: optional string problem = 11;
      */
     problem?: string | undefined;
+    /**
+     * This node's attached processes, and with `ask_processes` those of all members. Absent if none of these nodes is
+     * known to run with `--attach`, and on nodes before 0.5.0.
+     *
+     * @generated from field: optional hedgerow.v1.AttachReport attach = 12;
+     */
+    attach?: AttachReport | undefined;
 };
 /**
  * Describes the message hedgerow.v1.StatusResponse.
  * Use `create(StatusResponseSchema)` to create a new message.
  */
 declare const StatusResponseSchema: GenMessage<StatusResponse>;
+/**
+ * The processes that are attached to nodes.
+ *
+ * @generated from message hedgerow.v1.AttachReport
+ */
+type AttachReport = Message<"hedgerow.v1.AttachReport"> & {
+    /**
+     * The nodes with `--attach`, and the members that did not respond, sorted by address.
+     *
+     * @generated from field: repeated hedgerow.v1.NodeProcesses nodes = 1;
+     */
+    nodes: NodeProcesses[];
+    /**
+     * Number of shards for which the called node knows no owner. 0 without `--shards`.
+     *
+     * @generated from field: uint32 shards_without_owner = 2;
+     */
+    shardsWithoutOwner: number;
+};
+/**
+ * Describes the message hedgerow.v1.AttachReport.
+ * Use `create(AttachReportSchema)` to create a new message.
+ */
+declare const AttachReportSchema: GenMessage<AttachReport>;
+/**
+ * @generated from message hedgerow.v1.NodeProcesses
+ */
+type NodeProcesses = Message<"hedgerow.v1.NodeProcesses"> & {
+    /**
+     * `host:port` of the node's peer listener.
+     *
+     * @generated from field: string address = 1;
+     */
+    address: string;
+    /**
+     * Oldest first.
+     *
+     * @generated from field: repeated hedgerow.v1.ProcessStatus processes = 2;
+     */
+    processes: ProcessStatus[];
+    /**
+     * Error code if the member did not respond.
+     *
+     * @generated from field: string error = 3;
+     */
+    error: string;
+};
+/**
+ * Describes the message hedgerow.v1.NodeProcesses.
+ * Use `create(NodeProcessesSchema)` to create a new message.
+ */
+declare const NodeProcessesSchema: GenMessage<NodeProcesses>;
+/**
+ * An attached process. Its roles are `leadership`, `keys` and `broadcasts`.
+ *
+ * @generated from message hedgerow.v1.ProcessStatus
+ */
+type ProcessStatus = Message<"hedgerow.v1.ProcessStatus"> & {
+    /**
+     * The name from `AttachRequest.process`.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+    /**
+     * Roles for which it is its node's active process. With `leadership` it leads while its node does.
+     *
+     * @generated from field: repeated string active = 2;
+     */
+    active: string[];
+    /**
+     * Roles that it offers while another process of its node is active.
+     *
+     * @generated from field: repeated string standby = 3;
+     */
+    standby: string[];
+};
+/**
+ * Describes the message hedgerow.v1.ProcessStatus.
+ * Use `create(ProcessStatusSchema)` to create a new message.
+ */
+declare const ProcessStatusSchema: GenMessage<ProcessStatus>;
 /**
  * Conditions of all nodes, for troubleshooting. `hedgerow doctor` shows them.
  *
@@ -5159,5 +5254,5 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ClusterClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterClient, ClusterMember, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyHandler, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, Logger, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberInfo, MemberStatusSchema, MessageHandler, NodeConditionSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, ProcessRolesSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, attach, connect, createClient, file_hedgerow_v1_hedgerow };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachHandlers, AttachOptions, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, ConnectOptions, ConnectTls, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorDetail, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, Grants, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberStatus, NodeCondition, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, ProcessRoles, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterClient, ClusterMember, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyHandler, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, Logger, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberInfo, MemberStatusSchema, MessageHandler, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, attach, connect, createClient, file_hedgerow_v1_hedgerow };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, ConnectOptions, ConnectTls, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorDetail, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, Grants, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberStatus, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, ProcessRoles, ProcessStatus, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };

@@ -49,6 +49,12 @@ function utf8Length(text) {
 }`,
 };
 
+/** In CommonJS, Bun would replace `import.meta.url` by the source's path on this machine. */
+const MODULE_URL_SHIM = {
+  define: { "import.meta.url": "moduleUrl" },
+  banner: 'var moduleUrl = require("node:url").pathToFileURL(__filename).href;',
+};
+
 /** Writes the client for browsers, and for Node as an ES module and as CommonJS. */
 async function writeClient(): Promise<void> {
   const common = { outdir: out, packages: "external", ...SHIMS } as const;
@@ -76,7 +82,7 @@ async function writeTesting(): Promise<void> {
   const common = { entrypoints, outdir: out, packages: "external", target: "node" } as const;
   await Promise.all([
     Bun.build({ ...common, naming: "testing.js", format: "esm" }),
-    Bun.build({ ...common, naming: "testing.cjs", format: "cjs" }),
+    Bun.build({ ...common, ...MODULE_URL_SHIM, naming: "testing.cjs", format: "cjs" }),
     writeCommonJsDeclarations("testing"),
   ]);
 }
@@ -94,18 +100,22 @@ async function writeLibraryForNode(): Promise<void> {
 }
 
 /**
- * Writes the command as a file for both a shell and Bun. A shell looks for Bun, also beside the command, and starts Bun with
- * this file. For Bun, the lines with ":" are strings and comments.
+ * The command for a shell. It takes an installed Bun of version 1.4 or later, also beside the command, or else lets Node fetch one.
+ * Bun then replaces the shell, so signals and exit codes need no forwarding.
  */
+const SHELL_LINES = `self=$(PATH="$PATH:/usr/bin:/bin"; readlink -f "$0")
+bun=$(PATH="$PATH:\${0%/*}"; command -v bun) && case $("$bun" --version </dev/null) in "" | 0.* | 1.[0-3].*) ;; *) exec "$bun" "$self" "$@" ;; esac
+command -v node >/dev/null || { echo "hedgerow needs Bun 1.4 or later, or Node to fetch it: put one on the PATH" >&2; exit 127; }
+bun=$(node "\${self%/*}/fetch-bun.js" </dev/null) && exec "$bun" "$self" "$@"; exit`;
+
+/** Writes the command as a file for both a shell and Bun. For Bun, the lines with ":" are strings and comments. */
 async function writeCommand(): Promise<void> {
   const path = join(out, "hedgerow.js");
-  const text = `#!/bin/sh
-":" //; bun=$(PATH="$PATH:\${0%/*}"; command -v bun) && exec "$bun" "$(readlink -f "$0")" "$@"
-":" //; echo "${NEEDS_BUN}" >&2; exit 127
-import "../../main.ts";
-`;
-  await Bun.write(path, text);
+  const shell = SHELL_LINES.replace(/^/gm, '":" //; ');
+  await Bun.write(path, `#!/bin/sh\n${shell}\nimport "../../main.ts";\n`);
   await chmod(path, 0o755);
+  const entrypoints = [join(root, "src/launcher/main.ts")];
+  await Bun.build({ entrypoints, outdir: out, naming: "fetch-bun.js", target: "node" });
 }
 
 /** Writes a declaration file for each source file. */

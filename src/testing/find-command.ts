@@ -1,8 +1,6 @@
 import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, join, sep } from "node:path";
-
-const HOW_TO_BUILD =
-  "build it in a clone with `npx -y bun@1.5.0 install && npx -y bun@1.5.0 run build`, and set HEDGEROW_BINARY to the path of dist/hedgerow";
+import { fileURLToPath } from "node:url";
 
 /** Returns the program that runs `hedgerow`, with its first arguments. */
 export function findCommand(env: NodeJS.ProcessEnv): [string, ...string[]] {
@@ -18,13 +16,18 @@ export function findCommand(env: NodeJS.ProcessEnv): [string, ...string[]] {
     const fix = "give the absolute path of the hedgerow binary";
     throw new Error(`HEDGEROW_BINARY=${given} is not a program: ${fix}`);
   }
-  // `npm test` puts this package's own command first on the PATH, but that command needs Bun.
+  // `npm test` puts this package's own command first on the PATH. Without Bun, a binary on the PATH saves a download.
   const hasBun = onPath("bun").length > 0;
   const path = onPath("hedgerow").find(
     (each) => hasBun || !each.includes(join("node_modules", ".bin")),
   );
-  if (path !== undefined) return [path];
-  throw new Error(`hedgerow is not on the PATH: ${HOW_TO_BUILD}`);
+  return [path ?? packageCommand()];
+}
+
+/** Returns the path of this package's command. Bun runs this file as source, and Node as a bundle beside the command. */
+function packageCommand(): string {
+  const ownFile = /\/(testing|gen\/package)\/[^/]+$/;
+  return fileURLToPath(import.meta.url.replace(ownFile, "/gen/package/hedgerow.js"));
 }
 
 function isProgram(path: string): boolean {

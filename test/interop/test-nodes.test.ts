@@ -32,7 +32,7 @@ beforeAll(async () => {
 }, TIMEOUT_MS);
 afterAll(() => rm(project, { recursive: true, force: true }));
 
-/** For JavaScript it is the PATH of `npm test` on a machine without Bun: the package's own command comes first, and cannot run. */
+/** For JavaScript it is the PATH of `npm test` on a machine without Bun: the package's own command comes first, and would fetch Bun. */
 function pathFor(language: Runner["language"]): string {
   const bin = join(project, "bin");
   const folders =

@@ -58,7 +58,7 @@ test("the variable beats the PATH, and a missing binary has a fix", async () => 
   process.env.HEDGEROW_BINARY = "/missing";
   await expect(startNode()).rejects.toThrow("HEDGEROW_BINARY=/missing is not a program");
   Object.assign(process.env, { HEDGEROW_BINARY: "", PATH: "/missing" });
-  await expect(startNode()).rejects.toThrow(/^hedgerow is not on the PATH: build it .*$/);
+  await expect(startNode()).rejects.toThrow(/or Node to fetch it: put one on the PATH$/);
   process.env.PATH = PATH;
 });
 

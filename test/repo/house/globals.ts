@@ -39,6 +39,8 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   "src/http/dashboard/browser/time.ts": ["Date.now", "setTimeout", "AbortSignal.timeout"],
   "src/runtime/process-zone.ts": ["process.env"],
   "src/testing/start-node.ts": ["process.env"],
+  "src/launcher/fetch-bun.ts": ["process.env"],
+  "src/launcher/fetch-lock.ts": ["setTimeout"],
   "src/main.ts": ["process.env"],
   "src/process.ts": BANNED,
 };

@@ -30,7 +30,7 @@ const RANKS: readonly (readonly string[])[] = [
   ["node"],
   ["http", "hedge-peers"],
   ["client"],
-  ["hedgerow.ts", "testing"],
+  ["hedgerow.ts", "testing", "launcher"],
   ["sidecar"],
   ["cli"],
   ["index.ts", "process.ts"],

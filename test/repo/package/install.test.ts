@@ -3,6 +3,7 @@ import { readdir, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { createClient } from "../../../src/client/index.ts";
 import { scripts, version } from "../../../package.json";
+import { barePath } from "../../kit/bare-path.ts";
 import { startDev, startProcess } from "../../kit/cli/serve-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { serving } from "../../unit/client/client-kit.ts";
@@ -114,9 +115,13 @@ test.each(INSTALLS)(
     await runExample(project);
 
     const hedgerow = [join(project.folder, "node_modules/.bin/hedgerow"), "--version"];
-    expect(await project.try(hedgerow, WITHOUT_BUN)).toEqual({
+    const withoutNpm = {
+      PATH: await barePath(project.folder, ["node"]),
+      XDG_CACHE_HOME: join(project.folder, "cache"),
+    };
+    expect(await project.try(hedgerow, withoutNpm)).toEqual({
       code: 127,
-      said: expect.stringContaining(NEEDS_BUN),
+      said: expect.stringContaining("cannot fetch Bun, npm does not start"),
     });
     await symlink(process.execPath, join(project.folder, "node_modules/.bin/bun"));
     expect(await project.try(hedgerow, WITHOUT_BUN)).toEqual({ code: 0, said: `${version}\n` });

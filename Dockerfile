@@ -4,7 +4,7 @@ WORKDIR /app
 COPY package.json bun.lock bunfig.toml ./
 RUN bun install --frozen-lockfile --production
 COPY tsconfig.json ./
-COPY scripts/build.ts scripts/
+COPY scripts/build.ts scripts/compile.ts scripts/
 COPY src src
 RUN bun scripts/build.ts && mkdir /data
 

@@ -13,7 +13,7 @@ const EXIT_GRACE_MS = 3_000;
 
 /**
  * Duration of the start in milliseconds. The JIT stays off until then, since most start code runs once
- * (scripts/build.ts).
+ * (scripts/compile.ts).
  */
 const START_MS = 500;
 

@@ -132,5 +132,5 @@ func findCommand() ([]string, error) {
 	case given != "":
 		return nil, fmt.Errorf("HEDGEROW_BINARY=%s is not a program: give the absolute path of the hedgerow binary", given)
 	}
-	return nil, errors.New("hedgerow is not on the PATH: build it in a clone with `npx -y bun@1.5.0 install && npx -y bun@1.5.0 run build`, and set HEDGEROW_BINARY to the path of dist/hedgerow")
+	return nil, errors.New("hedgerow is not on the PATH: unpack the archive of a release, and add its folder to the PATH or set HEDGEROW_BINARY to the path of the binary")
 }

@@ -72,7 +72,7 @@ def test_the_variable_beats_the_path_and_a_missing_binary_has_a_fix(monkeypatch:
         start_node().__enter__()
     monkeypatch.delenv("HEDGEROW_BINARY")
     monkeypatch.setenv("PATH", "/missing")
-    with pytest.raises(RuntimeError, match=r"^hedgerow is not on the PATH: build it .* set HEDGEROW_BINARY .*$"):
+    with pytest.raises(RuntimeError, match=r"^hedgerow is not on the PATH: install .* set HEDGEROW_BINARY .*$"):
         start_node().__enter__()
 
 

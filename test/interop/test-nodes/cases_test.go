@@ -103,7 +103,7 @@ func TestTheVariableBeatsThePathAndAMissingBinaryHasAFix(t *testing.T) {
 	expectFailure(t, "HEDGEROW_BINARY=/missing is not a program", start)
 	t.Setenv("HEDGEROW_BINARY", "")
 	t.Setenv("PATH", "/missing")
-	expectFailure(t, "hedgerow is not on the PATH: build it", start)
+	expectFailure(t, "hedgerow is not on the PATH: unpack the archive", start)
 }
 
 func Test_hangs(t *testing.T) {

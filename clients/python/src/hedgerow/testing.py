@@ -1,5 +1,6 @@
 """Real nodes for tests. With pytest, use the fixture `hedgerow_node`."""
 
+import importlib.metadata
 import json
 import os
 import shutil
@@ -52,7 +53,7 @@ def start_node(*, attach: bool = False, flags: Sequence[str] = ()) -> Iterator[N
     """Runs a node during a `with` block. Raises `RuntimeError` with the node's error if it does not start.
 
     The node stops and deletes its files at the end of the block, and when this process dies. It runs the binary that
-    `HEDGEROW_BINARY` names, or else the `hedgerow` on the `PATH`.
+    `HEDGEROW_BINARY` names, or else that of the installed `hedgerow-bin`, or else the `hedgerow` on the `PATH`.
 
     Example:
         with hedgerow.testing.start_node() as node:
@@ -95,11 +96,20 @@ def _run_process(command: list[str]) -> Iterator[str]:
 def _find_command() -> list[str]:
     """The program that runs `hedgerow`, with its first arguments."""
     given = os.environ.get("HEDGEROW_BINARY")
-    if path := shutil.which(given or "hedgerow"):
+    if path := shutil.which(given or _find_wheel_command() or "hedgerow"):
         return [path]
     if given:
         raise RuntimeError(f"HEDGEROW_BINARY={given} is not a program: give the absolute path of the hedgerow binary")
     raise RuntimeError(
-        "hedgerow is not on the PATH: build it in a clone with `npx -y bun@1.5.0 install && "
-        "npx -y bun@1.5.0 run build`, and set HEDGEROW_BINARY to the path of dist/hedgerow"
+        "hedgerow is not on the PATH: install the wheel hedgerow_bin of a release, "
+        "or set HEDGEROW_BINARY to the path of the binary"
     )
+
+
+def _find_wheel_command() -> str | None:
+    """The command of `hedgerow-bin`. It is not on the `PATH` if the virtual environment is not activated."""
+    try:
+        files = importlib.metadata.files("hedgerow-bin") or []
+    except importlib.metadata.PackageNotFoundError:
+        return None
+    return next((shutil.which(str(file.locate())) for file in files if file.name == "hedgerow"), None)

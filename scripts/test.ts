@@ -1,10 +1,10 @@
 // Runs the tests that need no built binary: `bun scripts/test.ts quick | slow | postgres [FLAG...]`. The flags go to `bun test`.
-// A test's folder decides its kind. Each file is either quick or slow, or belongs to test:cluster or test:interop.
+// A test's folder decides its kind. Each file is either quick or slow, or belongs to test:cluster, test:interop or accept.
 import { findTests, runBun } from "./bun.ts";
 
-/** Tests of test:cluster and test:interop. */
+/** Tests of test:cluster, test:interop and `accept release`. */
 const BUILT = [
-  "test/interop/**",
+  "test/{interop,release}/**",
   "test/process/*",
   "test/process/{browser,clients,faults,members}/**",
 ];

@@ -11,7 +11,8 @@ import type { KeyHandler } from "./owners.ts";
  * has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`, a `whileOwner` task or an `observeOwned`
  * observer. Of several such processes at one node, one is active and the others stand by.
  *
- * `close` first gives up the leadership and the keys, and waits up to 5 s for handlers and tasks.
+ * `close` gives running handlers half a second. Then it gives up the leadership and the keys, and waits up to 5 s for
+ * handlers and tasks.
  */
 export interface AttachedNode extends ClusterMember, ClusterClient {
   /**

@@ -510,6 +510,20 @@ export class Hedgerow implements api.HedgerowNode {
     });
   }
 
+  pauseSchedule(name: string, options?: CallOptions): Promise<ScheduleInfo> {
+    return this.#call("put", () => {
+      checkArguments("pauseSchedule", { name }, options, OPTIONS_OF.call);
+      return this.core.schedules.admin.pause(name, options);
+    });
+  }
+
+  resumeSchedule(name: string, options?: CallOptions): Promise<ScheduleInfo> {
+    return this.#call("put", () => {
+      checkArguments("resumeSchedule", { name }, options, OPTIONS_OF.call);
+      return this.core.schedules.admin.resume(name, options);
+    });
+  }
+
   deleteSchedule(name: string, options?: CallOptions): Promise<void> {
     return this.#call("delete", () => {
       checkArguments("deleteSchedule", { name }, options, OPTIONS_OF.call);

@@ -331,6 +331,29 @@ export interface Cluster extends AsyncDisposable {
    */
   runSchedule(name: string, options?: CallOptions): Promise<RunInfo>;
   /**
+   * Pauses a schedule in the whole cluster until `resumeSchedule`, also through restarts. A running attempt continues,
+   * but is not retried. Times within the pause are recorded as `skipped`. `runSchedule` still runs the job. Returns the
+   * schedule. A second call changes nothing.
+   *
+   * Throws `not_found` for an unknown schedule, and `not_supported` while a member has a release before 0.5.0.
+   *
+   * @example
+   * for (const { name, runs } of await cluster.schedules()) {
+   *   if (runs[0]?.outcome === "failed") await cluster.pauseSchedule(name);
+   * }
+   */
+  pauseSchedule(name: string, options?: CallOptions): Promise<ScheduleInfo>;
+  /**
+   * Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up, whatever
+   * `catchUp` is. Returns the schedule. Throws `not_found` for an unknown schedule.
+   *
+   * @example
+   * for (const { name, pausedAt } of await cluster.schedules()) {
+   *   if (pausedAt !== null) await cluster.resumeSchedule(name);
+   * }
+   */
+  resumeSchedule(name: string, options?: CallOptions): Promise<ScheduleInfo>;
+  /**
    * Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
    *
    * Throws `taken` while a node declares the schedule, a client waits for its next run, or its job runs. Throws

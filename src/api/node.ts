@@ -235,6 +235,8 @@ export interface ClusterTasks extends Pick<
   | "schedules"
   | "runs"
   | "runSchedule"
+  | "pauseSchedule"
+  | "resumeSchedule"
   | "deleteSchedule"
 > {}
 

@@ -34,7 +34,7 @@ export interface ScheduleOptions {
  * - `timed_out`: the job took longer than `timeoutMs`.
  * - `interrupted`: its node stopped, crashed or lost the schedule's lock.
  * - `given_up`: `attempts` attempts have crashed, and no further one begins.
- * - `skipped`: the time was missed, and is not caught up.
+ * - `skipped`: the time was missed and is not caught up, or the schedule was paused.
  */
 export type RunOutcome = "ok" | "failed" | "timed_out" | "interrupted" | "given_up" | "skipped";
 
@@ -65,8 +65,10 @@ export interface ScheduleInfo {
   /** The cron expression. Empty if only nodes of an older release without histories have run the schedule. */
   readonly cron: string;
   readonly timeZone: string;
-  /** Time of the next attempt. In the past if no process runs the schedule. null with `legacyHolder`. */
+  /** Time of the next attempt. In the past if no process runs the schedule. null with `pausedAt` or `legacyHolder`. */
   readonly next: Date | null;
+  /** When `pauseSchedule` paused the schedule; null unless it is paused. */
+  readonly pausedAt: Date | null;
   /** End of the last run with the outcome `ok`; null if there was none. */
   readonly lastSuccess: Date | null;
   /** The last 10 entries of the history, newest first. */

@@ -217,6 +217,20 @@ type MethodExamples = {
   runSchedule: Methods["runSchedule"];
   /**
    * @example
+   * for (const { name, runs } of (await client.schedules({})).schedules) {
+   *   if (runs[0]?.outcome === "failed") await client.pauseSchedule({ name });
+   * }
+   */
+  pauseSchedule: Methods["pauseSchedule"];
+  /**
+   * @example
+   * for (const { name, pausedAt } of (await client.schedules({})).schedules) {
+   *   if (pausedAt !== undefined) await client.resumeSchedule({ name });
+   * }
+   */
+  resumeSchedule: Methods["resumeSchedule"];
+  /**
+   * @example
    * for (const { name } of (await client.schedules({})).schedules) {
    *   if (name.startsWith("retired/")) await client.deleteSchedule({ name });
    * }

@@ -325,7 +325,14 @@ export class Core {
       store === null
         ? missingPart("a schedule")
         : this.#add(
-            new Schedules({ ...shared, name: config.name, locks, log, lockRows: store.lock }),
+            new Schedules({
+              ...shared,
+              name: config.name,
+              locks,
+              log,
+              lockRows: store.lock,
+              releaseOf: (member) => groups.releaseOf(member),
+            }),
           );
     this.spill = this.#add(
       new Spill({

@@ -178,8 +178,10 @@ export function taskMetrics({ failures }: NodeTasks, { monitor, survey }: Schedu
     });
   const onLeader = (msOf: (report?: ScheduleReport) => number | undefined) =>
     surveyed === null ? [] : seconds((name) => msOf(reports.get(name)) ?? 0);
-  const lastSkip = (report?: ScheduleReport) =>
-    report?.info.runs.find(({ outcome }) => outcome === "skipped")?.ended?.getTime();
+  const paused = (surveyed ?? []).map(({ info }) => ({
+    labels: { schedule: info.name },
+    value: Number(info.pausedAt !== null),
+  }));
   const failed = by("kind", {
     leader: failures.whileLeader,
     owner: failures.whileOwner,
@@ -192,8 +194,9 @@ export function taskMetrics({ failures }: NodeTasks, { monitor, survey }: Schedu
       When the schedule's job last succeeded on any node, seconds since the epoch; 0: never.
     gauge hedgerow_schedule_last_failure_timestamp_seconds ${newest("lastFailure")}
       When a run last failed or timed out with no retry left, or was given up; 0: never.
-    gauge hedgerow_schedule_last_skip_timestamp_seconds ${onLeader(lastSkip)}
-      When a time was last recorded as skipped; 0: none in the last 10 entries. Leader only.
+    gauge hedgerow_schedule_last_skip_timestamp_seconds ${onLeader((report) => report?.lastSkip)}
+      When a time was last skipped, other than by a pause; 0: none in the last 10 entries. Leader only.
+    gauge hedgerow_schedule_paused ${paused} 1 while the schedule is paused, else 0. Leader only.
     gauge hedgerow_schedule_overdue_seconds ${onLeader((report) => report?.overdueMs)}
       How long an attempt has been due while no process runs one. Leader only.
     gauge hedgerow_schedule_overrun_seconds ${onLeader((report) => report?.overrunMs)}

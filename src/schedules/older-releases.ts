@@ -1,6 +1,7 @@
 import { leaseTiming } from "../lease/timing.ts";
 import type { LockRow } from "../store/ports.ts";
-import type { Progress, ScheduleState } from "./schedule-state.ts";
+import { isPaused } from "./schedule-pause.ts";
+import { LAST_TIME, type Progress, type ScheduleState } from "./schedule-state.ts";
 
 // Nodes of older releases keep no history. They hold a schedule's lock all the time, and store only its progress, in the
 // key `schedule/NAME`. Current nodes keep a copy of the progress there, and adopt the copy if it is ahead.
@@ -16,6 +17,26 @@ export function isCopyOutdated(copy: ProgressCopy, state: ScheduleState): boolea
 export function isCopyAhead(copy: Progress, own: Progress): boolean {
   if (copy.time !== own.time) return copy.time > own.time;
   return copy.attempt === own.attempt ? copy.done && !own.done : copy.attempt > own.attempt;
+}
+
+/** `release` is that of a member; undefined if the member reports none. */
+export function ignoresPauses(release: string | undefined): boolean {
+  return !Bun.semver.satisfies(release ?? "0.1.0", ">=0.5.0");
+}
+
+/**
+ * The state as it is stored. Releases up to 0.4.0 ignore a pause, but keep its field. So a pause is stored with an
+ * impossible `retryAt`, which their workers remove at their first read.
+ */
+export function markPause(state: ScheduleState): ScheduleState {
+  return isPaused(state) ? { ...state, retryAt: LAST_TIME } : state;
+}
+
+/** Reverses `markPause`. A pause without the mark was ended by an older release. */
+export function unmarkPause(stored: ScheduleState): ScheduleState {
+  if (!isPaused(stored)) return stored;
+  const isMarked = stored.retryAt === LAST_TIME;
+  return isMarked ? { ...stored, retryAt: undefined } : { ...stored, pause: undefined };
 }
 
 /** Whether a schedule's lock has an unexpired lease of an older release: 10 s, instead of `currentLeaseMs`. */

@@ -9,6 +9,7 @@ import { ESCAPED_ROW_PREFIX } from "../store/reserved-names.ts";
 import type { LockRow, LockStore } from "../store/ports.ts";
 import type { RunInfo, ScheduleInfo } from "../api/schedules.ts";
 import { hasLegacyLease } from "./older-releases.ts";
+import { beginPause, endPause, isPaused, withPauseChange } from "./schedule-pause.ts";
 import { type FencedWrite, RECENT_RUNS } from "./schedule-rows.ts";
 import {
   dateOf,
@@ -16,11 +17,18 @@ import {
   latenessOf,
   nextTime,
   openRun,
+  type Pause,
   runInfo,
   type ScheduleState,
   type StoredRun,
 } from "./schedule-state.ts";
-import { SCHEDULE_LEASE_MS, scheduleLock, type ScheduleParts, wallMs } from "./schedule-worker.ts";
+import {
+  SCHEDULE_LEASE_MS,
+  scheduleLock,
+  type ScheduleParts,
+  tryScheduleLock,
+  wallMs,
+} from "./schedule-worker.ts";
 import { CronTimetable } from "./cron-timetable.ts";
 
 /** Covers the lease of a crashed holder, and then BEGIN_WITHIN_MS. */
@@ -44,9 +52,14 @@ export interface ScheduleAdminOptions extends ScheduleParts {
 /** A schedule with the facts that only metrics show. */
 export interface ScheduleReport extends Lateness, Pick<ScheduleState, "lastFailure"> {
   readonly info: ScheduleInfo;
+  /** When one of the recent entries was recorded as skipped, other than by a pause. */
+  readonly lastSkip: number | undefined;
 }
 
-/** Lists, runs and deletes the schedules of the cluster, including those that this node does not run. */
+/** Computes the pause that a state must have. `isRunning`: an attempt holds the schedule's lock. */
+type PauseRule = (state: ScheduleState, now: number, isRunning: boolean) => Pause | undefined;
+
+/** Lists, runs, pauses and deletes the schedules of the cluster, including those that this node does not run. */
 export class ScheduleAdmin {
   constructor(private readonly options: ScheduleAdminOptions) {}
 
@@ -59,14 +72,17 @@ export class ScheduleAdmin {
   async reports(call: CallOptions = {}): Promise<ScheduleReport[]> {
     const { runtime, rows, declaredNames } = this.options;
     const stored = await rows.names(call);
+    const changed = new Set(await rows.namesWithPauseChange(call));
     const locks = await this.#locks(call);
     const legacyHeld = [...locks].filter(([, row]) => this.#isLegacyHeld(row));
     const legacyHolders = new Map(legacyHeld.map(([name, { writer }]) => [name, writer]));
     const names = [...new Set([...stored, ...legacyHolders.keys(), ...declaredNames()])].sort();
     const report = async (name: string): Promise<ScheduleReport> => {
-      const state = await rows.state(name, call);
+      const state = await (changed.has(name)
+        ? this.#currentState(name, call)
+        : rows.state(name, call));
       const info = this.#describe(name, state, legacyHolders.get(name) ?? null);
-      const known = { info, lastFailure: state?.lastFailure };
+      const known = { info, lastFailure: state?.lastFailure, lastSkip: lastSkipOf(state) };
       if (state === null || info.next === null) return { ...known, overdueMs: 0, overrunMs: 0 };
       const unheldMs = (locks.get(name)?.ageMs ?? 0) - SCHEDULE_LEASE_MS;
       const now = wallMs(runtime.clock);
@@ -125,6 +141,22 @@ export class ScheduleAdmin {
     if (run !== undefined) return runInfo(run);
     const problem = `no process has begun ${what} within ${BEGIN_WITHIN_MS / 1e3} s`;
     throw new HedgerowError("no_handler", `${problem}: start one that declares the schedule`);
+  }
+
+  /** No scheduled attempt begins after the call. Throws `not_supported` while a member would ignore the pause. */
+  async pause(name: string, call: CallOptions = {}): Promise<ScheduleInfo> {
+    using operation = this.#operation(name, call);
+    const older = this.options.peers.membersIgnoringPauses();
+    if (older.length > 0) {
+      const problem = `members of a release before 0.5.0 would ignore a pause of ${operation.what}`;
+      throw new HedgerowError("not_supported", `${problem}: update or stop ${older.join(", ")}`);
+    }
+    return await this.#changePause(name, operation, beginPause);
+  }
+
+  async resume(name: string, call: CallOptions = {}): Promise<ScheduleInfo> {
+    using operation = this.#operation(name, call);
+    return await this.#changePause(name, operation, endPause);
   }
 
   #operation(name: string, call: CallOptions): Operation {
@@ -192,6 +224,55 @@ export class ScheduleAdmin {
     }
   }
 
+  async #changePause(name: string, operation: Operation, rule: PauseRule): Promise<ScheduleInfo> {
+    const { runtime, peers } = this.options;
+    const { signal } = operation;
+    await this.#awaitState(name, operation);
+    for (let waitMs = POLL_MS.first; ; waitMs = Math.min(2 * waitMs, POLL_MS.longest)) {
+      const state = await this.#tryChangePause(name, operation, rule);
+      if (state !== null) {
+        peers.wakeAll(name);
+        return this.#describe(name, state, await this.#legacyHolder(name, { signal }));
+      }
+      await sleep(runtime.clock, waitMs, signal);
+    }
+  }
+
+  /**
+   * Writes the pause to the state, or beside it while an attempt holds the lock. Returns the resulting state; null if
+   * another holder is about to write the state.
+   */
+  async #tryChangePause(name: string, { signal, what }: Operation, rule: PauseRule) {
+    const { runtime, rows } = this.options;
+    await using held = await tryScheduleLock(this.options, name, signal);
+    const state = await this.#currentState(name, { signal });
+    if (state === null) throw unknownScheduleError(name);
+    const pause = rule(state, wallMs(runtime.clock), held === null);
+    if (pause === undefined || pause === state.pause) return state;
+    const changed = { ...state, pause };
+    const token = openRun(state)?.token;
+    try {
+      if (held !== null) await rows.writeState(name, changed, fencedWrite(held, signal));
+      else if (token === undefined) return null;
+      else
+        await rows.writePauseChange(name, { pause, token, time: state.progress.time }, { signal });
+      return changed;
+    } catch (error) {
+      if (HedgerowError.is(error, "fenced")) return null;
+      throw signal.aborted ? interruptedError(what, HedgerowError.from(error)) : error;
+    }
+  }
+
+  /** The state with its `PauseChange`. */
+  async #currentState(name: string, call: CallOptions): Promise<ScheduleState | null> {
+    const { rows } = this.options;
+    const [state, change] = await Promise.all([
+      rows.state(name, call),
+      rows.pauseChange(name, call),
+    ]);
+    return state && withPauseChange(state, change);
+  }
+
   /** Changes the state while holding the schedule's lock. */
   async #change(
     name: string,
@@ -228,11 +309,13 @@ export class ScheduleAdmin {
       state === null ? declaredTimetable(name) : CronTimetable.parse(state.cron, state.timeZone);
     const next =
       timetable && (state ? nextTime(state, timetable) : timetable.next(wallMs(runtime.clock)));
+    const pausedAt = state !== null && isPaused(state) ? dateOf(state.pause?.from) : null;
     return {
       name,
       cron: timetable?.cron ?? "",
       timeZone: timetable?.timeZone ?? "",
-      next: legacyHolder === null ? dateOf(next) : null,
+      next: legacyHolder === null && pausedAt === null ? dateOf(next) : null,
+      pausedAt: legacyHolder === null ? pausedAt : null,
       lastSuccess: dateOf(state?.lastSuccess),
       runs: state?.runs.slice(0, RECENT_RUNS).map(runInfo) ?? [],
       legacyHolder,
@@ -262,6 +345,11 @@ export class ScheduleAdmin {
 
 function fencedWrite({ name, token }: HeldLock, signal: AbortSignal): FencedWrite {
   return { signal, fence: { name, token } };
+}
+
+function lastSkipOf(state: ScheduleState | null): number | undefined {
+  const recent = state?.runs.slice(0, RECENT_RUNS);
+  return recent?.find(({ outcome, paused }) => outcome === "skipped" && !paused)?.ended;
 }
 
 function requestedRun(state: ScheduleState | null, requestedAt: number): StoredRun | undefined {

@@ -2,6 +2,7 @@ import { HedgerowError, messageOf } from "../errors.ts";
 import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import type { Logger } from "../observe/logger.ts";
 import { type Address, type PeerRoute, type Peers, serve } from "../rpc/port.ts";
+import { ignoresPauses } from "./older-releases.ts";
 
 const { wakeSchedule } = ClaimService.method;
 
@@ -18,6 +19,8 @@ export interface SchedulePeersOptions {
   readonly self: Address;
   /** Addresses of all members, sorted. */
   readonly members: () => readonly Address[];
+  /** A member's release; undefined if it reports none. */
+  readonly releaseOf: (member: Address) => string | undefined;
 }
 
 /** The messages about schedules between this node and all members, including itself. */
@@ -34,6 +37,12 @@ export class SchedulePeers {
 
   isMember(address: Address): boolean {
     return this.options.members().includes(address);
+  }
+
+  /** Addresses of the members of older releases, which would run a paused schedule. */
+  membersIgnoringPauses(): Address[] {
+    const { members, releaseOf } = this.options;
+    return [...new Set(members())].filter((member) => ignoresPauses(releaseOf(member)));
   }
 
   /** This node's rank among the members for a schedule, from 0. Each node is first for its share of the schedules. */

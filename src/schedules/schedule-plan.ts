@@ -2,8 +2,10 @@ import type { LogFields } from "../observe/logger.ts";
 import { isCopyAhead, isCopyOutdated } from "./older-releases.ts";
 import { withdrawRun } from "./end-run.ts";
 import type { ScheduleDefinition } from "./schedule-definition.ts";
-import type { StoredSchedule } from "./schedule-rows.ts";
+import { isPaused, withPauseChange } from "./schedule-pause.ts";
+import { RECENT_RUNS, type StoredSchedule } from "./schedule-rows.ts";
 import {
+  isRetryCanceled,
   nextTime,
   openRun,
   type Progress,
@@ -27,6 +29,13 @@ const STARTING_MS = 2_000;
 const REQUEST_EXPIRY_MS = 5 * MINUTE_MS;
 /** Maximum skipped times in a row that each get an entry. One more entry stands for all earlier ones. */
 const MAX_SKIPPED = 20;
+
+/** The reason for a skipped time, as the history has it. */
+type SkipReason = Pick<StoredRun, "paused"> & { readonly error: string };
+
+const MISSED: SkipReason = { error: "no process was free to run it in time" };
+const REDECLARED: SkipReason = { error: "the expression or the time zone has changed" };
+const PAUSED: SkipReason = { error: "the schedule was paused", paused: true };
 
 /** The process that wants to run the schedule's job. */
 export interface Contender {
@@ -77,8 +86,10 @@ export class SchedulePlan {
     const isOvertaken = this.#adoptProgress();
     this.#closeOpenRun(isOvertaken);
     this.#giveUp();
+    this.#skipPaused();
     this.#declare();
-    this.run = this.#beginRequested() ?? this.#beginAgain() ?? this.#beginDue();
+    this.run = this.#beginRequested();
+    if (!isPaused(this.state)) this.run ??= this.#beginAgain() ?? this.#beginDue();
   }
 
   /** Whether the rows must be written. */
@@ -99,8 +110,8 @@ export class SchedulePlan {
   }
 
   #storedState(): ScheduleState | null {
-    const { state } = this.stored;
-    if (state !== "damaged") return state;
+    const { state, pauseChange } = this.stored;
+    if (state !== "damaged") return state && withPauseChange(state, pauseChange);
     this.#repaired("its state is unreadable");
     return null;
   }
@@ -154,6 +165,9 @@ export class SchedulePlan {
     // Older releases do not distinguish a stop from a crash.
     const crashes = before.crashes + theirs.attempt - (isSameTime ? own.attempt : 0);
     this.#set({ progress: theirs, crashes, failures: before.failures, retryAt: undefined });
+    // Those nodes have ignored the pause, which ends it.
+    const ranAt = Math.max(theirs.time, this.stored.progressWrittenAt);
+    if (ranAt > (this.state.pause?.from ?? Infinity)) this.#set({ pause: undefined });
     // Those nodes had another expression, so the stored one applies from now on.
     if (this.timetable.isForeign(theirs.time)) this.#set({ since: this.now });
     return true;
@@ -193,6 +207,19 @@ export class SchedulePlan {
     this.#set({ progress: { ...progress, done: true }, retryAt: undefined, lastFailure: this.now });
   }
 
+  /** Skips the pending retry and all times up to the end of the pause, also those that were due before the pause. */
+  #skipPaused(): void {
+    const { pause, progress } = this.state;
+    if (pause === undefined) return;
+    if (isRetryCanceled(this.state)) {
+      this.#record(this.#skipped(progress.time, PAUSED));
+      this.#set({ progress: { ...progress, done: true }, retryAt: undefined });
+    }
+    this.#skipUntil(pause.until ?? this.now, PAUSED);
+    if (pause.until === undefined) return;
+    this.#set({ pause: undefined, since: Math.max(this.state.since, pause.until) });
+  }
+
   /** The process that started last decides expression and zone, while its node is a member. */
   #declare(): void {
     if (!this.isOverruled) return;
@@ -207,7 +234,7 @@ export class SchedulePlan {
       Math.min(this.state.since, this.now),
       this.state.progress.time,
     );
-    this.#skipUntil(since, "the expression or the time zone has changed");
+    this.#skipUntil(since, REDECLARED);
     const fields = { from: String(this.timetable), to: String(timetable) };
     const zoneChanged = "the time zone of a schedule has changed: give all processes one timeZone";
     if (timetable.hasZoneOf(this.timetable))
@@ -236,7 +263,7 @@ export class SchedulePlan {
     const [time] = this.state.progress.done ? this.timetable.last(1, this.#after, this.now) : [];
     if (time === undefined) return null;
     const isSkipped = !this.contender.definition.catchUp && this.#isMissed(time);
-    this.#skipUntil(isSkipped ? time : time - 1, "no process was free to run it in time");
+    this.#skipUntil(isSkipped ? time : time - 1, MISSED);
     if (isSkipped) return null;
     this.#set({ crashes: 0, failures: 0 });
     // An older release with other rules would run this time again an hour later, but it obeys `since`.
@@ -256,24 +283,43 @@ export class SchedulePlan {
     return settledUntil(this.state, this.timetable);
   }
 
-  #skipUntil(until: number, error: string): void {
+  #skipUntil(until: number, reason: SkipReason): void {
     const times = this.timetable.last(MAX_SKIPPED + 1, this.#after, until);
     const last = times.at(-1);
     if (last === undefined) return;
     const first = this.timetable.next(this.#after);
-    const skipped = { attempt: 0, node: this.contender.name, outcome: "skipped" } as const;
-    for (const time of times) {
-      const isRange = time === times[0] && time !== first;
-      const range = `${error}, as for all times up to ${new Date(time).toISOString()}`;
-      this.#record(
-        isRange ? { ...skipped, time: first, error: range } : { ...skipped, time, error },
-      );
+    const range = reason.paused ? this.#takePausedRange() : undefined;
+    if (range !== undefined) this.#record(this.#skipped(range.time, reason, last));
+    else {
+      for (const time of times)
+        this.#record(this.#skipped(time === times[0] ? first : time, reason, time));
     }
     if (this.state.progress.done) this.#set({ progress: { time: last, attempt: 0, done: true } });
     // Times before the process's start deserve no warning.
-    const level = last > this.contender.declaredAt && !this.contender.isNew ? "warn" : "info";
+    const { declaredAt, isNew } = this.contender;
+    const level = last > declaredAt && !isNew && !reason.paused ? "warn" : "info";
+    const { error } = reason;
     const fields = { from: new Date(first).toISOString(), to: new Date(last).toISOString(), error };
     this.notices.push([level, "scheduled times were skipped", fields]);
+  }
+
+  /**
+   * Removes and returns the newest entry, if the pause has filled all recent ones. That entry then stands for the later
+   * times too, so a long pause does not displace the runs before it.
+   */
+  #takePausedRange(): StoredRun | undefined {
+    const { runs, pause } = this.state;
+    const isOfPause = ({ paused, ended = 0 }: StoredRun) => paused && ended >= (pause?.from ?? 0);
+    if (runs.slice(0, RECENT_RUNS).filter(isOfPause).length < RECENT_RUNS) return undefined;
+    this.#set({ runs: runs.slice(1) });
+    return runs[0];
+  }
+
+  /** The entry for the skipped times from `time` to `last`. */
+  #skipped(time: number, reason: SkipReason, last = time): StoredRun {
+    const entry = { time, attempt: 0, node: this.contender.name, outcome: "skipped" } as const;
+    const range = last === time ? "" : `, as for all times up to ${new Date(last).toISOString()}`;
+    return { ...entry, ...reason, error: reason.error + range };
   }
 
   #beginAttempt(time: number, attempt: number): StoredRun {

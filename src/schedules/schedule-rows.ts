@@ -3,17 +3,20 @@ import type { KeyPage, PutOptions } from "../api/keys.ts";
 import type { Log } from "../keys/log.ts";
 import { SCHEDULE_ROWS } from "../keys/read/prefix-rules.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
-import { isCopyOutdated, type ProgressCopy } from "./older-releases.ts";
+import { isCopyOutdated, markPause, type ProgressCopy, unmarkPause } from "./older-releases.ts";
 import {
+  parsePauseChange,
   parseProgress,
   parseRuns,
   parseState,
+  type PauseChange,
   type ScheduleState,
   type StoredRun,
 } from "./schedule-state.ts";
 
 const STATE_PREFIX = `${SCHEDULE_ROWS}state/`;
 const ARCHIVE_PREFIX = `${SCHEDULE_ROWS}runs/`;
+const PAUSE_PREFIX = `${SCHEDULE_ROWS}pause/`;
 
 /** Entries of the history that stay in the state. At twice as many, the older ones move to the archive. */
 export const RECENT_RUNS = 10;
@@ -25,39 +28,48 @@ export interface StoredSchedule {
   readonly progress: ProgressCopy;
   /** When the progress was written, in milliseconds since the epoch by the database's clock. */
   readonly progressWrittenAt: number;
+  readonly pauseChange: PauseChange | null;
 }
 
 /** Options of a write: the schedule's lock, which the writer holds. */
 export type FencedWrite = CallOptions & { readonly fence: NonNullable<PutOptions["fence"]> };
 
 /**
- * The three rows of each schedule in the log: its state with the newest runs, the archive of older runs, and the copy
- * of its progress that nodes of older releases use. Each put replaces its row.
+ * The rows of each schedule in the log: its state with the newest runs, the archive of older runs, the last change of
+ * its pause during an attempt, and the copy of its progress that nodes of older releases use. Each put replaces its row.
  */
 export class ScheduleRows {
   constructor(private readonly log: Pick<Log, "put" | "reader" | "writer">) {}
 
   /** Names of all schedules that have a state. */
-  async names(call: CallOptions): Promise<string[]> {
-    const names: string[] = [];
-    for (let pageToken: string | null = ""; pageToken !== null;) {
-      const page: KeyPage = await this.log.reader.keys({
-        ...call,
-        prefix: STATE_PREFIX,
-        pageToken,
-      });
-      names.push(...page.keys.map(({ key }) => key.slice(STATE_PREFIX.length)));
-      pageToken = page.nextPageToken;
-    }
-    return names;
+  names(call: CallOptions): Promise<string[]> {
+    return this.#names(STATE_PREFIX, call);
+  }
+
+  /** Names of all schedules that have a `PauseChange`. */
+  namesWithPauseChange(call: CallOptions): Promise<string[]> {
+    return this.#names(PAUSE_PREFIX, call);
   }
 
   async read(name: string, call: CallOptions): Promise<StoredSchedule> {
-    const [state, copy] = await Promise.all([
+    const [state, copy, pauseChange] = await Promise.all([
       this.#readState(name, call),
       this.#readCopy(name, call),
+      this.pauseChange(name, call),
     ]);
-    return { state, ...copy };
+    return { state, ...copy, pauseChange };
+  }
+
+  /** Returns null if the row is missing or damaged. */
+  async pauseChange(name: string, call: CallOptions): Promise<PauseChange | null> {
+    const [entry] = await this.log.reader.get(`${PAUSE_PREFIX}${name}`, call);
+    return entry === undefined ? null : parsePauseChange(entry.value);
+  }
+
+  /** Throws `fenced` if the schedule's lock has had another holder since the change's attempt. */
+  async writePauseChange(name: string, change: PauseChange, call: CallOptions): Promise<void> {
+    const fence = { name: `${SCHEDULE_PREFIX}${name}`, token: change.token };
+    await this.#put(`${PAUSE_PREFIX}${name}`, change, { ...call, fence });
   }
 
   /** A damaged state counts, too. */
@@ -86,7 +98,7 @@ export class ScheduleRows {
   }
 
   async writeState(name: string, state: ScheduleState, write: FencedWrite): Promise<void> {
-    await this.#put(`${STATE_PREFIX}${name}`, state, write);
+    await this.#put(`${STATE_PREFIX}${name}`, markPause(state), write);
   }
 
   /** Writes the state, then the copy of its progress if `stored` is outdated. A crash between the two leaves the state ahead. */
@@ -107,10 +119,10 @@ export class ScheduleRows {
     await this.write(name, await this.archive(name, ended, write), progress, write);
   }
 
-  /** Deletes all three rows in one transaction. A user's value in the copy's key stays. */
+  /** Deletes all rows in one transaction. A user's value in the copy's key stays. */
   async delete(name: string, write: FencedWrite): Promise<void> {
     const { progress } = await this.#readCopy(name, write);
-    const prefixes = [STATE_PREFIX, ARCHIVE_PREFIX];
+    const prefixes = [STATE_PREFIX, ARCHIVE_PREFIX, PAUSE_PREFIX];
     if (progress !== "foreign") prefixes.push(SCHEDULE_PREFIX);
     await this.log.writer.transact({ delete: prefixes.map((prefix) => prefix + name) }, write);
   }
@@ -123,12 +135,27 @@ export class ScheduleRows {
     return { ...state, runs: state.runs.slice(0, RECENT_RUNS) };
   }
 
-  async #readState(name: string, call: CallOptions): Promise<StoredSchedule["state"]> {
-    const [entry] = await this.log.reader.get(`${STATE_PREFIX}${name}`, call);
-    return entry === undefined ? null : (parseState(entry.value) ?? "damaged");
+  async #names(prefix: string, call: CallOptions): Promise<string[]> {
+    const names: string[] = [];
+    for (let pageToken: string | null = ""; pageToken !== null;) {
+      const page: KeyPage = await this.log.reader.keys({ ...call, prefix, pageToken });
+      names.push(...page.keys.map(({ key }) => key.slice(prefix.length)));
+      pageToken = page.nextPageToken;
+    }
+    return names;
   }
 
-  async #readCopy(name: string, call: CallOptions): Promise<Omit<StoredSchedule, "state">> {
+  async #readState(name: string, call: CallOptions): Promise<StoredSchedule["state"]> {
+    const [entry] = await this.log.reader.get(`${STATE_PREFIX}${name}`, call);
+    if (entry === undefined) return null;
+    const stored = parseState(entry.value);
+    return stored === null ? "damaged" : unmarkPause(stored);
+  }
+
+  async #readCopy(
+    name: string,
+    call: CallOptions,
+  ): Promise<Pick<StoredSchedule, "progress" | "progressWrittenAt">> {
     const [entry] = await this.log.reader.get(`${SCHEDULE_PREFIX}${name}`, call);
     const progress = entry === undefined ? null : parseProgress(entry.value);
     return { progress, progressWrittenAt: (entry?.timestamp ?? 0) / 1e3 };

@@ -34,6 +34,26 @@ export interface StoredRun {
   readonly manual?: true | undefined;
   /** Fencing token of the schedule's lock during the attempt. */
   readonly token?: string | undefined;
+  /** Set if a pause has skipped the time. */
+  readonly paused?: true | undefined;
+}
+
+/** A pause stays in the state after its end, until a worker has recorded its times as skipped. */
+export interface Pause {
+  readonly from: number;
+  /** When the schedule was resumed. */
+  readonly until?: number | undefined;
+  /** Set if an attempt was running at `until`. Its time is retried as usual. */
+  readonly keepsRun?: true | undefined;
+}
+
+/** A pause that began or ended while an attempt held the schedule's lock. The next holder copies it to the state. */
+export interface PauseChange {
+  readonly pause: Pause;
+  /** Token of that attempt. */
+  readonly token: string;
+  /** Time of the progress during that attempt. */
+  readonly time: number;
 }
 
 export interface ScheduleState {
@@ -57,6 +77,9 @@ export interface ScheduleState {
   readonly lastSuccess?: number | undefined;
   /** End of the last run that failed, timed out or was given up, with no retry left. */
   readonly lastFailure?: number | undefined;
+  readonly pause?: Pause | undefined;
+  /** Token of the last `PauseChange` that was copied to the state. */
+  readonly pauseToken?: string | undefined;
   /** The newest entries of the history, newest first. Only the first may be running. */
   readonly runs: readonly StoredRun[];
 }
@@ -66,12 +89,18 @@ export function openRun({ runs: [newest] }: ScheduleState): StoredRun | undefine
   return newest?.outcome === undefined ? newest : undefined;
 }
 
-/** Time of the next attempt, not counting a manual run. */
+/** Time of the next attempt, not counting a manual run. During a pause: the next time to skip. */
 export function nextTime(state: ScheduleState, timetable: CronTimetable): number {
-  const { progress, retryAt } = state;
+  const { progress, retryAt, pause } = state;
   const isRunning = openRun(state) !== undefined && openRun(state)?.manual === undefined;
-  if (!progress.done && !isRunning) return retryAt ?? progress.time;
-  return timetable.next(settledUntil(state, timetable));
+  if (!progress.done && !isRunning && !isRetryCanceled(state)) return retryAt ?? progress.time;
+  return timetable.next(Math.max(settledUntil(state, timetable), pause?.until ?? 0));
+}
+
+/** Whether a pause cancels the further attempts of the last scheduled time. */
+export function isRetryCanceled({ progress, pause }: ScheduleState): boolean {
+  if (progress.done || pause === undefined || pause.keepsRun) return false;
+  return progress.time <= (pause.until ?? Infinity);
 }
 
 /** Times up to the returned one are not due any more. */
@@ -123,13 +152,14 @@ type Check = (value: unknown) => boolean;
 type Checks<T> = Readonly<Record<keyof T, Check>>;
 
 /** The end of the year 9999, the last time that the client API can express. */
-const LAST_TIME = 253_402_300_799_000;
+export const LAST_TIME = 253_402_300_799_000;
 
 const isText: Check = (value) => typeof value === "string" && value.isWellFormed();
 const isNumber: Check = (value) => typeof value === "number";
 const isTime: Check = (value) => typeof value === "number" && value >= 0 && value <= LAST_TIME;
 const isCount: Check = (value) =>
   Number.isInteger(value) && isTime(value) && Number(value) < 2 ** 31;
+const isTrue: Check = (value) => value === true;
 const optional =
   (check: Check): Check =>
   (value) =>
@@ -149,9 +179,13 @@ const RUN: Checks<StoredRun> = {
   ended: optional(isTime),
   outcome: optional((value) => OUTCOMES.includes(value as RunOutcome)),
   error: optional(isText),
-  manual: optional((value) => value === true),
+  manual: optional(isTrue),
   token: optional(isText),
+  paused: optional(isTrue),
 };
+const PAUSE: Checks<Pause> = { from: isTime, until: optional(isTime), keepsRun: optional(isTrue) };
+const isPause: Check = (value) => matches(value, PAUSE);
+const PAUSE_CHANGE: Checks<PauseChange> = { pause: isPause, token: isText, time: isTime };
 const STATE: Checks<ScheduleState> = {
   cron: isText,
   timeZone: isText,
@@ -166,6 +200,8 @@ const STATE: Checks<ScheduleState> = {
   requestedAt: optional(isTime),
   lastSuccess: optional(isTime),
   lastFailure: optional(isTime),
+  pause: optional(isPause),
+  pauseToken: optional(isText),
   runs: isRuns,
 };
 
@@ -187,6 +223,12 @@ export function parseState(text: string): ScheduleState | null {
   } catch {
     return null; // the caller reports the damage
   }
+}
+
+/** Returns null for a damaged change. */
+export function parsePauseChange(text: string): PauseChange | null {
+  const change = parseJson(text);
+  return matches(change, PAUSE_CHANGE) ? change : null;
 }
 
 /** Returns no runs for a damaged list. */

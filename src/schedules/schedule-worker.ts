@@ -53,6 +53,20 @@ export function scheduleLock({ locks }: Pick<ScheduleParts, "locks">, name: stri
   return locks.lock(`${SCHEDULE_PREFIX}${name}`, { leaseMs: SCHEDULE_LEASE_MS });
 }
 
+/** Returns null if the lock has another holder. */
+export async function tryScheduleLock(
+  parts: Pick<ScheduleParts, "locks">,
+  name: string,
+  signal: AbortSignal,
+): Promise<HeldLock | null> {
+  try {
+    return await scheduleLock(parts, name).tryAcquire({ signal });
+  } catch (error) {
+    if (HedgerowError.is(error, "taken")) return null;
+    throw error;
+  }
+}
+
 /** Whole milliseconds since the epoch. */
 export function wallMs(clock: Clock): number {
   return Math.floor(clock.wallMicros() / 1e3);
@@ -161,7 +175,7 @@ export class ScheduleWorker {
     this.#expectsRun = false;
     const plan = expectsRun ? null : await this.#plan(name, signal);
     if (plan?.isChanged === false) return this.#schedulePoll(plan);
-    const held = await this.#tryLock(signal);
+    const held = await tryScheduleLock(this.parts, this.definition.name, signal);
     if (held === null) {
       const isIdle = plan?.run === null && plan.recorded.length === 0;
       const afterPause = this.#afterPause(isIdle ? PAUSE_MS.longestIdle : PAUSE_MS.longest);
@@ -189,16 +203,6 @@ export class ScheduleWorker {
     const isMember = (member: string) => peers.isMember(member);
     const contender: Contender = { ...own, definition, name, address, isMember };
     return new SchedulePlan(stored, contender, this.#now(), token);
-  }
-
-  /** Returns null if another process holds the lock. */
-  async #tryLock(signal: AbortSignal): Promise<HeldLock | null> {
-    try {
-      return await scheduleLock(this.parts, this.definition.name).tryAcquire({ signal });
-    } catch (error) {
-      if (HedgerowError.is(error, "taken")) return null;
-      throw error;
-    }
   }
 
   /**

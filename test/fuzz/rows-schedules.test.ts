@@ -3,7 +3,12 @@ import { MINUTE_MS, ScheduleStory } from "../simulation/scenarios/schedule-story
 import { mutateJson, randomJson } from "./kit/json.ts";
 import { rounds, test } from "./kit/rounds.ts";
 
-const KEYS = ["schedule/job", "__schedule/state/job", "__schedule/runs/job"];
+const KEYS = [
+  "schedule/job",
+  "__schedule/state/job",
+  "__schedule/runs/job",
+  "__schedule/pause/job",
+];
 
 test("whatever a schedule's rows contain, the job runs again, and list and history can be read", async () => {
   await rounds(40, (prng) => {

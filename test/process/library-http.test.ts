@@ -73,6 +73,8 @@ test("a pod with the default logger prints each operator's call with the caller'
     "to revoke a permit": () => client.revokePermit({ name: "missing", owner: "a" }),
     "the leader to step down": () => client.stepDown({}),
     "to run a schedule": () => client.runSchedule({ name: "missing" }),
+    "to pause a schedule": () => client.pauseSchedule({ name: "missing" }),
+    "to resume a schedule": () => client.resumeSchedule({ name: "missing" }),
     "to delete a schedule": () => client.deleteSchedule({ name: "missing" }),
   };
   for (const [action, call] of Object.entries(calls)) {

@@ -24,6 +24,11 @@ export function startJob(
   return startProcess([library, job, JSON.stringify(options)], folder, {}, PROGRAM);
 }
 
+export async function stopPod(pod: Process): Promise<void> {
+  pod.child.kill("SIGTERM");
+  await pod.ended();
+}
+
 export function eventsOf({ stdout }: Process, kind: "begin" | "end"): JobEvent[] {
   const lines = [...stdout.matchAll(new RegExp(`^${kind} (\\d+) (\\d+) (\\d+)$`, "gm"))];
   return lines.map(([, time, attempt, at]) => ({

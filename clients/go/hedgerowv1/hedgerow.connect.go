@@ -122,6 +122,12 @@ const (
 	// HedgerowServiceRunScheduleProcedure is the fully-qualified name of the HedgerowService's
 	// RunSchedule RPC.
 	HedgerowServiceRunScheduleProcedure = "/hedgerow.v1.HedgerowService/RunSchedule"
+	// HedgerowServicePauseScheduleProcedure is the fully-qualified name of the HedgerowService's
+	// PauseSchedule RPC.
+	HedgerowServicePauseScheduleProcedure = "/hedgerow.v1.HedgerowService/PauseSchedule"
+	// HedgerowServiceResumeScheduleProcedure is the fully-qualified name of the HedgerowService's
+	// ResumeSchedule RPC.
+	HedgerowServiceResumeScheduleProcedure = "/hedgerow.v1.HedgerowService/ResumeSchedule"
 	// HedgerowServiceDeleteScheduleProcedure is the fully-qualified name of the HedgerowService's
 	// DeleteSchedule RPC.
 	HedgerowServiceDeleteScheduleProcedure = "/hedgerow.v1.HedgerowService/DeleteSchedule"
@@ -366,6 +372,17 @@ type HedgerowServiceClient interface {
 	//   - `not_supported`: the schedule has a `legacy_holder`. Update that node.
 	//   - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
 	RunSchedule(context.Context, *RunScheduleRequest) (*RunScheduleResponse, error)
+	// Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
+	// running attempt continues, but is not retried. Times within the pause are recorded as `skipped`. RunSchedule still
+	// runs the job. A repeated call changes nothing.
+	//
+	// - `not_found`: there is no such schedule.
+	// - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
+	PauseSchedule(context.Context, *PauseScheduleRequest) (*PauseScheduleResponse, error)
+	// Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
+	//
+	// - `not_found`: there is no such schedule.
+	ResumeSchedule(context.Context, *ResumeScheduleRequest) (*ResumeScheduleResponse, error)
 	// Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
 	//
 	// - `not_found`: there is no such schedule.
@@ -678,6 +695,18 @@ func NewHedgerowServiceClient(httpClient connect.HTTPClient, baseURL string, opt
 			connect.WithSchema(hedgerowServiceMethods.ByName("RunSchedule")),
 			connect.WithClientOptions(opts...),
 		),
+		pauseSchedule: connect.NewClient[PauseScheduleRequest, PauseScheduleResponse](
+			httpClient,
+			baseURL+HedgerowServicePauseScheduleProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("PauseSchedule")),
+			connect.WithClientOptions(opts...),
+		),
+		resumeSchedule: connect.NewClient[ResumeScheduleRequest, ResumeScheduleResponse](
+			httpClient,
+			baseURL+HedgerowServiceResumeScheduleProcedure,
+			connect.WithSchema(hedgerowServiceMethods.ByName("ResumeSchedule")),
+			connect.WithClientOptions(opts...),
+		),
 		deleteSchedule: connect.NewClient[DeleteScheduleRequest, DeleteScheduleResponse](
 			httpClient,
 			baseURL+HedgerowServiceDeleteScheduleProcedure,
@@ -818,6 +847,8 @@ type hedgerowServiceClient struct {
 	schedules        *connect.Client[SchedulesRequest, SchedulesResponse]
 	scheduleRuns     *connect.Client[ScheduleRunsRequest, ScheduleRunsResponse]
 	runSchedule      *connect.Client[RunScheduleRequest, RunScheduleResponse]
+	pauseSchedule    *connect.Client[PauseScheduleRequest, PauseScheduleResponse]
+	resumeSchedule   *connect.Client[ResumeScheduleRequest, ResumeScheduleResponse]
 	deleteSchedule   *connect.Client[DeleteScheduleRequest, DeleteScheduleResponse]
 	acquireRun       *connect.Client[AcquireRunRequest, AcquireRunResponse]
 	renewRun         *connect.Client[RenewRunRequest, RenewRunResponse]
@@ -1096,6 +1127,24 @@ func (c *hedgerowServiceClient) ScheduleRuns(ctx context.Context, req *ScheduleR
 // RunSchedule calls hedgerow.v1.HedgerowService.RunSchedule.
 func (c *hedgerowServiceClient) RunSchedule(ctx context.Context, req *RunScheduleRequest) (*RunScheduleResponse, error) {
 	response, err := c.runSchedule.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// PauseSchedule calls hedgerow.v1.HedgerowService.PauseSchedule.
+func (c *hedgerowServiceClient) PauseSchedule(ctx context.Context, req *PauseScheduleRequest) (*PauseScheduleResponse, error) {
+	response, err := c.pauseSchedule.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// ResumeSchedule calls hedgerow.v1.HedgerowService.ResumeSchedule.
+func (c *hedgerowServiceClient) ResumeSchedule(ctx context.Context, req *ResumeScheduleRequest) (*ResumeScheduleResponse, error) {
+	response, err := c.resumeSchedule.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -1424,6 +1473,17 @@ type HedgerowServiceHandler interface {
 	//   - `not_supported`: the schedule has a `legacy_holder`. Update that node.
 	//   - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
 	RunSchedule(context.Context, *RunScheduleRequest) (*RunScheduleResponse, error)
+	// Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
+	// running attempt continues, but is not retried. Times within the pause are recorded as `skipped`. RunSchedule still
+	// runs the job. A repeated call changes nothing.
+	//
+	// - `not_found`: there is no such schedule.
+	// - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
+	PauseSchedule(context.Context, *PauseScheduleRequest) (*PauseScheduleResponse, error)
+	// Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
+	//
+	// - `not_found`: there is no such schedule.
+	ResumeSchedule(context.Context, *ResumeScheduleRequest) (*ResumeScheduleResponse, error)
 	// Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
 	//
 	// - `not_found`: there is no such schedule.
@@ -1732,6 +1792,18 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 		connect.WithSchema(hedgerowServiceMethods.ByName("RunSchedule")),
 		connect.WithHandlerOptions(opts...),
 	)
+	hedgerowServicePauseScheduleHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServicePauseScheduleProcedure,
+		svc.PauseSchedule,
+		connect.WithSchema(hedgerowServiceMethods.ByName("PauseSchedule")),
+		connect.WithHandlerOptions(opts...),
+	)
+	hedgerowServiceResumeScheduleHandler := connect.NewUnaryHandlerSimple(
+		HedgerowServiceResumeScheduleProcedure,
+		svc.ResumeSchedule,
+		connect.WithSchema(hedgerowServiceMethods.ByName("ResumeSchedule")),
+		connect.WithHandlerOptions(opts...),
+	)
 	hedgerowServiceDeleteScheduleHandler := connect.NewUnaryHandlerSimple(
 		HedgerowServiceDeleteScheduleProcedure,
 		svc.DeleteSchedule,
@@ -1902,6 +1974,10 @@ func NewHedgerowServiceHandler(svc HedgerowServiceHandler, opts ...connect.Handl
 			hedgerowServiceScheduleRunsHandler.ServeHTTP(w, r)
 		case HedgerowServiceRunScheduleProcedure:
 			hedgerowServiceRunScheduleHandler.ServeHTTP(w, r)
+		case HedgerowServicePauseScheduleProcedure:
+			hedgerowServicePauseScheduleHandler.ServeHTTP(w, r)
+		case HedgerowServiceResumeScheduleProcedure:
+			hedgerowServiceResumeScheduleHandler.ServeHTTP(w, r)
 		case HedgerowServiceDeleteScheduleProcedure:
 			hedgerowServiceDeleteScheduleHandler.ServeHTTP(w, r)
 		case HedgerowServiceAcquireRunProcedure:
@@ -2075,6 +2151,14 @@ func (UnimplementedHedgerowServiceHandler) ScheduleRuns(context.Context, *Schedu
 
 func (UnimplementedHedgerowServiceHandler) RunSchedule(context.Context, *RunScheduleRequest) (*RunScheduleResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.RunSchedule is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) PauseSchedule(context.Context, *PauseScheduleRequest) (*PauseScheduleResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.PauseSchedule is not implemented"))
+}
+
+func (UnimplementedHedgerowServiceHandler) ResumeSchedule(context.Context, *ResumeScheduleRequest) (*ResumeScheduleResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hedgerow.v1.HedgerowService.ResumeSchedule is not implemented"))
 }
 
 func (UnimplementedHedgerowServiceHandler) DeleteSchedule(context.Context, *DeleteScheduleRequest) (*DeleteScheduleResponse, error) {

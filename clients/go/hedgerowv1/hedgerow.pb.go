@@ -5641,7 +5641,8 @@ type ScheduleStatus struct {
 	Cron string `protobuf:"bytes,2,opt,name=cron,proto3" json:"cron,omitempty"`
 	// Time zone of the expression, such as `Europe/Berlin`.
 	TimeZone string `protobuf:"bytes,3,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
-	// Time of the next attempt. In the past if no process runs the schedule. Absent with a `legacy_holder`.
+	// Time of the next attempt. In the past if no process runs the schedule. Absent with `paused_at` or a
+	// `legacy_holder`.
 	Next *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=next,proto3" json:"next,omitempty"`
 	// End of the last run with the outcome `ok`. Absent if there was none.
 	LastSuccess *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=last_success,json=lastSuccess,proto3" json:"last_success,omitempty"`
@@ -5649,7 +5650,9 @@ type ScheduleStatus struct {
 	Runs []*RunStatus `protobuf:"bytes,6,rep,name=runs,proto3" json:"runs,omitempty"`
 	// Address of a node of an older release, without run histories, that holds the schedule's lock. That node's
 	// expression and rules apply, and its runs are not recorded. Empty if there is none.
-	LegacyHolder  string `protobuf:"bytes,7,opt,name=legacy_holder,json=legacyHolder,proto3" json:"legacy_holder,omitempty"`
+	LegacyHolder string `protobuf:"bytes,7,opt,name=legacy_holder,json=legacyHolder,proto3" json:"legacy_holder,omitempty"`
+	// When the schedule was paused. Absent unless it is paused.
+	PausedAt      *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=paused_at,json=pausedAt,proto3,oneof" json:"paused_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5733,6 +5736,13 @@ func (x *ScheduleStatus) GetLegacyHolder() string {
 	return ""
 }
 
+func (x *ScheduleStatus) GetPausedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.PausedAt
+	}
+	return nil
+}
+
 // An entry of a schedule's history: an attempt, or a time that was skipped or given up.
 type RunStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -5747,7 +5757,7 @@ type RunStatus struct {
 	// Absent while the attempt runs. After a crash: when another process noticed the crash.
 	Ended *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=ended,proto3" json:"ended,omitempty"`
 	// `ok`, `failed`, `timed_out`, `interrupted` (its process stopped, crashed or lost the lock), `given_up` (too many
-	// attempts have crashed) or `skipped` (the time was missed). Empty while the attempt runs.
+	// attempts have crashed) or `skipped` (the time was missed or paused). Empty while the attempt runs.
 	Outcome string `protobuf:"bytes,6,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	// Reason for an outcome other than `ok`, maximum 500 characters.
 	Error string `protobuf:"bytes,7,opt,name=error,proto3" json:"error,omitempty"`
@@ -6023,6 +6033,186 @@ func (x *RunScheduleResponse) GetRun() *RunStatus {
 	return nil
 }
 
+type PauseScheduleRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Name of the schedule.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseScheduleRequest) Reset() {
+	*x = PauseScheduleRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseScheduleRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseScheduleRequest) ProtoMessage() {}
+
+func (x *PauseScheduleRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseScheduleRequest.ProtoReflect.Descriptor instead.
+func (*PauseScheduleRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
+}
+
+func (x *PauseScheduleRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type PauseScheduleResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The schedule after the call.
+	Schedule      *ScheduleStatus `protobuf:"bytes,1,opt,name=schedule,proto3" json:"schedule,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseScheduleResponse) Reset() {
+	*x = PauseScheduleResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseScheduleResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseScheduleResponse) ProtoMessage() {}
+
+func (x *PauseScheduleResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseScheduleResponse.ProtoReflect.Descriptor instead.
+func (*PauseScheduleResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
+}
+
+func (x *PauseScheduleResponse) GetSchedule() *ScheduleStatus {
+	if x != nil {
+		return x.Schedule
+	}
+	return nil
+}
+
+type ResumeScheduleRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Name of the schedule.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeScheduleRequest) Reset() {
+	*x = ResumeScheduleRequest{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeScheduleRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeScheduleRequest) ProtoMessage() {}
+
+func (x *ResumeScheduleRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeScheduleRequest.ProtoReflect.Descriptor instead.
+func (*ResumeScheduleRequest) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *ResumeScheduleRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ResumeScheduleResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The schedule after the call.
+	Schedule      *ScheduleStatus `protobuf:"bytes,1,opt,name=schedule,proto3" json:"schedule,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeScheduleResponse) Reset() {
+	*x = ResumeScheduleResponse{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeScheduleResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeScheduleResponse) ProtoMessage() {}
+
+func (x *ResumeScheduleResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeScheduleResponse.ProtoReflect.Descriptor instead.
+func (*ResumeScheduleResponse) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
+}
+
+func (x *ResumeScheduleResponse) GetSchedule() *ScheduleStatus {
+	if x != nil {
+		return x.Schedule
+	}
+	return nil
+}
+
 type DeleteScheduleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name of the schedule.
@@ -6033,7 +6223,7 @@ type DeleteScheduleRequest struct {
 
 func (x *DeleteScheduleRequest) Reset() {
 	*x = DeleteScheduleRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6045,7 +6235,7 @@ func (x *DeleteScheduleRequest) String() string {
 func (*DeleteScheduleRequest) ProtoMessage() {}
 
 func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[89]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6058,7 +6248,7 @@ func (x *DeleteScheduleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{89}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *DeleteScheduleRequest) GetName() string {
@@ -6076,7 +6266,7 @@ type DeleteScheduleResponse struct {
 
 func (x *DeleteScheduleResponse) Reset() {
 	*x = DeleteScheduleResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6088,7 +6278,7 @@ func (x *DeleteScheduleResponse) String() string {
 func (*DeleteScheduleResponse) ProtoMessage() {}
 
 func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[90]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6101,7 +6291,7 @@ func (x *DeleteScheduleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteScheduleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteScheduleResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{90}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
 }
 
 type AcquireRunRequest struct {
@@ -6136,7 +6326,7 @@ type AcquireRunRequest struct {
 
 func (x *AcquireRunRequest) Reset() {
 	*x = AcquireRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6148,7 +6338,7 @@ func (x *AcquireRunRequest) String() string {
 func (*AcquireRunRequest) ProtoMessage() {}
 
 func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[91]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6161,7 +6351,7 @@ func (x *AcquireRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunRequest.ProtoReflect.Descriptor instead.
 func (*AcquireRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{91}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *AcquireRunRequest) GetName() string {
@@ -6262,7 +6452,7 @@ type AcquireRunResponse struct {
 
 func (x *AcquireRunResponse) Reset() {
 	*x = AcquireRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6274,7 +6464,7 @@ func (x *AcquireRunResponse) String() string {
 func (*AcquireRunResponse) ProtoMessage() {}
 
 func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[92]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6287,7 +6477,7 @@ func (x *AcquireRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireRunResponse.ProtoReflect.Descriptor instead.
 func (*AcquireRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{92}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *AcquireRunResponse) GetRun() *RunStatus {
@@ -6344,7 +6534,7 @@ type RenewRunRequest struct {
 
 func (x *RenewRunRequest) Reset() {
 	*x = RenewRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6356,7 +6546,7 @@ func (x *RenewRunRequest) String() string {
 func (*RenewRunRequest) ProtoMessage() {}
 
 func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[93]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6369,7 +6559,7 @@ func (x *RenewRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunRequest.ProtoReflect.Descriptor instead.
 func (*RenewRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{93}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RenewRunRequest) GetName() string {
@@ -6399,7 +6589,7 @@ type RenewRunResponse struct {
 
 func (x *RenewRunResponse) Reset() {
 	*x = RenewRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6411,7 +6601,7 @@ func (x *RenewRunResponse) String() string {
 func (*RenewRunResponse) ProtoMessage() {}
 
 func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[94]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6424,7 +6614,7 @@ func (x *RenewRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRunResponse.ProtoReflect.Descriptor instead.
 func (*RenewRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{94}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RenewRunResponse) GetLease() *durationpb.Duration {
@@ -6459,7 +6649,7 @@ type FinishRunRequest struct {
 
 func (x *FinishRunRequest) Reset() {
 	*x = FinishRunRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6471,7 +6661,7 @@ func (x *FinishRunRequest) String() string {
 func (*FinishRunRequest) ProtoMessage() {}
 
 func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[95]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6484,7 +6674,7 @@ func (x *FinishRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunRequest.ProtoReflect.Descriptor instead.
 func (*FinishRunRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{95}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *FinishRunRequest) GetName() string {
@@ -6525,7 +6715,7 @@ type FinishRunResponse struct {
 
 func (x *FinishRunResponse) Reset() {
 	*x = FinishRunResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6537,7 +6727,7 @@ func (x *FinishRunResponse) String() string {
 func (*FinishRunResponse) ProtoMessage() {}
 
 func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[96]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6550,7 +6740,7 @@ func (x *FinishRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishRunResponse.ProtoReflect.Descriptor instead.
 func (*FinishRunResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{96}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *FinishRunResponse) GetRun() *RunStatus {
@@ -6575,7 +6765,7 @@ type SpillWriteRequest struct {
 
 func (x *SpillWriteRequest) Reset() {
 	*x = SpillWriteRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6587,7 +6777,7 @@ func (x *SpillWriteRequest) String() string {
 func (*SpillWriteRequest) ProtoMessage() {}
 
 func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[97]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6600,7 +6790,7 @@ func (x *SpillWriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteRequest.ProtoReflect.Descriptor instead.
 func (*SpillWriteRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{97}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SpillWriteRequest) GetName() string {
@@ -6638,7 +6828,7 @@ type SpillLimits struct {
 
 func (x *SpillLimits) Reset() {
 	*x = SpillLimits{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6650,7 +6840,7 @@ func (x *SpillLimits) String() string {
 func (*SpillLimits) ProtoMessage() {}
 
 func (x *SpillLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[98]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6663,7 +6853,7 @@ func (x *SpillLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillLimits.ProtoReflect.Descriptor instead.
 func (*SpillLimits) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{98}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SpillLimits) GetMemoryBytes() uint64 {
@@ -6702,7 +6892,7 @@ type SpillWriteResponse struct {
 
 func (x *SpillWriteResponse) Reset() {
 	*x = SpillWriteResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6714,7 +6904,7 @@ func (x *SpillWriteResponse) String() string {
 func (*SpillWriteResponse) ProtoMessage() {}
 
 func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[99]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6727,7 +6917,7 @@ func (x *SpillWriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillWriteResponse.ProtoReflect.Descriptor instead.
 func (*SpillWriteResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{99}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SpillWriteResponse) GetRecords() uint64 {
@@ -6780,7 +6970,7 @@ type SpillStatus struct {
 
 func (x *SpillStatus) Reset() {
 	*x = SpillStatus{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6792,7 +6982,7 @@ func (x *SpillStatus) String() string {
 func (*SpillStatus) ProtoMessage() {}
 
 func (x *SpillStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[100]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6805,7 +6995,7 @@ func (x *SpillStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatus.ProtoReflect.Descriptor instead.
 func (*SpillStatus) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{100}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SpillStatus) GetRecords() uint64 {
@@ -6896,7 +7086,7 @@ type SpillTier struct {
 
 func (x *SpillTier) Reset() {
 	*x = SpillTier{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6908,7 +7098,7 @@ func (x *SpillTier) String() string {
 func (*SpillTier) ProtoMessage() {}
 
 func (x *SpillTier) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[101]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6921,7 +7111,7 @@ func (x *SpillTier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillTier.ProtoReflect.Descriptor instead.
 func (*SpillTier) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{101}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *SpillTier) GetRecords() uint64 {
@@ -6949,7 +7139,7 @@ type SpillReadRequest struct {
 
 func (x *SpillReadRequest) Reset() {
 	*x = SpillReadRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6961,7 +7151,7 @@ func (x *SpillReadRequest) String() string {
 func (*SpillReadRequest) ProtoMessage() {}
 
 func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[102]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6974,7 +7164,7 @@ func (x *SpillReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadRequest.ProtoReflect.Descriptor instead.
 func (*SpillReadRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{102}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *SpillReadRequest) GetName() string {
@@ -7002,7 +7192,7 @@ type SpillReadResponse struct {
 
 func (x *SpillReadResponse) Reset() {
 	*x = SpillReadResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7014,7 +7204,7 @@ func (x *SpillReadResponse) String() string {
 func (*SpillReadResponse) ProtoMessage() {}
 
 func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[103]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7027,7 +7217,7 @@ func (x *SpillReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillReadResponse.ProtoReflect.Descriptor instead.
 func (*SpillReadResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{103}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *SpillReadResponse) GetFirst() uint64 {
@@ -7053,7 +7243,7 @@ type SpillCloseRequest struct {
 
 func (x *SpillCloseRequest) Reset() {
 	*x = SpillCloseRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7065,7 +7255,7 @@ func (x *SpillCloseRequest) String() string {
 func (*SpillCloseRequest) ProtoMessage() {}
 
 func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[104]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7078,7 +7268,7 @@ func (x *SpillCloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseRequest.ProtoReflect.Descriptor instead.
 func (*SpillCloseRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{104}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *SpillCloseRequest) GetName() string {
@@ -7096,7 +7286,7 @@ type SpillCloseResponse struct {
 
 func (x *SpillCloseResponse) Reset() {
 	*x = SpillCloseResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7108,7 +7298,7 @@ func (x *SpillCloseResponse) String() string {
 func (*SpillCloseResponse) ProtoMessage() {}
 
 func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[105]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7121,7 +7311,7 @@ func (x *SpillCloseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillCloseResponse.ProtoReflect.Descriptor instead.
 func (*SpillCloseResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{105}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
 }
 
 type SpillStatsRequest struct {
@@ -7134,7 +7324,7 @@ type SpillStatsRequest struct {
 
 func (x *SpillStatsRequest) Reset() {
 	*x = SpillStatsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7146,7 +7336,7 @@ func (x *SpillStatsRequest) String() string {
 func (*SpillStatsRequest) ProtoMessage() {}
 
 func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[106]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7159,7 +7349,7 @@ func (x *SpillStatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsRequest.ProtoReflect.Descriptor instead.
 func (*SpillStatsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{106}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *SpillStatsRequest) GetName() string {
@@ -7178,7 +7368,7 @@ type SpillStatsResponse struct {
 
 func (x *SpillStatsResponse) Reset() {
 	*x = SpillStatsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7190,7 +7380,7 @@ func (x *SpillStatsResponse) String() string {
 func (*SpillStatsResponse) ProtoMessage() {}
 
 func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[107]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7203,7 +7393,7 @@ func (x *SpillStatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpillStatsResponse.ProtoReflect.Descriptor instead.
 func (*SpillStatsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{107}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SpillStatsResponse) GetStores() []*SpillStatus {
@@ -7223,7 +7413,7 @@ type BatchReadsRequest struct {
 
 func (x *BatchReadsRequest) Reset() {
 	*x = BatchReadsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7235,7 +7425,7 @@ func (x *BatchReadsRequest) String() string {
 func (*BatchReadsRequest) ProtoMessage() {}
 
 func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[108]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7248,7 +7438,7 @@ func (x *BatchReadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsRequest.ProtoReflect.Descriptor instead.
 func (*BatchReadsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{108}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *BatchReadsRequest) GetCalls() []*BatchedCall {
@@ -7268,7 +7458,7 @@ type BatchReadsResponse struct {
 
 func (x *BatchReadsResponse) Reset() {
 	*x = BatchReadsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7280,7 +7470,7 @@ func (x *BatchReadsResponse) String() string {
 func (*BatchReadsResponse) ProtoMessage() {}
 
 func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[109]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7293,7 +7483,7 @@ func (x *BatchReadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchReadsResponse.ProtoReflect.Descriptor instead.
 func (*BatchReadsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{109}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *BatchReadsResponse) GetResults() []*BatchedResult {
@@ -7313,7 +7503,7 @@ type BatchWritesRequest struct {
 
 func (x *BatchWritesRequest) Reset() {
 	*x = BatchWritesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7325,7 +7515,7 @@ func (x *BatchWritesRequest) String() string {
 func (*BatchWritesRequest) ProtoMessage() {}
 
 func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[110]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7338,7 +7528,7 @@ func (x *BatchWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesRequest.ProtoReflect.Descriptor instead.
 func (*BatchWritesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{110}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *BatchWritesRequest) GetCalls() []*BatchedCall {
@@ -7358,7 +7548,7 @@ type BatchWritesResponse struct {
 
 func (x *BatchWritesResponse) Reset() {
 	*x = BatchWritesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7370,7 +7560,7 @@ func (x *BatchWritesResponse) String() string {
 func (*BatchWritesResponse) ProtoMessage() {}
 
 func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[111]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7383,7 +7573,7 @@ func (x *BatchWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchWritesResponse.ProtoReflect.Descriptor instead.
 func (*BatchWritesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{111}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *BatchWritesResponse) GetResults() []*BatchedResult {
@@ -7403,7 +7593,7 @@ type BatchClaimsRequest struct {
 
 func (x *BatchClaimsRequest) Reset() {
 	*x = BatchClaimsRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7415,7 +7605,7 @@ func (x *BatchClaimsRequest) String() string {
 func (*BatchClaimsRequest) ProtoMessage() {}
 
 func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[112]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7428,7 +7618,7 @@ func (x *BatchClaimsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsRequest.ProtoReflect.Descriptor instead.
 func (*BatchClaimsRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{112}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *BatchClaimsRequest) GetCalls() []*BatchedCall {
@@ -7448,7 +7638,7 @@ type BatchClaimsResponse struct {
 
 func (x *BatchClaimsResponse) Reset() {
 	*x = BatchClaimsResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7460,7 +7650,7 @@ func (x *BatchClaimsResponse) String() string {
 func (*BatchClaimsResponse) ProtoMessage() {}
 
 func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[113]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7473,7 +7663,7 @@ func (x *BatchClaimsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchClaimsResponse.ProtoReflect.Descriptor instead.
 func (*BatchClaimsResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{113}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *BatchClaimsResponse) GetResults() []*BatchedResult {
@@ -7502,7 +7692,7 @@ type BatchedCall struct {
 
 func (x *BatchedCall) Reset() {
 	*x = BatchedCall{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7514,7 +7704,7 @@ func (x *BatchedCall) String() string {
 func (*BatchedCall) ProtoMessage() {}
 
 func (x *BatchedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[114]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7527,7 +7717,7 @@ func (x *BatchedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedCall.ProtoReflect.Descriptor instead.
 func (*BatchedCall) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{114}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *BatchedCall) GetMethod() string {
@@ -7582,7 +7772,7 @@ type BatchedResult struct {
 
 func (x *BatchedResult) Reset() {
 	*x = BatchedResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7594,7 +7784,7 @@ func (x *BatchedResult) String() string {
 func (*BatchedResult) ProtoMessage() {}
 
 func (x *BatchedResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[115]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7607,7 +7797,7 @@ func (x *BatchedResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedResult.ProtoReflect.Descriptor instead.
 func (*BatchedResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{115}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *BatchedResult) GetIndex() uint32 {
@@ -7689,7 +7879,7 @@ type BatchedError struct {
 
 func (x *BatchedError) Reset() {
 	*x = BatchedError{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7701,7 +7891,7 @@ func (x *BatchedError) String() string {
 func (*BatchedError) ProtoMessage() {}
 
 func (x *BatchedError) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[116]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7714,7 +7904,7 @@ func (x *BatchedError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchedError.ProtoReflect.Descriptor instead.
 func (*BatchedError) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{116}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *BatchedError) GetStatus() uint32 {
@@ -7748,7 +7938,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7760,7 +7950,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[117]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7773,7 +7963,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{117}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *AttachRequest) GetProcess() string {
@@ -7807,7 +7997,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7819,7 +8009,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[118]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7832,7 +8022,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{118}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *AttachResponse) GetAttachment() string {
@@ -7910,7 +8100,7 @@ type RenewAttachmentRequest struct {
 
 func (x *RenewAttachmentRequest) Reset() {
 	*x = RenewAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7922,7 +8112,7 @@ func (x *RenewAttachmentRequest) String() string {
 func (*RenewAttachmentRequest) ProtoMessage() {}
 
 func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[119]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7935,7 +8125,7 @@ func (x *RenewAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{119}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RenewAttachmentRequest) GetAttachment() string {
@@ -7991,7 +8181,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8003,7 +8193,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[120]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8016,7 +8206,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{120}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -8067,7 +8257,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8079,7 +8269,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[121]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8092,7 +8282,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{121}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -8128,7 +8318,7 @@ type ProcessRoles struct {
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8140,7 +8330,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[122]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8153,7 +8343,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{122}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -8206,7 +8396,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8218,7 +8408,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[123]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8231,7 +8421,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{123}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -8273,7 +8463,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8285,7 +8475,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8298,7 +8488,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -8370,7 +8560,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8382,7 +8572,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8395,7 +8585,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -8501,7 +8691,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8513,7 +8703,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8526,7 +8716,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -8559,7 +8749,7 @@ type DeliveryResult struct {
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8571,7 +8761,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8584,7 +8774,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -8661,7 +8851,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8673,7 +8863,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8686,7 +8876,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
 }
 
 type DetachRequest struct {
@@ -8701,7 +8891,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8713,7 +8903,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8726,7 +8916,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -8751,7 +8941,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8763,7 +8953,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8776,7 +8966,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
 }
 
 type LookUpSharderRequest struct {
@@ -8792,7 +8982,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8804,7 +8994,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8817,7 +9007,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -8851,7 +9041,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8863,7 +9053,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8876,7 +9066,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -8912,7 +9102,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8924,7 +9114,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8937,7 +9127,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -9009,7 +9199,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9021,7 +9211,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9034,7 +9224,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -9481,7 +9671,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06shards\x18\x02 \x03(\rR\x06shards\"\x12\n" +
 	"\x10SchedulesRequest\"N\n" +
 	"\x11SchedulesResponse\x129\n" +
-	"\tschedules\x18\x01 \x03(\v2\x1b.hedgerow.v1.ScheduleStatusR\tschedules\"\x95\x02\n" +
+	"\tschedules\x18\x01 \x03(\v2\x1b.hedgerow.v1.ScheduleStatusR\tschedules\"\xe1\x02\n" +
 	"\x0eScheduleStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n" +
@@ -9489,7 +9679,10 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x04next\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x04next\x12=\n" +
 	"\flast_success\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\vlastSuccess\x12*\n" +
 	"\x04runs\x18\x06 \x03(\v2\x16.hedgerow.v1.RunStatusR\x04runs\x12#\n" +
-	"\rlegacy_holder\x18\a \x01(\tR\flegacyHolder\"\x95\x02\n" +
+	"\rlegacy_holder\x18\a \x01(\tR\flegacyHolder\x12<\n" +
+	"\tpaused_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampH\x00R\bpausedAt\x88\x01\x01B\f\n" +
+	"\n" +
+	"_paused_at\"\x95\x02\n" +
 	"\tRunStatus\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\rR\aattempt\x12\x12\n" +
@@ -9506,7 +9699,15 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x12RunScheduleRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"?\n" +
 	"\x13RunScheduleResponse\x12(\n" +
-	"\x03run\x18\x01 \x01(\v2\x16.hedgerow.v1.RunStatusR\x03run\"+\n" +
+	"\x03run\x18\x01 \x01(\v2\x16.hedgerow.v1.RunStatusR\x03run\"*\n" +
+	"\x14PauseScheduleRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"P\n" +
+	"\x15PauseScheduleResponse\x127\n" +
+	"\bschedule\x18\x01 \x01(\v2\x1b.hedgerow.v1.ScheduleStatusR\bschedule\"+\n" +
+	"\x15ResumeScheduleRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"Q\n" +
+	"\x16ResumeScheduleResponse\x127\n" +
+	"\bschedule\x18\x01 \x01(\v2\x1b.hedgerow.v1.ScheduleStatusR\bschedule\"+\n" +
 	"\x15DeleteScheduleRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x18\n" +
 	"\x16DeleteScheduleResponse\"\xfd\x02\n" +
@@ -9744,7 +9945,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x19DELIVERY_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12DELIVERY_KIND_SEND\x10\x01\x12\x1b\n" +
 	"\x17DELIVERY_KIND_BROADCAST\x10\x02\x12\x15\n" +
-	"\x11DELIVERY_KIND_KEY\x10\x032\xdd\x1e\n" +
+	"\x11DELIVERY_KIND_KEY\x10\x032\x90 \n" +
 	"\x0fHedgerowService\x12A\n" +
 	"\x06Status\x12\x1a.hedgerow.v1.StatusRequest\x1a\x1b.hedgerow.v1.StatusResponse\x128\n" +
 	"\x03Put\x12\x17.hedgerow.v1.PutRequest\x1a\x18.hedgerow.v1.PutResponse\x12G\n" +
@@ -9780,7 +9981,9 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\x06Shards\x12\x1a.hedgerow.v1.ShardsRequest\x1a\x1b.hedgerow.v1.ShardsResponse\x12J\n" +
 	"\tSchedules\x12\x1d.hedgerow.v1.SchedulesRequest\x1a\x1e.hedgerow.v1.SchedulesResponse\x12S\n" +
 	"\fScheduleRuns\x12 .hedgerow.v1.ScheduleRunsRequest\x1a!.hedgerow.v1.ScheduleRunsResponse\x12P\n" +
-	"\vRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12Y\n" +
+	"\vRunSchedule\x12\x1f.hedgerow.v1.RunScheduleRequest\x1a .hedgerow.v1.RunScheduleResponse\x12V\n" +
+	"\rPauseSchedule\x12!.hedgerow.v1.PauseScheduleRequest\x1a\".hedgerow.v1.PauseScheduleResponse\x12Y\n" +
+	"\x0eResumeSchedule\x12\".hedgerow.v1.ResumeScheduleRequest\x1a#.hedgerow.v1.ResumeScheduleResponse\x12Y\n" +
 	"\x0eDeleteSchedule\x12\".hedgerow.v1.DeleteScheduleRequest\x1a#.hedgerow.v1.DeleteScheduleResponse\x12M\n" +
 	"\n" +
 	"AcquireRun\x12\x1e.hedgerow.v1.AcquireRunRequest\x1a\x1f.hedgerow.v1.AcquireRunResponse\x12G\n" +
@@ -9818,7 +10021,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 139)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 143)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(DeliveryKind)(0),                // 0: hedgerow.v1.DeliveryKind
 	(*StatusRequest)(nil),            // 1: hedgerow.v1.StatusRequest
@@ -9910,280 +10113,291 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*ScheduleRunsResponse)(nil),     // 87: hedgerow.v1.ScheduleRunsResponse
 	(*RunScheduleRequest)(nil),       // 88: hedgerow.v1.RunScheduleRequest
 	(*RunScheduleResponse)(nil),      // 89: hedgerow.v1.RunScheduleResponse
-	(*DeleteScheduleRequest)(nil),    // 90: hedgerow.v1.DeleteScheduleRequest
-	(*DeleteScheduleResponse)(nil),   // 91: hedgerow.v1.DeleteScheduleResponse
-	(*AcquireRunRequest)(nil),        // 92: hedgerow.v1.AcquireRunRequest
-	(*AcquireRunResponse)(nil),       // 93: hedgerow.v1.AcquireRunResponse
-	(*RenewRunRequest)(nil),          // 94: hedgerow.v1.RenewRunRequest
-	(*RenewRunResponse)(nil),         // 95: hedgerow.v1.RenewRunResponse
-	(*FinishRunRequest)(nil),         // 96: hedgerow.v1.FinishRunRequest
-	(*FinishRunResponse)(nil),        // 97: hedgerow.v1.FinishRunResponse
-	(*SpillWriteRequest)(nil),        // 98: hedgerow.v1.SpillWriteRequest
-	(*SpillLimits)(nil),              // 99: hedgerow.v1.SpillLimits
-	(*SpillWriteResponse)(nil),       // 100: hedgerow.v1.SpillWriteResponse
-	(*SpillStatus)(nil),              // 101: hedgerow.v1.SpillStatus
-	(*SpillTier)(nil),                // 102: hedgerow.v1.SpillTier
-	(*SpillReadRequest)(nil),         // 103: hedgerow.v1.SpillReadRequest
-	(*SpillReadResponse)(nil),        // 104: hedgerow.v1.SpillReadResponse
-	(*SpillCloseRequest)(nil),        // 105: hedgerow.v1.SpillCloseRequest
-	(*SpillCloseResponse)(nil),       // 106: hedgerow.v1.SpillCloseResponse
-	(*SpillStatsRequest)(nil),        // 107: hedgerow.v1.SpillStatsRequest
-	(*SpillStatsResponse)(nil),       // 108: hedgerow.v1.SpillStatsResponse
-	(*BatchReadsRequest)(nil),        // 109: hedgerow.v1.BatchReadsRequest
-	(*BatchReadsResponse)(nil),       // 110: hedgerow.v1.BatchReadsResponse
-	(*BatchWritesRequest)(nil),       // 111: hedgerow.v1.BatchWritesRequest
-	(*BatchWritesResponse)(nil),      // 112: hedgerow.v1.BatchWritesResponse
-	(*BatchClaimsRequest)(nil),       // 113: hedgerow.v1.BatchClaimsRequest
-	(*BatchClaimsResponse)(nil),      // 114: hedgerow.v1.BatchClaimsResponse
-	(*BatchedCall)(nil),              // 115: hedgerow.v1.BatchedCall
-	(*BatchedResult)(nil),            // 116: hedgerow.v1.BatchedResult
-	(*BatchedError)(nil),             // 117: hedgerow.v1.BatchedError
-	(*AttachRequest)(nil),            // 118: hedgerow.v1.AttachRequest
-	(*AttachResponse)(nil),           // 119: hedgerow.v1.AttachResponse
-	(*RenewAttachmentRequest)(nil),   // 120: hedgerow.v1.RenewAttachmentRequest
-	(*RenewAttachmentResponse)(nil),  // 121: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                   // 122: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),             // 123: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),   // 124: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),  // 125: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                 // 126: hedgerow.v1.Delivery
-	(*FinishDeliveriesRequest)(nil),  // 127: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),           // 128: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil), // 129: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),            // 130: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),           // 131: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),     // 132: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),    // 133: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),              // 134: hedgerow.v1.ErrorDetail
-	(*LostRecords)(nil),              // 135: hedgerow.v1.LostRecords
-	nil,                              // 136: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                              // 137: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                              // 138: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                              // 139: hedgerow.v1.Grants.ShardTokensEntry
-	(*timestamppb.Timestamp)(nil),    // 140: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 141: google.protobuf.Duration
+	(*PauseScheduleRequest)(nil),     // 90: hedgerow.v1.PauseScheduleRequest
+	(*PauseScheduleResponse)(nil),    // 91: hedgerow.v1.PauseScheduleResponse
+	(*ResumeScheduleRequest)(nil),    // 92: hedgerow.v1.ResumeScheduleRequest
+	(*ResumeScheduleResponse)(nil),   // 93: hedgerow.v1.ResumeScheduleResponse
+	(*DeleteScheduleRequest)(nil),    // 94: hedgerow.v1.DeleteScheduleRequest
+	(*DeleteScheduleResponse)(nil),   // 95: hedgerow.v1.DeleteScheduleResponse
+	(*AcquireRunRequest)(nil),        // 96: hedgerow.v1.AcquireRunRequest
+	(*AcquireRunResponse)(nil),       // 97: hedgerow.v1.AcquireRunResponse
+	(*RenewRunRequest)(nil),          // 98: hedgerow.v1.RenewRunRequest
+	(*RenewRunResponse)(nil),         // 99: hedgerow.v1.RenewRunResponse
+	(*FinishRunRequest)(nil),         // 100: hedgerow.v1.FinishRunRequest
+	(*FinishRunResponse)(nil),        // 101: hedgerow.v1.FinishRunResponse
+	(*SpillWriteRequest)(nil),        // 102: hedgerow.v1.SpillWriteRequest
+	(*SpillLimits)(nil),              // 103: hedgerow.v1.SpillLimits
+	(*SpillWriteResponse)(nil),       // 104: hedgerow.v1.SpillWriteResponse
+	(*SpillStatus)(nil),              // 105: hedgerow.v1.SpillStatus
+	(*SpillTier)(nil),                // 106: hedgerow.v1.SpillTier
+	(*SpillReadRequest)(nil),         // 107: hedgerow.v1.SpillReadRequest
+	(*SpillReadResponse)(nil),        // 108: hedgerow.v1.SpillReadResponse
+	(*SpillCloseRequest)(nil),        // 109: hedgerow.v1.SpillCloseRequest
+	(*SpillCloseResponse)(nil),       // 110: hedgerow.v1.SpillCloseResponse
+	(*SpillStatsRequest)(nil),        // 111: hedgerow.v1.SpillStatsRequest
+	(*SpillStatsResponse)(nil),       // 112: hedgerow.v1.SpillStatsResponse
+	(*BatchReadsRequest)(nil),        // 113: hedgerow.v1.BatchReadsRequest
+	(*BatchReadsResponse)(nil),       // 114: hedgerow.v1.BatchReadsResponse
+	(*BatchWritesRequest)(nil),       // 115: hedgerow.v1.BatchWritesRequest
+	(*BatchWritesResponse)(nil),      // 116: hedgerow.v1.BatchWritesResponse
+	(*BatchClaimsRequest)(nil),       // 117: hedgerow.v1.BatchClaimsRequest
+	(*BatchClaimsResponse)(nil),      // 118: hedgerow.v1.BatchClaimsResponse
+	(*BatchedCall)(nil),              // 119: hedgerow.v1.BatchedCall
+	(*BatchedResult)(nil),            // 120: hedgerow.v1.BatchedResult
+	(*BatchedError)(nil),             // 121: hedgerow.v1.BatchedError
+	(*AttachRequest)(nil),            // 122: hedgerow.v1.AttachRequest
+	(*AttachResponse)(nil),           // 123: hedgerow.v1.AttachResponse
+	(*RenewAttachmentRequest)(nil),   // 124: hedgerow.v1.RenewAttachmentRequest
+	(*RenewAttachmentResponse)(nil),  // 125: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                   // 126: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),             // 127: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),   // 128: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),  // 129: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                 // 130: hedgerow.v1.Delivery
+	(*FinishDeliveriesRequest)(nil),  // 131: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),           // 132: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil), // 133: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),            // 134: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),           // 135: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),     // 136: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),    // 137: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),              // 138: hedgerow.v1.ErrorDetail
+	(*LostRecords)(nil),              // 139: hedgerow.v1.LostRecords
+	nil,                              // 140: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                              // 141: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                              // 142: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                              // 143: hedgerow.v1.Grants.ShardTokensEntry
+	(*timestamppb.Timestamp)(nil),    // 144: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 145: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	12,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	11,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	6,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	140, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	144, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	3,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	4,   // 5: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
 	5,   // 6: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	7,   // 7: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	8,   // 8: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	136, // 9: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	140, // 9: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	10,  // 10: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	9,   // 11: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	141, // 12: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	145, // 12: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	12,  // 13: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	16,  // 14: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	140, // 15: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	140, // 16: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	144, // 15: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	144, // 16: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	19,  // 17: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	20,  // 18: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	16,  // 19: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	140, // 20: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	141, // 21: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	140, // 22: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	144, // 20: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	145, // 21: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	144, // 22: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	16,  // 23: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	140, // 24: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	140, // 25: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	144, // 24: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	144, // 25: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	16,  // 26: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	140, // 27: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	140, // 28: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	144, // 27: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	144, // 28: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	28,  // 29: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	140, // 30: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	141, // 31: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	144, // 30: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	145, // 31: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	28,  // 32: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	33,  // 33: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	140, // 34: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	140, // 35: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	144, // 34: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	144, // 35: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
 	43,  // 36: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	137, // 37: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	141, // 37: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	46,  // 38: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	138, // 39: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	142, // 39: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	48,  // 40: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
 	28,  // 41: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	28,  // 42: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	48,  // 43: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	141, // 44: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
-	141, // 45: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	141, // 46: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	141, // 47: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	141, // 48: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	141, // 49: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	141, // 50: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	141, // 51: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	141, // 52: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	141, // 53: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	141, // 54: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	141, // 55: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	141, // 56: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	145, // 44: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	145, // 45: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
+	145, // 46: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
+	145, // 47: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	145, // 48: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	145, // 49: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
+	145, // 50: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	145, // 51: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	145, // 52: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	145, // 53: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	145, // 54: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	145, // 55: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	145, // 56: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
 	71,  // 57: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
 	71,  // 58: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
 	72,  // 59: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
 	72,  // 60: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	141, // 61: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	141, // 62: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	140, // 63: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	145, // 61: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	145, // 62: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	144, // 63: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
 	72,  // 64: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	141, // 65: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	145, // 65: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
 	72,  // 66: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	141, // 67: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	145, // 67: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
 	81,  // 68: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
 	84,  // 69: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	140, // 70: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	140, // 71: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	144, // 70: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	144, // 71: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
 	85,  // 72: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	140, // 73: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	140, // 74: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	140, // 75: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
-	85,  // 76: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
-	85,  // 77: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
-	141, // 78: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	141, // 79: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
-	85,  // 80: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	141, // 81: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	141, // 82: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
-	85,  // 83: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	99,  // 84: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	141, // 85: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
-	101, // 86: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
-	102, // 87: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
-	102, // 88: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
-	102, // 89: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
-	102, // 90: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
-	99,  // 91: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
-	101, // 92: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
-	115, // 93: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	116, // 94: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	115, // 95: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	116, // 96: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
-	115, // 97: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
-	116, // 98: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
-	117, // 99: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	134, // 100: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	141, // 101: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	122, // 102: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	123, // 103: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	122, // 104: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	141, // 105: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	141, // 106: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	141, // 107: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	139, // 108: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	126, // 109: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	12,  // 110: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	0,   // 111: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	128, // 112: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	12,  // 113: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	135, // 114: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	1,   // 115: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	15,  // 116: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	18,  // 117: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	22,  // 118: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	24,  // 119: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	26,  // 120: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	31,  // 121: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	29,  // 122: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	34,  // 123: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	36,  // 124: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	38,  // 125: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	40,  // 126: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	42,  // 127: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	45,  // 128: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	13,  // 129: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	49,  // 130: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	51,  // 131: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	53,  // 132: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	55,  // 133: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	57,  // 134: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	59,  // 135: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	61,  // 136: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	63,  // 137: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	65,  // 138: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	67,  // 139: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	69,  // 140: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	73,  // 141: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	75,  // 142: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	77,  // 143: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	79,  // 144: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	82,  // 145: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	86,  // 146: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	88,  // 147: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	90,  // 148: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	92,  // 149: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	94,  // 150: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	96,  // 151: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	98,  // 152: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	103, // 153: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	105, // 154: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	107, // 155: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	109, // 156: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	111, // 157: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	113, // 158: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	118, // 159: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	120, // 160: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	124, // 161: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	127, // 162: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	130, // 163: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	132, // 164: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	2,   // 165: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	17,  // 166: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	21,  // 167: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	23,  // 168: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	25,  // 169: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	27,  // 170: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	32,  // 171: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	30,  // 172: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	35,  // 173: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	37,  // 174: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	39,  // 175: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	41,  // 176: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	44,  // 177: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	47,  // 178: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	14,  // 179: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	50,  // 180: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	52,  // 181: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	54,  // 182: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	56,  // 183: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	58,  // 184: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	60,  // 185: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	62,  // 186: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	64,  // 187: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	66,  // 188: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	68,  // 189: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	70,  // 190: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	74,  // 191: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	76,  // 192: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	78,  // 193: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	80,  // 194: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	83,  // 195: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	87,  // 196: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	89,  // 197: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	91,  // 198: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	93,  // 199: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	95,  // 200: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	97,  // 201: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	100, // 202: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	104, // 203: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	106, // 204: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	108, // 205: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	110, // 206: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	112, // 207: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	114, // 208: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	119, // 209: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	121, // 210: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	125, // 211: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	129, // 212: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	131, // 213: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	133, // 214: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	165, // [165:215] is the sub-list for method output_type
-	115, // [115:165] is the sub-list for method input_type
-	115, // [115:115] is the sub-list for extension type_name
-	115, // [115:115] is the sub-list for extension extendee
-	0,   // [0:115] is the sub-list for field type_name
+	144, // 73: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	144, // 74: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	144, // 75: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	144, // 76: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	85,  // 77: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
+	85,  // 78: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
+	84,  // 79: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	84,  // 80: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
+	145, // 81: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	145, // 82: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	85,  // 83: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	145, // 84: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	145, // 85: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	85,  // 86: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
+	103, // 87: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
+	145, // 88: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	105, // 89: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
+	106, // 90: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
+	106, // 91: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
+	106, // 92: hedgerow.v1.SpillStatus.remote_memory:type_name -> hedgerow.v1.SpillTier
+	106, // 93: hedgerow.v1.SpillStatus.remote_disk:type_name -> hedgerow.v1.SpillTier
+	103, // 94: hedgerow.v1.SpillStatus.limits:type_name -> hedgerow.v1.SpillLimits
+	105, // 95: hedgerow.v1.SpillStatsResponse.stores:type_name -> hedgerow.v1.SpillStatus
+	119, // 96: hedgerow.v1.BatchReadsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	120, // 97: hedgerow.v1.BatchReadsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	119, // 98: hedgerow.v1.BatchWritesRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	120, // 99: hedgerow.v1.BatchWritesResponse.results:type_name -> hedgerow.v1.BatchedResult
+	119, // 100: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
+	120, // 101: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
+	121, // 102: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
+	138, // 103: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	145, // 104: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	126, // 105: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	127, // 106: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	126, // 107: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	145, // 108: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	145, // 109: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	145, // 110: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	143, // 111: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	130, // 112: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	12,  // 113: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	0,   // 114: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	132, // 115: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	12,  // 116: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	139, // 117: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	1,   // 118: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	15,  // 119: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	18,  // 120: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	22,  // 121: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	24,  // 122: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	26,  // 123: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	31,  // 124: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	29,  // 125: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	34,  // 126: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	36,  // 127: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	38,  // 128: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	40,  // 129: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	42,  // 130: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	45,  // 131: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	13,  // 132: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	49,  // 133: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	51,  // 134: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	53,  // 135: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
+	55,  // 136: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
+	57,  // 137: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
+	59,  // 138: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	61,  // 139: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	63,  // 140: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	65,  // 141: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	67,  // 142: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	69,  // 143: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	73,  // 144: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	75,  // 145: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	77,  // 146: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	79,  // 147: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	82,  // 148: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	86,  // 149: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	88,  // 150: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	90,  // 151: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	92,  // 152: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	94,  // 153: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	96,  // 154: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	98,  // 155: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	100, // 156: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	102, // 157: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	107, // 158: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	109, // 159: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	111, // 160: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	113, // 161: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	115, // 162: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	117, // 163: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	122, // 164: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	124, // 165: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	128, // 166: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	131, // 167: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	134, // 168: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	136, // 169: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	2,   // 170: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	17,  // 171: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	21,  // 172: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	23,  // 173: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	25,  // 174: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	27,  // 175: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	32,  // 176: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	30,  // 177: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	35,  // 178: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	37,  // 179: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	39,  // 180: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	41,  // 181: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	44,  // 182: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	47,  // 183: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	14,  // 184: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	50,  // 185: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	52,  // 186: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	54,  // 187: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
+	56,  // 188: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
+	58,  // 189: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
+	60,  // 190: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	62,  // 191: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	64,  // 192: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	66,  // 193: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	68,  // 194: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	70,  // 195: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	74,  // 196: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	76,  // 197: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	78,  // 198: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	80,  // 199: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	83,  // 200: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	87,  // 201: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	89,  // 202: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	91,  // 203: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	93,  // 204: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	95,  // 205: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	97,  // 206: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	99,  // 207: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	101, // 208: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	104, // 209: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	108, // 210: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	110, // 211: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	112, // 212: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	114, // 213: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	116, // 214: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	118, // 215: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	123, // 216: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	125, // 217: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	129, // 218: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	133, // 219: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	135, // 220: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	137, // 221: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	170, // [170:222] is the sub-list for method output_type
+	118, // [118:170] is the sub-list for method input_type
+	118, // [118:118] is the sub-list for extension type_name
+	118, // [118:118] is the sub-list for extension extendee
+	0,   // [0:118] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -10224,26 +10438,27 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 	file_hedgerow_v1_hedgerow_proto_msgTypes[62].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[64].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[68].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[91].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[98].OneofWrappers = []any{}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[115].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[83].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[95].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[102].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[119].OneofWrappers = []any{
 		(*BatchedResult_Response)(nil),
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[127].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[131].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[133].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[137].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   139,
+			NumMessages:   143,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -55,8 +55,12 @@ export function memberFromWire(member: wire.MemberStatus): MemberInfo {
 }
 
 export function scheduleFromWire(schedule: wire.ScheduleStatus): ScheduleInfo {
-  const { name, cron, timeZone, next, lastSuccess, runs, legacyHolder } = schedule;
-  const times = { next: dateOf(next), lastSuccess: dateOf(lastSuccess) };
+  const { name, cron, timeZone, next, pausedAt, lastSuccess, runs, legacyHolder } = schedule;
+  const times = {
+    next: dateOf(next),
+    pausedAt: dateOf(pausedAt),
+    lastSuccess: dateOf(lastSuccess),
+  };
   const history = { runs: runs.map(runFromWire), legacyHolder: legacyHolder || null };
   return { name, cron, timeZone, ...times, ...history };
 }

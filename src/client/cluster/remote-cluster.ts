@@ -17,7 +17,7 @@ import { stderrLogger } from "../../observe/format.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { withLock } from "../../portable/with-lock.ts";
-import type { Runtime } from "../../runtime/runtime.ts";
+import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
 import { leaseRuntime } from "../../runtime/web.ts";
 import { LockedTasks } from "../../portable/locked-tasks.ts";
 import type { HedgerowClient } from "../api.ts";
@@ -295,6 +295,26 @@ export class RemoteCluster implements ClusterClient {
       if (run !== undefined) return runFromWire(run);
       throw new HedgerowError("outcome_unknown", "the response has no run: check the address");
     });
+
+  readonly pauseSchedule: Cluster["pauseSchedule"] = (name, options) =>
+    this.#changePause("pauseSchedule", name, options);
+
+  readonly resumeSchedule: Cluster["resumeSchedule"] = (name, options) =>
+    this.#changePause("resumeSchedule", name, options);
+
+  #changePause(
+    method: "pauseSchedule" | "resumeSchedule",
+    name: string,
+    options?: CallOptions,
+  ): Promise<api.ScheduleInfo> {
+    return this.call(async () => {
+      checkArguments(method, { name }, options, OPTIONS_OF.call);
+      await this.#schedules.declared();
+      const { schedule } = await this.#client[method]({ name }, callOf(options));
+      if (schedule !== undefined) return scheduleFromWire(schedule);
+      throw new HedgerowError("outcome_unknown", "the response has no schedule: check the address");
+    });
+  }
 
   readonly deleteSchedule: Cluster["deleteSchedule"] = (name, options) =>
     this.call(async () => {

@@ -44,6 +44,8 @@ const IDEMPOTENCY: Readonly<Record<Method, Idempotency | "by id">> = {
   acquireRun: "same",
   renewRun: "same",
   finishRun: "same",
+  pauseSchedule: "same",
+  resumeSchedule: "same",
   runSchedule: "twice",
   deleteSchedule: "twice",
   // A repeated call could hit the next holder, or the next leader.

@@ -56,6 +56,8 @@ const METHODS: Readonly<Record<keyof typeof HedgerowService.method, Permission>>
   schedules: "read",
   scheduleRuns: "read",
   runSchedule: "write",
+  pauseSchedule: "write",
+  resumeSchedule: "write",
   deleteSchedule: "write",
   acquireRun: "write",
   renewRun: "write",

@@ -4,7 +4,7 @@ import type { ClientParts } from "../../node/core.ts";
 import type { LogFields } from "../../observe/logger.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import { MAX_NAME_BYTES } from "../../limits.ts";
-import { runToWire } from "./schedules.ts";
+import { runToWire, scheduleToWire } from "./schedules.ts";
 
 const { method } = HedgerowService;
 
@@ -37,6 +37,18 @@ export function operatorRoutes(
       log("to run a schedule", call, { schedule: shortened(SCHEDULE_PREFIX + name) });
       const { timeoutMs, signal } = call;
       return { run: runToWire(await parts.schedules.admin.runNow(name, { timeoutMs, signal })) };
+    }),
+    serve(method.pauseSchedule, async ({ name }, call) => {
+      log("to pause a schedule", call, { schedule: shortened(SCHEDULE_PREFIX + name) });
+      const { timeoutMs, signal } = call;
+      const schedule = await parts.schedules.admin.pause(name, { timeoutMs, signal });
+      return { schedule: scheduleToWire(schedule) };
+    }),
+    serve(method.resumeSchedule, async ({ name }, call) => {
+      log("to resume a schedule", call, { schedule: shortened(SCHEDULE_PREFIX + name) });
+      const { timeoutMs, signal } = call;
+      const schedule = await parts.schedules.admin.resume(name, { timeoutMs, signal });
+      return { schedule: scheduleToWire(schedule) };
     }),
     serve(method.deleteSchedule, async ({ name }, call) => {
       log("to delete a schedule", call, { schedule: shortened(SCHEDULE_PREFIX + name) });

@@ -98,9 +98,15 @@ function endOf({ outcome, error }: FinishRunRequest): RunResult {
   throw usageError(`outcome ${given}: give ok, failed, timed_out or interrupted`);
 }
 
-function scheduleToWire(schedule: ScheduleInfo): MessageInitShape<typeof ScheduleStatusSchema> {
-  const { next, lastSuccess, runs, legacyHolder, ...named } = schedule;
-  const times = { next: timeToWire(next), lastSuccess: timeToWire(lastSuccess) };
+export function scheduleToWire(
+  schedule: ScheduleInfo,
+): MessageInitShape<typeof ScheduleStatusSchema> {
+  const { next, pausedAt, lastSuccess, runs, legacyHolder, ...named } = schedule;
+  const times = {
+    next: timeToWire(next),
+    pausedAt: timeToWire(pausedAt),
+    lastSuccess: timeToWire(lastSuccess),
+  };
   return { ...named, ...times, runs: runs.map(runToWire), legacyHolder: legacyHolder ?? "" };
 }
 

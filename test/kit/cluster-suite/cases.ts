@@ -233,6 +233,18 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
     await fails(() => b.runs(name), "not_found");
   },
 
+  async "a schedule is listed as paused until it is resumed"({ a, b, name }) {
+    await fails(() => b.pauseSchedule(name), "not_found");
+    const end = a.schedule(name, NEW_YEAR, () => {});
+    const { pausedAt, next } = await a.pauseSchedule(name);
+    same([pausedAt instanceof Date, next], [true, null]);
+    const listed = (await b.schedules()).find((each) => each.name === name);
+    same(listed?.pausedAt?.getTime(), pausedAt?.getTime());
+    const resumed = await b.resumeSchedule(name);
+    same([resumed.pausedAt, resumed.next instanceof Date], [null, true]);
+    end();
+  },
+
   async "a job that outlasts its timeout is aborted, and recorded as timed out"({ a, name }) {
     const end = a.schedule(name, NEW_YEAR, ({ signal }) => aborted(signal), { timeoutMs: 100 });
     await a.runSchedule(name);

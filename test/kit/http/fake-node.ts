@@ -82,6 +82,8 @@ export function fakeNode(replaced: FakeMethods = {}): api.HedgerowNode {
     schedule: () => () => {},
     schedules: async () => [],
     runs: async () => [],
+    pauseSchedule: () => Promise.reject(new Error("the fake node has no schedules")),
+    resumeSchedule: () => Promise.reject(new Error("the fake node has no schedules")),
     deleteSchedule: () => Promise.reject(new Error("the fake node has no schedules")),
     runSchedule: () => Promise.reject(new Error("the fake node has no schedules")),
     async *streamToLeader(input) {

@@ -48,6 +48,8 @@ test("at a node of 104a0bd9 a client of connect has that node's calls, and the o
     () => cluster.schedules(),
     () => cluster.runs("report"),
     () => cluster.runSchedule("report"),
+    () => cluster.pauseSchedule("report"),
+    () => cluster.resumeSchedule("report"),
     () => cluster.deleteSchedule("report"),
   ];
   for (const call of newer) await expectCode(call(), "not_supported");

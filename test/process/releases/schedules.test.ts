@@ -4,17 +4,12 @@ import { type Process, testFolder } from "../../kit/cli/process-kit.ts";
 import { RELEASE_104A0BD9 } from "../../kit/released.ts";
 import { start } from "../../kit/started.ts";
 import { until } from "../../kit/wait.ts";
-import { eventsOf, firstBegin, startJob } from "../scheduled-pods.ts";
+import { eventsOf, firstBegin, startJob, stopPod } from "../scheduled-pods.ts";
 
 function untilRuns(count: number, ...pods: Process[]): Promise<unknown> {
   const runs = () => pods.flatMap((pod) => eventsOf(pod, "end")).length;
   const before = runs();
   return until(`${count} more runs`, () => runs() >= before + count, 40_000);
-}
-
-async function stop(pod: Process): Promise<void> {
-  pod.child.kill("SIGTERM");
-  await pod.ended();
 }
 
 test("through an update and a roll-back each time begins once, and the list names a released holder", async () => {
@@ -38,13 +33,13 @@ test("through an update and a roll-back each time begins once, and the list name
   operator.schedule("own", "0 0 1 1 *", () => {});
   await expect(operator.deleteSchedule("own")).rejects.toMatchObject({ code: "taken" });
 
-  await stop(old);
+  await stopPod(old);
   await untilRuns(3, ...current);
   expect((await operator.schedules())[0]).toMatchObject({ cron: "* * * * *", legacyHolder: null });
 
   const rolledBack = startJob(folder, "returns", {}, released);
   await untilRuns(3, rolledBack);
-  await Promise.all(current.map(stop));
+  await Promise.all(current.map(stopPod));
   await untilRuns(2, rolledBack);
 
   const begun = [old, ...current, rolledBack].flatMap((pod) => eventsOf(pod, "begin"));

@@ -37,3 +37,22 @@ test("a run that hangs over its next times overruns, and is overdue when its onl
   story.pass(MINUTE_MS);
   expect(await gauge(story, "overdue_seconds")).toBeWithin(50, 90);
 });
+
+test("a paused schedule is neither overdue nor counts as skipped, also without a worker", async () => {
+  const story = new ScheduleStory();
+  const end = story.declare();
+  const { admin } = story.anyNode.core.schedules;
+  story.value(admin.pause("job"));
+  story.pass(MINUTE_MS);
+  end();
+  story.pass(3 * MINUTE_MS);
+  expect(story.history()).toEqual(["22:14 #0 skipped"]);
+  expect(await gauge(story, "paused")).toBe(1);
+  expect(await gauge(story, "overdue_seconds")).toBe(0);
+  expect(await gauge(story, "last_skip_timestamp_seconds")).toBe(0);
+  story.value(admin.resume("job"));
+  expect(await gauge(story, "paused")).toBe(0);
+  expect(await gauge(story, "overdue_seconds")).toBeLessThan(15);
+  story.pass(3 * MINUTE_MS);
+  expect(await gauge(story, "overdue_seconds")).toBeGreaterThan(120);
+});

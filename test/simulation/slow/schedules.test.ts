@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import type { ScheduleStory } from "../scenarios/schedule-story.ts";
 import { wrongBeginnings, wrongEntries } from "../schedules/checkers.ts";
+import { PausingOperator } from "../schedules/pausing-operator.ts";
 import { ScheduleSeed, type SeedOptions } from "../schedules/run-seed.ts";
 
 const SEEDS = Array.from({ length: process.env.HEDGEROW_LONG === "1" ? 100 : 3 }, (_, i) => i + 1);
@@ -35,6 +36,29 @@ test.each(SEEDS)(
     expect(violationsOf(seed)).toEqual({ beginnings: [], overlaps: [], entries: [] });
   },
 );
+
+/** Attempts that ignored an operator's pauses, through all faults but jumps of clocks. */
+function attemptsInPauses(seed: number, sabotage?: SeedOptions["sabotage"]): string[] {
+  const operator = new PausingOperator("retried");
+  const schedules = new ScheduleSeed(seed, {
+    faults: ["kill", "stop", "pause", "outage", "lost replies"],
+    sabotage(story) {
+      sabotage?.(story);
+      operator.act(story);
+    },
+  }).run();
+  expect(operator.spans.length).toBeGreaterThan(1);
+  return operator.wrongAttempts(schedules);
+}
+
+test.each(SEEDS)("through random faults a paused schedule begins no attempt (seed %i)", (seed) => {
+  expect(attemptsInPauses(seed)).toEqual([]);
+});
+
+test("control: if the rows forget a pause, an attempt within it is found", () => {
+  const sabotage = rewriting((value) => value.replace('"pause":', '"lost":'));
+  expect(attemptsInPauses(1, sabotage)).not.toEqual([]);
+});
 
 test("control: if the rows forget an attempt, a time that begins twice is found", () => {
   const sabotage = rewriting((value) =>

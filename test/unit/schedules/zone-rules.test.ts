@@ -22,7 +22,11 @@ function planAfter(time: number, now: number): SchedulePlan {
     unstartedTokens: new Set<string>(),
   };
   const contender = { ...own, definition, isMember: () => true };
-  return new SchedulePlan({ state, progress, progressWrittenAt: time }, contender, now);
+  return new SchedulePlan(
+    { state, progress, progressWrittenAt: time, pauseChange: null },
+    contender,
+    now,
+  );
 }
 
 test("a time that another node has run an hour early does not run again", () => {

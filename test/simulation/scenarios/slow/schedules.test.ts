@@ -461,6 +461,7 @@ describe("the operator", () => {
         next: new Date("2023-11-15T02:30Z"),
         lastSuccess: expect.any(Date),
         runs: [{ manual: true, outcome: "ok" }],
+        pausedAt: null,
         legacyHolder: null,
       },
     ]);

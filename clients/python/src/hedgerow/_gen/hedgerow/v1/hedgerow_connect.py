@@ -19,7 +19,7 @@ from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DE
 from protobuf import DescService
 
 from . import hedgerow_pb
-from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachRequest, AttachResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimsRequest, ClaimsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OwnerRequest, OwnerResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse
+from .hedgerow_pb import AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachRequest, AttachResponse, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimsRequest, ClaimsResponse, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, DetachRequest, DetachResponse, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, ScheduleRunsRequest, ScheduleRunsResponse, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastRequest, StreamBroadcastResponse, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -371,6 +371,25 @@ class HedgerowService(Protocol):
           schedule.
         - `not_supported`: the schedule has a `legacy_holder`. Update that node.
         - `timeout`, `outcome_unknown`, `stopped`: the run may still start. Check with ScheduleRuns.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def pause_schedule(self, request: PauseScheduleRequest, ctx: RequestContext[PauseScheduleRequest, PauseScheduleResponse], /) -> PauseScheduleResponse:
+        """
+        Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
+        running attempt continues, but is not retried. Times within the pause are recorded as `skipped`. RunSchedule still
+        runs the job. A repeated call changes nothing.
+
+        - `not_found`: there is no such schedule.
+        - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    async def resume_schedule(self, request: ResumeScheduleRequest, ctx: RequestContext[ResumeScheduleRequest, ResumeScheduleResponse], /) -> ResumeScheduleResponse:
+        """
+        Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
+
+        - `not_found`: there is no such schedule.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -923,6 +942,28 @@ class HedgerowServiceASGIApplication(ConnectASGIApplication[HedgerowService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.run_schedule,
+                ),
+                "/hedgerow.v1.HedgerowService/PauseSchedule": Endpoint.unary(
+                    method=MethodInfo(
+                        name="PauseSchedule",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=PauseScheduleRequest,
+                        output=PauseScheduleResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.pause_schedule,
+                ),
+                "/hedgerow.v1.HedgerowService/ResumeSchedule": Endpoint.unary(
+                    method=MethodInfo(
+                        name="ResumeSchedule",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=ResumeScheduleRequest,
+                        output=ResumeScheduleResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=svc.resume_schedule,
                 ),
                 "/hedgerow.v1.HedgerowService/DeleteSchedule": Endpoint.unary(
                     method=MethodInfo(
@@ -2029,6 +2070,59 @@ class HedgerowServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
+    async def pause_schedule(
+        self,
+        request: PauseScheduleRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> PauseScheduleResponse:
+        """
+        Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
+        running attempt continues, but is not retried. Times within the pause are recorded as `skipped`. RunSchedule still
+        runs the job. A repeated call changes nothing.
+
+        - `not_found`: there is no such schedule.
+        - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="PauseSchedule",
+                service_name="hedgerow.v1.HedgerowService",
+                input=PauseScheduleRequest,
+                output=PauseScheduleResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    async def resume_schedule(
+        self,
+        request: ResumeScheduleRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ResumeScheduleResponse:
+        """
+        Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
+
+        - `not_found`: there is no such schedule.
+        """
+        return await self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ResumeSchedule",
+                service_name="hedgerow.v1.HedgerowService",
+                input=ResumeScheduleRequest,
+                output=ResumeScheduleResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
     async def delete_schedule(
         self,
         request: DeleteScheduleRequest,
@@ -2832,6 +2926,25 @@ class HedgerowServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
+    def pause_schedule(self, request: PauseScheduleRequest, ctx: RequestContext[PauseScheduleRequest, PauseScheduleResponse], /) -> PauseScheduleResponse:
+        """
+        Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
+        running attempt continues, but is not retried. Times within the pause are recorded as `skipped`. RunSchedule still
+        runs the job. A repeated call changes nothing.
+
+        - `not_found`: there is no such schedule.
+        - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
+    def resume_schedule(self, request: ResumeScheduleRequest, ctx: RequestContext[ResumeScheduleRequest, ResumeScheduleResponse], /) -> ResumeScheduleResponse:
+        """
+        Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
+
+        - `not_found`: there is no such schedule.
+        """
+        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
+
     def delete_schedule(self, request: DeleteScheduleRequest, ctx: RequestContext[DeleteScheduleRequest, DeleteScheduleResponse], /) -> DeleteScheduleResponse:
         """
         Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
@@ -3379,6 +3492,28 @@ class HedgerowServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.run_schedule,
+                ),
+                "/hedgerow.v1.HedgerowService/PauseSchedule": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="PauseSchedule",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=PauseScheduleRequest,
+                        output=PauseScheduleResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.pause_schedule,
+                ),
+                "/hedgerow.v1.HedgerowService/ResumeSchedule": EndpointSync.unary(
+                    method=MethodInfo(
+                        name="ResumeSchedule",
+                        service_name="hedgerow.v1.HedgerowService",
+                        input=ResumeScheduleRequest,
+                        output=ResumeScheduleResponse,
+                        idempotency_level=IdempotencyLevel.UNKNOWN,
+                        stream_type=StreamType.UNARY,
+                    ),
+                    function=service.resume_schedule,
                 ),
                 "/hedgerow.v1.HedgerowService/DeleteSchedule": EndpointSync.unary(
                     method=MethodInfo(
@@ -4479,6 +4614,59 @@ class HedgerowServiceClientSync(ConnectClientSync):
                 service_name="hedgerow.v1.HedgerowService",
                 input=RunScheduleRequest,
                 output=RunScheduleResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def pause_schedule(
+        self,
+        request: PauseScheduleRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> PauseScheduleResponse:
+        """
+        Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
+        running attempt continues, but is not retried. Times within the pause are recorded as `skipped`. RunSchedule still
+        runs the job. A repeated call changes nothing.
+
+        - `not_found`: there is no such schedule.
+        - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="PauseSchedule",
+                service_name="hedgerow.v1.HedgerowService",
+                input=PauseScheduleRequest,
+                output=PauseScheduleResponse,
+                idempotency_level=IdempotencyLevel.UNKNOWN,
+                stream_type=StreamType.UNARY,
+            ),
+            headers=headers,
+            timeout_ms=timeout_ms,
+        )
+    def resume_schedule(
+        self,
+        request: ResumeScheduleRequest,
+        *,
+        headers: Headers | Mapping[str, str] | None = None, 
+        timeout_ms: int | None = None,
+    ) -> ResumeScheduleResponse:
+        """
+        Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
+
+        - `not_found`: there is no such schedule.
+        """
+        return self.execute_unary(
+            request=request,
+            method=MethodInfo(
+                name="ResumeSchedule",
+                service_name="hedgerow.v1.HedgerowService",
+                input=ResumeScheduleRequest,
+                output=ResumeScheduleResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

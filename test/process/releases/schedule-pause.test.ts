@@ -1,0 +1,69 @@
+import { expect, test } from "bun:test";
+import { dirname, join } from "node:path";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { RELEASE_83E23D28, RELEASE_104A0BD9 } from "../../kit/released.ts";
+import { start } from "../../kit/started.ts";
+import { until } from "../../kit/wait.ts";
+import { eventsOf, firstBegin, startJob, stopPod } from "../scheduled-pods.ts";
+
+test.each([RELEASE_83E23D28, RELEASE_104A0BD9].map((release) => [release.name, release] as const))(
+  "a pause is refused beside %s, outlasts a crash, and ends for good at a roll-back",
+  async (_, release) => {
+    const folder = await testFolder();
+    const released = join(dirname(await release.extract(join(folder, "released"))), "index.ts");
+    const old = startJob(folder, "returns", {}, released);
+    await firstBegin(old);
+    const store = `sqlite:${folder}/hedgerow.db`;
+    const operator = await start({ store, address: "127.0.0.1:0" });
+    await until("both have joined", () => operator.members().length === 2);
+    await expect(operator.pauseSchedule("job")).rejects.toMatchObject({
+      code: "not_supported",
+      message: expect.stringContaining(`update or stop ${operator.leader}`),
+    });
+
+    await stopPod(old);
+    await until("the released pod has left", () => operator.members().length === 1, 20_000);
+    const crashing = startJob(folder, "returns");
+    await firstBegin(crashing);
+    const { pausedAt } = await operator.pauseSchedule("job");
+    crashing.child.kill("SIGKILL");
+    const restartedAt = Date.now();
+    const restarted = startJob(folder, "returns");
+    const hasSkipped = async () => {
+      const [newest] = (await operator.schedules())[0]?.runs ?? [];
+      return newest?.outcome === "skipped" && Number(newest.ended) > restartedAt + 2_000;
+    };
+    await until("times are skipped", hasSkipped, 40_000);
+    expect(await operator.schedules()).toMatchObject([{ pausedAt, next: null }]);
+    await stopPod(restarted);
+    expect(eventsOf(restarted, "begin")).toEqual([]);
+
+    const rolledBack = startJob(folder, "returns", {}, released);
+    const hasRunNewTime = () => eventsOf(rolledBack, "begin").some(({ attempt }) => attempt === 1);
+    await until("the released pod runs a new time", hasRunNewTime, 40_000);
+    await stopPod(rolledBack);
+    await firstBegin(startJob(folder, "returns"));
+    expect(await operator.schedules()).toMatchObject([{ pausedAt: null }]);
+  },
+  120_000,
+);
+
+test("a roll-back ends a pause although no time is due", async () => {
+  const folder = await testFolder();
+  const released = join(dirname(await RELEASE_83E23D28.extract(join(folder, "old"))), "index.ts");
+  const { Hedgerow }: typeof import("../../../src/index.ts") = await import(released);
+  const config = { store: `sqlite:${folder}/hedgerow.db`, address: "127.0.0.1:0" };
+  const operator = await start(config);
+  const yearly = ["job", "0 0 1 1 *", () => expect.unreachable()] as const;
+  const end = operator.schedule(...yearly);
+  await operator.pauseSchedule("job");
+  end();
+  const isPaused = async () => (await operator.schedules())[0]?.pausedAt !== null;
+
+  await using old = await Hedgerow.start(config);
+  expect(await old.schedules()).toMatchObject([{ name: "job" }]);
+  expect(await isPaused()).toBe(true); // control: the older node has no worker yet
+  old.schedule(...yearly);
+  await until("the pause has ended", async () => !(await isPaused()));
+  expect(await operator.runs("job")).toEqual([]);
+}, 60_000);

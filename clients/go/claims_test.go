@@ -178,6 +178,10 @@ func TestScheduleRecordsEachOutcome(t *testing.T) {
 	expect(t, run(func(ctx context.Context, run hedgerow.Run) error {
 		return errOf(client.Put(ctx, "report", "done", hedgerow.Fence(run.Held)))
 	}).Outcome, "ok")
+	paused := must(other.PauseSchedule(ctx, "report"))
+	expect(t, paused.PausedAt != nil && paused.Next == nil, true)
+	resumed := must(other.ResumeSchedule(ctx, "report"))
+	expect(t, resumed.PausedAt == nil && resumed.Next != nil, true)
 	failed := run(func(context.Context, hedgerow.Run) error { return errors.New("no paper") })
 	expect(t, failed.Outcome+": "+failed.Error, "failed: no paper")
 	expect(t, run(func(ctx context.Context, _ hedgerow.Run) error { <-ctx.Done(); return nil }).Outcome, "timed_out")

@@ -264,6 +264,19 @@ func (c *Client) RunSchedule(ctx context.Context, name string) (*pb.RunStatus, e
 	return response.GetRun(), err
 }
 
+// PauseSchedule makes the whole cluster skip a schedule's times until ResumeSchedule. A running attempt continues, but
+// is not retried. It fails with ErrNotSupported while a member has a release before 0.5.0.
+func (c *Client) PauseSchedule(ctx context.Context, name string) (*pb.ScheduleStatus, error) {
+	response, err := call(ctx, c, policy{what: "PauseSchedule", writes: true}, api.PauseSchedule, &pb.PauseScheduleRequest{Name: name})
+	return response.GetSchedule(), err
+}
+
+// ResumeSchedule ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
+func (c *Client) ResumeSchedule(ctx context.Context, name string) (*pb.ScheduleStatus, error) {
+	response, err := call(ctx, c, policy{what: "ResumeSchedule", writes: true}, api.ResumeSchedule, &pb.ResumeScheduleRequest{Name: name})
+	return response.GetSchedule(), err
+}
+
 // DeleteSchedule deletes a schedule that no process declares any more, with its history.
 func (c *Client) DeleteSchedule(ctx context.Context, name string) error {
 	_, err := call(ctx, c, policy{what: "DeleteSchedule", atMostOnce: true}, api.DeleteSchedule, &pb.DeleteScheduleRequest{Name: name})

@@ -228,6 +228,17 @@ def test_a_job_that_exits_or_ignores_its_timeout_is_recorded_and_the_client_live
     test_ended.set()
 
 
+def test_a_schedule_is_listed_as_paused_until_it_is_resumed(cluster: Cluster, other: Cluster) -> None:
+    cluster.schedule("paused", YEARLY, print)
+    paused = other.pause_schedule("paused")
+    assert paused.paused_at is not None
+    assert paused.next is None
+    assert paused in cluster.schedules()
+    resumed = other.resume_schedule("paused")
+    assert resumed.paused_at is None
+    assert resumed.next is not None
+
+
 def test_a_wrong_cron_expression_raises_at_once(cluster: Cluster) -> None:
     with raises("invalid_argument", "cron"):
         cluster.schedule("wrong", "61 * * * *", print)

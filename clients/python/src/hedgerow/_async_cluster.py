@@ -474,6 +474,26 @@ class AsyncCluster:
             raise HedgerowError("outcome_unknown", "the response has no run: check the address")
         return run_of(response.run)
 
+    async def pause_schedule(self, name: str, *, timeout: Seconds | None = None) -> ScheduleInfo:
+        """Skips a schedule's times in the whole cluster until `resume_schedule`. A running attempt continues.
+
+        Example:
+            cluster.pause_schedule("report")
+        """
+        check_type(str, name=name)
+        request = pb.PauseScheduleRequest(name=name)
+        return schedule_of((await self._calls.call(Service.pause_schedule, request, "idempotent", timeout)).schedule)
+
+    async def resume_schedule(self, name: str, *, timeout: Seconds | None = None) -> ScheduleInfo:
+        """Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
+
+        Example:
+            cluster.resume_schedule("report")
+        """
+        check_type(str, name=name)
+        request = pb.ResumeScheduleRequest(name=name)
+        return schedule_of((await self._calls.call(Service.resume_schedule, request, "idempotent", timeout)).schedule)
+
     async def delete_schedule(self, name: str, *, timeout: Seconds | None = None) -> None:
         """Deletes a schedule that no process declares any more, with its history.
 

@@ -148,6 +148,8 @@ class Cluster:
     schedules = _blocking(AsyncCluster.schedules)
     runs = _blocking(AsyncCluster.runs)
     run_schedule = _blocking(AsyncCluster.run_schedule)
+    pause_schedule = _blocking(AsyncCluster.pause_schedule)
+    resume_schedule = _blocking(AsyncCluster.resume_schedule)
     delete_schedule = _blocking(AsyncCluster.delete_schedule)
     send = _blocking(AsyncCluster.send)
     send_to_owner = _blocking(AsyncCluster.send_to_owner)

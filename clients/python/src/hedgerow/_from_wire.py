@@ -45,6 +45,9 @@ def run_of(run: pb.RunStatus) -> RunInfo:
     return RunInfo(time_of(run.time), run.attempt, run.node, began, ended, outcome, error, run.manual)
 
 
-def schedule_of(status: pb.ScheduleStatus) -> ScheduleInfo:
+def schedule_of(status: pb.ScheduleStatus | None) -> ScheduleInfo:
+    if status is None:
+        raise HedgerowError("outcome_unknown", "the response has no schedule: check the address")
     due, success = _optional_time_of(status.next), _optional_time_of(status.last_success)
-    return ScheduleInfo(status.name, status.cron, status.time_zone, due, success, [run_of(run) for run in status.runs])
+    runs, paused_at = [run_of(run) for run in status.runs], _optional_time_of(status.paused_at)
+    return ScheduleInfo(status.name, status.cron, status.time_zone, due, success, runs, paused_at)

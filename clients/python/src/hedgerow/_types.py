@@ -164,3 +164,5 @@ class ScheduleInfo:
     last_success: datetime | None
     runs: list[RunInfo]
     """The last 10 runs, newest first."""
+    paused_at: datetime | None = None
+    """When the schedule was paused. `next` is None during a pause."""

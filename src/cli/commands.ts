@@ -124,6 +124,14 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
         summary: "run a schedule's job once, now",
         load: () => import("./schedules/run-now.ts"),
       },
+      pause: {
+        summary: "skip a schedule's times until it is resumed; a running attempt continues",
+        load: () => import("./schedules/pause.ts"),
+      },
+      resume: {
+        summary: "end a schedule's pause, without making up for a time",
+        load: () => import("./schedules/resume.ts"),
+      },
       delete: {
         summary: "delete a schedule that no process declares any more, with its history",
         load: () => import("./schedules/delete.ts"),

@@ -26,6 +26,23 @@ async function withNode() {
   return { folder, node, call, runs, declare };
 }
 
+test("a pause names the running attempt, and the list shows the pause until its end", async () => {
+  const { call, runs, declare } = await withNode();
+  await declare("exec sleep 60");
+  await call("schedules", "run", "job");
+  expect((await call("schedules", "pause", "job")).stdout).toMatch(
+    /^schedule "job" is paused since \S+\nits attempt on .* locks revoke "schedule\/job"\n$/,
+  );
+  expect((await call("schedules")).stdout).toMatch(/ paused +\S+ +running +paused since 20/);
+  expect(JSON.parse((await call("schedules", "pause", "job", "--json")).stdout)).toMatchObject({
+    next: null,
+    pausedAt: expect.any(String),
+  });
+  expect((await call("schedules", "resume", "job")).stdout).toMatch(/runs next at 20\d\d-02-2/);
+  expect((await call("schedules")).stdout).not.toContain("paused");
+  expect(await runs()).toMatchObject([{ outcome: null }]);
+}, 60_000);
+
 test("a command's exit code is the outcome, which the list, the history, the log and the metrics show", async () => {
   const { node, call, runs, declare } = await withNode();
   expect(await call("schedules")).toEqual({
@@ -33,7 +50,7 @@ test("a command's exit code is the outcome, which the list, the history, the log
     stdout: "",
     stderr: "there are no schedules\n",
   });
-  for (const word of ["runs", "run", "delete"]) {
+  for (const word of ["runs", "run", "pause", "resume", "delete"]) {
     const unknown = await call("schedules", word, "job");
     expect([unknown.code, unknown.stderr]).toEqual([1, expect.stringContaining("(not_found)")]);
   }

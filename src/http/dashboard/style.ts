@@ -34,7 +34,7 @@ input { min-width: 0; }
 textarea { display: block; width: 100%; margin: 8px 0 12px; border: 1px solid var(--edge); color: inherit; resize: vertical; }
 button { cursor: pointer; font-weight: 500; white-space: nowrap; }
 button:hover { border-color: var(--soft); }
-.primary, #schedule-actions button { background: var(--accent); border-color: var(--accent); color: var(--on-accent); }
+.primary, #schedule-actions button:last-child { background: var(--accent); border-color: var(--accent); color: var(--on-accent); }
 .danger { background: var(--bad); border-color: var(--bad); color: var(--on-accent); }
 [aria-disabled="true"] { opacity: 50%; cursor: default; }
 :focus-visible { outline: 2px solid var(--accent); outline-offset: 2px; }
@@ -122,6 +122,7 @@ polyline { fill: none; stroke: var(--accent); stroke-width: 2; vector-effect: no
 #dev-events:not(:empty) { border-top: 1px solid var(--line); padding-top: 12px; }
 
 /* Schedules */
+#schedule-actions { display: flex; flex: none; gap: 8px; }
 #schedules a { display: grid; grid-template-columns: minmax(0, 1fr) auto; gap: 2px 12px; align-items: center; padding: 10px 12px; }
 #schedules li + li { border-top: 1px solid var(--line); }
 #schedules li:has([aria-current]), #schedules li:has([aria-current]) + li { border-color: transparent; }

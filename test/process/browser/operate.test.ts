@@ -25,6 +25,7 @@ afterAll(() => browser?.close());
 /** Each action: its view, an element that the view shows to all, and its button. */
 const ACTIONS = [
   ["schedules?name=export-invoices", "#runs .reason", "Run now"],
+  ["schedules?name=export-invoices", "#runs .reason", "Pause"],
   ["keys?key=flags/checkout", "#versions li", "Revert"],
   ["keys?key=flags/checkout", "#versions li", "Delete"],
   ["locks", "#locks li", "Revoke lock"],
@@ -132,6 +133,35 @@ for (const width of [390, 1440]) {
     120_000,
   );
 }
+
+testInBrowser(
+  "an operator pauses a failing schedule, which then needs no attention, and resumes it",
+  async () => {
+    await using shop = await startShop();
+    const name = "export-invoices";
+    const pausedAt = async () =>
+      (await shop.program.schedules()).find((each) => each.name === name)?.pausedAt;
+    const { page, problems } = await openWith(TOKENS.rw, shop.url, 390);
+    await seen(page, "#attention", EXPORT_ERROR);
+    await follow(page, name);
+    await press(page, "Pause");
+    await confirm(page);
+    expect(await pausedAt()).toBeInstanceOf(Date);
+    await seen(page, "#schedule-facts", "Paused");
+    await expectSound(page);
+    await page.reload();
+    await seen(page, "#schedule-facts", "Paused");
+    expect(await page.locator("#schedules [aria-current] .state").textContent()).toBe("paused");
+    expect(await page.locator("#schedules-concerns").textContent()).not.toContain(name);
+    await press(page, "Resume");
+    await confirm(page);
+    expect(await pausedAt()).toBeNull();
+    await seen(page, "#schedule-facts", "Next run");
+    expect(problems).toEqual([]);
+    await page.close();
+  },
+  120_000,
+);
 
 testInBrowser(
   "an edit that meets another's write keeps the text, and saves at the second try",

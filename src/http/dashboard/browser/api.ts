@@ -63,6 +63,8 @@ interface Methods {
   Schedules: Json<api.SchedulesResponse>;
   ScheduleRuns: Json<api.ScheduleRunsResponse>;
   RunSchedule: Json<api.RunScheduleResponse>;
+  PauseSchedule: Json<api.PauseScheduleResponse>;
+  ResumeSchedule: Json<api.ResumeScheduleResponse>;
 }
 
 export class CallError extends Error {

@@ -26,6 +26,7 @@ const TONES: Readonly<Record<string, string>> = {
   overdue: "bad",
   overlong: "bad",
   interrupted: "warn",
+  paused: "warn",
 };
 
 let schedules: readonly ScheduleJson[] | null = null;
@@ -114,8 +115,9 @@ function outcomeOf({ outcome }: RunJson): string {
   return outcome ? outcome.replace("_", " ") : "running";
 }
 
-function stateOf({ runs: [last] = [], next, legacyHolder }: ScheduleJson): string {
+function stateOf({ runs: [last] = [], next, pausedAt, legacyHolder }: ScheduleJson): string {
   if (legacyHolder) return "not recorded";
+  if (pausedAt !== undefined) return "paused";
   const outcome = last === undefined ? "no run yet" : outcomeOf(last);
   const isOverdue = next !== undefined && Date.parse(next) < listedAt - OVERDUE_MS;
   if (!isOverdue) return outcome;
@@ -178,16 +180,21 @@ function showSchedule(schedule: ScheduleJson | undefined): void {
     show("runs");
     return;
   }
-  const { name, cron = "", timeZone = "", next, lastSuccess, legacyHolder } = schedule;
+  const { name, cron = "", timeZone = "", next, pausedAt, lastSuccess, legacyHolder } = schedule;
   const legacy = `${legacyHolder} runs this schedule with an older release, which records no runs.`;
   const summary = facts({
     Timetable: cron === "" ? null : element("span", {}, element("code", {}, cron), ` ${timeZone}`),
     "Next run": next === undefined ? null : fullTime(Date.parse(next)),
+    Paused: pausedAt === undefined ? null : fullTime(Date.parse(pausedAt)),
     "Last success": lastSuccess === undefined ? "none" : fullTime(Date.parse(lastSuccess)),
   });
   show("schedule-facts", summary, legacyHolder ? element("p", { class: "note" }, legacy) : null);
   const runNow = actionButton("Run now", `Run now: ${name}`, () => runAction(name));
-  show("schedule-actions", legacyHolder ? null : runNow);
+  const pauseOrResume =
+    pausedAt === undefined
+      ? actionButton("Pause", `Pause: ${name}`, () => pauseAction(name))
+      : actionButton("Resume", `Resume: ${name}`, () => resumeAction(name));
+  show("schedule-actions", ...(legacyHolder ? [] : [pauseOrResume, runNow]));
   const runs = history?.name === name ? history.runs : (schedule.runs ?? []);
   const none = runs.length === 0 ? element("li", { class: "note" }, "No run is recorded.") : null;
   show("runs", ...runs.map(runItem), none);
@@ -209,6 +216,37 @@ function runItem(run: RunJson): HTMLLIElement {
       ? element("p", { class: `reason ${TONES[outcomeOf(run)] ?? ""}` }, multiline(error))
       : null,
   );
+}
+
+function pauseAction(name: string): PageAction {
+  const effect = "Its times are skipped until you resume it. A running attempt continues.";
+  return {
+    question: `Pause ${name}?`,
+    details: [element("p", {}, effect)],
+    verb: "Pause",
+    async perform() {
+      replaceSchedule((await call("PauseSchedule", { name })).schedule);
+      return `${name} is paused.`;
+    },
+  };
+}
+
+function resumeAction(name: string): PageAction {
+  return {
+    question: `Resume ${name}?`,
+    details: [element("p", {}, "The job runs again at its next time. Skipped times stay skipped.")],
+    verb: "Resume",
+    async perform() {
+      replaceSchedule((await call("ResumeSchedule", { name })).schedule);
+      return `${name} is resumed.`;
+    },
+  };
+}
+
+/** Shows a changed schedule at once, since a long list is read rarely. */
+function replaceSchedule(changed: ScheduleJson | undefined): void {
+  schedules &&= schedules.map((each) => (each.name === changed?.name ? changed : each));
+  showSchedules();
 }
 
 function runAction(name: string): PageAction {

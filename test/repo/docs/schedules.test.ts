@@ -33,6 +33,15 @@ testProgram(PAGE, "nightly", "the commands show why the job failed", async (page
   await until("the next run is ok", async () => (await node.runs("report"))[0]?.outcome === "ok");
 });
 
+testProgram(PAGE, "pause", "pauses the schedule, and resumes it", async (page) => {
+  const node = await page.node();
+  node.schedule("report", "30 2 * * *", () => {});
+  await until("the schedule", () => node.resumeSchedule("report"));
+  const commands = await page.start();
+  expect(await commands.ended()).toBe(0);
+  expect(commands.stdout).toMatch(/is paused since.*by hand .* ok.*runs next at/s);
+});
+
 testProgram(PAGE, "in a shell", "runs the script, and ends at SIGTERM", async (page) => {
   const node = await page.node();
   await writeFile(join(page.folder, "report.sh"), "#!/bin/sh\necho done\n", { mode: 0o755 });

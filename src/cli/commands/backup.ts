@@ -1,7 +1,10 @@
+import { rmSync } from "node:fs";
 import { HedgerowError, usageError } from "../../errors.ts";
 import { findAdapter, shownStore } from "../../store/open.ts";
+import { createFile } from "../../store/sqlite/create-file.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
+import { createWhole } from "../create-whole.ts";
 import { SERVE_FLAGS, typedFlags, values } from "../flags.ts";
 
 export default command({
@@ -24,10 +27,14 @@ export default command({
       );
     }
     if (config.fill) return adapter.copy(config.store, file);
-    const { createWhole } = await import("../../store/sqlite/backup.ts");
-    await createWhole(file, context.runtime.random.id(), (partial) =>
-      fillByChild(context, config.store, partial),
-    );
+    await createWhole(file, context.runtime.random.id(), async (partial) => {
+      createFile(partial);
+      try {
+        await fillByChild(context, config.store, partial);
+      } finally {
+        rmSync(`${partial}-journal`, { force: true });
+      }
+    });
     context.stdout.write(`copied ${config.store} to ${file}\n`);
   },
 });

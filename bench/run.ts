@@ -48,6 +48,7 @@ const ON_POSTGRES: Benchmarks = {
   expiry: () => import("./postgres/expiry.ts"),
   prefix: () => import("./postgres/prefix.ts"),
   failover: () => import("./postgres/failover.ts"),
+  transfer: () => import("./postgres/transfer.ts"),
   "postgres-log": () => import("./postgres/log.ts"),
   history: () => import("./postgres/history.ts"),
   lock: () => import("./postgres/lock.ts"),

@@ -76,6 +76,29 @@ export async function withClient<T>(
   }
 }
 
+/**
+ * Like `withClient`, for any number of calls. Each call has the whole timeout. Concurrent calls share requests, and so
+ * are not traced.
+ */
+export async function withBulkClient<T>(
+  context: CliContext,
+  { timeout, ...choice }: Omit<Calls, "once">,
+  use: (client: HedgerowClient) => Promise<T>,
+): Promise<T> {
+  const settings = { timeoutMs: Math.min(timeout, MAX_STREAM_TIMEOUT_MS), signal: context.stop };
+  await using servers = await OpenServers.open(context, choice);
+  try {
+    await servers
+      .client()
+      .status({}, { ...settings, timeoutMs: Math.min(timeout, DEFAULT_TIMEOUT_MS) });
+    // Begins with the server that has responded.
+    const addresses = [servers.url, ...servers.urls.filter((url) => url !== servers.url)];
+    return await use(withSettings(servers.client({ addresses, interceptors: [] }), () => settings));
+  } catch (error) {
+    throw servers.explained(error);
+  }
+}
+
 /** Replaces the timeout of one call in an error's message by `whole`, the text for the command's timeout. */
 export function withWholeTime(error: unknown, whole: string): unknown {
   if (!HedgerowError.is(error)) return error;

@@ -76,6 +76,14 @@ export const COMMANDS: Readonly<Record<string, CommandEntry | Group>> = {
     summary: "print the changes of a key, or of all keys with a prefix",
     load: () => import("./keys/watch.ts"),
   },
+  export: {
+    summary: "write the keys of one moment as JSON lines",
+    load: () => import("./transfer/export.ts"),
+  },
+  import: {
+    summary: "put the keys of an export of Hedgerow, etcd or Consul",
+    load: () => import("./transfer/import.ts"),
+  },
   send: {
     summary: "send a message to the leader, or to a key's owner",
     load: () => import("./commands/send.ts"),

@@ -146,3 +146,11 @@ export const CLIENT_FLAGS = {
   }),
   ...JSON_FLAG,
 };
+
+/** Flags of commands that make any number of calls. */
+export const BULK_CLIENT_FLAGS = {
+  ...SERVER_FLAGS,
+  ...inSection("Server", {
+    timeout: { ...CLIENT_FLAGS.timeout, help: "give up if one call takes this long" },
+  }),
+};

@@ -1,6 +1,7 @@
+import { parseTtl } from "../api/checks/keys.ts";
 import type { SharderOptions } from "../api/members.ts";
 import { TrustedProxies } from "../http/access/trusted-proxies.ts";
-import { readable, readableUrl } from "../node/options/setting-kinds.ts";
+import { erasing, orNothing, readable, readableUrl } from "../node/options/setting-kinds.ts";
 
 // Kinds of flag values: the kinds of a node's settings, and kinds that only commands use.
 
@@ -68,4 +69,11 @@ export const callbackUrl = readableUrl(
     if (protocol !== "http:" && protocol !== "https:") return undefined;
     return username + password + hash === "" ? url : undefined;
   },
+);
+
+export const TTL_FIX = "give 1s to 3650d, as in 30s or 24h";
+
+/** A key's lifetime in milliseconds; null for the empty text. */
+export const optionalTtl = orNothing(
+  erasing(readable("DURATION", TTL_FIX, (text) => parseTtl(text) ?? undefined)),
 );

@@ -6,7 +6,7 @@ export function decodeText(bytes: Uint8Array): string {
 }
 
 /** Detects UTF-16: such files begin with ASCII, whose other byte is 0. */
-function encodingOf([first, second]: Uint8Array): string {
+export function encodingOf([first, second]: Uint8Array): string {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
   const isBigEndian = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
   return isBigEndian ? "utf-16be" : "utf-8";

@@ -26,6 +26,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "cli/exit.ts": "parses the end of an error's message",
   "cli/keys/txn.ts": "command-line.test.ts",
   "cli/output.ts": "cli-replies.test.ts",
+  "cli/transfer/": "import-files.test.ts",
   "client/attach/result-shortcut.ts": CHECKED_ADDRESS,
   "client/cluster/claims/client-claims.ts": "takes the reason from the end of an error's message",
   "client/connect-options.ts": "decodes nothing: an error's fix names readFileSync",

@@ -1,14 +1,11 @@
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES, SPANNER_LIMITS } from "../../limits.ts";
-import { parseTtl } from "../../api/checks/keys.ts";
 import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
 import { operandText, OR_STDIN } from "../operand.ts";
 import { printWritten } from "./entry-output.ts";
 import { IF_VERSION_FLAG, ifVersionOf, WRITE_FLAGS } from "./write-flags.ts";
-
-const TTL_FIX = "give 1s to 3650d, as in 30s or 24h";
 
 export default command({
   operands: {
@@ -18,12 +15,8 @@ export default command({
   flags: {
     ...typedFlags("Entry", {
       ttl: {
-        ...values.orNothing(
-          values.erasing(
-            values.readable("DURATION", TTL_FIX, (text) => parseTtl(text) ?? undefined),
-          ),
-        ),
-        neverEmpty: `${TTL_FIX}; leave the flag out to keep the key`,
+        ...values.optionalTtl,
+        neverEmpty: `${values.TTL_FIX}; leave the flag out to keep the key`,
         help: "purge the key after this time, 1s to 3650d, unless it is written again",
       },
       noAppend: {

@@ -1,0 +1,119 @@
+import { writeFile } from "node:fs/promises";
+import { durationMs } from "@bufbuild/protobuf/wkt";
+import { HedgerowError, messageOf, usageError } from "../../errors.ts";
+import type { Entry, ListResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { microsOf } from "../../rpc/timestamp.ts";
+import { type HedgerowClient, withBulkClient } from "../client.ts";
+import { command } from "../command.ts";
+import type { CliContext } from "../context.ts";
+import { createWhole } from "../create-whole.ts";
+import { BULK_CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
+import { exportHeader, exportLine, exportTrailer } from "./export-format.ts";
+import { KeySpool, type SpooledKey } from "./key-spool.ts";
+import { logNow } from "./log-now.ts";
+import { groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
+
+/** Limits of one write to the output. */
+const CHUNK_KEYS = 1_000;
+const CHUNK_BYTES = 512 * 1024;
+
+export default command({
+  operands: { "[FILE]": "file to create; - or none: stdout" },
+  flags: {
+    ...typedFlags("Keys", {
+      prefix: {
+        ...values.anyText("PREFIX"),
+        verbatim: true,
+        help: "export only keys with this prefix; empty: all",
+      },
+    }),
+    ...BULK_CLIENT_FLAGS,
+  },
+  async run(context, config, [file = "-"]) {
+    using spool = new KeySpool();
+    using progress = new ProgressLine(context);
+    let ephemeral = 0;
+
+    // Reads the whole snapshot before the first chunk, since it could expire while a slow reader takes the output.
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      const exportedAt = await withBulkClient(context, config, async (client) => {
+        const time = (await logNow(client, context.runtime.clock))();
+        for await (const entries of readSnapshot(client, config.prefix)) {
+          ephemeral += entries.filter((entry) => entry.ephemeral).length;
+          for (const key of exportedKeys(entries, time)) spool.add(key);
+          progress.update("read", spool.count);
+        }
+        return time;
+      });
+      progress.erase();
+      yield* exportChunks(context, spool, exportedAt);
+    }
+
+    if (file === "-") for await (const chunk of chunks()) await context.stdout.writeBytes(chunk);
+    else await createExportFile(context, file, chunks());
+    if (context.stop.aborted) return; // the last write to stdout may have failed
+    const leftOut = ephemeral === 0 ? "" : `, and left out ${groupedDigits(ephemeral)} ephemeral`;
+    await progress.remark(`exported ${keyCount(spool.count)}${leftOut}`);
+  },
+});
+
+/** Yields the pages of one moment. Throws `expired` if the cluster no longer has that moment's versions. */
+async function* readSnapshot(client: HedgerowClient, prefix: string): AsyncGenerator<Entry[]> {
+  let page: ListResponse | undefined;
+  do {
+    page = await client.list({ prefix, pageToken: page?.nextPageToken ?? "" }).catch(explainExpiry);
+    yield page.entries;
+  } while (page.nextPageToken !== "");
+}
+
+function explainExpiry(cause: unknown): never {
+  if (!HedgerowError.is(cause, "expired")) throw cause;
+  const problem = "the snapshot expired before all keys were read, so nothing was exported";
+  const fix = "export parts with --prefix, or run the nodes without --keep-versions and --keep-age";
+  throw new HedgerowError("expired", `${problem}: ${fix}`, { cause });
+}
+
+/** The keys that are neither ephemeral nor expired at `time`. */
+function exportedKeys(entries: readonly Entry[], time: number): SpooledKey[] {
+  return entries
+    .filter(({ ephemeral }) => !ephemeral)
+    .map((entry) => ({ key: entry.key, value: entry.value, ttlMs: remainingMs(entry, time) }))
+    .filter(({ ttlMs }) => ttlMs === null || ttlMs > 0);
+}
+
+/** The entry's lifetime after `time`, both in milliseconds; null if the key stays. */
+function remainingMs({ ttl, timestamp }: Entry, time: number): number | null {
+  if (ttl === undefined) return null;
+  const ageMs = Math.floor(time - microsOf(timestamp) / 1e3);
+  return durationMs(ttl) - Math.max(0, ageMs);
+}
+
+function* exportChunks(
+  { stop }: CliContext,
+  spool: KeySpool,
+  exportedAt: number,
+): Generator<Uint8Array> {
+  yield Buffer.from(exportHeader(exportedAt));
+  for (const batch of spool.batches(CHUNK_KEYS, CHUNK_BYTES)) {
+    yield Buffer.from(batch.map(exportLine).join(""));
+    if (stop.aborted) throw new HedgerowError("canceled", "stopped before the end: export again");
+  }
+  yield Buffer.from(exportTrailer(spool.count));
+}
+
+/** Only this user can read the file, since values may be secrets. */
+async function createExportFile(
+  { runtime }: CliContext,
+  file: string,
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<void> {
+  try {
+    await createWhole(file, runtime.random.id(), (partial) =>
+      writeFile(partial, chunks, { flag: "wx", mode: 0o600 }),
+    );
+  } catch (error) {
+    if (HedgerowError.is(error)) throw error;
+    const fix = "name a file in a writable folder with enough space";
+    throw usageError(`cannot write ${file} (${messageOf(error)}): ${fix}`);
+  }
+}

@@ -1,0 +1,125 @@
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import { HedgerowError } from "../../errors.ts";
+import type { Entry } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { MAX_WRITE_KEYS } from "../../keys/write.ts";
+import type { HedgerowClient } from "../client.ts";
+import { MIN_TTL_MS } from "./export-format.ts";
+import type { KeySpool, SpooledKey } from "./key-spool.ts";
+import type { ProgressLine } from "./progress-line.ts";
+import { quotedKey } from "./read-input.ts";
+
+/** Transactions in progress. Together they fill about one commit of the leader. */
+const CONCURRENT_BATCHES = 8;
+/** Maximum bytes of a transaction's keys and values, unless it has a single key. */
+const BATCH_BYTES = 512 * 1024;
+
+/** What an import does with a valid key. `kept`: the cluster's key differs, and stays. */
+type KeyOutcome = "created" | "replaced" | "unchanged" | "kept" | "expired";
+
+export type ImportCounts = Record<KeyOutcome, number>;
+
+interface PlannedKey extends SpooledKey {
+  readonly outcome: KeyOutcome;
+}
+
+interface KeyImporterOptions {
+  readonly client: HedgerowClient;
+  readonly replace: boolean;
+  readonly dryRun: boolean;
+  /** Milliseconds that have passed of each key's lifetime. */
+  readonly elapsedMs: () => number;
+  readonly progress: ProgressLine;
+}
+
+/** Writes a spool's keys to a cluster, in concurrent transactions. */
+export class KeyImporter {
+  readonly #counts: ImportCounts = { created: 0, replaced: 0, unchanged: 0, kept: 0, expired: 0 };
+  #done = 0;
+
+  constructor(private readonly options: KeyImporterOptions) {}
+
+  /** Returns the number of keys for each outcome. After an error, waits for the transactions in progress. */
+  async importAll(spool: KeySpool): Promise<ImportCounts> {
+    const { progress, dryRun } = this.options;
+    // The workers share the generator. The first error closes it, which ends the other workers.
+    const batches = spool.batches(MAX_WRITE_KEYS, BATCH_BYTES);
+    const work = async () => {
+      for (const batch of batches) {
+        await this.#record(await this.#importBatch(batch));
+        progress.update(dryRun ? "compared" : "imported", this.#done, spool.count);
+      }
+    };
+    const workers = Array.from({ length: CONCURRENT_BATCHES }, work);
+    try {
+      await Promise.all(workers);
+      return this.#counts;
+    } finally {
+      await Promise.allSettled(workers);
+    }
+  }
+
+  /** First assumes that all keys are new, which needs no read. After a conflict, reads the keys and plans again. */
+  async #importBatch(batch: readonly SpooledKey[]): Promise<PlannedKey[]> {
+    if (this.options.dryRun) return this.#plan(batch, await this.#read(batch));
+    for (let existing: (Entry | undefined)[] = []; ; existing = await this.#read(batch)) {
+      const plan = this.#plan(batch, existing);
+      try {
+        await this.#write(plan);
+        return plan;
+      } catch (error) {
+        if (!HedgerowError.is(error, "conflict")) throw error;
+      }
+    }
+  }
+
+  #read(batch: readonly SpooledKey[]): Promise<(Entry | undefined)[]> {
+    const { client } = this.options;
+    return Promise.all(batch.map(async ({ key }) => (await client.get({ key })).entries[0]));
+  }
+
+  /** `existing` has the cluster's entry for each key of the batch. */
+  #plan(batch: readonly SpooledKey[], existing: readonly (Entry | undefined)[]): PlannedKey[] {
+    const elapsedMs = this.options.elapsedMs();
+    return batch.map(({ key, value, ttlMs }, i) => {
+      const wanted = { key, value, ttlMs: ttlMs === null ? null : ttlMs - elapsedMs };
+      return { ...wanted, outcome: outcomeOf(wanted, existing[i], this.options.replace) };
+    });
+  }
+
+  /** Throws `conflict`, and writes nothing, if a key to create exists. */
+  async #write(plan: readonly PlannedKey[]): Promise<void> {
+    const created = plan.filter(({ outcome }) => outcome === "created");
+    const replaced = plan.filter(({ outcome }) => outcome === "replaced");
+    const puts = [...created, ...replaced].map(({ key, value, ttlMs }) => {
+      const ttl = ttlMs === null ? undefined : durationFromMs(Math.max(ttlMs, MIN_TTL_MS));
+      return { key, value, ttl };
+    });
+    const conditions = created.map(({ key }) => ({ key, version: "" }));
+    if (puts.length > 0) await this.options.client.transact({ conditions, puts });
+  }
+
+  async #record(plan: readonly PlannedKey[]): Promise<void> {
+    for (const { key, outcome } of plan) {
+      this.#counts[outcome]++;
+      this.#done++;
+      if (outcome !== "kept") continue;
+      const remark = "exists with another value or lifetime, and is kept: --replace replaces it";
+      await this.options.progress.remark(`${quotedKey(key)} ${remark}`);
+    }
+  }
+}
+
+function outcomeOf(
+  { value, ttlMs }: SpooledKey,
+  existing: Entry | undefined,
+  replace: boolean,
+): KeyOutcome {
+  if (ttlMs !== null && ttlMs <= 0) return "expired";
+  if (existing === undefined) return "created";
+  // Two imports never give a key exactly the same end. So any two lifetimes count as equal, but `replace` writes them.
+  const hasTtl = ttlMs !== null;
+  const isSame =
+    existing.value === value && !existing.ephemeral && (existing.ttl !== undefined) === hasTtl;
+  if (replace) return isSame && !hasTtl ? "unchanged" : "replaced";
+  return isSame ? "unchanged" : "kept";
+}

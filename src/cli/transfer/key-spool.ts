@@ -1,0 +1,75 @@
+import { Database, SQLiteError, type Statement } from "bun:sqlite";
+import { HedgerowError } from "../../errors.ts";
+
+/** A key on its way from one cluster to another. */
+export interface SpooledKey {
+  readonly key: string;
+  readonly value: string;
+  /** Remaining lifetime in whole milliseconds; null: the key stays. */
+  readonly ttlMs: number | null;
+}
+
+type SpoolRow = [key: Uint8Array, value: Uint8Array, ttlMs: number | null];
+
+/**
+ * Keeps any number of keys in a temporary table. SQLite moves the table into a file without a name when its cache is
+ * full, so memory stays flat, and a killed process leaves nothing behind.
+ */
+export class KeySpool implements Disposable {
+  #count = 0;
+  readonly #database = new Database(":memory:");
+  readonly #insert: Statement<never, SpoolRow>;
+  readonly #selectAll: Statement<{ key: Uint8Array; value: Uint8Array; ttl: number | null }, []>;
+
+  constructor() {
+    // Blobs, since SQLite may drop a byte order mark at the start of a text.
+    this.#database.run(`PRAGMA temp_store = FILE;
+      CREATE TEMP TABLE spool (key BLOB UNIQUE, value BLOB, ttl INTEGER);
+      BEGIN`);
+    this.#insert = this.#database.query("INSERT OR IGNORE INTO spool VALUES (?, ?, ?)");
+    this.#selectAll = this.#database.query("SELECT key, value, ttl FROM spool ORDER BY key");
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Returns false, and keeps the first value, if the spool has the key already. */
+  add({ key, value, ttlMs }: SpooledKey): boolean {
+    try {
+      const { changes } = this.#insert.run(Buffer.from(key), Buffer.from(value), ttlMs);
+      this.#count += changes;
+      return changes === 1;
+    } catch (error) {
+      throw error instanceof SQLiteError ? temporaryFileError(error) : error;
+    }
+  }
+
+  /** Yields all keys in the order of their bytes. A batch ends before it exceeds a limit, but has at least one key. */
+  *batches(maxKeys: number, maxBytes: number): Generator<SpooledKey[]> {
+    const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+    let batch: SpooledKey[] = [];
+    let batchBytes = 0;
+    for (const { key, value, ttl } of this.#selectAll.iterate()) {
+      const bytes = key.length + value.length;
+      if (batch.length === maxKeys || (batch.length > 0 && batchBytes + bytes > maxBytes)) {
+        yield batch;
+        batch = [];
+        batchBytes = 0;
+      }
+      batch.push({ key: decoder.decode(key), value: decoder.decode(value), ttlMs: ttl });
+      batchBytes += bytes;
+    }
+    if (batch.length > 0) yield batch;
+  }
+
+  [Symbol.dispose](): void {
+    this.#database.close();
+  }
+}
+
+function temporaryFileError(cause: SQLiteError): HedgerowError {
+  const fix = "set TMPDIR to a writable folder with space for all keys";
+  const message = `cannot write a temporary file (${cause.message}): ${fix}`;
+  return new HedgerowError("store_failed", message, { cause });
+}

@@ -1,0 +1,32 @@
+import { usageError } from "../../errors.ts";
+import { encodingOf } from "../../runtime/text.ts";
+
+const BYTE_ORDER_MARK = Buffer.from("\ufeff");
+
+/** Converts a file in UTF-8 or UTF-16 to UTF-8 without a byte order mark. The caller must check UTF-8 itself. */
+export async function* utf8Chunks(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let head = Buffer.alloc(0);
+  while (head.length < BYTE_ORDER_MARK.length) {
+    const { done, value } = await chunks.next();
+    if (done) break;
+    head = Buffer.concat([head, value]);
+  }
+  const encoding = encodingOf(head);
+  if (encoding === "utf-8") {
+    const hasMark = BYTE_ORDER_MARK.equals(head.subarray(0, BYTE_ORDER_MARK.length));
+    yield head.subarray(hasMark ? BYTE_ORDER_MARK.length : 0);
+    return yield* chunks;
+  }
+  const decoder = new TextDecoder(encoding as "utf-16", { fatal: true });
+  /** Without a chunk: converts the rest. */
+  const convert = (chunk?: Uint8Array) => {
+    try {
+      return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
+    } catch {
+      throw usageError("the input is damaged UTF-16: copy the whole file, or export again");
+    }
+  };
+  yield convert(head);
+  for await (const chunk of chunks) yield convert(chunk);
+  yield convert();
+}

@@ -1,0 +1,99 @@
+// Files for `hedgerow import`, in chunks of any size, truncated and damaged.
+import { expect, test } from "bun:test";
+import fc from "fast-check";
+import { KeySpool, type SpooledKey } from "../../src/cli/transfer/key-spool.ts";
+import { ProgressLine } from "../../src/cli/transfer/progress-line.ts";
+import { readInput } from "../../src/cli/transfer/read-input.ts";
+import { cliKit } from "../kit/cli/cli-kit.ts";
+import { exportOf } from "../unit/cli/transfer/transfer-kit.ts";
+
+const base64 = (text: string) => Buffer.from(text).toBase64();
+const text = fc.oneof(
+  fc.string({ unit: "binary" }),
+  fc.string({ unit: fc.constantFrom(...'"\\{}[],: \n') }),
+);
+const entryLists = fc.uniqueArray(fc.record({ key: text.map((key) => `k${key}`), value: text }), {
+  selector: ({ key }) => key,
+  maxLength: 5,
+});
+
+const files = fc
+  .tuple(
+    entryLists,
+    fc.nat(2),
+    fc.nat(2),
+    fc.constantFrom("", "\ufeff"),
+    fc.constantFrom("utf8", "utf16le"),
+  )
+  .map(([entries, format, indent, mark, encoding]) => {
+    const kvs = entries.map(({ key, value }) => ({ key: base64(key), value: base64(value) }));
+    const items = entries.map(({ key, value }) => ({ key, flags: 0, value: base64(value) }));
+    const formats = [
+      exportOf(entries).trimEnd(),
+      JSON.stringify({ header: {}, kvs, count: kvs.length }, null, indent),
+      JSON.stringify(items, null, indent),
+    ];
+    return { entries, bytes: Buffer.from(mark + formats[format], encoding) };
+  });
+
+async function read(bytes: Uint8Array, chunkBytes: number): Promise<SpooledKey[]> {
+  const stdin = () =>
+    new ReadableStream<Uint8Array>({
+      start(controller) {
+        for (let at = 0; at < bytes.length; at += chunkBytes)
+          controller.enqueue(bytes.subarray(at, at + chunkBytes));
+        controller.close();
+      },
+    });
+  const context = { ...cliKit([]).context, stdin };
+  using spool = new KeySpool();
+  await readInput(context, {
+    file: "-",
+    leaseTtlMs: null,
+    spool,
+    progress: new ProgressLine(context),
+  });
+  return [...spool.batches(2, 10)].flat();
+}
+
+const chunkSizes = fc.integer({ min: 1, max: 100 });
+
+test("a file gives its entries in chunks of any size", async () => {
+  await fc.assert(
+    fc.asyncProperty(files, chunkSizes, async ({ entries, bytes }, chunkBytes) => {
+      const sorted = entries.toSorted((a, b) => Buffer.from(a.key).compare(Buffer.from(b.key)));
+      expect(await read(bytes, chunkBytes)).toEqual(
+        sorted.map((entry) => ({ ...entry, ttlMs: null })),
+      );
+    }),
+  );
+});
+
+test("a file that is truncated at any byte is refused", async () => {
+  const check = fc.asyncProperty(files, async ({ bytes }) => {
+    for (let length = 0; length < bytes.length; length++) {
+      const code = await read(bytes.subarray(0, length), 64).catch((error) => error.code);
+      expect(code, `${length} bytes`).toBe("invalid_argument");
+    }
+  });
+  await fc.assert(check, { numRuns: 15 });
+});
+
+test("a damaged file is read, or refused as invalid", async () => {
+  const damage = fc.tuple(fc.nat(), fc.nat(5), fc.uint8Array({ maxLength: 3 }));
+  await fc.assert(
+    fc.asyncProperty(
+      files,
+      damage,
+      chunkSizes,
+      async ({ bytes }, [offset, length, other], chunkBytes) => {
+        const at = offset % bytes.length;
+        const damaged = Buffer.concat([bytes.subarray(0, at), other, bytes.subarray(at + length)]);
+        await read(damaged, chunkBytes).catch((error) =>
+          expect(error.code).toBe("invalid_argument"),
+        );
+      },
+    ),
+    { numRuns: 500 },
+  );
+});

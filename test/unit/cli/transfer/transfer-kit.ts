@@ -1,0 +1,47 @@
+import { atEnd } from "../../../kit/at-end.ts";
+import { cli, type Ran } from "../../../kit/cli/cli-kit.ts";
+import { type ListeningNode, startServedCluster } from "../../../kit/http/served-cluster.ts";
+
+export interface TransferCluster extends ListeningNode {
+  /** Runs a command against the cluster's follower. */
+  run(argv: readonly string[], stdin?: string | Uint8Array): Promise<Ran>;
+  /** All keys with their values. */
+  values(): Promise<Record<string, string>>;
+}
+
+/** Starts a cluster on a new SQLite file. It stops when the test ends. */
+export async function startTransferCluster(): Promise<TransferCluster> {
+  const cluster = await startServedCluster();
+  atEnd(() => cluster[Symbol.asyncDispose]());
+  const run = (argv: readonly string[], stdin: string | Uint8Array = "") =>
+    cli([...argv, "--server", cluster.follower.url], {}, Buffer.from(stdin));
+  const values = async () => {
+    const { stdout } = await run(["get", "--prefix", "", "--json"]);
+    const entries: { key: string; value: string }[] = JSON.parse(stdout);
+    return Object.fromEntries(entries.map(({ key, value }) => [key, value]));
+  };
+  return { ...cluster.follower, run, values };
+}
+
+/** An export in version 1 of the format. Written without the product's code, so a change of the format fails. */
+export function exportOf(entries: readonly object[], time: Date = new Date()): string {
+  const header = { format: "hedgerow-keys", version: 1, time: time.toISOString() };
+  const lines = [header, ...entries, { end: true, count: entries.length }];
+  return lines.map((line) => `${JSON.stringify(line)}\n`).join("");
+}
+
+/** The keys `k/0000` and so on, in their order. */
+export function numberedKeys(count: number): { key: string; value: string }[] {
+  const keyOf = (i: number) => `k/${String(i).padStart(4, "0")}`;
+  return Array.from({ length: count }, (_, i) => ({ key: keyOf(i), value: `value ${i}` }));
+}
+
+/** Texts that decoders and databases tend to change. */
+export const ODD_VALUES: Readonly<Record<string, string>> = {
+  "/config/empty": "",
+  "/config/json": '{"a": ["]", "\\"", "\\\\"]}',
+  "/config/lines": "one\r\ntwo\n\u2028",
+  "/config/mark": "\ufeffafter a byte order mark",
+  "/config/nul": "a\0b",
+  "/größe/鍵 🔑": "Grüße 🌳 \ufffd",
+};

@@ -13,7 +13,8 @@ import { Message } from '@bufbuild/protobuf';
  * has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`, a `whileOwner` task or an `observeOwned`
  * observer. Of several such processes at one node, one is active and the others stand by.
  *
- * `close` first gives up the leadership and the keys, and waits up to 5 s for handlers and tasks.
+ * `close` gives running handlers half a second. Then it gives up the leadership and the keys, and waits up to 5 s for
+ * handlers and tasks.
  */
 interface AttachedNode extends ClusterMember, ClusterClient {
     /**
@@ -2592,7 +2593,8 @@ type ScheduleStatus = Message<"hedgerow.v1.ScheduleStatus"> & {
      */
     timeZone: string;
     /**
-     * Time of the next attempt. In the past if no process runs the schedule. Absent with a `legacy_holder`.
+     * Time of the next attempt. In the past if no process runs the schedule. Absent with `paused_at` or a
+     * `legacy_holder`.
      *
      * @generated from field: google.protobuf.Timestamp next = 4;
      */
@@ -2616,6 +2618,12 @@ type ScheduleStatus = Message<"hedgerow.v1.ScheduleStatus"> & {
      * @generated from field: string legacy_holder = 7;
      */
     legacyHolder: string;
+    /**
+     * When the schedule was paused. Absent unless it is paused.
+     *
+     * @generated from field: optional google.protobuf.Timestamp paused_at = 8;
+     */
+    pausedAt?: Timestamp | undefined;
 };
 /**
  * Describes the message hedgerow.v1.ScheduleStatus.
@@ -2660,7 +2668,7 @@ type RunStatus = Message<"hedgerow.v1.RunStatus"> & {
     ended?: Timestamp | undefined;
     /**
      * `ok`, `failed`, `timed_out`, `interrupted` (its process stopped, crashed or lost the lock), `given_up` (too many
-     * attempts have crashed) or `skipped` (the time was missed). Empty while the attempt runs.
+     * attempts have crashed) or `skipped` (the time was missed or paused). Empty while the attempt runs.
      *
      * @generated from field: string outcome = 6;
      */
@@ -2747,6 +2755,70 @@ type RunScheduleResponse = Message<"hedgerow.v1.RunScheduleResponse"> & {
  * Use `create(RunScheduleResponseSchema)` to create a new message.
  */
 declare const RunScheduleResponseSchema: GenMessage<RunScheduleResponse>;
+/**
+ * @generated from message hedgerow.v1.PauseScheduleRequest
+ */
+type PauseScheduleRequest = Message<"hedgerow.v1.PauseScheduleRequest"> & {
+    /**
+     * Name of the schedule.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+};
+/**
+ * Describes the message hedgerow.v1.PauseScheduleRequest.
+ * Use `create(PauseScheduleRequestSchema)` to create a new message.
+ */
+declare const PauseScheduleRequestSchema: GenMessage<PauseScheduleRequest>;
+/**
+ * @generated from message hedgerow.v1.PauseScheduleResponse
+ */
+type PauseScheduleResponse = Message<"hedgerow.v1.PauseScheduleResponse"> & {
+    /**
+     * The schedule after the call.
+     *
+     * @generated from field: hedgerow.v1.ScheduleStatus schedule = 1;
+     */
+    schedule?: ScheduleStatus | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.PauseScheduleResponse.
+ * Use `create(PauseScheduleResponseSchema)` to create a new message.
+ */
+declare const PauseScheduleResponseSchema: GenMessage<PauseScheduleResponse>;
+/**
+ * @generated from message hedgerow.v1.ResumeScheduleRequest
+ */
+type ResumeScheduleRequest = Message<"hedgerow.v1.ResumeScheduleRequest"> & {
+    /**
+     * Name of the schedule.
+     *
+     * @generated from field: string name = 1;
+     */
+    name: string;
+};
+/**
+ * Describes the message hedgerow.v1.ResumeScheduleRequest.
+ * Use `create(ResumeScheduleRequestSchema)` to create a new message.
+ */
+declare const ResumeScheduleRequestSchema: GenMessage<ResumeScheduleRequest>;
+/**
+ * @generated from message hedgerow.v1.ResumeScheduleResponse
+ */
+type ResumeScheduleResponse = Message<"hedgerow.v1.ResumeScheduleResponse"> & {
+    /**
+     * The schedule after the call.
+     *
+     * @generated from field: hedgerow.v1.ScheduleStatus schedule = 1;
+     */
+    schedule?: ScheduleStatus | undefined;
+};
+/**
+ * Describes the message hedgerow.v1.ResumeScheduleResponse.
+ * Use `create(ResumeScheduleResponseSchema)` to create a new message.
+ */
+declare const ResumeScheduleResponseSchema: GenMessage<ResumeScheduleResponse>;
 /**
  * @generated from message hedgerow.v1.DeleteScheduleRequest
  */
@@ -4604,6 +4676,33 @@ declare const HedgerowService: GenService<{
         output: typeof RunScheduleResponseSchema;
     };
     /**
+     * Pauses a schedule until ResumeSchedule, also through restarts. No scheduled attempt begins after the response. A
+     * running attempt continues, but is not retried. Times within the pause are recorded as `skipped`. RunSchedule still
+     * runs the job. A repeated call changes nothing.
+     *
+     * - `not_found`: there is no such schedule.
+     * - `not_supported`: a member has a release before 0.5.0, and would ignore the pause. Update or stop that node.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.PauseSchedule
+     */
+    pauseSchedule: {
+        methodKind: "unary";
+        input: typeof PauseScheduleRequestSchema;
+        output: typeof PauseScheduleResponseSchema;
+    };
+    /**
+     * Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
+     *
+     * - `not_found`: there is no such schedule.
+     *
+     * @generated from rpc hedgerow.v1.HedgerowService.ResumeSchedule
+     */
+    resumeSchedule: {
+        methodKind: "unary";
+        input: typeof ResumeScheduleRequestSchema;
+        output: typeof ResumeScheduleResponseSchema;
+    };
+    /**
      * Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
      *
      * - `not_found`: there is no such schedule.
@@ -5151,6 +5250,20 @@ type MethodExamples = {
     runSchedule: Methods["runSchedule"];
     /**
      * @example
+     * for (const { name, runs } of (await client.schedules({})).schedules) {
+     *   if (runs[0]?.outcome === "failed") await client.pauseSchedule({ name });
+     * }
+     */
+    pauseSchedule: Methods["pauseSchedule"];
+    /**
+     * @example
+     * for (const { name, pausedAt } of (await client.schedules({})).schedules) {
+     *   if (pausedAt !== undefined) await client.resumeSchedule({ name });
+     * }
+     */
+    resumeSchedule: Methods["resumeSchedule"];
+    /**
+     * @example
      * for (const { name } of (await client.schedules({})).schedules) {
      *   if (name.startsWith("retired/")) await client.deleteSchedule({ name });
      * }
@@ -5254,5 +5367,5 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ClusterClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterClient, ClusterMember, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyHandler, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, Logger, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberInfo, MemberStatusSchema, MessageHandler, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, attach, connect, createClient, file_hedgerow_v1_hedgerow };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, ConnectOptions, ConnectTls, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorDetail, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, Grants, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberStatus, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, ProcessLimits, ProcessRoles, ProcessStatus, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterClient, ClusterMember, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyHandler, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, Logger, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberInfo, MemberStatusSchema, MessageHandler, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, attach, connect, createClient, file_hedgerow_v1_hedgerow };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, ConnectOptions, ConnectTls, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorDetail, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, Grants, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberStatus, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, ProcessLimits, ProcessRoles, ProcessStatus, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };

@@ -873,7 +873,7 @@ interface ScheduleOptions {
  * - `timed_out`: the job took longer than `timeoutMs`.
  * - `interrupted`: its node stopped, crashed or lost the schedule's lock.
  * - `given_up`: `attempts` attempts have crashed, and no further one begins.
- * - `skipped`: the time was missed, and is not caught up.
+ * - `skipped`: the time was missed and is not caught up, or the schedule was paused.
  */
 type RunOutcome = "ok" | "failed" | "timed_out" | "interrupted" | "given_up" | "skipped";
 /** An entry of a schedule's history: an attempt, or a time that was skipped or given up. */
@@ -902,8 +902,10 @@ interface ScheduleInfo {
     /** The cron expression. Empty if only nodes of an older release without histories have run the schedule. */
     readonly cron: string;
     readonly timeZone: string;
-    /** Time of the next attempt. In the past if no process runs the schedule. null with `legacyHolder`. */
+    /** Time of the next attempt. In the past if no process runs the schedule. null with `pausedAt` or `legacyHolder`. */
     readonly next: Date | null;
+    /** When `pauseSchedule` paused the schedule; null unless it is paused. */
+    readonly pausedAt: Date | null;
     /** End of the last run with the outcome `ok`; null if there was none. */
     readonly lastSuccess: Date | null;
     /** The last 10 entries of the history, newest first. */
@@ -1206,6 +1208,29 @@ interface Cluster extends AsyncDisposable {
      * }
      */
     runSchedule(name: string, options?: CallOptions): Promise<RunInfo>;
+    /**
+     * Pauses a schedule in the whole cluster until `resumeSchedule`, also through restarts. A running attempt continues,
+     * but is not retried. Times within the pause are recorded as `skipped`. `runSchedule` still runs the job. Returns the
+     * schedule. A second call changes nothing.
+     *
+     * Throws `not_found` for an unknown schedule, and `not_supported` while a member has a release before 0.5.0.
+     *
+     * @example
+     * for (const { name, runs } of await cluster.schedules()) {
+     *   if (runs[0]?.outcome === "failed") await cluster.pauseSchedule(name);
+     * }
+     */
+    pauseSchedule(name: string, options?: CallOptions): Promise<ScheduleInfo>;
+    /**
+     * Ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up, whatever
+     * `catchUp` is. Returns the schedule. Throws `not_found` for an unknown schedule.
+     *
+     * @example
+     * for (const { name, pausedAt } of await cluster.schedules()) {
+     *   if (pausedAt !== null) await cluster.resumeSchedule(name);
+     * }
+     */
+    resumeSchedule(name: string, options?: CallOptions): Promise<ScheduleInfo>;
     /**
      * Deletes a schedule that no process declares any more, with its history. A later declaration creates it again.
      *

@@ -458,7 +458,7 @@ interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
     stop(): Promise<void>;
 }
 /** Work that exactly one node of the cluster does. Call these methods on all nodes. */
-interface ClusterTasks extends Pick<ClusterMember, "whileLeader" | "whileLocked" | "schedule" | "schedules" | "runs" | "runSchedule" | "deleteSchedule"> {
+interface ClusterTasks extends Pick<ClusterMember, "whileLeader" | "whileLocked" | "schedule" | "schedules" | "runs" | "runSchedule" | "pauseSchedule" | "resumeSchedule" | "deleteSchedule"> {
 }
 interface NodeStatus {
     /** `host:port` of the peer listener. */
@@ -883,6 +883,8 @@ declare class Hedgerow implements HedgerowNode {
     schedules(options?: CallOptions): Promise<ScheduleInfo[]>;
     runs(name: string, options?: CallOptions): Promise<RunInfo[]>;
     runSchedule(name: string, options?: CallOptions): Promise<RunInfo>;
+    pauseSchedule(name: string, options?: CallOptions): Promise<ScheduleInfo>;
+    resumeSchedule(name: string, options?: CallOptions): Promise<ScheduleInfo>;
     deleteSchedule(name: string, options?: CallOptions): Promise<void>;
     handler(): NodeHandler;
     get sharder(): MemberSharder;

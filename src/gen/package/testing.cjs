@@ -1,3 +1,4 @@
+var moduleUrl = require("node:url").pathToFileURL(__filename).href;
 var __defProp = Object.defineProperty;
 var __getOwnPropNames = Object.getOwnPropertyNames;
 var __getOwnPropDesc = Object.getOwnPropertyDescriptor;
@@ -44,7 +45,7 @@ var import_client = require("hedgerow/client");
 // src/testing/find-command.ts
 var import_node_fs = require("node:fs");
 var import_node_path = require("node:path");
-var HOW_TO_BUILD = "build it in a clone with `npx -y bun@1.5.0 install && npx -y bun@1.5.0 run build`, and set HEDGEROW_BINARY to the path of dist/hedgerow";
+var import_node_url = require("node:url");
 function findCommand(env) {
   const { HEDGEROW_BINARY: given, PATH = "" } = env;
   const onPath = (name) => PATH.split(import_node_path.delimiter).filter((folder) => folder !== "").map((folder) => import_node_path.join(folder, name)).filter(isProgram);
@@ -57,9 +58,11 @@ function findCommand(env) {
   }
   const hasBun = onPath("bun").length > 0;
   const path = onPath("hedgerow").find((each) => hasBun || !each.includes(import_node_path.join("node_modules", ".bin")));
-  if (path !== undefined)
-    return [path];
-  throw new Error(`hedgerow is not on the PATH: ${HOW_TO_BUILD}`);
+  return [path ?? packageCommand()];
+}
+function packageCommand() {
+  const ownFile = /\/(testing|gen\/package)\/[^/]+$/;
+  return import_node_url.fileURLToPath(moduleUrl.replace(ownFile, "/gen/package/hedgerow.js"));
 }
 function isProgram(path) {
   try {

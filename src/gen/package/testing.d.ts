@@ -23,7 +23,8 @@ interface TestNode extends AsyncDisposable {
 }
 /**
  * Returns a node that is ready, or throws the node's error. It runs the binary that `HEDGEROW_BINARY` names, or else the
- * `hedgerow` on the `PATH`. Without a call of `stop`, the node stops when this process ends or dies.
+ * `hedgerow` on the `PATH`, or else this package's command. Without a call of `stop`, the node stops when this process
+ * ends or dies.
  *
  * @example
  * const node = await startNode();

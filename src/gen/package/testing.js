@@ -4,7 +4,7 @@ import { connect, createClient } from "hedgerow/client";
 // src/testing/find-command.ts
 import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, join, sep } from "node:path";
-var HOW_TO_BUILD = "build it in a clone with `npx -y bun@1.5.0 install && npx -y bun@1.5.0 run build`, and set HEDGEROW_BINARY to the path of dist/hedgerow";
+import { fileURLToPath } from "node:url";
 function findCommand(env) {
   const { HEDGEROW_BINARY: given, PATH = "" } = env;
   const onPath = (name) => PATH.split(delimiter).filter((folder) => folder !== "").map((folder) => join(folder, name)).filter(isProgram);
@@ -17,9 +17,11 @@ function findCommand(env) {
   }
   const hasBun = onPath("bun").length > 0;
   const path = onPath("hedgerow").find((each) => hasBun || !each.includes(join("node_modules", ".bin")));
-  if (path !== undefined)
-    return [path];
-  throw new Error(`hedgerow is not on the PATH: ${HOW_TO_BUILD}`);
+  return [path ?? packageCommand()];
+}
+function packageCommand() {
+  const ownFile = /\/(testing|gen\/package)\/[^/]+$/;
+  return fileURLToPath(import.meta.url.replace(ownFile, "/gen/package/hedgerow.js"));
 }
 function isProgram(path) {
   try {

@@ -1,4 +1,4 @@
-# replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D
+# replace hedgerow:0.5.0 in this manifest by your registry's image, or give --image IMAGE
 # replace my-service:1.0.0 in this manifest, or give --service-image IMAGE
 apiVersion: v1
 kind: ServiceAccount
@@ -7,9 +7,6 @@ metadata:
   labels:
     app.kubernetes.io/name: hedgerow
     app.kubernetes.io/instance: hedgerow
-  annotations:
-    # Workload Identity: the pods use this Google service account for Spanner.
-    iam.gke.io/gcp-service-account: "hedgerow@PROJECT.iam.gserviceaccount.com"
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -35,6 +32,8 @@ spec:
         app.kubernetes.io/name: hedgerow
         app.kubernetes.io/instance: hedgerow
       annotations:
+        # kubectl exec and kubectl logs use the node, as in the other modes.
+        kubectl.kubernetes.io/default-container: hedgerow
         # Istio: nodes call the addresses of pods, with their own mutual TLS. A sidecar in STRICT mode would refuse that.
         traffic.sidecar.istio.io/excludeInboundPorts: "8080"
         # Istio: the sidecar starts before the node and stops after it, so the node always reaches the database.
@@ -85,7 +84,10 @@ spec:
                 fieldRef:
                   fieldPath: metadata.namespace
             - name: HEDGEROW_STORE
-              value: "spanner:projects/PROJECT/instances/INSTANCE/databases/DATABASE"
+              valueFrom:
+                secretKeyRef:
+                  name: "hedgerow-store"
+                  key: "url"
             # Nodes with the same lock in the same database form one cluster.
             - name: HEDGEROW_LOCK_NAME
               value: "hedgerow"
@@ -110,6 +112,13 @@ spec:
               containerPort: 8080
             - name: http
               containerPort: 9090
+          # The container has two minutes to open this port. The other probes begin then.
+          startupProbe:
+            tcpSocket:
+              port: http
+            periodSeconds: 1
+            timeoutSeconds: 2
+            failureThreshold: 120
           livenessProbe:
             httpGet:
               path: /livez
@@ -126,13 +135,6 @@ spec:
             failureThreshold: 2
           # A native sidecar: the node starts before your service, and stops after it.
           restartPolicy: Always
-          startupProbe:
-            httpGet:
-              path: /livez
-              port: http
-            periodSeconds: 1
-            timeoutSeconds: 2
-            failureThreshold: 120
           resources:
             requests:
               cpu: 100m
@@ -176,6 +178,11 @@ spec:
               # The Service stops sending requests before the node stops.
               sleep:
                 seconds: 5
+          # Set the needs of your service, and its limits.
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:

@@ -30,6 +30,11 @@ spec:
           ports:
             - name: http
               containerPort: 8000
+          startupProbe:
+            tcpSocket:
+              port: http
+            periodSeconds: 1
+            failureThreshold: 120
           readinessProbe:
             tcpSocket:
               port: http
@@ -37,6 +42,10 @@ spec:
             preStop:
               sleep:
                 seconds: 5
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

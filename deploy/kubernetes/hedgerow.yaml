@@ -1,4 +1,5 @@
 # replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D
+# replace hedgerow:0.5.0 in this manifest by your registry's image, or give --image IMAGE
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -110,6 +111,13 @@ spec:
               containerPort: 8080
             - name: http
               containerPort: 9090
+          # The container has two minutes to open this port. The other probes begin then.
+          startupProbe:
+            tcpSocket:
+              port: http
+            periodSeconds: 1
+            timeoutSeconds: 2
+            failureThreshold: 120
           livenessProbe:
             httpGet:
               path: /livez

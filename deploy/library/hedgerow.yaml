@@ -86,6 +86,13 @@ spec:
               containerPort: 8080
             - name: service
               containerPort: 3000
+          # The container has two minutes to open this port. The other probes begin then.
+          startupProbe:
+            tcpSocket:
+              port: service
+            periodSeconds: 1
+            timeoutSeconds: 2
+            failureThreshold: 120
           # Returns 200 while the process runs. Do not check the database here: Kubernetes restarts pods that fail.
           livenessProbe:
             httpGet:

@@ -50,6 +50,11 @@ spec:
               # The service must stop after the node, which waits up to 5 s for requests in progress: docs/guide/routing.md.
               sleep:
                 seconds: 18
+          # Set the needs of your service, and its limits.
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:

@@ -1,4 +1,5 @@
 # replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D
+# replace hedgerow:0.5.0 in this manifest by your registry's image, or give --image IMAGE
 # replace my-service:1.0.0 in this manifest, or give --service-image IMAGE
 apiVersion: v1
 kind: ServiceAccount
@@ -118,6 +119,13 @@ spec:
               containerPort: 8080
             - name: http
               containerPort: 9090
+          # The container has two minutes to open this port. The other probes begin then.
+          startupProbe:
+            tcpSocket:
+              port: http
+            periodSeconds: 1
+            timeoutSeconds: 2
+            failureThreshold: 120
           livenessProbe:
             httpGet:
               path: /livez
@@ -166,6 +174,11 @@ spec:
               # The service stops after the node, which delivers messages until its own stop.
               sleep:
                 seconds: 10
+          # Set the needs of your service, and its limits.
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:

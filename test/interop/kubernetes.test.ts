@@ -4,7 +4,8 @@ import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { cli } from "../kit/cli/cli-kit.ts";
-import { kustomize } from "../repo/deploy/kustomize.ts";
+import { kustomize, writeKustomization } from "../repo/deploy/kustomize.ts";
+import type { Resources } from "../repo/deploy/resources.ts";
 import { blockWith } from "../repo/docs/shell.ts";
 
 const deploy = join(import.meta.dir, "../../deploy");
@@ -76,7 +77,7 @@ test.each([
   expect(await forbiddenIn(stdout)).toBe("");
 });
 
-test.each(["kubernetes", "attach", "sidecar", "library", "sharded", "envoy", "istio"])(
+test.each(["postgres", "kubernetes", "attach", "sidecar", "library", "sharded", "envoy", "istio"])(
   "deploy/%s is valid, and its pods are restricted",
   async (name) => {
     const resources = (await kustomize(join(deploy, name))).split(/^---$/m);
@@ -89,12 +90,27 @@ test.each(["kubernetes", "attach", "sidecar", "library", "sharded", "envoy", "is
 );
 
 test("the kustomization of docs/operate/deploy.md is valid, and its pods are restricted", async () => {
-  await cp(join(deploy, "kubernetes"), join(folder, "kubernetes"), { recursive: true });
-  const example = blockWith("docs/operate/deploy.md", "kind: Kustomization");
-  await Bun.write(join(folder, "ours/kustomization.yaml"), example);
-  const resources = await kustomize(join(folder, "ours"));
+  const page = "docs/operate/deploy.md";
+  const example = blockWith(page, "resources: [../postgres]") + blockWith(page, "patches:");
+  const resources = await kustomize(await writeKustomization(folder, example));
   expect(await problemsOf(resources)).toBe("");
   expect(await forbiddenIn(resources)).toBe("");
+});
+
+test("Envoy accepts the arguments of the gateway's pod, with the files of its ConfigMap", async () => {
+  const resources = Bun.YAML.parse(
+    await kustomize(join(deploy, "envoy")),
+  ) as (Resources["Deployment"] & Pick<Resources["ConfigMap"], "data">)[];
+  const named = (name = "") => resources.filter(({ metadata }) => metadata.name === name);
+  const pod = named("gateway").find(({ spec }) => spec.template)?.spec.template.spec;
+  const { args = [], volumeMounts: [mount] = [] } = pod?.containers[0] ?? {};
+  const volume = pod?.volumes.find(({ name }) => name === mount?.name);
+  const words = args.map((word) => word.replace(`${mount?.mountPath}/`, `${folder}/`));
+  const validate = () => $`envoy ${words} --mode validate`.quiet().nothrow();
+  expect((await validate()).exitCode).toBe(1);
+  for (const [name, text] of Object.entries(named(volume?.configMap?.name)[0]?.data ?? {}))
+    await Bun.write(join(folder, name), text);
+  expect((await validate()).exitCode).toBe(0);
 });
 
 test("the headless Service of docs/operate/deploy.md is valid", async () => {

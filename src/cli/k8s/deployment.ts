@@ -1,9 +1,10 @@
-import { scryptSync } from "node:crypto";
+import { hash, scryptSync } from "node:crypto";
 import { mayHavePassword } from "../../store/open.ts";
-import { headOf, type Names, SECRET_KEYS, storeValue } from "./names.ts";
+import { headOf, type Names, ROOT_CERT_KEY, SECRET_KEYS, storeValue } from "./names.ts";
 import { type ManifestConfig, PORTS, servesClients } from "./options.ts";
 
 const SECRET_FOLDER = "/etc/hedgerow/clients";
+const ROOT_CERT_FOLDER = "/etc/hedgerow/postgres";
 /** Address at which a service beside its node receives the cluster's messages. */
 const CALLBACKS = "http://127.0.0.1:9000";
 
@@ -26,7 +27,7 @@ spec:
       labels:
         ${labels(8)}
       annotations:
-${storeAnnotation(config)}${istioAnnotations(config)}
+${storeAnnotation(config)}${rootCertAnnotation(config)}${config.mode === "attach" ? DEFAULT_CONTAINER : ""}${istioAnnotations(config)}
     spec:
       serviceAccountName: ${name}
       # The pod does not call the Kubernetes API.
@@ -44,7 +45,7 @@ ${storeAnnotation(config)}${istioAnnotations(config)}
           type: RuntimeDefault
       topologySpreadConstraints:
 ${spread("topology.kubernetes.io/zone", names)}${spread("kubernetes.io/hostname", names)}${initContainers(config, names)}      containers:
-${containers(config, names)}${servesClients(config) ? volumes(config, names) : ""}`;
+${containers(config, names)}${volumes(config, names)}`;
 }
 
 /**
@@ -58,12 +59,23 @@ const SCRYPT_COST = { N: 2 ** 15, r: 8, p: 3, maxmem: 2 ** 26 };
  * pods.
  */
 function storeAnnotation({ store, namespace, name }: ManifestConfig): string {
-  if (!mayHavePassword(store)) return "";
-  const hash = scryptSync(store, `hedgerow/${namespace ?? ""}/${name}`, 16, SCRYPT_COST);
+  if (store === null || !mayHavePassword(store)) return "";
+  const digest = scryptSync(store, `hedgerow/${namespace ?? ""}/${name}`, 16, SCRYPT_COST);
   return `        # Pods read the store's URL only at their start. A new URL changes this hash, which replaces them.
-        hedgerow/store-hash: "${hash.toString("hex")}"
+        hedgerow/store-hash: "${digest.toString("hex")}"
 `;
 }
+
+function rootCertAnnotation({ rootPem }: ManifestConfig): string {
+  if (rootPem === null) return "";
+  return `        # A new root certificate changes this hash, which replaces the pods.
+        hedgerow/root-cert-hash: "${hash("sha256", rootPem).slice(0, 32)}"
+`;
+}
+
+const DEFAULT_CONTAINER = `        # kubectl exec and kubectl logs use the node, as in the other modes.
+        kubectl.kubernetes.io/default-container: hedgerow
+`;
 
 /** Annotations that only Istio's sidecar reads. */
 function istioAnnotations({ mode }: ManifestConfig): string {
@@ -127,6 +139,7 @@ ${clientVariables(config)}
 ${shardsVariable(config)}${config.mode === "sidecar" ? CALLBACK_VARIABLES : ""}          ports:
 ${port("peer", PORTS.peer)}
 ${port("http", PORTS.http)}${config.grpc ? `\n${port("grpc", PORTS.grpc)}` : ""}
+${startupProbe("http")}
 ${probe("liveness", "http")}
 ${probe("readiness", "http")}
 ${config.mode === "attach" ? NATIVE_SIDECAR : PAUSE}
@@ -136,11 +149,7 @@ ${RESOURCES}
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-          volumeMounts:
-            - name: data
-              mountPath: /data
-${CLIENTS_MOUNT}
-`;
+${nodeMounts(config)}`;
 }
 
 /** A service that is a node itself, through the library. */
@@ -153,6 +162,7 @@ ${clusterVariables(config, names)}
           ports:
 ${port("peer", PORTS.peer)}
 ${port("service", 3000)}
+${startupProbe("service")}
           # Returns 200 while the process runs. Do not check the database here: Kubernetes restarts pods that fail.
 ${probe("liveness", "service")}
           # Returns 200 if node.ready() resolves, otherwise 503.
@@ -160,7 +170,7 @@ ${probe("readiness", "service")}
 ${PAUSE}
 ${RESOURCES}
 ${SERVICE_RIGHTS}
-`;
+${nodeMounts(config)}`;
 }
 
 /** The same with the option `http`, whose listener answers the probes. */
@@ -176,14 +186,13 @@ ${clientVariables(config)}
 ${port("peer", PORTS.peer)}
 ${port("http", PORTS.http)}
 ${port("service", 3000)}
+${startupProbe("http")}
 ${probe("liveness", "http")}
 ${probe("readiness", "http")}
 ${PAUSE}
 ${RESOURCES}
 ${SERVICE_RIGHTS}
-          volumeMounts:
-${CLIENTS_MOUNT}
-`;
+${nodeMounts(config)}`;
 }
 
 /** A service in any language, which calls the node of its pod. */
@@ -198,10 +207,10 @@ ${port("service", 3000)}
               # The service stops after the node, which delivers messages until its own stop.
               sleep:
                 seconds: 10
+${SERVICE_RESOURCES}
 ${SERVICE_RIGHTS}
           volumeMounts:
-${CLIENTS_MOUNT}
-`;
+${CLIENTS_MOUNT}`;
 }
 
 /** A service that attaches to the node of its pod. */
@@ -225,6 +234,7 @@ ${port("service", 3000)}
               port: service
             periodSeconds: 2
 ${PAUSE}
+${SERVICE_RESOURCES}
 ${SERVICE_RIGHTS}
 `;
 }
@@ -236,13 +246,20 @@ function shardsVariable({ shards }: ManifestConfig): string {
 `;
 }
 
-function clusterVariables({ store, name }: ManifestConfig, names: Names): string {
+function clusterVariables(config: ManifestConfig, names: Names): string {
   return `            - name: HEDGEROW_STORE
-              ${storeValue(store, names)}
-            # Nodes with the same lock in the same database form one cluster.
+              ${storeValue(config, names)}
+${config.rootPem === null ? "" : ROOT_CERT_VARIABLES}            # Nodes with the same lock in the same database form one cluster.
             - name: HEDGEROW_LOCK_NAME
-              value: ${JSON.stringify(name)}`;
+              value: ${JSON.stringify(config.name)}`;
 }
+
+const ROOT_CERT_VARIABLES = `            # Defaults for sslmode and sslrootcert. The URL has priority.
+            - name: PGSSLMODE
+              value: verify-full
+            - name: PGSSLROOTCERT
+              value: ${ROOT_CERT_FOLDER}/${ROOT_CERT_KEY}
+`;
 
 const NAMESPACE_VARIABLE = `            - name: POD_NAMESPACE
               valueFrom:
@@ -275,15 +292,19 @@ function probe(kind: "liveness" | "readiness", port: string): string {
             failureThreshold: ${isLive ? 3 : 2}`;
 }
 
-const NATIVE_SIDECAR = `          # A native sidecar: the node starts before your service, and stops after it.
-          restartPolicy: Always
+/** A TCP probe, which also passes if a user has patched the path or the scheme of the other probes. */
+function startupProbe(port: string): string {
+  return `          # The container has two minutes to open this port. The other probes begin then.
           startupProbe:
-            httpGet:
-              path: /livez
-              port: http
+            tcpSocket:
+              port: ${port}
             periodSeconds: 1
             timeoutSeconds: 2
             failureThreshold: 120`;
+}
+
+const NATIVE_SIDECAR = `          # A native sidecar: the node starts before your service, and stops after it.
+          restartPolicy: Always`;
 
 const PAUSE = `          lifecycle:
             preStop:
@@ -299,23 +320,64 @@ const RESOURCES = `          resources:
             limits:
               memory: 512Mi`;
 
+const SERVICE_RESOURCES = `          # Set the needs of your service, and its limits.
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi`;
+
 const SERVICE_RIGHTS = `          securityContext:
             allowPrivilegeEscalation: false
             capabilities:
               drop: [ALL]`;
 
+/** Mounts of the container in which the node runs. It has all volumes of the pod. */
+function nodeMounts(config: ManifestConfig): string {
+  const mounts = [
+    config.mode === "library" ? "" : DATA_MOUNT,
+    servesClients(config) ? CLIENTS_MOUNT : "",
+    config.rootPem === null ? "" : ROOT_CERT_MOUNT,
+  ].join("");
+  return mounts && `          volumeMounts:\n${mounts}`;
+}
+
+const DATA_MOUNT = `            - name: data
+              mountPath: /data
+`;
+
 const CLIENTS_MOUNT = `            - name: clients
               mountPath: ${SECRET_FOLDER}
-              readOnly: true`;
+              readOnly: true
+`;
 
-function volumes({ mode }: ManifestConfig, { secret }: Names): string {
-  return `      volumes:
-        # The key ${SECRET_KEYS.tokens} of the Secret has lines "rw TOKEN" and "ro TOKEN". The pods wait for the Secret.
+const ROOT_CERT_MOUNT = `            - name: root-cert
+              mountPath: ${ROOT_CERT_FOLDER}
+              readOnly: true
+`;
+
+function volumes(config: ManifestConfig, names: Names): string {
+  const all = [
+    servesClients(config) ? clientsVolume(names) : "",
+    config.mode === "library" ? "" : DATA_VOLUME,
+    config.rootPem === null ? "" : rootCertVolume(names),
+  ].join("");
+  return all && `      volumes:\n${all}`;
+}
+
+function clientsVolume({ secret }: Names): string {
+  return `        # The key ${SECRET_KEYS.tokens} of the Secret has lines "rw TOKEN" and "ro TOKEN". The pods wait for the Secret.
         - name: clients
           secret:
             secretName: ${secret}
             defaultMode: 288 # 0440: the group of fsGroup can read the files
-${mode === "library" ? "" : DATA_VOLUME}`;
+`;
+}
+
+function rootCertVolume({ rootCertMap }: Names): string {
+  return `        - name: root-cert
+          configMap:
+            name: ${rootCertMap}
+`;
 }
 
 const DATA_VOLUME = `        - name: data

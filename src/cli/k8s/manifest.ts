@@ -1,28 +1,42 @@
 import { usageError } from "../../errors.ts";
+import { postgres } from "../../store/postgres/adapter.ts";
 import { command } from "../command.ts";
 import { JSON_FLAG } from "../flags.ts";
 import { printJson } from "../output.ts";
-import { MANIFEST_FLAGS, type ManifestConfig, SERVICE_TO_EDIT, STORE_TO_EDIT } from "./options.ts";
+import {
+  IMAGE_TO_EDIT,
+  MANIFEST_FLAGS,
+  type ManifestConfig,
+  type ManifestFlags,
+  SERVICE_TO_EDIT,
+  STORE_TO_EDIT,
+} from "./options.ts";
 import { manifestOf } from "./resources.ts";
+import { namesRootCertFile, readRootCert, withoutRootCert } from "./root-cert.ts";
 
 const STORE_HINT =
   "replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D";
+const ROOT_CERT_HINT =
+  "the pods lack the file that the URL names in sslrootcert: mount it, or give --root-cert FILE";
+const IMAGE_HINT = `replace ${IMAGE_TO_EDIT} in this manifest by your registry's image, or give --image IMAGE`;
 const SERVICE_HINT = `replace ${SERVICE_TO_EDIT} in this manifest, or give --service-image IMAGE`;
 
 export default command({
   flags: { ...MANIFEST_FLAGS, ...JSON_FLAG },
-  async run({ stdout, stderr }, config) {
-    checkMode(config);
+  async run({ argv, stdout, stderr }, flags) {
+    checkMode(flags);
+    checkStore(flags, argv);
+    const config = await configOf(flags);
     const toEdit = hints(config);
     const yaml = toEdit.map((hint) => `# ${hint}\n`).join("") + manifestOf(config);
-    for (const hint of toEdit) stderr.write(`hedgerow k8s manifest: ${hint}\n`);
-    if (!config.json) stdout.write(yaml);
+    if (toEdit.length > 0) stderr.write(`hedgerow k8s manifest: ${toEdit.join("; ")}\n`);
+    if (!flags.json) stdout.write(yaml);
     else printJson(stdout, { apiVersion: "v1", kind: "List", items: Bun.YAML.parse(yaml) });
   },
 });
 
 /** Throws `invalid_argument` for flags that mean nothing in the mode. */
-function checkMode({ mode, http, grpc, newTokens, serviceImage, shards }: ManifestConfig): void {
+function checkMode({ mode, http, grpc, newTokens, serviceImage, shards }: ManifestFlags): void {
   if (mode === "binary" && serviceImage !== SERVICE_TO_EDIT) {
     const fix = "whose pods run no service: give --mode attach, sidecar or library";
     throw usageError(`--service-image does not fit --mode binary, ${fix}`);
@@ -50,10 +64,33 @@ function checkMode({ mode, http, grpc, newTokens, serviceImage, shards }: Manife
   }
 }
 
-/** Hints for the placeholders that the user must replace. */
-function hints({ store, mode, serviceImage }: ManifestConfig): string[] {
+/** Throws `invalid_argument` for flags that contradict the store. `--store-secret` has priority over HEDGEROW_STORE. */
+function checkStore(
+  { store, storeSecret, rootCert }: ManifestFlags,
+  argv: readonly string[],
+): void {
+  if (storeSecret !== null && argv.some((word) => /^--store(=|$)/.test(word))) {
+    throw usageError("--store-secret and --store both name the database: give one of them");
+  }
+  if (rootCert !== null && storeSecret === null && !postgres.owns(store)) {
+    throw usageError(
+      "--root-cert is for PostgreSQL: give --store postgres://... or --store-secret NAME, too",
+    );
+  }
+}
+
+async function configOf({ store, rootCert, ...flags }: ManifestFlags): Promise<ManifestConfig> {
+  const rootPem = rootCert === null ? null : await readRootCert(rootCert);
+  if (flags.storeSecret !== null) return { ...flags, rootPem, store: null };
+  return { ...flags, rootPem, store: rootPem === null ? store : withoutRootCert(store) };
+}
+
+/** Hints for what the user must replace or add. */
+function hints({ store, mode, image, serviceImage }: ManifestConfig): string[] {
   return [
     ...(store === STORE_TO_EDIT ? [STORE_HINT] : []),
+    ...(store !== null && namesRootCertFile(store) ? [ROOT_CERT_HINT] : []),
+    ...(mode !== "library" && image === IMAGE_TO_EDIT ? [IMAGE_HINT] : []),
     ...(mode !== "binary" && serviceImage === SERVICE_TO_EDIT ? [SERVICE_HINT] : []),
   ];
 }

@@ -1,17 +1,19 @@
 import { mayHavePassword } from "../../store/open.ts";
-import type { ManifestConfig } from "./options.ts";
+import { type ManifestConfig, STORE_URL_KEY } from "./options.ts";
 
 /**
- * Keys of the Secrets: the client tokens, the one for an attached service, the read-only one for Prometheus, the key that signs messages to a service
- * beside its node, and the URL of PostgreSQL.
+ * Keys of the clients' Secret: all tokens, the token of a service, the read-only token of Prometheus, and the key that
+ * signs callbacks.
  */
 export const SECRET_KEYS = {
   tokens: "tokens",
   serviceToken: "service-token",
   metricsToken: "metrics-token",
   callbackKey: "callback-key",
-  storeUrl: "url",
 };
+
+/** Key of the root certificate in its ConfigMap. */
+export const ROOT_CERT_KEY = "root.pem";
 
 export type Names = ReturnType<typeof namesOf>;
 
@@ -26,9 +28,13 @@ export function namesOf({ name: given, namespace }: ManifestConfig) {
   /** Name and labels below `metadata:`, and the namespace if there is one. */
   const metadataOf = (own: string) =>
     lines(2, [`name: ${own}`, ...place, "labels:", `  ${labels(4)}`]);
-  /** Names of the Secrets with the client tokens, and with a PostgreSQL URL. */
-  const secrets = { secret: `${given}-clients`, storeSecret: `${given}-store` };
-  return { name, labels, metadata: metadataOf(name), metadataOf, ...secrets };
+  /** Names of the Secrets with the client tokens and a PostgreSQL URL, and of the root certificate's ConfigMap. */
+  const sources = {
+    secret: `${given}-clients`,
+    storeSecret: `${given}-store`,
+    rootCertMap: `${given}-root-cert`,
+  };
+  return { name, labels, metadata: metadataOf(name), metadataOf, ...sources };
 }
 
 function lines(indent: number, all: readonly string[]): string {
@@ -41,10 +47,11 @@ export function headOf(apiVersion: string, kind: string, metadata: string): stri
 }
 
 /** Value of a variable with the store's URL, as YAML. A URL with a password stays in its Secret. */
-export function storeValue(store: string, { storeSecret }: Names): string {
-  if (!mayHavePassword(store)) return `value: ${JSON.stringify(store)}`;
+export function storeValue({ store, storeSecret }: ManifestConfig, names: Names): string {
+  if (store !== null && !mayHavePassword(store)) return `value: ${JSON.stringify(store)}`;
+  const { name, key } = storeSecret ?? { name: names.storeSecret, key: STORE_URL_KEY };
   return `valueFrom:
                 secretKeyRef:
-                  name: ${storeSecret}
-                  key: ${SECRET_KEYS.storeUrl}`;
+                  name: ${JSON.stringify(name)}
+                  key: ${JSON.stringify(key)}`;
 }

@@ -1,12 +1,15 @@
 import { version } from "../../../package.json";
 import { inSection } from "../../node/options/setting.ts";
-import { findAdapter, NO_STORE, SHARED_FORMS } from "../../store/open.ts";
+import { findAdapter, NO_STORE, SHARED_FORMS, shownStore } from "../../store/open.ts";
 import { PLACEHOLDER_PATH } from "../../store/spanner/path.ts";
 import type { Config } from "../flag.ts";
 import { typedFlags, values } from "../flags.ts";
 
 /** Placeholder for the store. `serve` rejects it, and names the fix. */
 export const STORE_TO_EDIT = `spanner:${PLACEHOLDER_PATH}`;
+
+/** Placeholder for the binary's image. Kubernetes would look for it at Docker Hub. */
+export const IMAGE_TO_EDIT = `hedgerow:${version}`;
 
 /** Placeholder for the service's image. */
 export const SERVICE_TO_EDIT = "my-service:1.0.0";
@@ -34,6 +37,29 @@ const namespace = matching(
   /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/,
 );
 
+/** A key of a Secret. */
+export interface SecretKey {
+  readonly name: string;
+  readonly key: string;
+}
+
+/** Default key of the store's URL in its Secret. */
+export const STORE_URL_KEY = "url";
+
+const secretKey = {
+  ...values.readable(
+    "NAME[/KEY]",
+    "give the name of a Secret, or name and key, as in db-app/uri",
+    (text): SecretKey | undefined => {
+      const [, name, key = STORE_URL_KEY] =
+        /^([a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?)(?:\/([\w.-]{1,253}))?$/.exec(text) ?? [];
+      return name === undefined ? undefined : { name, key };
+    },
+  ),
+  // The text may be the URL itself.
+  shown: shownStore,
+};
+
 const googleAccount = matching(
   "EMAIL",
   "give NAME@PROJECT.iam.gserviceaccount.com",
@@ -48,7 +74,7 @@ export const MANIFEST_FLAGS = {
       fallback: "binary",
       help: "what a pod runs: binary, which clients call; attach, the binary beside your service, which attaches to it; sidecar, the same with HTTP callbacks; library, your service with the library in it",
     },
-    image: { ...image, fallback: `hedgerow:${version}`, help: "image of the binary" },
+    image: { ...image, fallback: IMAGE_TO_EDIT, help: "image of the binary" },
     serviceImage: {
       ...image,
       fallback: SERVICE_TO_EDIT,
@@ -63,6 +89,14 @@ export const MANIFEST_FLAGS = {
     },
   }),
   ...typedFlags("Manifest", {
+    storeSecret: {
+      ...values.orNothing(secretKey),
+      help: "existing Secret with the URL of PostgreSQL, in place of --store; KEY is url by default; empty: none",
+    },
+    rootCert: {
+      ...values.optionalPath,
+      help: "PEM file with the authority of PostgreSQL's certificate, which the pods get from a ConfigMap; makes verify-full their default sslmode; empty: none",
+    },
     replicas: { ...values.integer(1, 1_000), fallback: "3", help: "number of pods" },
     name: {
       ...serviceName,
@@ -97,7 +131,15 @@ export const MANIFEST_FLAGS = {
   }),
 };
 
-export type ManifestConfig = Config<typeof MANIFEST_FLAGS>;
+export type ManifestFlags = Config<typeof MANIFEST_FLAGS>;
+
+/** The flags, with the store and the root certificate as the pods get them. */
+export interface ManifestConfig extends Omit<ManifestFlags, "store" | "rootCert"> {
+  /** URL of the store; null: the user's own Secret has it. */
+  readonly store: string | null;
+  /** Certificates of the file `--root-cert`, as PEM. */
+  readonly rootPem: string | null;
+}
 
 /** Whether the pods have a listener for clients, at port 9090. */
 export function servesClients({ mode, http }: ManifestConfig): boolean {

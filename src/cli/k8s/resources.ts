@@ -2,15 +2,23 @@ import { randomBytes } from "node:crypto";
 import { usageError } from "../../errors.ts";
 import { findAdapter, mayHavePassword } from "../../store/open.ts";
 import { deployment } from "./deployment.ts";
-import { headOf, type Names, namesOf, SECRET_KEYS } from "./names.ts";
-import { type ManifestConfig, PORTS, portReference, servesClients } from "./options.ts";
+import { headOf, type Names, namesOf, ROOT_CERT_KEY, SECRET_KEYS } from "./names.ts";
+import {
+  type ManifestConfig,
+  PORTS,
+  portReference,
+  servesClients,
+  STORE_URL_KEY,
+} from "./options.ts";
 
-/** The default manifest is also deploy/kubernetes/hedgerow.yaml. A test compares them. */
+/** Each hedgerow.yaml in deploy is such a manifest. A test compares them. */
 export function manifestOf(config: ManifestConfig): string {
   const names = namesOf(config);
+  const { store, rootPem } = config;
   const resources = [
     ...(config.newTokens ? [clientTokens(config, names)] : []),
-    ...(mayHavePassword(config.store) ? [storeUrl(config, names)] : []),
+    ...(store !== null && mayHavePassword(store) ? [storeUrl(store, names)] : []),
+    ...(rootPem === null ? [] : [rootCertificate(rootPem, names)]),
     serviceAccount(config, names),
     deployment(config, names),
     service(config, names),
@@ -37,7 +45,7 @@ const ACCOUNT_ID = /^[a-z][a-z0-9-]{4,28}[a-z0-9]$/;
 
 /** The Google service account with the manifest's name in the store's project; null if the store needs none. */
 function accountOf({ store, name }: ManifestConfig): string | null {
-  const project = findAdapter(store)?.googleProject?.(store);
+  const project = store === null ? undefined : findAdapter(store)?.googleProject?.(store);
   if (project === undefined) return null;
   if (!ACCOUNT_ID.test(name)) {
     throw usageError(
@@ -151,11 +159,20 @@ ${servesClients(config) ? `    - port: http\n${credentials}` : "    # Your servi
 }
 
 /** The Secret with the store's URL, including its password. */
-function storeUrl({ store }: ManifestConfig, { storeSecret, metadataOf }: Names): string {
+function storeUrl(store: string, { storeSecret, metadataOf }: Names): string {
   return `# May contain a password: do not commit this Secret to version control.
 ${headOf("v1", "Secret", metadataOf(storeSecret))}
 stringData:
-  ${SECRET_KEYS.storeUrl}: ${JSON.stringify(store)}
+  ${STORE_URL_KEY}: ${JSON.stringify(store)}
+`;
+}
+
+/** The ConfigMap with the authority of PostgreSQL's certificate. */
+function rootCertificate(pem: string, { rootCertMap, metadataOf }: Names): string {
+  return `${headOf("v1", "ConfigMap", metadataOf(rootCertMap))}
+data:
+  ${ROOT_CERT_KEY}: |
+${pem.replace(/^/gm, "    ")}
 `;
 }
 

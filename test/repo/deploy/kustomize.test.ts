@@ -4,12 +4,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { resolveFlags } from "../../../src/cli/flag.ts";
 import { SERVE_FLAGS } from "../../../src/cli/flags.ts";
+import { temporaryFolder } from "../../kit/at-end.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 import { blockWith } from "../docs/shell.ts";
-import { kustomize } from "./kustomize.ts";
-import { resourcesOf, startOf } from "./resources.ts";
+import { writeCertificate } from "./certificate.ts";
+import { kustomize, writeKustomization } from "./kustomize.ts";
+import { nodeOf, type Resources, resourcesOf, startOf } from "./resources.ts";
 
 const root = join(import.meta.dir, "../../..");
+const PAGE = "docs/operate/deploy.md";
 
 interface Kinds {
   readonly kind: string;
@@ -62,7 +65,12 @@ describe.skipIf(missing !== null)("kustomize", () => {
     const built = sorted(Bun.YAML.parse(await kustomize(join(folder, "monitored")))) as Kinds[];
     const { stdout } = await cli(["k8s", "manifest", "--service-monitor"]);
     const added = ["ConfigMap", "PrometheusRule"];
-    const printed = sorted(Bun.YAML.parse(stdout)) as Kinds[];
+    // The component also admits the port by its number, for the node of deploy/attach.
+    const withNumber = stdout.replace(
+      /name: prometheus\n +ports:\n( +- port: )http\n/,
+      (lines, entry) => `${lines}${entry}9090\n`,
+    );
+    const printed = sorted(Bun.YAML.parse(withNumber)) as Kinds[];
     expect(built.filter(({ kind }) => !added.includes(kind)).map(withRuleSet)).toEqual(
       printed.map(withRuleSet),
     );
@@ -92,14 +100,55 @@ describe.skipIf(missing !== null)("kustomize", () => {
     }
   });
 
-  test("the kustomization in operate/deploy.md removes Spanner's account, and admits another namespace", async () => {
-    await Bun.write(
-      join(folder, "postgres/kustomization.yaml"),
-      blockWith("docs/operate/deploy.md", "kind: Kustomization"),
-    );
-    const { ServiceAccount, NetworkPolicy } = resourcesOf(
+  test("the patches in operate/deploy.md set a variable, and admit another namespace", async () => {
+    const text = blockWith(PAGE, "resources: [../postgres]") + blockWith(PAGE, "patches:");
+    const ours = await writeKustomization(await temporaryFolder(), text);
+    const { ServiceAccount, Deployment, NetworkPolicy } = resourcesOf(await kustomize(ours));
+    expect(ServiceAccount.metadata.annotations).toBeUndefined();
+    const { env } = startOf(nodeOf(Deployment.spec.template.spec), {});
+    expect(env.HEDGEROW_LOG_LEVEL).toBe("debug");
+    expect<unknown>(NetworkPolicy.spec.ingress.slice(3)).toEqual([
+      { ...FROM_INGRESS, ports: [{ port: 9090 }] },
+    ]);
+  });
+
+  test("a new root certificate in the kustomization changes the pod's template", async () => {
+    const text = blockWith(PAGE, "resources: [../postgres]") + blockWith(PAGE, "root-cert]");
+    const ours = await writeKustomization(await temporaryFolder(), text);
+    const newTemplate = async () => {
+      await writeCertificate(join(ours, "global-bundle.pem"));
+      return resourcesOf(await kustomize(ours)).Deployment.spec.template;
+    };
+    expect(await newTemplate()).not.toEqual(await newTemplate());
+  });
+
+  test.each(["postgres", "attach", "kubernetes", "sidecar", "library", "envoy", "istio"])(
+    "in deploy/%s each container has requests, and each node and gateway a startup probe on its own port",
+    async (name) => {
+      const resources = Bun.YAML.parse(await kustomize(join(root, "deploy", name))) as Kinds[];
+      const deployments = resources.filter(
+        ({ kind }) => kind === "Deployment",
+      ) as unknown as Resources["Deployment"][];
+      expect(deployments).not.toBeEmpty();
+      for (const pod of deployments.map(({ spec }) => spec.template.spec)) {
+        for (const { resources } of [...(pod.initContainers ?? []), ...pod.containers])
+          expect(Object.keys(resources.requests)).toEqual(["cpu", "memory"]);
+        const { ports, startupProbe } = nodeOf(pod);
+        expect(ports.map(({ name }) => name)).toContain(startupProbe.tcpSocket.port);
+      }
+    },
+  );
+
+  test("the kustomization of 0.3.0 and 0.4.0 still reads the Secret, removes Spanner's account, and admits another namespace", async () => {
+    const example = Bun.file(join(import.meta.dir, "older-postgres-kustomization.yaml"));
+    await Bun.write(join(folder, "postgres/kustomization.yaml"), example);
+    const { ServiceAccount, Deployment, NetworkPolicy } = resourcesOf(
       await kustomize(join(folder, "postgres")),
     );
+    expect(nodeOf(Deployment.spec.template.spec).env).toContainEqual({
+      name: "HEDGEROW_STORE",
+      valueFrom: { secretKeyRef: { name: "hedgerow-store", key: "url" } },
+    });
     expect(ServiceAccount.metadata.annotations).toBeUndefined();
     expect<unknown>(NetworkPolicy.spec.ingress.slice(3)).toEqual([FROM_INGRESS]);
   });

@@ -1,4 +1,6 @@
 import { expect } from "bun:test";
+import { cp } from "node:fs/promises";
+import { join } from "node:path";
 
 /** The output of `kubectl kustomize` for a folder. It parses YAML like Kubernetes, which differs from Bun. */
 export async function kustomize(folder: string): Promise<string> {
@@ -10,4 +12,12 @@ export async function kustomize(folder: string): Promise<string> {
   ]);
   expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
   return stdout;
+}
+
+/** Copies the repository's `deploy` into a folder, with this kustomization in `deploy/ours`. Returns the path of `ours`. */
+export async function writeKustomization(folder: string, text: string): Promise<string> {
+  const deploy = join(folder, "deploy");
+  await cp(join(import.meta.dir, "../../../deploy"), deploy, { recursive: true });
+  await Bun.write(join(deploy, "ours/kustomization.yaml"), text);
+  return join(deploy, "ours");
 }

@@ -1,17 +1,21 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
+import { version } from "../../../package.json";
 import { environmentName, flagName, resolveFlags } from "../../../src/cli/flag.ts";
 import { SERVE_FLAGS } from "../../../src/cli/flags.ts";
 import { guard } from "../../../src/http/access/guard.ts";
 import { parseTokens } from "../../../src/http/access/tokens.ts";
+import { temporaryFolder } from "../../kit/at-end.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
-import { type Resources, resourcesOf, startOf } from "./resources.ts";
+import { writeCertificate } from "./certificate.ts";
+import { nodeOf, type Resources, resourcesOf, startOf } from "./resources.ts";
 
 const root = join(import.meta.dir, "../../..");
 const read = (path: string) => Bun.file(join(root, path)).text();
 
 const STORE_HINT =
   "replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D";
+const IMAGE_HINT = `replace hedgerow:${version} in this manifest by your registry's image, or give --image IMAGE`;
 const SERVICE_HINT = "replace my-service:1.0.0 in this manifest, or give --service-image IMAGE";
 
 const STORE = "spanner:projects/our-project/instances/our-instance/databases/our-database";
@@ -27,8 +31,12 @@ const ACCOUNT = "someone@elsewhere.iam.gserviceaccount.com";
 
 async function manifest(...flags: string[]): Promise<Resources> {
   const { code, stdout, stderr } = await cli(["k8s", "manifest", ...flags]);
-  const hint = flags.includes("--store") ? "" : `hedgerow k8s manifest: ${STORE_HINT}\n`;
-  expect({ code, stderr }).toEqual({ code: 0, stderr: hint });
+  const hints = [
+    ...(flags.includes("--store") || flags.includes("--store-secret") ? [] : [STORE_HINT]),
+    ...(flags.includes("--image") || flags.includes("library") ? [] : [IMAGE_HINT]),
+  ];
+  const line = hints.length === 0 ? "" : `hedgerow k8s manifest: ${hints.join("; ")}\n`;
+  expect({ code, stderr }).toEqual({ code: 0, stderr: line });
   return resourcesOf(stdout);
 }
 
@@ -51,17 +59,18 @@ function configOf(resources: Resources) {
   return resolveFlags(SERVE_FLAGS, Object.fromEntries(given), env);
 }
 
-// Fix: bun src/main.ts k8s manifest --mode MODE > deploy/FOLDER/hedgerow.yaml
+// Fix: bun src/main.ts k8s manifest FLAGS > deploy/FOLDER/hedgerow.yaml
 test.each([
-  ["kubernetes", "binary", [STORE_HINT]],
-  ["attach", "attach", [STORE_HINT, SERVICE_HINT]],
-  ["sidecar", "sidecar", [STORE_HINT, SERVICE_HINT]],
-  ["library", "library", [STORE_HINT, SERVICE_HINT]],
-])("deploy/%s/hedgerow.yaml is what the command prints in mode %s", async (folder, mode, hints) => {
-  const { stdout, stderr } = await cli(["k8s", "manifest", "--mode", mode]);
+  ["postgres", "--store-secret hedgerow-store", [IMAGE_HINT]],
+  ["attach", "--mode attach --store-secret hedgerow-store", [IMAGE_HINT, SERVICE_HINT]],
+  ["kubernetes", "--mode binary", [STORE_HINT, IMAGE_HINT]],
+  ["sidecar", "--mode sidecar", [STORE_HINT, IMAGE_HINT, SERVICE_HINT]],
+  ["library", "--mode library", [STORE_HINT, SERVICE_HINT]],
+])("deploy/%s/hedgerow.yaml is what the command prints with %s", async (folder, flags, hints) => {
+  const { stdout, stderr } = await cli(["k8s", "manifest", ...flags.split(" ")]);
   expect(await read(`deploy/${folder}/hedgerow.yaml`)).toBe(stdout);
   expect(stdout).toStartWith(hints.map((hint) => `# ${hint}\n`).join(""));
-  expect(stderr).toBe(hints.map((hint) => `hedgerow k8s manifest: ${hint}\n`).join(""));
+  expect(stderr).toBe(`hedgerow k8s manifest: ${hints.join("; ")}\n`);
 });
 
 test("--json prints the same as one list", async () => {
@@ -97,7 +106,7 @@ test("--mode attach runs the node as a native sidecar, and gives the service its
   expect(pod.initContainers).toMatchObject([
     {
       restartPolicy: "Always",
-      startupProbe: { httpGet: { path: "/livez" } },
+      startupProbe: { tcpSocket: { port: "http" } },
       args: expect.arrayContaining(["--attach"]),
       env: expect.arrayContaining([{ name: "HEDGEROW_SHARDS", value: "251" }]),
     },
@@ -245,6 +254,109 @@ test("a PostgreSQL URL goes into a Secret, from which the pods take it", async (
   });
   expect(JSON.stringify(Deployment)).not.toContain("p%40ss");
   expect(ServiceAccount.metadata.annotations).toBeUndefined();
+});
+
+test.each([
+  ["ours", { name: "ours", key: "url" }],
+  ["db.app/uri", { name: "db.app", key: "uri" }],
+  ["1e3/on", { name: "1e3", key: "on" }],
+])(
+  "with --store-secret %s the pods read %j, whatever HEDGEROW_STORE has",
+  async (flag, secretKeyRef) => {
+    for (const store of [STORE, "postgres://shop:hidden@db.example/shop"]) {
+      const { stdout } = await cli(["k8s", "manifest", "--store-secret", flag], {
+        HEDGEROW_STORE: store,
+      });
+      expect(stdout).not.toMatch(/kind: Secret|hidden|store-hash|iam\.gke\.io/);
+      const { env } = podOf(resourcesOf(stdout)).container;
+      expect(env).toContainEqual({ name: "HEDGEROW_STORE", valueFrom: { secretKeyRef } });
+    }
+  },
+);
+
+test("a URL in --store-secret is refused without its password", async () => {
+  const url = "postgres://shop:hidden@db.example/shop";
+  const { code, stderr } = await cli(["k8s", "manifest", "--store-secret", url]);
+  expect(code).toBe(2);
+  expect(stderr).not.toContain("hidden");
+});
+
+describe("--root-cert", () => {
+  const DATABASE = "postgres://db.example/shop";
+
+  async function certificate(): Promise<{ path: string; pem: string }> {
+    const path = join(await temporaryFolder(), "root.pem");
+    await writeCertificate(path);
+    return { path, pem: await Bun.file(path).text() };
+  }
+
+  test.each(["binary", "attach", "sidecar", "library"])(
+    "in mode %s mounts the file that PGSSLROOTCERT names",
+    async (mode) => {
+      const { path, pem } = await certificate();
+      const service = mode === "binary" ? [] : ["--service-image", "orders"];
+      const flags = ["--mode", mode, ...service, "--store-secret", "db", "--root-cert", path];
+      const { ConfigMap, Deployment } = await manifest(...flags);
+      expect(ConfigMap.data).toEqual({ "root.pem": pem });
+      const pod = Deployment.spec.template.spec;
+      const volume = pod.volumes.find(
+        ({ configMap }) => configMap?.name === ConfigMap.metadata.name,
+      );
+      const mount = nodeOf(pod).volumeMounts.find(({ name }) => name === volume?.name);
+      expect(startOf(nodeOf(pod), {}).env).toMatchObject({
+        PGSSLMODE: "verify-full",
+        PGSSLROOTCERT: `${mount?.mountPath}/root.pem`,
+      });
+    },
+  );
+
+  test("takes all certificates of a file from Windows, and no private key", async () => {
+    const [first, second] = [await certificate(), await certificate()];
+    const key = await Bun.file(`${first.path}.key`).text();
+    await Bun.write(first.path, `\uFEFF${first.pem}${key}${second.pem}`.replaceAll("\n", "\r\n"));
+    const { ConfigMap } = await manifest("--store-secret", "db", "--root-cert", first.path);
+    expect(ConfigMap.data["root.pem"]).toBe(first.pem + second.pem);
+  });
+
+  test("with another certificate changes the pod's template", async () => {
+    const templateWith = async ({ path }: { path: string }) =>
+      (await manifest("--store-secret", "db", "--root-cert", path)).Deployment.spec.template;
+    const first = await certificate();
+    expect(await templateWith(first)).toEqual(await templateWith(first));
+    expect(await templateWith(await certificate())).not.toEqual(await templateWith(first));
+  });
+
+  test.each([
+    ["?sslrootcert=a.pem", ""],
+    ["?sslrootcert=a.pem&sslmode=verify-ca", "?sslmode=verify-ca"],
+    ["?schema=a&sslrootcert=system", "?schema=a"],
+  ])("removes sslrootcert from %s", async (query, rest) => {
+    const { path } = await certificate();
+    const { Secret } = await manifest("--store", DATABASE + query, "--root-cert", path);
+    expect(Secret.stringData.url).toBe(DATABASE + rest);
+  });
+
+  test("is suggested for a URL that names a file, which stays in the URL", async () => {
+    const url = `${DATABASE}?sslrootcert=global-bundle.pem`;
+    const { stdout, stderr } = await cli(["k8s", "manifest", "--store", url]);
+    expect(stderr).toContain("give --root-cert FILE");
+    expect(resourcesOf(stdout).Secret.stringData.url).toBe(url);
+    await manifest("--store", `${DATABASE}?sslrootcert=system`);
+  });
+
+  test("refuses more certificates than kubectl can apply", async () => {
+    const { path, pem } = await certificate();
+    await Bun.write(path, pem.repeat(500));
+    const { code, stderr } = await cli([
+      "k8s",
+      "manifest",
+      "--store-secret",
+      "db",
+      "--root-cert",
+      path,
+    ]);
+    expect([code, stderr]).toEqual([2, expect.stringContaining("more than 250 KiB")]);
+  });
 });
 
 test("a new password changes the pod's template, and equal flags do not", async () => {
@@ -397,6 +509,12 @@ test.each([
   [["--store", "none"], "docs/operate/deploy.md has what pods without one need"],
   [["--store", "sqlite:./x.db"], "pods share no file: give postgres://"],
   [["--store", "spanner:projects/p/instances/I/databases/dd"], 'instance "I": use 2 to 64'],
+  [["--store-secret", "Two"], "give the name of a Secret"],
+  [["--store-secret", "db/"], "give the name of a Secret"],
+  [["--store-secret", "db", "--store", STORE], "give one of them"],
+  [["--root-cert", "root.pem"], "is for PostgreSQL"],
+  [["--root-cert", "missing.pem", "--store-secret", "db"], "cannot be read (ENOENT)"],
+  [["--root-cert", join(root, "package.json"), "--store-secret", "db"], "has no certificate"],
   [["--name", "Two"], "give lower-case letters"],
   [["--name", "2"], "beginning with a letter"],
   [["--name", "ends-"], "give lower-case letters"],

@@ -5,6 +5,7 @@ interface Probe {
 }
 
 export interface Container {
+  name: string;
   image: string;
   args?: string[];
   env: {
@@ -13,10 +14,12 @@ export interface Container {
     valueFrom?: { fieldRef?: { fieldPath: string }; secretKeyRef?: { name: string; key: string } };
   }[];
   ports: { name: string; containerPort: number }[];
+  startupProbe: { tcpSocket: { port: string } };
   livenessProbe: Probe;
   readinessProbe: Probe;
   lifecycle: { preStop: { sleep: { seconds: number } } };
   volumeMounts: { name: string; mountPath: string; readOnly?: boolean }[];
+  resources: { requests: Labels };
   securityContext: unknown;
 }
 
@@ -27,7 +30,11 @@ export interface Pod {
   securityContext: { runAsUser: number; runAsGroup: number; fsGroup: number };
   terminationGracePeriodSeconds: number;
   topologySpreadConstraints: { labelSelector: { matchLabels: Labels } }[];
-  volumes: { name: string; secret?: { secretName: string; defaultMode: number } }[];
+  volumes: {
+    name: string;
+    secret?: { secretName: string; defaultMode: number };
+    configMap?: { name: string };
+  }[];
 }
 
 type Labels = Record<string, string>;
@@ -40,6 +47,8 @@ interface Resource<Spec = never> {
 export interface Resources {
   /** Only with `--new-tokens`, or with the URL of a PostgreSQL store. */
   Secret: Resource & { stringData: Labels };
+  /** Only with a root certificate. */
+  ConfigMap: Resource & { data: Labels };
   /** Only with `--service-monitor`. */
   ServiceMonitor: Resource<{
     endpoints: [{ port: string; authorization?: { credentials: { name: string; key: string } } }];
@@ -81,4 +90,9 @@ export function startOf(
     env[name] = fields[valueFrom?.fieldRef?.fieldPath ?? ""] ?? filled(value);
   }
   return { env, args: (container.args ?? []).map(filled) };
+}
+
+/** The container in which the pod's node runs. */
+export function nodeOf({ initContainers, containers }: Pod): Container {
+  return (initContainers ?? containers)[0];
 }

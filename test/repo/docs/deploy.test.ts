@@ -1,22 +1,29 @@
 // Follows operate/deploy.md on a real PostgreSQL, with pods as processes.
 import { expect, test } from "bun:test";
-import { cp, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { attach } from "../../../src/client/node.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 import { freePort } from "../../kit/ports.ts";
 import { findPostgres } from "../../kit/postgres/server.ts";
 import { until } from "../../kit/wait.ts";
+import { writeCertificate } from "../deploy/certificate.ts";
+import { writeKustomization } from "../deploy/kustomize.ts";
 import { type Container, resourcesOf } from "../deploy/resources.ts";
 import { LoopbackNamespace } from "./loopback-namespace.ts";
 import { managedPostgres } from "./managed-postgres.ts";
-import { ROOT } from "./manual.ts";
 import { blockWith, runCommands } from "./shell.ts";
 import { testProgram } from "./test-program.ts";
 
 const PAGE = "docs/operate/deploy.md";
 const TIMEOUT_MS = 180_000;
 const hasTools = findPostgres() !== null && Bun.which("kubectl") !== null;
+const KUSTOMIZATION = blockWith(PAGE, "resources: [../postgres]");
+const ROOT_CERT = blockWith(PAGE, "root-cert]");
+/** The commands of step 5: the first applies the kustomization, the others wait for the pods and print the status. */
+const [APPLY = "", ...CHECKS] = blockWith(PAGE, "apply -k").split("\n");
+const CHECK = CHECKS.join("\n");
+const MEMBER = / (leader|follower) +participant /g;
 
 /** Runs steps 2 to 4, and then the commands that start the nodes. */
 async function deploy(namespace: LoopbackNamespace, start: string): Promise<string> {
@@ -26,11 +33,32 @@ async function deploy(namespace: LoopbackNamespace, start: string): Promise<stri
   return namespace.run(url + blockWith(PAGE, "secret generic hedgerow-clients") + start);
 }
 
+/** Like `deploy`, on a PostgreSQL that needs TLS. Its root certificate is `global-bundle.pem` beside the kustomization. */
+async function deployWithTls(
+  namespace: LoopbackNamespace,
+  start: string,
+  kustomization = "",
+): Promise<string> {
+  const { admin, requireTls } = await managedPostgres();
+  await admin(blockWith(PAGE, "CREATE ROLE"));
+  const ours = await writeKustomization(namespace.folder, kustomization);
+  const examples = await requireTls(join(ours, "global-bundle.pem"));
+  return namespace.run(
+    `export PGSSLROOTCERT=deploy/ours/global-bundle.pem
+    ${blockWith(PAGE, "export HEDGEROW_STORE", examples)}
+    ${blockWith(PAGE, "secret generic hedgerow-clients")}
+    ${start}`,
+  );
+}
+
+const WITH_ROOT_CERT = { " | kubectl": " --root-cert deploy/ours/global-bundle.pem | kubectl" };
+
 if (hasTools) {
   testProgram(PAGE, "client", "steps 2 to 7 end with the service's value", async (page) => {
     const namespace = await LoopbackNamespace.create();
-    const status = await deploy(namespace, blockWith(PAGE, "my-namespace --image"));
-    expect(status.match(/ (leader|follower) +participant /g)).toHaveLength(3);
+    await writeKustomization(namespace.folder, KUSTOMIZATION);
+    const status = await deploy(namespace, `${APPLY}\n${CHECK}`);
+    expect(status.match(MEMBER)).toHaveLength(3);
 
     const { env } = Bun.YAML.parse(blockWith(PAGE, "key: service-token")) as Container;
     const variables = namespace.envOf(env);
@@ -51,22 +79,62 @@ if (hasTools) {
   });
 }
 
-test.skipIf(!hasTools)(
-  "the kustomization of operate/deploy.md starts nodes on the database of its Secret",
-  async () => {
+test.skipIf(!hasTools).each([
+  ["deploy/postgres with patches", APPLY, KUSTOMIZATION + ROOT_CERT + blockWith(PAGE, "patches:")],
+  ["deploy/attach", APPLY, (KUSTOMIZATION + ROOT_CERT).replaceAll("../postgres", "../attach")],
+  [
+    "deploy/sharded on ../postgres",
+    `sed -i 's,- ../kubernetes,- ../postgres,' deploy/sharded/kustomization.yaml\n${APPLY}`,
+    KUSTOMIZATION.replace("../postgres", "../sharded") + ROOT_CERT,
+  ],
+  [
+    "the sidecar's command",
+    blockWith("docs/guide/sidecar.md", "--mode sidecar", WITH_ROOT_CERT),
+    "",
+  ],
+  [
+    "a URL with sslrootcert in --store",
+    blockWith(PAGE, "my-namespace --image", {
+      ...WITH_ROOT_CERT,
+      "--store-secret hedgerow-store": '--store "$HEDGEROW_STORE&sslrootcert=elsewhere.pem"',
+    }),
+    "",
+  ],
+])(
+  "the pods of %s verify PostgreSQL with the mounted root certificate",
+  async (_, start, kustomization) => {
     const namespace = await LoopbackNamespace.create();
-    const folder = join(namespace.folder, "deploy");
-    await cp(join(ROOT, "deploy/kubernetes"), join(folder, "kubernetes"), { recursive: true });
-    await Bun.write(
-      join(folder, "ours/kustomization.yaml"),
-      blockWith(PAGE, "kind: Kustomization"),
-    );
-    const check = blockWith(PAGE, "my-namespace --image").replace(/^hedgerow k8s .*/, "");
-    const status = await deploy(namespace, blockWith(PAGE, "apply -k") + check);
-    expect(status.match(/ (leader|follower) +participant /g)).toHaveLength(3);
+    const status = await deployWithTls(namespace, `${start}\n${CHECK}`, kustomization);
+    expect(status.match(MEMBER)).toHaveLength(3);
   },
   TIMEOUT_MS,
 );
+
+test.skipIf(!hasTools)(
+  "with the root certificate of another authority, a pod does not start",
+  async () => {
+    const namespace = await LoopbackNamespace.create();
+    await writeCertificate(join(namespace.folder, "other.pem"));
+    const start = `cp other.pem deploy/ours/global-bundle.pem\n${APPLY}\n${CHECK}`;
+    await expect(deployWithTls(namespace, start, KUSTOMIZATION + ROOT_CERT)).rejects.toThrow(
+      /the pod ended: .*certificate/s,
+    );
+  },
+  TIMEOUT_MS,
+);
+
+if (hasTools) {
+  testProgram(PAGE, "service", "starts with the mounted root certificate", async (page) => {
+    const namespace = await LoopbackNamespace.create();
+    await deployWithTls(namespace, blockWith(PAGE, "--mode library", WITH_ROOT_CERT));
+    const port = freePort();
+    await page.start({
+      edit: (source) => source.replace(":9090", `127.0.0.1:${port}`),
+      env: await namespace.nodeEnv("orders"),
+    });
+    await until("the pod is ready", async () => (await ask(port, "/readyz")) === "200 ok", 20_000);
+  });
+}
 
 test.skipIf(!hasTools)(
   "with the manifest for an attached service, a process attaches with its container's token, and gets a key's message",

@@ -1,5 +1,5 @@
 // Stands in for Kubernetes: it takes the manual's `kubectl` commands, and runs the pods of a Deployment as processes on loopback.
-import { writeFile } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { type Process, PROGRAM } from "../../kit/cli/process-kit.ts";
@@ -7,7 +7,13 @@ import { startProcess } from "../../kit/cli/serve-kit.ts";
 import { freePort } from "../../kit/ports.ts";
 import { until } from "../../kit/wait.ts";
 import { kustomize } from "../deploy/kustomize.ts";
-import { type Container, type Resources, startOf } from "../deploy/resources.ts";
+import {
+  type Container,
+  nodeOf,
+  type Pod as PodSpec,
+  type Resources,
+  startOf,
+} from "../deploy/resources.ts";
 import { runCommands } from "./shell.ts";
 
 const NAMESPACE = "my-namespace";
@@ -26,6 +32,8 @@ interface Pod {
   /** Address of the HTTP listener, which stands for port 9090. */
   readonly http: string;
   readonly env: Readonly<Record<string, string>>;
+  /** Replaces the path of a volume by its folder. */
+  readonly mounted: (text: string) => string;
 }
 
 export class LoopbackNamespace {
@@ -36,6 +44,7 @@ export class LoopbackNamespace {
   readonly #resources = new Map<string, Resource>();
   readonly #pods: Pod[] = [];
   #previousImage = "";
+  #volumeCount = 0;
 
   private constructor(readonly folder: string) {}
 
@@ -89,6 +98,11 @@ export class LoopbackNamespace {
     return this.envOf(this.#deployment().template.spec.containers[0].env);
   }
 
+  /** The variables of the container in which a Deployment's node runs, with the paths of its mounted files. */
+  async nodeEnv(deployment: string): Promise<Record<string, string>> {
+    return (await this.#prepareNode(deployment)).env;
+  }
+
   async #kubectl(words: readonly string[]): Promise<string> {
     const line = words.join(" ");
     const last = words.at(-1) ?? "";
@@ -128,26 +142,21 @@ export class LoopbackNamespace {
     return value;
   }
 
-  #deployment(): Resources["Deployment"]["spec"] {
-    return (this.#resources.get("Deployment/hedgerow") as unknown as Resources["Deployment"]).spec;
+  #deployment(name = "hedgerow"): Resources["Deployment"]["spec"] {
+    return (this.#resources.get(`Deployment/${name}`) as unknown as Resources["Deployment"]).spec;
   }
 
   #setImage(image: string): void {
-    const [container] = this.#deployment().template.spec.containers;
+    const container = nodeOf(this.#deployment().template.spec);
     this.#previousImage = container.image;
     container.image = image;
   }
 
   /** Starts a new pod before each old one stops, as the manifest's strategy does. */
   async #rollOut(): Promise<void> {
-    const { replicas, template } = this.#deployment();
-    const [container] = template.spec.initContainers ?? template.spec.containers;
-    const secretName = template.spec.volumes.find(({ secret }) => secret)?.secret?.secretName ?? "";
-    await writeFile(join(this.folder, "tokens"), this.#secret(secretName, "tokens"), {
-      mode: 0o640,
-    });
+    const { replicas } = this.#deployment();
     for (let started = 0; started < replicas; started++) {
-      this.#pods.push(await this.#startPod(container));
+      this.#pods.push(await this.#startPod());
       if (this.#pods.length <= replicas) continue;
       const { process } = this.#firstPod();
       this.#pods.shift();
@@ -156,11 +165,49 @@ export class LoopbackNamespace {
     }
   }
 
-  async #startPod(container: Container): Promise<Pod> {
+  /** Mounts the volumes of the node's container, and resolves its variables. */
+  async #prepareNode(deployment?: string) {
+    const pod = this.#deployment(deployment).template.spec;
+    const container = nodeOf(pod);
+    const folders = new Map<string, string>();
+    for (const { name, mountPath } of container.volumeMounts) {
+      const volume = pod.volumes.find((volume) => volume.name === name);
+      if (volume === undefined) throw new Error(`the pod has no volume ${name}`);
+      folders.set(mountPath, await this.#writeVolume(volume));
+    }
+    const mounted = (text: string) => {
+      if (!text.startsWith("/")) return text;
+      for (const [path, folder] of folders)
+        if (`${text}/`.startsWith(`${path}/`)) return folder + text.slice(path.length);
+      throw new Error(`no volume has ${text}`);
+    };
+    const variables = Object.entries(this.envOf(container.env));
+    const env = Object.fromEntries(variables.map(([name, value]) => [name, mounted(value)]));
+    return { container, env, mounted };
+  }
+
+  /** Makes a folder with the keys of the volume's Secret or ConfigMap as files. */
+  async #writeVolume({ secret, configMap }: PodSpec["volumes"][number]): Promise<string> {
+    const folder = join(this.folder, `volume-${this.#volumeCount++}`);
+    await mkdir(folder);
+    const source = secret
+      ? `Secret/${secret.secretName}`
+      : configMap && `ConfigMap/${configMap.name}`;
+    if (source === undefined) return folder;
+    const resource = this.#resources.get(source);
+    if (resource === undefined) throw new Error(`no ${source}`);
+    for (const [key, text] of Object.entries({ ...resource.data, ...resource.stringData })) {
+      const content = secret ? this.#secret(secret.secretName, key) : text;
+      await writeFile(join(folder, key), content, { mode: secret?.defaultMode });
+    }
+    return folder;
+  }
+
+  async #startPod(): Promise<Pod> {
+    const { container, env, mounted } = await this.#prepareNode();
     const { image, readinessProbe } = container;
     const http = `127.0.0.1:${freePort()}`;
-    const variables = Object.entries(this.envOf(container.env));
-    const env = Object.fromEntries(variables.map(([name, value]) => [name, this.#mounted(value)]));
+    if (env.HEDGEROW_ROUTE) env.HEDGEROW_ROUTE = `127.0.0.1:${freePort()}`;
     const listeners: Record<string, string> = {
       "$(POD_IP):8080": `127.0.0.1:${freePort()}`,
       ":9090": http,
@@ -178,13 +225,13 @@ export class LoopbackNamespace {
       },
       START_MS,
     );
-    return { process, image, http, env };
+    return { process, image, http, env, mounted };
   }
 
   async #exec(words: readonly string[]): Promise<string> {
-    const { image, http, env } = this.#firstPod();
+    const { image, http, env, mounted } = this.#firstPod();
     const defaults = { HEDGEROW_SERVER: `http://${http}`, HEDGEROW_HTTP_ADDR: http };
-    const args = words.map((word) => this.#mounted(word));
+    const args = words.map(mounted);
     const command = startProcess(
       args,
       this.folder,
@@ -193,11 +240,6 @@ export class LoopbackNamespace {
     );
     if ((await command.ended()) !== 0) throw new Error(command.stdout + command.stderr);
     return command.stdout;
-  }
-
-  /** Replaces the paths of the pod's volumes by the folder. */
-  #mounted(text: string): string {
-    return text.replace(/^(\/etc\/hedgerow\/clients|\/data)\b/, this.folder);
   }
 
   #commandOf(image: string): readonly string[] {

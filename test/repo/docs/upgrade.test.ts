@@ -29,7 +29,8 @@ test.skipIf(findPostgres() === null || Bun.which("kubectl") === null)(
       `hedgerow() { '${process.execPath}' '${older}' "$@"; }
       ${blockWith(DEPLOY, "export HEDGEROW_STORE", examples)}
       ${blockWith(DEPLOY, "secret generic hedgerow-clients")}
-      ${blockWith(DEPLOY, "my-namespace --image", { "0.5.0": "0.2.0" })}
+      ${blockWith(DEPLOY, "my-namespace --image", { "0.5.0": "0.2.0", "--store-secret hedgerow-store": "" })}
+      kubectl -n my-namespace rollout status deployment/hedgerow
       ${IN_POD} put before old ${TOKEN}`,
     );
     expect(await namespace.run(blockWith(PAGE, "--version"))).toStartWith("0.2.0\n");

@@ -56,6 +56,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   schedules: ["test/simulation/slow/schedules.test.ts", "test/interop/cron.test.ts"],
   spill: ["test/process/spill.test.ts", "test/unit/spill/memory.test.ts"],
   streams: ["test/process/streams.test.ts", "test/process/unread.test.ts"],
+  transfer: ["test/process/measured/transfer.test.ts"],
   updates: ["test/interop/update-trial.test.ts"],
 };
 

@@ -1,6 +1,8 @@
+import { CallGate } from "../concurrency/call-gate.ts";
 import { messageOf } from "../errors.ts";
 import type { Election } from "../leader/election.ts";
 import { HEAD_START_MS } from "../leader/leader-handover.ts";
+import { DRAIN_MS } from "../messaging/service-bounds.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Timer } from "../runtime/runtime.ts";
 import { type GrantableClaim, GrantLedger, type GrantLedgerOptions } from "./grant-ledger.ts";
@@ -30,10 +32,14 @@ export interface GrantedLeadershipOptions extends Omit<GrantLedgerOptions, "onEn
  */
 export class GrantedLeadership<Process extends Grantee> implements GrantedRole<Process> {
   readonly ledger: GrantLedger<Process>;
+  /** Counts the messages to the leader that a process is handling. */
+  readonly deliveries = new CallGate();
   readonly #pacer: TermPacer;
   #active: Process | null = null;
   /** Token of the term that this node is about to release. */
   #endingToken: number | null = null;
+  /** Set while responses still list the ending term, for the sake of its running handlers. */
+  #drain: { readonly token: number; readonly ended: Promise<void> } | null = null;
   /** The head start that this node gives to others, for the lock that the term of `token` has left free. */
   #headStart = { token: -1, until: 0 };
   #backOff = { ms: 0, until: 0 };
@@ -60,9 +66,16 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
     return this.options.election.lease.heldForMs;
   }
 
+  /** The term under which messages are delivered; null if this node does not lead, or its term is ending. */
+  get term(): GrantableClaim | null {
+    const token = this.#heldToken;
+    const isOpen = token !== null && token !== this.#endingToken && !this.#isStopped;
+    return isOpen ? { shard: 0, token } : null;
+  }
+
   claims(): GrantableClaim[] {
-    const token = this.options.election.lease.heldLease()?.token;
-    const isGrantable = token !== undefined && token !== this.#endingToken && !this.#isStopped;
+    const token = this.#heldToken;
+    const isGrantable = token !== null && (this.term !== null || token === this.#drain?.token);
     return isGrantable ? [{ shard: 0, token }] : [];
   }
 
@@ -88,13 +101,17 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
   }
 
   /**
-   * Withdraws the grant before a release. The current term is not granted again. Resolves when no process counts on any
-   * term of this node. Returns null if none does.
+   * Drains the running handlers, and withdraws the grant before a release. The current term is not granted again.
+   * Resolves when no process counts on any term of this node. Returns null if there is nothing to wait for.
    */
   endGrant(): Promise<void> | null {
-    this.#endingToken = this.options.election.lease.heldLease()?.token ?? this.#endingToken;
-    for (const process of this.ledger.withdrawAll()) process.requestRenewal();
-    return this.ledger.emptied();
+    const token = this.#heldToken;
+    if (token !== null && token !== this.#endingToken) {
+      this.#endingToken = token;
+      if (this.deliveries.count > 0) this.#drain ??= { token, ended: this.#awaitDeliveries() };
+    }
+    if (this.#drain === null) return this.#withdrawGrants();
+    return this.#drain.ended.then(() => this.#withdrawGrants() ?? undefined);
   }
 
   /** Like `endGrant`, but no later term is granted either. */
@@ -104,9 +121,25 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
     return this.endGrant();
   }
 
+  get #heldToken(): number | null {
+    return this.options.election.lease.heldLease()?.token ?? null;
+  }
+
+  /** The withdrawal aborts the signals of running handlers, which would fail their messages. */
+  async #awaitDeliveries(): Promise<void> {
+    await this.deliveries.drained(this.options.clock, DRAIN_MS);
+    this.#drain = null;
+  }
+
+  #withdrawGrants(): Promise<void> | null {
+    for (const process of this.ledger.withdrawAll()) process.requestRenewal();
+    return this.ledger.emptied();
+  }
+
   #onGrantEnded(): void {
+    const { term } = this;
     // A later term may have waited for the end of this grant.
-    if (this.claims().some((claim) => !this.ledger.isSpent(claim))) this.#active?.requestRenewal();
+    if (term !== null && !this.ledger.isSpent(term)) this.#active?.requestRenewal();
     this.#review();
   }
 
@@ -114,8 +147,8 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
   #review(): void {
     const { clock, election } = this.options;
     this.#timer?.cancel();
-    const [claim] = this.claims();
-    if (claim === undefined || this.#isChanging) return;
+    const claim = this.term;
+    if (claim === null || this.#isChanging) return;
     if (this.#active !== null && !this.ledger.isSpent(claim)) return;
     const { mayEndTerm } = this.#pacer;
     if (mayEndTerm && this.#active !== null) {
@@ -147,7 +180,7 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
   async #replaceToken(token: number): Promise<void> {
     const { finishTerm, election } = this.options;
     await finishTerm();
-    if (this.claims()[0]?.token !== token) return;
+    if (this.term?.token !== token) return;
     await election.lease.replaceToken(token, "the grant of an attached process has ended");
   }
 
@@ -155,7 +188,7 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
     const { clock, finishTerm, election } = this.options;
     await this.endGrant();
     await finishTerm();
-    if (election.lease.heldLease()?.token !== token || this.#isStopped) return;
+    if (this.#heldToken !== token || this.#isStopped) return;
     const ms = Math.min(BACK_OFF_MS.max, Math.max(BACK_OFF_MS.min, 2 * this.#backOff.ms));
     this.#backOff = { ms, until: clock.now() + ms };
     await election.release("no attached process leads here, and another member has one");

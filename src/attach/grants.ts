@@ -132,7 +132,7 @@ export class Grants {
 
   /** The grant under which messages to the leader are delivered; null if there is none. */
   leaderGrant(): ListedGrant | null {
-    return listedGrant(this.leadership, this.leadership?.claims()[0] ?? null);
+    return listedGrant(this.leadership, this.leadership?.term ?? null);
   }
 
   /** The grant under which messages for a shard's keys are delivered; null if there is none. */

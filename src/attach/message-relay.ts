@@ -38,6 +38,8 @@ interface Destination {
   readonly handler: string;
   readonly role: "handlesSend" | "handlesKey";
   readonly calls: CallLimiter;
+  /** Counts the messages that a process has. A shard's claim counts those of its keys by itself. */
+  readonly deliveries?: CallGate | undefined;
   /** The grant to deliver under; null if no process uses one. Throws if this node has lost the claim. */
   grant(message: OutgoingMessage): ListedGrant | null;
   /** The error that makes the sender look for the leader or the owner again. */
@@ -69,6 +71,7 @@ export class MessageRelay {
       handler: "onSend",
       role: "handlesSend",
       calls: limiter(),
+      deliveries: grants.leadership?.deliveries,
       grant() {
         if (node.election?.isLeader !== true) throw notLeaderError("send: this node does not lead");
         return grants.leaderGrant();
@@ -177,7 +180,8 @@ export class MessageRelay {
   #deliver(to: Destination, message: OutgoingMessage): Promise<DeliveryOutcome> {
     const grant = this.#reachableGrant(to, message);
     if (grant === null) return Promise.resolve({ case: "undelivered" });
-    return grant.attachment.outbox.deliver(message, grant.token);
+    const deliver = () => grant.attachment.outbox.deliver(message, grant.token);
+    return to.deliveries?.run(deliver) ?? deliver();
   }
 
   /** The grant of a process that has an open stream; null if there is none. Throws `no_handler`. */

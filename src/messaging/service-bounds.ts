@@ -10,3 +10,6 @@ export const SERVICE_BOUNDS: CallBounds = {
 
 /** Maximum characters of a service's error that the sender gets. */
 export const MAX_ERROR_CHARACTERS = 500;
+
+/** Maximum milliseconds for which a planned hand-over waits for the running handlers of an attached process. */
+export const DRAIN_MS = 500;

@@ -1,4 +1,5 @@
 import { messageOf } from "../errors.ts";
+import { DRAIN_MS } from "../messaging/service-bounds.ts";
 import { type Operation, sleep } from "../runtime/operation.ts";
 import type { CallOptions, Timer } from "../runtime/runtime.ts";
 import type { SessionRow, ShardRow, ShardToken } from "../store/shard-ports.ts";
@@ -20,8 +21,6 @@ const CHECK_AGAIN_MS = 50;
 const ASK_TIMEOUT_MS = 3_000;
 /** Milliseconds for which a request for shards waits for their grants, after the work's grace period. */
 const CONFIRM_MS = 1_000;
-/** Maximum milliseconds for which a move waits for the running handlers of an attached process. */
-const DRAIN_MS = 500;
 /** Milliseconds for which a stopping node waits until other nodes have taken its shards. */
 const HAND_OVER_MS = 2_000;
 

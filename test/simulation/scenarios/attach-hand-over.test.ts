@@ -93,6 +93,44 @@ describe.each([...PATHS])("$name", ({ moves, begin }) => {
   });
 });
 
+describe.each(PATHS.filter(({ moves }) => moves.includes("leader")))(
+  "$name while the process handles a message to the leader",
+  ({ begin }) => {
+    function handling() {
+      const story = new AttachStory({ leaseMs: 1_000 }); // renews twice during the drain
+      const process = story.attachAll({ roles: { leads: true, handlesSend: true, owns: true } });
+      const sender = (story.except(process)[0] as AttachedProcess).node.core.messaging;
+      const reply = sender.send("running");
+      story.until("the delivery", 100, () => process.deliveries.length === 1);
+      begin(story, process);
+      story.pass(400);
+      expect(process.token("leader")).not.toBeNull();
+      return { story, process, sender, reply };
+    }
+
+    test("withdraws the grant after the reply, and leaves later messages to the next leader", () => {
+      const { story, process, sender, reply } = handling();
+      void sender.send("later");
+      story.pass(20);
+      process.reply();
+      story.until("the loss", 20, () => process.token("leader") === null);
+      expect(story.value(reply)).toHaveLength(0);
+      story.until(
+        "the next leader's delivery",
+        2_000,
+        () => story.leading?.deliveries.length === 1,
+      );
+      expect(process.deliveries).toHaveLength(1);
+      expect([...story.overlaps, ...story.wrong]).toEqual([]);
+    });
+
+    test("withdraws the grant after half a second without a reply", () => {
+      const { story, process } = handling();
+      story.until("the loss", 150, () => process.token("leader") === null);
+    });
+  },
+);
+
 describe("a node that no other node reaches", () => {
   function cutOff(protections: boolean): string[] {
     const story = new AttachStory({ protections, leaseMs: 10_000 });

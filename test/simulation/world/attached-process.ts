@@ -40,6 +40,8 @@ export class AttachedProcess {
   renewals = 0;
   /** Each grant that the process has gained. */
   readonly gained: { readonly what: Granted; readonly token: string }[] = [];
+  /** Numbers of the deliveries that the node has sent. They get no result before `reply`. */
+  readonly deliveries: bigint[] = [];
   #roles: NonNullable<AttachedProcessOptions["roles"]>;
   #attachment: string | null = null;
   #sequence = 0n;
@@ -79,6 +81,18 @@ export class AttachedProcess {
   setRoles(roles: NonNullable<AttachedProcessOptions["roles"]>): void {
     this.#roles = roles;
     this.#renewIn(0);
+  }
+
+  /** Gives all deliveries an empty reply. */
+  reply(): void {
+    const request = create(wire.FinishDeliveriesRequestSchema, {
+      attachment: this.#attachment ?? "",
+      results: this.deliveries.map((number) => ({ number })),
+    });
+    this.#call(
+      (server) => server.finish(request),
+      () => {},
+    );
   }
 
   /** Detaches, and ends the process. */
@@ -128,7 +142,9 @@ export class AttachedProcess {
   async #watch(server: AttachServer, attachment: string): Promise<void> {
     const request = create(wire.WatchAttachmentRequestSchema, { attachment });
     try {
-      for await (const { renewNow } of server.watch(request, new AbortController().signal)) {
+      const responses = server.watch(request, new AbortController().signal);
+      for await (const { renewNow, deliveries = [] } of responses) {
+        this.deliveries.push(...deliveries.map(({ number = 0n }) => number));
         if (renewNow === true) this.#send(this.machine, () => this.#renewIn(0));
       }
     } catch (error) {

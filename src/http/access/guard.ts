@@ -1,5 +1,6 @@
 import { cors as connectCors } from "@connectrpc/connect";
 import { isIpAddress, isLoopback, isWildcard } from "../../runtime/hosts.ts";
+import { ATTACHMENT_HEADER } from "../dismissal.ts";
 import { FLAG_NAMES, type SettingNames } from "../setting-names.ts";
 
 /** Rules against requests that malicious pages make browsers send. */
@@ -97,7 +98,7 @@ function hostnameOf(host: string): string {
 
 const PREFLIGHT_MAX_AGE_S = 7200;
 /** Headers that pages may send: those of Connect and gRPC-Web, and the token. */
-const ALLOWED_HEADERS = [...connectCors.allowedHeaders, "Authorization"];
+const ALLOWED_HEADERS = [...connectCors.allowedHeaders, "Authorization", ATTACHMENT_HEADER];
 
 /** Whether the request is a preflight, by which a browser checks that a page may send a request. */
 export function isPreflight({ method, headers }: Request): boolean {

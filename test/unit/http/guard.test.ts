@@ -184,7 +184,7 @@ describe("the app", () => {
     const allowed = response.headers.get("access-control-allow-headers")?.toLowerCase();
     for (const name of [
       ...["content-type", "connect-protocol-version", "connect-timeout-ms"],
-      ...["grpc-timeout", "x-grpc-web", "x-user-agent", "authorization"],
+      ...["grpc-timeout", "x-grpc-web", "x-user-agent", "authorization", "hedgerow-attachment"],
     ])
       expect(allowed).toContain(name);
     expect(Number(response.headers.get("access-control-max-age"))).toBeGreaterThanOrEqual(600);

@@ -79,6 +79,25 @@ def test_a_canceled_handler_keeps_its_turn_until_it_has_ended(server: Node) -> N
     assert events == ["slow", "canceled, lost True", "ended", "next"]
 
 
+def test_an_error_that_is_false_fails_its_message_and_frees_the_key(server: Node) -> None:
+    class EmptyListError(Exception):
+        def __len__(self) -> int:
+            return 0
+
+    async def on_key(data: bytes, _: KeyMessage) -> bytes:
+        if not data:
+            raise EmptyListError
+        return data
+
+    async def main() -> None:
+        async with hedgerow.attach_async(server.url, on_key=on_key, timeout=LONG) as node:
+            with raises("handler_failed", "EmptyListError"):
+                await node.send_to_owner("k", "")
+            assert await node.send_to_owner("k", "next") == b"next"
+
+    asyncio.run(main())
+
+
 def test_a_loss_cancels_tasks_at_once_and_lets_a_quick_handler_reply(server: Node) -> None:
     events: list[str] = []
 

@@ -58,7 +58,7 @@ class Observers(Generic[Value]):
                         await observer.woken.wait()
                         continue
                     value, handled = observer.pending.popleft()
-                    if error := await run_callback(partial(function, value), stopping):
+                    if (error := await run_callback(partial(function, value), stopping)) is not None:
                         logger.error("%s failed", self._name, exc_info=error)
                     handled.set_result(None)
         finally:

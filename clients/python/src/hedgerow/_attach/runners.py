@@ -35,7 +35,7 @@ class TaskRunner:
 
         def end(task: asyncio.Task[object]) -> None:
             error = asyncio.CancelledError() if task.cancelled() else task.exception()
-            on_end(None if error else task.result(), error)
+            on_end(task.result() if error is None else None, error)
 
         task = asyncio.create_task(call())
         task.add_done_callback(end)

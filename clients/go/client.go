@@ -133,7 +133,8 @@ func (config Config) check() error {
 // under a lock or permit has 5 seconds to return, or its claim is left to expire: call Close from such work only with
 // `go`. Before that, a job has its [Grace] and 5 seconds, and may use locks. Later calls fail with [ErrStopped].
 //
-// An [AttachedNode] first gives up its leadership and keys, and waits up to 5 seconds for its handlers and tasks.
+// An [AttachedNode] first gives its running handlers half a second. Then it gives up its leadership and keys, and waits
+// up to 5 seconds for its handlers and tasks.
 //
 // Close is idempotent, and always returns nil: a claim that it cannot release ends with its lease.
 func (c *Client) Close() error {

@@ -155,7 +155,8 @@ class AsyncAttachedCluster(AsyncCluster):
     def owned(self, key: str) -> Owned[asyncio.Event] | None:
         """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
 
-        Only a process with `on_key`, `while_owner` or `observe_owned` owns keys.
+        Only a process with `on_key`, `while_owner` or `observe_owned` owns keys. Test the result before you pass it as
+        `fence`: a write with `fence=None` is not fenced.
 
         Example:
             if owned := node.owned("document-1"):
@@ -202,7 +203,8 @@ class AsyncAttachedCluster(AsyncCluster):
     async def observe_owned(self, observer: Callable[[OwnedChange], object]) -> Background:
         """Calls `observer` when this process gains or loses keys, in order and one change at a time.
 
-        Handlers and tasks of gained keys wait for the observer, for up to a second.
+        It gets only later changes, and a process with `on_key` may own keys already. Handlers and tasks of gained keys
+        wait for the observer, for up to a second.
 
         Example:
             await node.observe_owned(forget_lost_documents)

@@ -19,11 +19,14 @@ const SYSTEM = "decodes data of the kernel";
 
 /** By file, folder, or beginning of both: the test, or the reason why the data cannot be invalid. */
 const TESTED_BY: Readonly<Record<string, string>> = {
+  "attach/attachments.ts": "matches an id with one pattern, only to choose the error",
   "cli/argument-encoding.ts": SYSTEM,
   "cli/client.ts": "command-line.test.ts",
   "cli/dev/": "decodes data of nodes that `dev` started, and of its dashboard",
   "cli/drill": "decodes data of other processes of the same drill",
   "cli/exit.ts": "parses the end of an error's message",
+  "cli/k8s/options.ts": "command-line.test.ts",
+  "cli/k8s/root-cert.ts": "copies PEM blocks into a manifest, and decodes none",
   "cli/keys/txn.ts": "command-line.test.ts",
   "cli/output.ts": "cli-replies.test.ts",
   "cli/transfer/": "import-files.test.ts",
@@ -36,6 +39,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "client/transport/node-http.ts": CHECKED_ADDRESS,
   "cli/spill/explain.ts": "parses the limit in an error of a node",
   "cli/values.ts": "flags.test.ts",
+  "hashing/xxh64.ts": "hashes any bytes",
   "hedge-peers/protocol.ts": "hedge-peers.test.ts",
   "http/access/access.ts": "client-access.test.ts",
   "http/body.ts": "client-api.test.ts",
@@ -47,6 +51,7 @@ const TESTED_BY: Readonly<Record<string, string>> = {
   "http/access/tokens.ts": "files.test.ts",
   "http/access/trusted-proxies.ts": "flags.test.ts",
   "http/connect/web-text.ts": "client-api.test.ts",
+  "launcher/download-bun.ts": "reads a package only to compare its pinned checksum",
   "lease/row-name.ts": "rows-cluster.test.ts",
   "lease/lock-holder.ts": "lock-holder.test.ts",
   "keys/read/cursor.ts": "cursors.test.ts",

@@ -43,6 +43,8 @@ table { border-collapse: collapse; width: 100%; }
 th, td { text-align: left; padding: 6px 12px 6px 0; }
 td { border-top: 1px solid var(--line); }
 td:not(:first-child), th { white-space: nowrap; }
+#attached table { table-layout: fixed; }
+#attached :is(td, th) { white-space: normal; overflow-wrap: anywhere; }
 th, dt { font-weight: 400; font-size: 13px; }
 
 /* Frame */

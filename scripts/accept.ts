@@ -13,6 +13,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   all: [
     "test/process/alerts.test.ts",
     "test/process/faults",
+    "test/interop/attach-trial.test.ts",
     "test/interop/client-trial.test.ts",
     "test/interop/update-trial.test.ts",
     "test/process/failover.test.ts",
@@ -32,6 +33,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     "test/process",
   ],
   alerts: ["test/process/alerts.test.ts"],
+  attach: ["test/interop/attach-trial.test.ts"],
   calls: ["test/process/many-calls.test.ts", "test/unit/cli/spare-descriptors.test.ts"],
   cleaning: [
     "test/process/measured/expiring-keys.test.ts",

@@ -150,5 +150,6 @@ export function injectProcessFaults(
 
 function isActive({ name, node }: ServiceProcess): boolean {
   const attached = node.core.attachServer?.processes() ?? [];
-  return attached.some(({ process, active }) => process === name && (active.leads || active.owns));
+  const { active = [] } = attached.find((process) => process.name === name) ?? {};
+  return active.includes("leadership") || active.includes("keys");
 }

@@ -1,14 +1,24 @@
 import { HedgerowError, messageOf } from "../errors.ts";
 import { BroadcastService } from "../gen/hedgerow/v1/broadcasts_pb.ts";
+import type { LeaderAccess } from "../leader/call-leader.ts";
 import { type PeerRoute, serve } from "../rpc/port.ts";
 import { sleep } from "../runtime/operation.ts";
-import type { MessagingOptions } from "./messaging.ts";
 
 const ATTEMPTS = 5;
 const ATTEMPT_MS = 2_000;
 const PAUSE_MS = 500;
 
 const { reportGap } = BroadcastService.method;
+
+export interface GapReporterOptions extends Pick<
+  LeaderAccess,
+  "runtime" | "peers" | "logger" | "self" | "shutdown"
+> {
+  /** Addresses of all members, including this node. */
+  readonly members: () => readonly string[];
+  /** Called when a broadcast may have missed this node's handler. */
+  readonly onBroadcastDropped?: (() => void) | undefined;
+}
 
 /**
  * Notifies each joining member that it may have missed this node's broadcasts. Only the sender knows that: a member that
@@ -21,7 +31,7 @@ export class GapReporter {
   });
   #hasBroadcast = false;
 
-  constructor(private readonly options: MessagingOptions) {}
+  constructor(private readonly options: GapReporterOptions) {}
 
   onBroadcast(): void {
     this.#hasBroadcast = true;

@@ -9,7 +9,7 @@ import { Operation } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { MAX_MESSAGE_BYTES } from "../limits.ts";
 import type * as api from "../api/messages.ts";
-import { GapReporter } from "./gap-reporter.ts";
+import { GapReporter, type GapReporterOptions } from "./gap-reporter.ts";
 import { HandlerRunner, type Message, messageBytes, newMessage } from "./handler-runner.ts";
 
 /** Default timeout of a broadcast, and minimum default timeout of `sendToLeader`, in milliseconds. */
@@ -27,16 +27,12 @@ export interface Handlers {
   readonly onStreamBroadcast?: api.StreamHandler | undefined;
 }
 
-export interface MessagingOptions extends LeaderAccess, Handlers {
-  /** Addresses of all members, including this node. */
-  readonly members: () => readonly string[];
+export interface MessagingOptions extends LeaderAccess, Handlers, GapReporterOptions {
   /** Default timeout of a message to the leader, and of opening a stream to it, in milliseconds. */
   readonly leaderTimeoutMs: number;
   readonly limits?: StreamLimits | undefined;
   /** Maximum running handlers of each kind. Default: no limit. */
   readonly maxCalls?: number | undefined;
-  /** Called when a broadcast may have missed this node's handler. */
-  readonly onBroadcastDropped?: (() => void) | undefined;
 }
 
 /** Messages to the leader and to all members. */

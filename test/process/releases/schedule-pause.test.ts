@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { dirname, join } from "node:path";
+import { type ScheduledRun, silentLogger } from "../../../src/index.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { RELEASE_83E23D28, RELEASE_104A0BD9 } from "../../kit/released.ts";
 import { start } from "../../kit/started.ts";
@@ -66,4 +67,33 @@ test("a roll-back ends a pause although no time is due", async () => {
   old.schedule(...yearly);
   await until("the pause has ended", async () => !(await isPaused()));
   expect(await operator.runs("job")).toEqual([]);
+}, 60_000);
+
+test("the worker of a released client obeys a pause at a current node", async () => {
+  const folder = await testFolder();
+  const source = dirname(await RELEASE_83E23D28.extract(join(folder, "old")));
+  const { connect }: typeof import("../../../src/client/node.ts") = await import(
+    join(source, "client/node.ts")
+  );
+  const store = `sqlite:${folder}/hedgerow.db`;
+  const node = await start({
+    store,
+    address: "127.0.0.1:0",
+    http: "127.0.0.1:0",
+    logger: silentLogger,
+  });
+  const missed = { time: Date.parse("2020-01-01"), attempt: 1, done: true };
+  await node.put("schedule/job", JSON.stringify(missed), { noAppend: true });
+  await using client = connect(node.httpUrl ?? "", { logger: silentLogger });
+  const attempts: number[] = [];
+  const failing = async ({ attempt }: ScheduledRun) => {
+    attempts.push(attempt);
+    if (attempt === 2) await node.pauseSchedule("job"); // control: the first failure was retried
+    throw new Error("no paper");
+  };
+  client.schedule("job", "0 0 1 1 *", failing, { timeZone: "UTC", retries: 9 });
+  const isSkipped = async () => (await client.runs("job"))[0]?.error === "the schedule was paused";
+  await until("the next retry is skipped", isSkipped, 30_000);
+  expect(attempts).toEqual([1, 2]);
+  expect(await client.schedules()).toMatchObject([{ name: "job", next: null }]);
 }, 60_000);

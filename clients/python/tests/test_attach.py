@@ -308,3 +308,19 @@ def test_without_a_store_broadcasts_and_the_sharder_work_and_nothing_leads(tmp_p
 
 def test_the_keys_of_the_tests_cover_all_shards() -> None:
     assert len({shard_of(key, SHARDS) for key in KEYS}) == SHARDS
+
+
+def test_a_write_with_the_none_of_an_unowned_key_as_its_fence_is_refused(server: Node) -> None:
+    with attach(server.url) as node:
+        node.put("k", "1")
+        writes: list[Any] = [
+            lambda: node.put("k", "2", fence=node.owned("k")),
+            lambda: node.update("k", lambda _: "2", fence=None),
+            lambda: node.transaction(put={"k": "2"}, fence=None),
+            lambda: node.delete("k", fence=None),
+            lambda: node.delete_prefix("k", fence=None),
+        ]
+        for write in writes:
+            with pytest.raises(TypeError, match="fence is None"):
+                write()
+        assert node.update("k", lambda value: f"{value}!").value == "1!"

@@ -152,3 +152,13 @@ def test_a_broadcast_reaches_each_process_and_outlasts_its_sender(server: Node) 
 def test_a_client_that_was_not_awaited_names_the_fix() -> None:
     with pytest.raises(RuntimeError, match="use `async with` or `await`"):
         hedgerow.attach_async("http://127.0.0.1:9").owned("k")
+
+
+def test_a_write_with_none_as_its_fence_is_refused(server: Node) -> None:
+    async def main() -> None:
+        async with hedgerow.attach_async(server.url, timeout=LONG) as node:
+            with pytest.raises(TypeError, match="fence is None"):
+                await node.put("k", "1", fence=node.owned("k"))
+            assert (await node.update("k", lambda value: f"{value}!")).value == "None!"
+
+    asyncio.run(main())

@@ -6,7 +6,7 @@ import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ._arguments import Seconds, check_type, seconds_of
 from ._calls import Calls
@@ -80,7 +80,9 @@ class Update:
         self.key = key
         self._updates = updates
         self._ttl = None if ttl is None else seconds_of("ttl", ttl, 1)
-        self._ephemeral, self._fence, self._direct_write = ephemeral, fence, direct_write
+        self._ephemeral, self._direct_write = ephemeral, direct_write
+        self._fence: dict[str, Any] = {} if fence is None else {"fence": fence}
+        """The argument for `put`. An attached client refuses `fence=None`."""
         seconds = updates.calls.timeout_of(timeout)
         self._deadline = now() + seconds
         self.last_start = self._deadline - seconds * _RESERVED_SHARE
@@ -135,7 +137,7 @@ class Update:
                 if_version=previous,
                 ttl=self._next_ttl(),
                 ephemeral=self._ephemeral,
-                fence=self._fence,
+                **self._fence,
                 direct_write=self._direct_write,
                 timeout=self.remaining(),
             )

@@ -16,6 +16,7 @@ from .._service import Service
 from .._signal import Signal
 from .._tasks import Background
 from .._types import Fence, Member
+from .fences import refusing_none_fence
 from .grant import Grant
 from .handler_call import Handler, current_callers
 from .process import AttachedProcess
@@ -110,6 +111,12 @@ class AsyncAttachedCluster(AsyncCluster):
         by_kind = {_KINDS[name]: Handler(name, function) for name, function in handlers.items()}
         self._process = AttachedProcess(self._facade, self._calls, connection, by_kind, on_gap, runner)
 
+    put = refusing_none_fence(AsyncCluster.put)
+    update = refusing_none_fence(AsyncCluster.update)
+    transaction = refusing_none_fence(AsyncCluster.transaction)
+    delete = refusing_none_fence(AsyncCluster.delete)
+    delete_prefix = refusing_none_fence(AsyncCluster.delete_prefix)
+
     def __await__(self) -> Generator[Any, None, Self]:
         return self.__aenter__().__await__()
 
@@ -155,8 +162,7 @@ class AsyncAttachedCluster(AsyncCluster):
     def owned(self, key: str) -> Owned[asyncio.Event] | None:
         """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
 
-        Only a process with `on_key`, `while_owner` or `observe_owned` owns keys. Test the result before you pass it as
-        `fence`: a write with `fence=None` is not fenced.
+        Only a process with `on_key`, `while_owner` or `observe_owned` owns keys.
 
         Example:
             if owned := node.owned("document-1"):

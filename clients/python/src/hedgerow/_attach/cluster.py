@@ -18,6 +18,7 @@ from .._tasks import Background
 from .._threads import has_greenlets
 from .._types import Member
 from .async_cluster import AsyncAttachedCluster, HandlerReply, connection_to, given
+from .fences import refusing_none_fence
 from .runners import ThreadRunner
 from .sigterm import handling_sigterm
 from .thread_pool import ThreadPool
@@ -147,8 +148,7 @@ class AttachedCluster(Cluster):
     def owned(self, key: str) -> Owned[threading.Event] | None:
         """Returns this process's ownership of a key, or None if it does not own the key now. Needs no I/O.
 
-        Only a process with `on_key`, `while_owner` or `observe_owned` owns keys. Test the result before you pass it as
-        `fence`: a write with `fence=None` is not fenced.
+        Only a process with `on_key`, `while_owner` or `observe_owned` owns keys.
 
         Example:
             if owned := node.owned("document-1"):
@@ -213,6 +213,11 @@ class AttachedCluster(Cluster):
         call = partial(self._call_in_thread, observer)
         return self._loop.run(self._async.observe(call, participants_only=participants_only))
 
+    put = refusing_none_fence(Cluster.put)
+    update = refusing_none_fence(Cluster.update)
+    transaction = refusing_none_fence(Cluster.transaction)
+    delete = refusing_none_fence(Cluster.delete)
+    delete_prefix = refusing_none_fence(Cluster.delete_prefix)
     owner_of = _blocking(AsyncAttachedCluster.owner_of)
     lookup = _blocking(AsyncAttachedCluster.lookup)
     send_to_owner = _blocking(AsyncAttachedCluster.send_to_owner)

@@ -7,6 +7,9 @@ export const ETCD_START = /^\{\s*"(header|kvs|count|more)"/;
 
 const LEASE_PROBLEM =
   "key has a lease, and etcdctl does not print its time: give such keys a lifetime with --lease-ttl";
+/** The output of `--keys-only` equals that of keys whose values are all empty. */
+const KEYS_ONLY_PROBLEM =
+  'no key has a value: run etcdctl without --keys-only, or add "value":"" to an entry if all values are empty';
 
 /** Reads the output of `etcdctl get -w json`. `leaseTtlMs` is the lifetime of keys with a lease; null: refuses them. */
 export async function* readEtcdEntries(
@@ -14,10 +17,14 @@ export async function* readEtcdEntries(
   leaseTtlMs: number | null,
 ): AsyncGenerator<InputEntry> {
   let found = 0;
+  let hasValues = false;
   let count: unknown = 0; // etcd omits zeros and empty values
   for await (const name of reader.readNames()) {
     if (name === "kvs") {
-      for await (const item of reader.readItems()) yield entryOf(reader, item, ++found, leaseTtlMs);
+      for await (const item of reader.readItems()) {
+        hasValues ||= "value" in jsonFields(item);
+        yield entryOf(reader, item, ++found, leaseTtlMs);
+      }
     } else {
       const value = await reader.readValue();
       if (name === "count") count = value;
@@ -28,6 +35,7 @@ export async function* readEtcdEntries(
     const problem = `etcd counted ${Number(count)} keys, and the input has ${found}`;
     throw usageError(`${problem}: run etcdctl without --limit, or correct "count" after an edit`);
   }
+  if (found > 0 && !hasValues) throw usageError(KEYS_ONLY_PROBLEM);
 }
 
 function entryOf(

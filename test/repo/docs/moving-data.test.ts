@@ -89,6 +89,8 @@ test(
     expect(await target.node.get("leased")).toMatchObject([{ value: "pod", ttlMs: 3_600_000 }]);
     const limited = await runCommands(`${etcdctl} --limit 1`, folder, env);
     expect((await target.run(["import"], limited)).stderr).toContain("etcd counted 9 keys");
+    const keysOnly = await runCommands(`${etcdctl} --keys-only`, folder, env);
+    expect((await target.run(["import"], keysOnly)).stderr).toContain("no key has a value");
   },
   TIMEOUT_MS,
 );

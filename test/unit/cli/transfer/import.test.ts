@@ -211,6 +211,19 @@ test.each<[string, string | Uint8Array]>([
   },
 );
 
+test("etcd's keys without any value replace nothing, unless an entry has an explicit empty value", async () => {
+  const { node, run, values } = await startTransferCluster();
+  await node.put("a", "mine");
+  const [a, b] = [{ key: base64("a") }, { key: base64("b") }];
+  expect(await run(["import", "--replace", "--skip-invalid"], etcdOf([a, b]))).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("no key has a value: run etcdctl without --keys-only"),
+  });
+  expect(await values()).toEqual({ a: "mine" });
+  await run(["import", "--replace"], etcdOf([a, { ...b, value: "" }]));
+  expect(await values()).toEqual({ a: "", b: "" });
+});
+
 test("a missing file is named", async () => {
   const { code, stderr } = await cli(["import", "missing.jsonl", ...NO_SERVER]);
   expect([code, stderr]).toEqual([2, expect.stringContaining("cannot read missing.jsonl")]);

@@ -10,8 +10,8 @@ import { createWhole } from "../create-whole.ts";
 import { BULK_CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
 import { exportHeader, exportLine, exportTrailer } from "./export-format.ts";
 import { KeySpool, type SpooledKey } from "./key-spool.ts";
-import { logNow } from "./log-now.ts";
 import { groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
+import { readClusterClock } from "./read-cluster-clock.ts";
 
 /** Limits of one write to the output. */
 const CHUNK_KEYS = 1_000;
@@ -37,7 +37,8 @@ export default command({
     // Reads the whole snapshot before the first chunk, since it could expire while a slow reader takes the output.
     async function* chunks(): AsyncGenerator<Uint8Array> {
       const exportedAt = await withBulkClient(context, config, async (client) => {
-        const time = (await logNow(client, context.runtime.clock))();
+        const now = await readClusterClock(client, context.runtime.clock);
+        const time = now();
         for await (const entries of readSnapshot(client, config.prefix)) {
           ephemeral += entries.filter((entry) => entry.ephemeral).length;
           for (const key of exportedKeys(entries, time)) spool.add(key);

@@ -5,8 +5,8 @@ import { BULK_CLIENT_FLAGS, JSON_FLAG, typedFlags, values } from "../flags.ts";
 import { printJson } from "../output.ts";
 import { KeyImporter } from "./key-importer.ts";
 import { KeySpool } from "./key-spool.ts";
-import { logNow } from "./log-now.ts";
 import { groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
+import { readClusterClock } from "./read-cluster-clock.ts";
 import { readInput } from "./read-input.ts";
 
 export default command({
@@ -48,7 +48,7 @@ export default command({
       throw usageError(`${problem}: correct the input, or add --skip-invalid`);
     }
     const counts = await withBulkClient(context, config, async (client) => {
-      const now = await logNow(client, context.runtime.clock);
+      const now = await readClusterClock(client, context.runtime.clock);
       // A clock that is behind the exporting cluster's must not extend a lifetime.
       const elapsedMs = () => (exportedAt === null ? 0 : Math.max(0, now() - exportedAt));
       const importer = new KeyImporter({ client, replace, dryRun, elapsedMs, progress });

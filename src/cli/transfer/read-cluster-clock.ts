@@ -6,7 +6,10 @@ import type { HedgerowClient } from "../client.ts";
  * Returns a function for the cluster's present time, in milliseconds since the epoch. Keys expire by the database's
  * clock, which may differ from this machine's. Nodes before 0.3.0 do not report that time, so this machine's is used.
  */
-export async function logNow(client: HedgerowClient, clock: Clock): Promise<() => number> {
+export async function readClusterClock(
+  client: HedgerowClient,
+  clock: Clock,
+): Promise<() => number> {
   const { logTime } = await client.status({ askLogTime: true });
   const micros = logTime === undefined ? clock.wallMicros() : microsOf(logTime);
   const readAt = clock.now();

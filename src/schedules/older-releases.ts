@@ -21,7 +21,8 @@ export function isCopyAhead(copy: Progress, own: Progress): boolean {
 
 /** `release` is that of a member; undefined if the member reports none. */
 export function ignoresPauses(release: string | undefined): boolean {
-  return !Bun.semver.satisfies(release ?? "0.1.0", ">=0.5.0");
+  // No range contains a pre-release such as 0.6.0-rc.1, so the range must describe the older releases.
+  return Bun.semver.satisfies(release ?? "0.1.0", "<0.5.0");
 }
 
 /**

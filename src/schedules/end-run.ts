@@ -1,8 +1,8 @@
 import type { RunResult } from "../portable/call-job.ts";
 import type { ScheduleState, StoredRun } from "./schedule-state.ts";
 
-/** Pauses before a failed job runs again, in milliseconds. */
-const RETRY_PAUSE_MS = { first: 1_000, longest: 60_000 };
+/** Delay before a failed job runs again, in milliseconds. */
+const RETRY_DELAY_MS = { first: 1_000, longest: 60_000 };
 const MAX_ERROR_LENGTH = 500;
 
 /** The state after the end of its running attempt. */
@@ -20,8 +20,8 @@ export function endRun(
   if (outcome === "ok") return { ...ended, progress, lastSuccess: now };
   if (run.manual || state.failures >= (state.retries ?? 0))
     return { ...ended, progress, lastFailure: now };
-  const pauseMs = Math.min(RETRY_PAUSE_MS.first * 2 ** state.failures, RETRY_PAUSE_MS.longest);
-  return { ...ended, failures: state.failures + 1, retryAt: now + pauseMs };
+  const delayMs = Math.min(RETRY_DELAY_MS.first * 2 ** state.failures, RETRY_DELAY_MS.longest);
+  return { ...ended, failures: state.failures + 1, retryAt: now + delayMs };
 }
 
 /** The state without its running attempt, whose job was never called. */

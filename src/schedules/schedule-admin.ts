@@ -37,7 +37,7 @@ const DEFAULT_TIMEOUT_MS = 20_000;
 const LOCK_WAIT_MS = 1_000;
 /** Milliseconds within which a process must begin a requested run. */
 const BEGIN_WITHIN_MS = 5_000;
-/** Pauses between reads of the state until then, in milliseconds. */
+/** Back-off between reads of the state, in milliseconds. */
 const POLL_MS = { first: 10, longest: 500 };
 
 export interface ScheduleAdminOptions extends ScheduleParts {
@@ -175,11 +175,11 @@ export class ScheduleAdmin {
   /** Waits for the first state of a schedule that this node has just declared. Throws `not_found` for others without one. */
   async #awaitState(name: string, { signal }: Operation): Promise<void> {
     const { runtime, rows, declaredTimetable } = this.options;
-    let pauseMs = POLL_MS.first;
+    let waitMs = POLL_MS.first;
     while ((await rows.state(name, { signal })) === null) {
       if (declaredTimetable(name) === undefined) throw unknownScheduleError(name);
-      await sleep(runtime.clock, pauseMs, signal);
-      pauseMs = Math.min(2 * pauseMs, POLL_MS.longest);
+      await sleep(runtime.clock, waitMs, signal);
+      waitMs = Math.min(2 * waitMs, POLL_MS.longest);
     }
   }
 
@@ -198,13 +198,13 @@ export class ScheduleAdmin {
   async #awaitRun(name: string, requestedAt: number, { signal }: Operation) {
     const { runtime, rows, peers } = this.options;
     const until = runtime.clock.now() + BEGIN_WITHIN_MS;
-    for (let pauseMs = POLL_MS.first; runtime.clock.now() < until;) {
+    for (let waitMs = POLL_MS.first; runtime.clock.now() < until;) {
       // Repeated, since a message may be lost, and a client may be between two calls.
-      if (pauseMs === POLL_MS.first || pauseMs === POLL_MS.longest) peers.wakeAll(name);
-      await sleep(runtime.clock, pauseMs, signal);
+      if (waitMs === POLL_MS.first || waitMs === POLL_MS.longest) peers.wakeAll(name);
+      await sleep(runtime.clock, waitMs, signal);
       const run = requestedRun(await rows.state(name, { signal }), requestedAt);
       if (run !== undefined) return run;
-      pauseMs = Math.min(2 * pauseMs, POLL_MS.longest);
+      waitMs = Math.min(2 * waitMs, POLL_MS.longest);
     }
     return undefined;
   }

@@ -2,8 +2,8 @@ import type { Leadership } from "../lease/lease.ts";
 import type { Clock } from "../runtime/runtime.ts";
 import type { ScheduleAdmin, ScheduleReport } from "./schedule-admin.ts";
 
-/** Pause between two reads in milliseconds: its minimum, and its length for each schedule. */
-const PAUSE_MS = { min: 10_000, perSchedule: 20 };
+/** Interval between two reads in milliseconds: its minimum, and its length for each schedule. */
+const INTERVAL_MS = { min: 10_000, perSchedule: 20 };
 
 export interface ScheduleSurveyOptions {
   readonly clock: Clock;
@@ -42,7 +42,7 @@ export class ScheduleSurvey {
     } catch (error) {
       onError(error);
     }
-    const pauseMs = Math.max(PAUSE_MS.min, this.#reports.length * PAUSE_MS.perSchedule);
-    this.#readAt = clock.now() + pauseMs;
+    const intervalMs = Math.max(INTERVAL_MS.min, this.#reports.length * INTERVAL_MS.perSchedule);
+    this.#readAt = clock.now() + intervalMs;
   }
 }

@@ -22,7 +22,7 @@ export const SCHEDULE_LEASE_MS = 9_000;
 /** Maximum milliseconds between reads of the wall clock, which may be changed. A greater jump ends a sleep. */
 const CHECK_EVERY_MS = 60_000;
 /** Back-off in milliseconds while the lock is taken or a call fails. `longestIdle` applies while no run is due. */
-const PAUSE_MS = { first: 250, longest: 2_000, longestIdle: 30_000 };
+const BACKOFF_MS = { first: 250, longest: 2_000, longestIdle: 30_000 };
 /** Delay after a due time for each node that is ahead of this one, in milliseconds, and its maximum. */
 const RANK_DELAY_MS = { each: 40, longest: 120 };
 /** Maximum remembered tokens of attempts that may be recorded as running, but whose job was never called. */
@@ -162,7 +162,7 @@ export class ScheduleWorker {
       if (signal.aborted) return null;
       this.failure = HedgerowError.from(error);
       monitor.onCallFailed(this.definition.name, error);
-      this.#pollAt = this.#afterPause(PAUSE_MS.longest);
+      this.#pollAt = this.#afterBackoff(BACKOFF_MS.longest);
       return null;
     } finally {
       // The poll may have read the rows before the change that woke the worker.
@@ -178,8 +178,8 @@ export class ScheduleWorker {
     const held = await tryScheduleLock(this.parts, this.definition.name, signal);
     if (held === null) {
       const isIdle = plan?.run === null && plan.recorded.length === 0;
-      const afterPause = this.#afterPause(isIdle ? PAUSE_MS.longestIdle : PAUSE_MS.longest);
-      this.#pollAt = isIdle ? Math.min(afterPause, plan.pollAt) : afterPause;
+      const afterBackoff = this.#afterBackoff(isIdle ? BACKOFF_MS.longestIdle : BACKOFF_MS.longest);
+      this.#pollAt = isIdle ? Math.min(afterBackoff, plan.pollAt) : afterBackoff;
       return null;
     }
     let started: StartedRun | null = null;
@@ -271,9 +271,9 @@ export class ScheduleWorker {
     this.overruledBy = overruledBy;
   }
 
-  #afterPause(longestMs: number): number {
+  #afterBackoff(longestMs: number): number {
     const { random } = this.parts.runtime;
-    return this.#now() + backoffMs(random, this.#failedPolls++, PAUSE_MS.first, longestMs);
+    return this.#now() + backoffMs(random, this.#failedPolls++, BACKOFF_MS.first, longestMs);
   }
 
   /** Ends early at `wake`, and when the signal aborts. */

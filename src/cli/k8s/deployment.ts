@@ -142,7 +142,7 @@ ${port("http", PORTS.http)}${config.grpc ? `\n${port("grpc", PORTS.grpc)}` : ""}
 ${startupProbe("http")}
 ${probe("liveness", "http")}
 ${probe("readiness", "http")}
-${config.mode === "attach" ? NATIVE_SIDECAR : PAUSE}
+${config.mode === "attach" ? NATIVE_SIDECAR : PRE_STOP}
 ${RESOURCES}
           securityContext:
             allowPrivilegeEscalation: false
@@ -167,7 +167,7 @@ ${startupProbe("service")}
 ${probe("liveness", "service")}
           # Returns 200 if node.ready() resolves, otherwise 503.
 ${probe("readiness", "service")}
-${PAUSE}
+${PRE_STOP}
 ${RESOURCES}
 ${SERVICE_RIGHTS}
 ${nodeMounts(config)}`;
@@ -189,7 +189,7 @@ ${port("service", 3000)}
 ${startupProbe("http")}
 ${probe("liveness", "http")}
 ${probe("readiness", "http")}
-${PAUSE}
+${PRE_STOP}
 ${RESOURCES}
 ${SERVICE_RIGHTS}
 ${nodeMounts(config)}`;
@@ -233,7 +233,7 @@ ${port("service", 3000)}
             tcpSocket:
               port: service
             periodSeconds: 2
-${PAUSE}
+${PRE_STOP}
 ${SERVICE_RESOURCES}
 ${SERVICE_RIGHTS}
 `;
@@ -306,7 +306,7 @@ function startupProbe(port: string): string {
 const NATIVE_SIDECAR = `          # A native sidecar: the node starts before your service, and stops after it.
           restartPolicy: Always`;
 
-const PAUSE = `          lifecycle:
+const PRE_STOP = `          lifecycle:
             preStop:
               # The Service stops sending requests before the node stops.
               sleep:

@@ -187,5 +187,6 @@ stringData:
     rw ${readWrite}
     ro ${readOnly}
   ${SECRET_KEYS.metricsToken}: ${JSON.stringify(readOnly)}
-${mode === "attach" ? `  ${SECRET_KEYS.serviceToken}: ${JSON.stringify(readWrite)}\n` : ""}${mode === "sidecar" ? `  ${SECRET_KEYS.callbackKey}: ${JSON.stringify(token())}\n` : ""}`;
+  ${SECRET_KEYS.serviceToken}: ${JSON.stringify(readWrite)}
+${mode === "sidecar" ? `  ${SECRET_KEYS.callbackKey}: ${JSON.stringify(token())}\n` : ""}`;
 }

@@ -382,6 +382,7 @@ test("--new-tokens prints the Secret that the pods wait for, with new tokens eac
     ["write", 64],
     ["read", 64],
   ]);
+  expect(Secret.stringData["service-token"]).toBe(listed[0]?.token);
   const second = await manifest("--new-tokens");
   expect(second.Secret.stringData.tokens).not.toBe(Secret.stringData.tokens);
 });

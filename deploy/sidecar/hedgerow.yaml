@@ -1,4 +1,4 @@
-# replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D
+# replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D, or for PostgreSQL --store-secret NAME
 # replace hedgerow:0.5.0 in this manifest by your registry's image, or give --image IMAGE
 # replace my-service:1.0.0 in this manifest, or give --service-image IMAGE
 apiVersion: v1

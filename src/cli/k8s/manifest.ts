@@ -15,7 +15,7 @@ import { manifestOf } from "./resources.ts";
 import { namesRootCertFile, readRootCert, withoutRootCert } from "./root-cert.ts";
 
 const STORE_HINT =
-  "replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D";
+  "replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D, or for PostgreSQL --store-secret NAME";
 const ROOT_CERT_HINT =
   "the pods lack the file that the URL names in sslrootcert: mount it, or give --root-cert FILE";
 const IMAGE_HINT = `replace ${IMAGE_TO_EDIT} in this manifest by your registry's image, or give --image IMAGE`;

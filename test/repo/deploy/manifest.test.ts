@@ -14,7 +14,7 @@ const root = join(import.meta.dir, "../../..");
 const read = (path: string) => Bun.file(join(root, path)).text();
 
 const STORE_HINT =
-  "replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D";
+  "replace PROJECT, INSTANCE and DATABASE in this manifest, or give --store spanner:projects/P/instances/I/databases/D, or for PostgreSQL --store-secret NAME";
 const IMAGE_HINT = `replace hedgerow:${version} in this manifest by your registry's image, or give --image IMAGE`;
 const SERVICE_HINT = "replace my-service:1.0.0 in this manifest, or give --service-image IMAGE";
 

@@ -30,6 +30,11 @@ export default command({
     ...BULK_CLIENT_FLAGS,
   },
   async run(context, config, [file = "-"]) {
+    // etcdctl takes a prefix at this position. A path would lose the slash, and become a file with all keys.
+    if (file.endsWith("/"))
+      throw usageError(
+        `${file} is not a file's name: name a file, and give a prefix with --prefix`,
+      );
     using spool = new KeySpool();
     using progress = new ProgressLine(context);
     let ephemeral = 0;
@@ -62,12 +67,19 @@ export default command({
 async function* readSnapshot(client: HedgerowClient, prefix: string): AsyncGenerator<Entry[]> {
   let page: ListResponse | undefined;
   do {
-    page = await client.list({ prefix, pageToken: page?.nextPageToken ?? "" }).catch(explainExpiry);
+    page = await client
+      .list({ prefix, pageToken: page?.nextPageToken ?? "" })
+      .catch(explainListError);
     yield page.entries;
   } while (page.nextPageToken !== "");
 }
 
-function explainExpiry(cause: unknown): never {
+function stoppedError(): HedgerowError {
+  return new HedgerowError("canceled", "stopped before the end: export again");
+}
+
+function explainListError(cause: unknown): never {
+  if (HedgerowError.is(cause, "canceled")) throw stoppedError();
   if (!HedgerowError.is(cause, "expired")) throw cause;
   const problem = "the snapshot expired before all keys were read, so nothing was exported";
   const fix = "export parts with --prefix, or run the nodes without --keep-versions and --keep-age";
@@ -97,7 +109,7 @@ function* exportChunks(
   yield Buffer.from(exportHeader(exportedAt));
   for (const batch of spool.batches(CHUNK_KEYS, CHUNK_BYTES)) {
     yield Buffer.from(batch.map(exportLine).join(""));
-    if (stop.aborted) throw new HedgerowError("canceled", "stopped before the end: export again");
+    if (stop.aborted) throw stoppedError();
   }
   yield Buffer.from(exportTrailer(spool.count));
 }

@@ -104,6 +104,21 @@ test("all pages are read before the first write to stdout, and a signal then lea
   expect(written.stdout).not.toContain('"end"');
 });
 
+test("a signal between the pages ends the export with the next step", async () => {
+  const { url } = await clusterOfPages(() => stop.abort());
+  const { context, written, stop } = cliKit(["export", "--server", url]);
+  expect(await runProgram(context)).toBe(1);
+  expect(written.stderr).toBe("hedgerow export: stopped before the end: export again (canceled)\n");
+});
+
+test("a prefix in place of the file creates no file, and the error names --prefix", async () => {
+  const { run } = await startTransferCluster();
+  const folder = await temporaryFolder();
+  const { code, stderr } = await run(["export", `${folder}/config/`]);
+  expect([code, stderr]).toEqual([2, expect.stringContaining("give a prefix with --prefix")]);
+  expect(readdirSync(folder)).toEqual([]);
+});
+
 test("an existing file stays, and a missing folder is named", async () => {
   const { run } = await startTransferCluster();
   const file = join(await temporaryFolder(), "keys.jsonl");

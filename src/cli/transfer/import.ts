@@ -1,4 +1,4 @@
-import { usageError } from "../../errors.ts";
+import { HedgerowError, usageError } from "../../errors.ts";
 import { withBulkClient } from "../client.ts";
 import { command } from "../command.ts";
 import { BULK_CLIENT_FLAGS, JSON_FLAG, typedFlags, values } from "../flags.ts";
@@ -55,7 +55,13 @@ export default command({
       try {
         return await importer.importAll(spool);
       } catch (error) {
-        if (!dryRun) await progress.remark("the import is incomplete: run it again to continue");
+        const done = `${groupedDigits(importer.done)} of ${keyCount(spool.count)}`;
+        if (context.stop.aborted) {
+          const sequel = dryRun ? "nothing was written" : "run the import again to continue";
+          throw new HedgerowError("canceled", `stopped after ${done}: ${sequel}`, { cause: error });
+        }
+        const fix = "correct the following error, and run it again to continue";
+        if (!dryRun) await progress.remark(`the import is incomplete after ${done}: ${fix}`);
         throw error;
       }
     });

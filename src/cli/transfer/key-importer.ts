@@ -38,6 +38,11 @@ export class KeyImporter {
 
   constructor(private readonly options: KeyImporterOptions) {}
 
+  /** Number of keys whose outcome is known. */
+  get done(): number {
+    return this.#done;
+  }
+
   /** Returns the number of keys for each outcome. After an error, waits for the transactions in progress. */
   async importAll(spool: KeySpool): Promise<ImportCounts> {
     const { progress, dryRun } = this.options;

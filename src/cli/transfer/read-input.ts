@@ -15,6 +15,8 @@ import { utf8Chunks } from "./utf8-chunks.ts";
 
 /** Bytes at the input's start that show its format. */
 const PREVIEW_BYTES = 64;
+/** Matches a first line that has only a brace. */
+const INDENTED_START = /^\{\s*\n/;
 /** Maximum characters of a key in a message. */
 const SHOWN_KEY_LENGTH = 200;
 
@@ -80,8 +82,15 @@ async function openInput(reader: JsonReader, leaseTtlMs: number | null): Promise
   if (first === "") throw usageError(`the input is empty: ${FORMATS_FIX}`);
   if (first === "[") return { exportedAt: null, entries: readConsulEntries(reader) };
   if (first !== "{") throw reader.lineError("is not the start of an export", FORMATS_FIX);
-  if (!ETCD_START.test(await reader.preview(PREVIEW_BYTES))) return await openExport(reader);
-  return { exportedAt: null, entries: readEtcdEntries(reader, leaseTtlMs) };
+  const start = await reader.preview(PREVIEW_BYTES);
+  if (ETCD_START.test(start))
+    return { exportedAt: null, entries: readEtcdEntries(reader, leaseTtlMs) };
+  if (INDENTED_START.test(start))
+    throw reader.lineError(
+      "starts an indented object, not an export with one object a line",
+      FORMATS_FIX,
+    );
+  return await openExport(reader);
 }
 
 /** The reason why not every store accepts the entry; undefined if all do. */

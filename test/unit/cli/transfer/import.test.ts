@@ -109,7 +109,7 @@ test("after a failed transaction a second run writes only the rest", async () =>
   };
   const input = exportOf(numberedKeys(2_000));
   const stderr = expect.stringMatching(
-    /^the import is incomplete: run it again.*\n.*no more writes/,
+    /^the import is incomplete after 300 of 2,000 keys: .*run it again.*\n.*no more writes/,
   );
   expect(await run(["import"], input)).toEqual({ code: 1, stdout: "", stderr });
   node.transaction = transaction;
@@ -181,6 +181,7 @@ test.each<[string, string | Uint8Array]>([
   ["the input is empty", ""],
   ["line 1 is not the start of an export", "key\nvalue\n"],
   ["line 1 is not the header of an export", FIRST + SECOND + TRAILER],
+  ["line 1 starts an indented object", JSON.stringify({ name: "secret" }, null, 2)],
   ["line 1 names version 2 of the format", HEADER.replace('"version":1', '"version":2')],
   ['line 1 needs "version": 1, and a "time"', HEADER.replace("Z", "")],
   ["line 3 is not valid JSON", withThirdLine('{"key":"a","value":"secret}')],
@@ -235,4 +236,20 @@ test("a signal ends an import that waits for stdin", async () => {
     new ReadableStream<Uint8Array>({ pull: () => stop.abort() }, { highWaterMark: 0 });
   expect(await runProgram({ ...context, stdin })).toBe(1);
   expect(written.stderr).toContain("stopped: nothing was written");
+});
+
+test("a signal during the writes ends the import with its progress and the next step", async () => {
+  const { node, url } = await startTransferCluster();
+  const input = Buffer.from(exportOf(numberedKeys(2_000)));
+  const { context, written, stop } = cliKit(["import", "--server", url], {}, input);
+  const transaction = node.transaction.bind(node);
+  let calls = 0;
+  node.transaction = async (...call) => {
+    if (++calls === 10) stop.abort();
+    return await transaction(...call);
+  };
+  expect(await runProgram(context)).toBe(1);
+  expect(written.stderr).toMatch(
+    /^hedgerow import: stopped after [1-9]00 of 2,000 keys: run the import again to continue \(canceled\)\n$/,
+  );
 });

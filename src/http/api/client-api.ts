@@ -5,7 +5,13 @@ import {
   type MessageInitShape,
 } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
-import type { ConnectRouter, HandlerContext, MethodImpl, ServiceImpl } from "@connectrpc/connect";
+import {
+  ConnectError,
+  type ConnectRouter,
+  type HandlerContext,
+  type MethodImpl,
+  type ServiceImpl,
+} from "@connectrpc/connect";
 import type { BroadcastReply } from "../../api/messages.ts";
 import { messageOf } from "../../errors.ts";
 import {
@@ -26,6 +32,7 @@ import { DEFAULT_LIMITS } from "../../node/config.ts";
 import { withPassedCallers } from "../../owners/callers.ts";
 import type { KeyOwner } from "../../owners/owners.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
+import { fromConnectError } from "../../rpc/errors.ts";
 import { memberToWire } from "../../rpc/member-wire.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { replyReservationOf, UnsentReplies } from "../../rpc/unsent-replies.ts";
@@ -225,9 +232,21 @@ async function* broadcast(
     skipSelf,
     ...(onlySendTo.length > 0 && { onlySendTo }),
     timeoutMs: context.timeoutMs(),
-    signal: context.signal,
+    signal: withHedgerowReason(context.signal),
   });
   for await (const reply of replies) yield replyToWire(reply);
+}
+
+/** The node takes any other reason for a cancellation, which the replies of late members would then claim. */
+function withHedgerowReason(signal: AbortSignal): AbortSignal {
+  const controller = new AbortController();
+  const abort = () => {
+    const reason: unknown = signal.reason;
+    controller.abort(reason instanceof ConnectError ? fromConnectError(reason) : reason);
+  };
+  if (signal.aborted) abort();
+  else signal.addEventListener("abort", abort, { once: true });
+  return controller.signal;
 }
 
 function replyToWire(reply: BroadcastReply): MessageInitShape<typeof BroadcastResponseSchema> {

@@ -86,3 +86,11 @@ test("a node that was cut off reports a gap when it is back", async () => {
   await command(NODE_COMMANDS.reconnect);
   await until(() => process.gaps > 0);
 }, 60_000);
+
+test("the reply of a late process names the timeout, and no cancellation", async () => {
+  const { api, url } = await attachingNode(WITHOUT_STORE);
+  await RawProcess.attach(url, LISTENER);
+  const headers = { "connect-timeout-ms": "500" }; // a deadline for the node alone
+  const [reply] = await Array.fromAsync(api.broadcast({}, { headers }));
+  expect(reply?.outcome.value).toMatch(/not done within \d+ ms/);
+}, 30_000);

@@ -201,8 +201,9 @@ export class MessageRelay {
     const now = runtime.clock.now();
     if (now >= until) {
       const problem = `no attached process on ${node.config.address} takes the message`;
+      const fix = `start its service, and attach it with ${to.handler}`;
       // The delay keeps the sender from another attempt, which could end in a timeout.
-      throw new HedgerowError("unavailable", `${to.what}: ${problem}: start its service`, {
+      throw new HedgerowError("unavailable", `${to.what}: ${problem}: ${fix}`, {
         retryDelayMs: Math.max(1, message.deadline - now),
       });
     }

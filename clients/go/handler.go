@@ -14,7 +14,7 @@ import (
 const maxHandlerError = 2000
 
 // Handler handles one message, and returns the reply, which it must not change afterwards. After an error the sender gets
-// [ErrHandlerFailed] with the error's text.
+// [ErrHandlerFailed] with the error's text, and the client logs a warning.
 //
 // The context has the sender's deadline. It also ends when the sender stops waiting, when [Message.Held] is lost, and when
 // the node closes.
@@ -161,9 +161,26 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 		err = newError(ErrTooLarge, nil, "the reply has %d bytes: return at most %d", len(reply), limit)
 	}
 	if err != nil {
+		if !isInterruption(ctx, err) {
+			d.logFailure(delivery, err)
+		}
 		return failureResult(delivery.Number, err.Error())
 	}
 	return &pb.DeliveryResult{Number: delivery.Number, Result: &pb.DeliveryResult_Reply{Reply: reply}}
+}
+
+var handlerNames = map[pb.DeliveryKind]string{
+	pb.DeliveryKind_DELIVERY_KIND_SEND:      "OnSend",
+	pb.DeliveryKind_DELIVERY_KIND_BROADCAST: "OnBroadcast",
+	pb.DeliveryKind_DELIVERY_KIND_KEY:       "OnKey",
+}
+
+func (d *dispatcher) logFailure(delivery *pb.Delivery, err error) {
+	logger := d.process.logger.With("handler", handlerNames[delivery.Kind])
+	if delivery.Key != "" {
+		logger = logger.With("key", delivery.Key)
+	}
+	logger.Warn("a handler has failed", "id", delivery.Id, "error", err)
 }
 
 func (d *dispatcher) finish(h handling, result *pb.DeliveryResult) {

@@ -67,6 +67,24 @@ func TestSenderGetsTheFailureOfAHandler(t *testing.T) {
 	expect(t, send("empty"), nil)
 }
 
+func TestFailureOfAHandlerIsLoggedUnlessItsContextCausedIt(t *testing.T) {
+	ctx, proxy := beginAttached(t)
+	var logged logRecorder
+	waiting, leave := context.WithCancel(ctx)
+	defer leave()
+	node := attach(t, proxy.URL, hedgerow.AttachConfig{Config: logged.config(), OnKey: func(ctx context.Context, m hedgerow.Message) ([]byte, error) {
+		if string(m.Data) == "fail" {
+			return nil, errors.New("no ink")
+		}
+		leave()
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}})
+	expectError(t, errOf(node.SendToOwner(waiting, "a", nil)), hedgerow.ErrCanceled, "")
+	expectError(t, errOf(node.SendToOwner(ctx, "a", []byte("fail"))), hedgerow.ErrHandlerFailed, "no ink")
+	expect(t, []int{logged.count("a handler has failed"), logged.count("handler=OnKey key=a"), logged.count("no ink")}, "[1 1 1]")
+}
+
 func TestMessageFromAHandlerNamesItsCallers(t *testing.T) {
 	ctx, proxy := beginAttached(t)
 	node := attach(t, proxy.URL, hedgerow.AttachConfig{OnKey: func(ctx context.Context, m hedgerow.Message) ([]byte, error) {

@@ -60,7 +60,7 @@ export class HeldTask {
 }
 
 /** Whether the error only reports that the signal has aborted, or that the claim has ended. */
-function isAbortError({ reason }: AbortSignal, error: unknown): boolean {
+export function isAbortError({ reason }: AbortSignal, error: unknown): boolean {
   return (
     error === reason ||
     (error instanceof Error && (error.name === "AbortError" || error.cause === reason)) ||

@@ -74,7 +74,7 @@ export class AttachedMember {
     const { runtime, logger, handlers } = options;
     const shardOf = (key: string) => this.#shardOf(key);
     this.#roles = new OfferedRoles(handlers, logger, () => this.#attachment?.renewer.renewSoon());
-    this.#deliveries = new DeliveryRunner(handlers, this.#work);
+    this.#deliveries = new DeliveryRunner(handlers, this.#work, logger);
     this.#tasks = new GrantedTasks({
       ...{ runtime, logger, shardOf, work: this.#work, shutdown: this.#closed.signal },
       held: (shard) => this.#held(shard),

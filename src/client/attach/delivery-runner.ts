@@ -9,7 +9,10 @@ import {
   type DeliveryResult,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { checkBytes } from "../../limits.ts";
+import type { Logger } from "../../observe/logger.ts";
 import { inProgramTrace } from "../../observe/program-sdk.ts";
+import { failedResult } from "../../portable/call-job.ts";
+import { isAbortError } from "../../portable/held-task.ts";
 import { checkOnRead } from "../../runtime/abort.ts";
 import { AsyncContext } from "../../runtime/async-context.ts";
 import type { Operation } from "../../runtime/operation.ts";
@@ -36,6 +39,12 @@ interface HandlerRun {
 
 type Outcome = DeliveryResult["result"];
 
+const HANDLER_NAMES: Partial<Record<DeliveryKind, keyof AttachHandlers>> = {
+  [DeliveryKind.SEND]: "onSend",
+  [DeliveryKind.BROADCAST]: "onBroadcast",
+  [DeliveryKind.KEY]: "onKey",
+};
+
 const REFUSED: Outcome = { case: "refused", value: true };
 
 /** Runs the program's handlers, for all attachments of a process: rules 10 and 11 of "Attaching" in ../DESIGN.md. */
@@ -50,6 +59,7 @@ export class DeliveryRunner {
     private readonly handlers: AttachHandlers,
     /** Counts the running handlers. */
     private readonly work: CallGate,
+    private readonly logger: Logger,
   ) {}
 
   /** The callers of a message that the running code sends; undefined outside of handlers. */
@@ -81,6 +91,7 @@ export class DeliveryRunner {
       const reply = await (callers === "" ? begin() : this.#running.run(run, begin));
       return { case: "reply", value: this.#replyBytes(reply, maxReplyBytes) };
     } catch (error) {
+      this.#logFailure(open, error);
       return { case: "failure", value: messageOf(error).slice(0, MAX_FAILURE_CHARACTERS) };
     } finally {
       run.hasEnded = true;
@@ -112,6 +123,15 @@ export class DeliveryRunner {
     if (kind === DeliveryKind.SEND) return onSend && (() => onSend(data, context()));
     if (kind !== DeliveryKind.KEY || onKey === undefined) return undefined;
     return () => onKey(data, Object.assign(grant.ownedKey(key, signal), facts()));
+  }
+
+  /** The sender gets no stack, and may have left. A handler that obeys its signal has not failed. */
+  #logFailure({ delivery, operation }: OpenDelivery, thrown: unknown): void {
+    if (operation.signal.aborted && isAbortError(operation.signal, thrown)) return;
+    const { kind, key, id } = delivery;
+    const { error, stack } = failedResult(thrown);
+    const fields = { handler: HANDLER_NAMES[kind], ...(key && { key }), id, error };
+    this.logger.warn("a handler has failed", { ...fields, ...(stack && { stack }) });
   }
 
   /** Waits until the key's previous handler has ended. Returns null if the delivery ends first, or too many wait. */

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import type { AttachedNode } from "../../../../../src/client/node.ts";
+import { type AttachedNode, silentLogger } from "../../../../../src/client/node.ts";
 import { atEnd } from "../../../../kit/at-end.ts";
 import { expectCode } from "../../../../kit/errors.ts";
 import { TcpProxy } from "../../../../kit/tcp-proxy.ts";
@@ -24,6 +24,27 @@ test("each handler gets its messages, and can use the node", async () => {
   expect(await node.get("k")).toMatchObject([{ value: "a line" }]);
   const { message } = await expectCode(node.sendToOwner("k", ""), "handler_failed");
   expect(message).toContain("an empty line");
+});
+
+test("a handler's failure is logged with its stack, unless the handler obeys its signal", async () => {
+  const warnings: unknown[] = [];
+  const cancel = new AbortController();
+  const node = await attachTo((await serveAlone()).url, {
+    logger: {
+      ...silentLogger,
+      warn: (text, fields) => text === "a handler has failed" && warnings.push(fields),
+    },
+    async onKey(data, { signal }) {
+      if (textOf(data) === "fail") throw new Error("no ink");
+      cancel.abort();
+      await until("the signal aborts", () => signal.aborted);
+      throw signal.reason;
+    },
+  });
+  await expectCode(node.sendToOwner("k", "", { signal: cancel.signal }), "canceled");
+  await expectCode(node.sendToOwner("k", "fail"), "handler_failed");
+  const stack = expect.stringContaining(import.meta.file);
+  expect(warnings).toMatchObject([{ handler: "onKey", key: "k", error: "no ink", stack }]);
 });
 
 test("while connections break, no message is handled twice, and no two of a key at once", async () => {

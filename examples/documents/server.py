@@ -115,7 +115,8 @@ class Server(ThreadingHTTPServer):
 
 if __name__ == "__main__":
     node_url, port = sys.argv[1:]
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # leaves the blocks, which hands the documents over
+    for stop in signal.SIGTERM, signal.SIGINT:
+        signal.signal(stop, lambda *_: sys.exit())  # leaves the blocks, which hands the documents over
     with hedgerow.attach(node_url, on_key=serve_document) as node:
         node.observe_owned(forget_lost_documents)
         with Server(("127.0.0.1", int(port)), RequestHandler) as server:

@@ -27,7 +27,7 @@ testProgram(PAGE, "service", "one of two leads and replies, and then the other",
   await page.stop(first);
   await until("the second leads", () => hasWorked(second));
   expect(text(await cluster.send("Bob"))).toBe("hello Bob");
-  await page.stop(second);
+  await page.stop(second, page.language === "python" ? "SIGTERM" : "SIGINT"); // Python prints its KeyboardInterrupt
 });
 
 testProgram(

@@ -105,11 +105,11 @@ export class ProgramTest {
     return program.stdout;
   }
 
-  /** Sends SIGTERM, and expects exit code 0 and nothing on stderr. The library stops, and then lets the signal end it. */
-  async stop(program: Process): Promise<void> {
-    program.child.kill("SIGTERM");
+  /** Sends the signal, and expects exit code 0 and nothing on stderr. The library stops, and then lets the signal end it. */
+  async stop(program: Process, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
+    program.child.kill(signal);
     const end = (await program.ended()) ?? program.child.signalCode;
-    const isLibrary = this.language === "ts" && end === "SIGTERM";
+    const isLibrary = this.language === "ts" && end === signal;
     expect([isLibrary ? 0 : end, program.stderr]).toEqual([0, ""]);
   }
 

@@ -78,10 +78,13 @@ test("a node that was cut off reports a gap when it is back", async () => {
     node.process.child.stdin.write(`${line}\n`);
     await node.process.child.stdin.flush();
   };
+  const isSeenAs = (state: string) => async () => {
+    const { members } = await other.api.status({});
+    return members.some((member) => member.address === node.peer && member.state === state);
+  };
+  await until(isSeenAs("participant")); // or this news would end the suspicion before the node hears of it
   await command(NODE_COMMANDS.cutOff);
-  await until(async () =>
-    (await other.api.status({})).members.some(({ state }) => state === "suspect"),
-  );
+  await until(isSeenAs("suspect"));
   expect(process.gaps).toBe(0);
   await command(NODE_COMMANDS.reconnect);
   await until(() => process.gaps > 0);

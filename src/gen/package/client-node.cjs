@@ -6614,19 +6614,26 @@ class AsyncContext {
 
 // src/client/attach/delivery-runner.ts
 var MAX_FAILURE_CHARACTERS = 500;
+var HANDLER_NAMES = {
+  [1 /* SEND */]: "onSend",
+  [2 /* BROADCAST */]: "onBroadcast",
+  [3 /* KEY */]: "onKey"
+};
 var REFUSED = { case: "refused", value: true };
 
 class DeliveryRunner {
   handlers;
   work;
+  logger;
   #keys = new KeyedMutex("keys");
   #running = new AsyncContext;
   #utf8 = new TextEncoder;
   #handling = new CallGate;
   #isStopped = false;
-  constructor(handlers, work) {
+  constructor(handlers, work, logger) {
     this.handlers = handlers;
     this.work = work;
+    this.logger = logger;
   }
   get callers() {
     const run = this.#running.current;
@@ -6655,6 +6662,7 @@ class DeliveryRunner {
         const reply = await (callers === "" ? begin() : this.#running.run(run, begin));
         return { case: "reply", value: this.#replyBytes(reply, maxReplyBytes) };
       } catch (error) {
+        this.#logFailure(open, error);
         return { case: "failure", value: messageOf(error).slice(0, MAX_FAILURE_CHARACTERS) };
       } finally {
         run.hasEnded = true;
@@ -6687,6 +6695,14 @@ class DeliveryRunner {
     if (kind !== 3 /* KEY */ || onKey === undefined)
       return;
     return () => onKey(data, Object.assign(grant.ownedKey(key, signal), facts()));
+  }
+  #logFailure({ delivery, operation }, thrown) {
+    if (operation.signal.aborted && isAbortError(operation.signal, thrown))
+      return;
+    const { kind, key, id } = delivery;
+    const { error, stack } = failedResult(thrown);
+    const fields = { handler: HANDLER_NAMES[kind], ...key && { key }, id, error };
+    this.logger.warn("a handler has failed", { ...fields, ...stack && { stack } });
   }
   async #turnOf(key, operation) {
     try {
@@ -6938,7 +6954,7 @@ class AttachedMember {
     const { runtime, logger, handlers } = options;
     const shardOf = (key) => this.#shardOf(key);
     this.#roles = new OfferedRoles(handlers, logger, () => this.#attachment?.renewer.renewSoon());
-    this.#deliveries = new DeliveryRunner(handlers, this.#work);
+    this.#deliveries = new DeliveryRunner(handlers, this.#work, logger);
     this.#tasks = new GrantedTasks({
       ...{ runtime, logger, shardOf, work: this.#work, shutdown: this.#closed.signal },
       held: (shard) => this.#held(shard)

@@ -59,7 +59,7 @@ describe.each(PAIRS)(
       async () => {
         const { released, clientRoot } = await prepare("clients/python");
         const tested =
-          await $`${await installPythonClient()} -m pytest -q -n2 tests/test_threads.py tests/test_asyncio.py`
+          await $`${await installPythonClient()} -m pytest -q -n2 -p no:hedgerow tests/test_threads.py tests/test_asyncio.py`
             .cwd(join(released, "clients/python"))
             .env({ ...process.env, PYTHONPATH: join(clientRoot, "clients/python/src") })
             .nothrow()

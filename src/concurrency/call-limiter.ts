@@ -76,13 +76,21 @@ export class CallLimiter {
     });
   }
 
-  /** Queues `work`, or runs it at once. `bytes` counts towards the limits. Throws `overloaded` if the queue is full. */
-  run<T>(operation: Operation, bytes: number, work: () => Promise<T>): Promise<T> {
+  /**
+   * Queues `work`, or runs it at once. `bytes` counts towards the limits. Queued work starts in another caller's async
+   * context: `bind` restores the part that it needs. Throws `overloaded` if the queue is full.
+   */
+  run<T>(
+    operation: Operation,
+    bytes: number,
+    work: () => Promise<T>,
+    bind: (work: () => Promise<T>) => () => Promise<T> = inCurrentTrace,
+  ): Promise<T> {
     return new Promise<unknown>((resolve, reject) => {
       operation.check();
       if (this.#mayStartNow(bytes)) return this.#start({ bytes, work, resolve, reject });
       this.#checkCapacity(operation, bytes);
-      this.#push(operation, { bytes, work: inCurrentTrace(work), resolve, reject });
+      this.#push(operation, { bytes, work: bind(work), resolve, reject });
       void this.#startNext();
     }) as Promise<T>;
   }

@@ -30,6 +30,16 @@ export function captureAsyncContext(): <R>(work: () => R) => R {
   return process.getBuiltinModule("node:async_hooks").AsyncLocalStorage.snapshot();
 }
 
+/** Returns a function that runs `work` once, in the current async context. Needs no node:async_hooks. */
+export function inCurrentContext<T>(work: () => Promise<T>): () => Promise<T> {
+  const { promise: started, resolve: start } = Promise.withResolvers<void>();
+  const result = started.then(work); // a reaction runs in the context that registered it
+  return () => {
+    start();
+    return result;
+  };
+}
+
 /**
  * Whether an async function with this name awaits the caller. Reads the async stack trace, which follows `await` and
  * `Promise.all`, but not `then`. So true is certain, and false is not.

@@ -23,6 +23,7 @@ import { checkAcknowledgement } from "../../rpc/acknowledgement.ts";
 import { CallLimiter } from "../../concurrency/call-limiter.ts";
 import { MAX_STREAM_TIMEOUT_MS } from "../../rpc/limits.ts";
 import { interruptedError } from "../../rpc/refusals.ts";
+import { inCurrentContext } from "../../runtime/async-context.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import { backoffMs, type Runtime } from "../../runtime/runtime.ts";
 import { webRuntime } from "../../runtime/web.ts";
@@ -185,7 +186,8 @@ export class Calls {
         ? this.#write(method, request, options, operation)
         : this.#send(method, request, options, operation);
     const call = () => make(send);
-    return await (this.#limiters.get(method)?.run(operation, 0, call) ?? call());
+    // A token function or interceptor may read the caller's context.
+    return await (this.#limiters.get(method)?.run(operation, 0, call, inCurrentContext) ?? call());
   }
 
   /**

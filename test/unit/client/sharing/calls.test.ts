@@ -169,18 +169,25 @@ test("an acquisition that is canceled in the queue is never sent", async () => {
   expect(proxy.saw(key("canceled"))).toBe(false);
 });
 
-test("only calls with the same token share a request", async () => {
-  const tenant = new AsyncLocalStorage<string>();
-  const { cluster, proxy, key } = await scene({ token: () => tenant.getStore() });
-  const tenants = ["red", "blue"];
-  const get = (name: string) => tenant.run(name, () => cluster.get(key(name)));
-  await atOnce((i) => get(tenants[i % 2] as string));
-  expect(proxy.batches.length).toBeGreaterThan(0);
-  for (const { headers, body } of proxy.requests) {
-    const owners = tenants.filter((name) => body.includes(key(name)));
-    expect([headers.get("authorization")]).toEqual(owners.map((name) => `Bearer ${name}`));
-  }
-});
+// Of 2,000 calls most wait in the client's limiter.
+test.each([CALLS, 2_000])(
+  "of %d calls each has its own token, and only calls with the same one share a request",
+  async (count) => {
+    const tenant = new AsyncLocalStorage<string>();
+    const { cluster, proxy, key } = await scene({
+      token: () => tenant.getStore(),
+      timeoutMs: 60_000,
+    });
+    const tenants = ["red", "blue"];
+    const get = (name: string) => tenant.run(name, () => cluster.get(key(name)));
+    await atOnce((i) => get(tenants[i % 2] as string), count);
+    expect(proxy.batches.length).toBeGreaterThan(0);
+    for (const { headers, body } of proxy.requests) {
+      const owners = tenants.filter((name) => body.includes(key(name)));
+      expect([headers.get("authorization")]).toEqual(owners.map((name) => `Bearer ${name}`));
+    }
+  },
+);
 
 test("interceptors and a user's fetch see each call, and shareRequests turns sharing off", async () => {
   const seen: string[] = [];

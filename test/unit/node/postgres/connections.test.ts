@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { atEnd } from "../../../kit/at-end.ts";
 import { hasPgBouncer, PgBouncer } from "../../../kit/postgres/pooler.ts";
 import { PostgresProxy } from "../../../kit/postgres/proxy.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
@@ -13,6 +14,8 @@ import { lockRowName } from "../../../../src/lease/row-name.ts";
 async function ownTables(user: string) {
   const server = await sharedPostgres();
   await createUser(server, user);
+  // Other files count the roles that can read their tables.
+  atEnd(() => server.sql(`REVOKE pg_read_all_data, pg_write_all_data FROM ${user}`));
   return { server, options: { lockTable: `${user}_locks`, logTable: `${user}_log`, lease: "5s" } };
 }
 

@@ -43,12 +43,12 @@ export const RELEASE_C50DFAC6 = new Release("c50dfac6");
 /** Version 0.4.0. The last one without attached processes. */
 export const RELEASE_83E23D28 = new Release("83e23d28");
 export const RELEASES_WITHOUT_DELETES = [RELEASE_3CA1CB9, RELEASE_104A0BD9, RELEASE_11AD47B6];
-export const RELEASES = [
+export const RELEASES_WITHOUT_BATCHES = [
   ...RELEASES_WITHOUT_DELETES,
   RELEASE_57A2479A,
   RELEASE_C50DFAC6,
-  RELEASE_83E23D28,
 ];
+export const RELEASES = [...RELEASES_WITHOUT_BATCHES, RELEASE_83E23D28];
 
 function git(...words: string[]): Buffer {
   const { success, stdout, stderr } = Bun.spawnSync(["git", "-C", ROOT, ...words]);

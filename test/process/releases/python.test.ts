@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { atEnd } from "../../kit/at-end.ts";
 import { PYTHON_TOOL } from "../../kit/python.ts";
-import { RELEASE_104A0BD9, RELEASES, type Release } from "../../kit/released.ts";
+import { RELEASE_104A0BD9, RELEASES_WITHOUT_BATCHES, type Release } from "../../kit/released.ts";
 
 /** Runs the test of released_node.py whose name contains `part`. */
 async function expectPytestToPass(release: Release, part: string): Promise<void> {
@@ -22,7 +22,7 @@ test("at a node of 104a0bd9 the Python client has that node's calls, and the oth
   await expectPytestToPass(RELEASE_104A0BD9, "not_supported");
 }, 180_000);
 
-for (const release of RELEASES) {
+for (const release of RELEASES_WITHOUT_BATCHES) {
   test(`at a node of ${release.name} the Python client's concurrent calls go singly, also with a read-only token`, async () => {
     await expectPytestToPass(release, "go_singly");
   }, 180_000);

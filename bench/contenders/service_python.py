@@ -35,9 +35,9 @@ async def asgi(_: object, receive: Callable[[], Awaitable[Any]], send: Callable[
 def serve_attached(url: str, tasks: int) -> None:
     started = threading.Semaphore(0)
 
-    def task(_: object) -> None:
-        """Returns, which keeps the key. 1,000 waiting threads would wake each second, and compete for the GIL."""
+    def task(owned: hedgerow.Owned[threading.Event]) -> None:
         started.release()
+        owned.lost.wait()
 
     with hedgerow.attach(url, on_key=lambda data, _: data) as node:
         for number in range(tasks):

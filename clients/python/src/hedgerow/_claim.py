@@ -39,7 +39,7 @@ class Claim:
 
     def __init__(self, what: str, grant: Grant, sent_at: float) -> None:
         self.id = grant.id
-        self.lost = Signal(self._expiry)
+        self.lost = Signal(self._expiry, [self._expiry])
         self.has_work = True
         """Whether the program's work may be running under the claim. False after a loss or release."""
         self._is_lost = False

@@ -3,33 +3,28 @@
 import asyncio
 import math
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from typing import Any
 
 from ._clock import now
 from ._errors import HedgerowError
-from ._threads import Latch
-
-_POLL_INTERVAL = 0.1
-_MAX_POLL_INTERVAL = 1
-"""Maximum seconds of a thread's sleep between two polls. A sleep does not count a suspend of the machine."""
+from ._waiting_threads import POLL_INTERVAL, ExpiryCheck, Waiter, waiting_threads
 
 
 class Signal(asyncio.Event):
     """An event with a reason. Reading it calls `poll`, so it is correct after a pause, before any timer has run."""
 
     def __init__(
-        self, poll: Callable[[], HedgerowError | None] | None = None, poll_delay: Callable[[], float] | None = None
+        self, poll: Callable[[], HedgerowError | None] | None = None, expiry_checks: Sequence[ExpiryCheck] = ()
     ) -> None:
         super().__init__()
-        self.poll_delay = poll_delay or (lambda: math.inf if poll is None else _POLL_INTERVAL)
-        """Returns the seconds for which a waiting thread need not poll."""
+        self.expiry_checks = expiry_checks
+        """The leases whose expiry makes `poll` return a reason. Signals of one lease have equal checks."""
         self._poll = poll or (lambda: None)
         self._reason: HedgerowError | None = None
         self._listeners: set[Callable[[], object]] = set()
-        self._latches: set[Latch] = set()
-        """One for each waiting thread."""
+        self._thread_waiters: set[Waiter] = set()
 
     @property
     def for_threads(self) -> "ThreadSignal":
@@ -62,8 +57,8 @@ class Signal(asyncio.Event):
             listener()
 
     def _wake_threads(self) -> None:
-        for latch in list(self._latches):
-            latch.set()
+        for waiter in list(self._thread_waiters):
+            waiter.wake()
 
     def add_listener(self, listener: Callable[[], object]) -> None:
         """Calls `listener` at a later `abort`."""
@@ -112,15 +107,16 @@ class ThreadSignal(threading.Event):
         return self._is_set or self.source.is_set()
 
     def wait(self, timeout: float | None = None) -> bool:
-        """Polls the source, so it notices a loss even while the client's loop is blocked."""
+        """Notices a loss even while the client's loop is blocked."""
         deadline = math.inf if timeout is None else now() + timeout
-        while not self.is_set() and (remaining := deadline - now()) > 0:
-            self.source._latches.add(latch := Latch())
-            try:
-                if not self.is_set():  # it may have been set before the latch was added
-                    latch.wait(min(remaining, self.source.poll_delay(), _MAX_POLL_INTERVAL))
-            finally:
-                self.source._latches.discard(latch)
+        self.source._thread_waiters.add(waiter := Waiter())
+        try:
+            with waiting_threads.joined(waiter, self.source.expiry_checks) as sleep:
+                while not self.is_set() and (remaining := deadline - now()) > 0:
+                    sleep(remaining)
+                    waiter.rearm()
+        finally:
+            self.source._thread_waiters.discard(waiter)
         return self.is_set()
 
 
@@ -129,7 +125,7 @@ def any_signal(*sources: Signal) -> Iterator[Signal]:
     """Yields a signal that is set with the first of `sources`."""
     signal = Signal(
         lambda: next((reason for source in sources if (reason := source.reason)), None),
-        lambda: min(source.poll_delay() for source in sources),
+        [check for source in sources for check in source.expiry_checks],
     )
 
     def follow() -> None:
@@ -154,9 +150,9 @@ def polling(signal: Signal) -> Iterator[None]:
         if reason := signal.reason:
             signal.abort(reason)
         else:
-            timer = loop.call_later(_POLL_INTERVAL, check)
+            timer = loop.call_later(POLL_INTERVAL, check)
 
-    timer = loop.call_later(_POLL_INTERVAL, check)
+    timer = loop.call_later(POLL_INTERVAL, check)
     try:
         yield
     finally:

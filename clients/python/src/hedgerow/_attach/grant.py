@@ -29,6 +29,9 @@ class Lease:
         with self._lock:
             return max(0, self._deadline - now())
 
+    def has_expired(self) -> bool:
+        return self.remaining() == 0
+
     def renew(self, deadline: float) -> bool:
         """Returns False if the lease has expired."""
         with self._lock:
@@ -46,7 +49,7 @@ class Grant:
         """Name of the lock, for a fence."""
         self.token = token
         self.lease = lease
-        self.lost = Signal(self._expiry, lease.remaining)
+        self.lost = Signal(self._expiry, [lease.has_expired])
         self.announced = asyncio.Event()
         """Set when the observers know the grant. They must drop the state of an earlier token before work starts."""
         self._on_unused = on_unused
@@ -68,7 +71,7 @@ class Grant:
         self.lost.abort(self._lost_error(reason))
 
     def _expiry(self) -> HedgerowError | None:
-        return None if self.lease.remaining() else self._lost_error(NOT_RENEWED)
+        return self._lost_error(NOT_RENEWED) if self.lease.has_expired() else None
 
     def _lost_error(self, reason: str) -> HedgerowError:
         what = "the leadership" if self.slot == LEADERSHIP else f"shard {self.slot}"

@@ -60,7 +60,7 @@ class HandlerCall:
         self._handler = handler
         self._on_lost = on_lost
         self._source = source = attachment.ended if grant is None else grant.lost
-        self.lost = Signal(lambda: source.reason, source.poll_delay)
+        self.lost = Signal(lambda: source.reason, source.expiry_checks)
         self._deadline = now() + delivery.timeout_ms / 1000
         self._timer = asyncio.get_running_loop().call_later(delivery.timeout_ms / 1000, self._time_out)
         source.add_listener(self._follow_source)

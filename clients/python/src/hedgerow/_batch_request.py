@@ -3,21 +3,18 @@
 import asyncio
 import contextvars
 import math
-import struct
 from collections.abc import Callable, Sequence
 
 import pyqwest
 
 from ._clock import now
+from ._envelopes import END_OF_STREAM, envelope_of, take_envelope
 from ._errors import closed_error, is_outcome_unknown
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._queued_call import Outcome, QueuedCall
 from ._service import STREAM_TYPE, Service
 from ._wire_errors import batched_error, connection_error, end_of_stream_error, interrupted_error, response_error
 
-_ENVELOPE = struct.Struct(">BI")
-"""Flags and length before each message of a Connect stream."""
-_END_OF_STREAM = 2
 _REFUSAL_CODES = ("not_supported", "not_found", "forbidden", "too_large", "invalid_argument")
 _REFUSAL_STATUSES = frozenset({*range(300, 499), 501}) - {408, 429}
 """HTTP statuses with which a proxy declines a request, without starting it."""
@@ -60,8 +57,7 @@ class BatchRequest:
         self._expire_later()
         response = None
         try:
-            body = _ENVELOPE.pack(0, len(content)) + content
-            async with self._service.post_stream(self._method, headers, body) as response:
+            async with self._service.post_stream(self._method, headers, envelope_of(content)) as response:
                 if response.status == 200 and response.headers.get("content-type") == STREAM_TYPE:
                     await self._read_results(response)
                 else:
@@ -73,18 +69,12 @@ class BatchRequest:
         buffer = bytearray()
         async for chunk in response.content:
             buffer += chunk
-            while len(buffer) >= _ENVELOPE.size:
-                flags, length = _ENVELOPE.unpack_from(buffer)
-                if len(buffer) < (end := _ENVELOPE.size + length):
-                    break
-                message = bytes(buffer[_ENVELOPE.size : end])
-                del buffer[:end]
-                if flags == _END_OF_STREAM:
+            while envelope := take_envelope(buffer):
+                flags, message = envelope
+                if flags == END_OF_STREAM:
                     self._end(message)
-                elif flags == 0:
-                    self._deliver(pb.BatchReadsResponse.from_binary(message))
                 else:
-                    raise ValueError("a message is compressed")
+                    self._deliver(pb.BatchReadsResponse.from_binary(message))
         if self._pending:
             raise EOFError("the response has ended early")
 

@@ -1,7 +1,7 @@
 """The calls of one attachment: its renewals, its stream and its results."""
 
 import asyncio
-from collections.abc import Coroutine, Sequence
+from collections.abc import AsyncGenerator, Coroutine, Sequence
 from contextlib import aclosing, suppress
 from typing import Any, Protocol
 
@@ -15,7 +15,7 @@ from .._signal import Signal
 from .grant import Grant
 from .grants import Grants
 from .result_sender import ResultSender
-from .result_shortcut import ResultShortcut
+from .socket_shortcut import SocketShortcut
 
 _ENDING_CODES = ("claim_lost", "wrong_node")
 _MIN_RENEWAL_INTERVAL = 0.01
@@ -48,7 +48,7 @@ class Attachment:
         self.results = ResultSender(self._send_results, self._on_error)
         self._calls = calls
         self._connection = connection
-        self._shortcut = ResultShortcut(connection)
+        self._shortcut = SocketShortcut(connection)
         self._listener = listener
         self._leader = ""
         self._renewed_at = now()
@@ -57,6 +57,7 @@ class Attachment:
         self._renewed = asyncio.Event()
         self._is_renewal_due = asyncio.Event()
         self._sequence = 0
+        self._stream_sequence = 0
         self._received = 0
         self._tasks: set[asyncio.Task[None]] = set()
         self._start(self._keep_renewing())
@@ -136,15 +137,10 @@ class Attachment:
 
     async def _keep_watching(self) -> None:
         await self._renewed.wait()  # the node must know the roles
-        sequence = failures = 0
+        failures = 0
         while True:
-            sequence += 1
-            request = pb.WatchAttachmentRequest(
-                attachment=self.node.attachment, received=self._received, sequence=sequence
-            )
-            stream = self._connection.stream(Service.watch_attachment, request, self.lease, self.lease)
             try:
-                async with aclosing(stream):
+                async with aclosing(self._watch()) as stream:
                     async for response in stream:
                         if response.members:
                             self._listener.on_members(response.members)
@@ -162,6 +158,24 @@ class Attachment:
                     self._listener.on_gap()
             await asyncio.sleep(backoff(failures, 0.02, 1))
             failures += 1
+
+    async def _watch(self) -> AsyncGenerator[pb.WatchAttachmentResponse, None]:
+        """Yields the responses of one stream. Raises when the stream ends."""
+        async with aclosing(self._shortcut.watch(self._next_watch_request(), self.lease)) as stream:
+            async for response in stream:
+                yield response
+        request = self._next_watch_request()
+        async with aclosing(
+            self._connection.stream(Service.watch_attachment, request, self.lease, self.lease)
+        ) as stream:
+            async for response in stream:
+                yield response
+
+    def _next_watch_request(self) -> pb.WatchAttachmentRequest:
+        self._stream_sequence += 1
+        return pb.WatchAttachmentRequest(
+            attachment=self.node.attachment, received=self._received, sequence=self._stream_sequence
+        )
 
     def _accept(self, response: pb.WatchAttachmentResponse) -> None:
         if response.renew_now:

@@ -35,6 +35,9 @@ func newAttachment(process *AttachedNode, settings *pb.AttachResponse) *attachme
 	a := &attachment{process: process, node: process.nodes[0], settings: settings, renewed: make(chan struct{})}
 	a.ctx, a.end = context.WithCancelCause(context.Background())
 	a.results = &resultSender{attachment: a}
+	if process.transport != nil { // a transport of the user's gets all requests
+		a.results.shortcut = newResultShortcut(a.node)
+	}
 	return a
 }
 

@@ -156,8 +156,9 @@ export class Outbox {
       if (this.#hasNews) yield this.#takeResponse();
       else {
         await new Promise<void>((resolve) => (stream.wake = resolve));
-        // The other requests of this turn of the event loop share the response.
-        await new Promise<void>((resolve) => this.clock.schedule(0, resolve));
+        // The other requests of this turn of the event loop share the response. A lone delivery expects none.
+        if (this.#open.size !== 1)
+          await new Promise<void>((resolve) => this.clock.schedule(0, resolve));
       }
     }
     if (!signal.aborted) throw stream.error;

@@ -1,0 +1,21 @@
+import { expect, test } from "bun:test";
+import { countIdleCalls, IDLE_MS } from "./attach/idle-cluster.ts";
+import type { SimulatedNode } from "./world/cluster.ts";
+
+test.each([1, 3])(
+  "%i idle nodes with attached processes make exactly the store calls of library nodes",
+  (nodes) => {
+    const library = countIdleCalls({ seed: 1, nodes, service: "library" });
+    expect(library["renew a session"]).toBeGreaterThan(0);
+    expect(countIdleCalls({ seed: 1, nodes, service: "attached" })).toEqual(library);
+  },
+  60_000,
+);
+
+test("control: if an attached node reads one key in all that time, the counts differ", () => {
+  const onIdle = ({ core, machine }: SimulatedNode) =>
+    machine.schedule(IDLE_MS / 2, () => void core.log.get("key"));
+  const library = countIdleCalls({ seed: 1, nodes: 1, service: "library" });
+  const attached = countIdleCalls({ seed: 1, nodes: 1, service: "attached", onIdle });
+  expect(attached).toEqual({ ...library, get: 1 });
+}, 60_000);

@@ -13,6 +13,8 @@ const ROOT = join(import.meta.dir, "../../..");
 const TIMEOUT_MS = 300_000;
 /** The first case needs the handlers of a program on the library. The second compares texts of errors, which may change. */
 const LEFT_OUT = /^messages reach the leader|^a wrong argument fails/;
+/** This Go test gives a node 250 ms to respond. The other tests would all start at that moment. */
+const RUNS_ALONE = "TestHeldLockIsTakenUntilReleased";
 
 const PAIRS = [RELEASE_57A2479A, RELEASE_C50DFAC6, RELEASE_83E23D28].flatMap((release) => [
   [release.name, "released", "current", release] as const,
@@ -78,12 +80,15 @@ describe.each(PAIRS)(
           join(released, `clients/go/${name}_test.go`),
         );
         await $`cp -r ${clientRoot}/clients/go/. ${module} && rm ${module}/*_test.go && cp ${tests} ${module}`;
-        const tested = await $`go test -trimpath -vet off -count 1 -parallel 8 . 2>&1`
-          .cwd(module)
-          .env({ ...process.env, TEST_BINARY: binary })
-          .nothrow()
-          .text();
-        expect(tested).toMatch(/^ok\s+hedgerow\s+[\d.]+s$/m);
+        for (const part of ["-run", "-skip"]) {
+          const tested =
+            await $`go test -trimpath -vet off -count 1 -parallel 8 ${part} ${RUNS_ALONE} . 2>&1`
+              .cwd(module)
+              .env({ ...process.env, TEST_BINARY: binary })
+              .nothrow()
+              .text();
+          expect(tested).toMatch(/^ok\s+hedgerow\s+[\d.]+s$/m);
+        }
       },
       TIMEOUT_MS,
     );

@@ -2910,13 +2910,13 @@ class CallLimiter {
         this.#first.cancel();
     });
   }
-  run(operation, bytes, work) {
+  run(operation, bytes, work, bind = inCurrentTrace) {
     return new Promise((resolve, reject) => {
       operation.check();
       if (this.#mayStartNow(bytes))
         return this.#start({ bytes, work, resolve, reject });
       this.#checkCapacity(operation, bytes);
-      this.#push(operation, { bytes, work: inCurrentTrace(work), resolve, reject });
+      this.#push(operation, { bytes, work: bind(work), resolve, reject });
       this.#startNext();
     });
   }
@@ -3049,6 +3049,31 @@ function interruptedError(what, reason) {
     return reason;
   const message = `${what}: interrupted (${reason.message}): check whether the call took effect`;
   return new HedgerowError("outcome_unknown", message, { cause: reason });
+}
+
+// src/runtime/async-context.ts
+class AsyncContext {
+  #storage = null;
+  get current() {
+    return this.#storage?.getStore();
+  }
+  run(value, work) {
+    if (this.#storage === null) {
+      const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
+      if (hooks === undefined)
+        return work();
+      this.#storage = new hooks.AsyncLocalStorage;
+    }
+    return this.#storage.run(value, work);
+  }
+}
+function inCurrentContext(work) {
+  const { promise: started, resolve: start } = promiseWithResolvers();
+  const result = started.then(work);
+  return () => {
+    start();
+    return result;
+  };
 }
 
 // src/client/transport/older-releases.ts
@@ -3739,7 +3764,7 @@ class Calls {
       const operation = __using(__stack, this.#begin(method.name, options, this.options.timeoutMs), 0);
       const send = (request) => isWrite(method) ? this.#write(method, request, options, operation) : this.#send(method, request, options, operation);
       const call = () => make(send);
-      return await (this.#limiters.get(method)?.run(operation, 0, call) ?? call());
+      return await (this.#limiters.get(method)?.run(operation, 0, call, inCurrentContext) ?? call());
     } catch (_catch) {
       var _err = _catch, _hasErr = 1;
     } finally {
@@ -6422,23 +6447,6 @@ function inProgramTrace({ traceparent, tracestate }, run) {
   };
   const parent = propagation.extract(context.active(), { traceparent, tracestate }, getter);
   return context.with(parent, run);
-}
-
-// src/runtime/async-context.ts
-class AsyncContext {
-  #storage = null;
-  get current() {
-    return this.#storage?.getStore();
-  }
-  run(value, work) {
-    if (this.#storage === null) {
-      const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
-      if (hooks === undefined)
-        return work();
-      this.#storage = new hooks.AsyncLocalStorage;
-    }
-    return this.#storage.run(value, work);
-  }
 }
 
 // src/client/attach/delivery-runner.ts

@@ -33,7 +33,7 @@ const BATCH = { items: MAX_BATCH_ENTRIES, bytes: 4 * 1024 * 1024 } as const;
 /** Maximum writes of one key in a batch if the store commits them one by one. Other keys then take turns with it. */
 const WRITES_PER_KEY = 16;
 /** Minimum rate of background writes. If commits are slow, as with a distant replica, each takes more of them. */
-const BACKGROUND_ROWS_PER_MS = 10;
+const BACKGROUND_ROWS_PER_MS = 8;
 /** Batches whose shortest duration counts as the store's speed. So a short stall enlarges no commit. */
 const TIMED_BATCHES = 8;
 

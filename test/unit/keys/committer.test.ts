@@ -156,5 +156,5 @@ test("eight commits in a row are slow: the next takes more background writes", a
     await pass(commitMs);
     await answer();
   }
-  expect(batches.map(({ length }) => length)).toEqual([2, 2, 2, 2, 2, 2, 2, 2, 50]);
+  expect(batches.map(({ length }) => length)).toEqual([2, 2, 2, 2, 2, 2, 2, 2, 40]);
 });

@@ -14,6 +14,12 @@ const clock: Clock = {
   bootId: "",
 };
 
+/**
+ * Calls a function after the I/O and the microtasks that are due. Browsers lack `setImmediate`, and would delay a timer.
+ * There it waits only for the microtasks that are queued now.
+ */
+export const afterTurn: (run: () => void) => unknown = globalThis.setImmediate ?? queueMicrotask;
+
 /** Reads 4,096 random bytes at a time. One call per id would cost more than the rest of the id. */
 export function webRandom(): Random {
   const pool = new Uint8Array(4096);

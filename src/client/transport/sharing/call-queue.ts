@@ -1,4 +1,5 @@
 import type { Clock, Timer } from "../../../runtime/runtime.ts";
+import { afterTurn } from "../../../runtime/web.ts";
 import { SentBatch } from "./sent-batch.ts";
 import type { BatchMethod } from "./call-kinds.ts";
 import type { SharedAttempt } from "./shared-attempt.ts";
@@ -30,8 +31,9 @@ export class CallQueue {
   #flights: Flight[] = [];
   /** Runs while calls are queued, until the next request is late. */
   #timer: Timer | null = null;
-  /** Until this time a call waits for the microtasks that are already due. */
+  /** Until this time the queue leaves only at the end of the event loop's turn. */
   #busyUntil = Number.NEGATIVE_INFINITY;
+  #awaitsTurn = false;
   #refusedUntil = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -44,14 +46,22 @@ export class CallQueue {
     if (call.options.request.length > MAX_CALL_BYTES || this.#isRefused)
       return void call.sendAlone();
     this.#queued.push(call);
-    if (this.#queued.length > 1) return; // the first call has arranged the departure
-    // The callers that a batch has woken make their next calls together. The first would leave alone.
-    if (this.clock.now() < this.#busyUntil) void Promise.resolve().then(() => this.#sendIfFree());
-    else this.#sendIfFree();
+    if (this.#queued.length === 1) this.#sendSoon(); // later calls leave with the first
   }
 
   get #isRefused(): boolean {
     return this.clock.now() < this.#refusedUntil;
+  }
+
+  /** The callers that a batch has woken make their next calls in one turn. The first would leave without the others. */
+  #sendSoon(): void {
+    if (this.#awaitsTurn) return;
+    if (this.clock.now() >= this.#busyUntil) return this.#sendIfFree();
+    this.#awaitsTurn = true;
+    afterTurn(() => {
+      this.#awaitsTurn = false;
+      this.#sendIfFree();
+    });
   }
 
   #sendIfFree(): void {
@@ -81,7 +91,7 @@ export class CallQueue {
     const onEnd = () => {
       if (calls.length > 1) this.#busyUntil = this.clock.now() + LATE_MS;
       this.#flights = this.#flights.filter((each) => each !== flight);
-      this.#sendIfFree();
+      this.#sendSoon();
     };
     if (isAlone) return void first.sendAlone().then(onEnd);
     const { clock, method, shutdown } = this;

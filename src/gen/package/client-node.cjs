@@ -804,6 +804,7 @@ var clock = {
   },
   bootId: ""
 };
+var afterTurn = globalThis.setImmediate ?? queueMicrotask;
 function webRandom() {
   const pool = new Uint8Array(4096);
   let used = pool.length;
@@ -3764,6 +3765,7 @@ class CallQueue {
   #flights = [];
   #timer = null;
   #busyUntil = Number.NEGATIVE_INFINITY;
+  #awaitsTurn = false;
   #refusedUntil = Number.NEGATIVE_INFINITY;
   constructor(clock, method, shutdown) {
     this.clock = clock;
@@ -3774,15 +3776,22 @@ class CallQueue {
     if (call.options.request.length > MAX_CALL_BYTES2 || this.#isRefused)
       return void call.sendAlone();
     this.#queued.push(call);
-    if (this.#queued.length > 1)
-      return;
-    if (this.clock.now() < this.#busyUntil)
-      Promise.resolve().then(() => this.#sendIfFree());
-    else
-      this.#sendIfFree();
+    if (this.#queued.length === 1)
+      this.#sendSoon();
   }
   get #isRefused() {
     return this.clock.now() < this.#refusedUntil;
+  }
+  #sendSoon() {
+    if (this.#awaitsTurn)
+      return;
+    if (this.clock.now() >= this.#busyUntil)
+      return this.#sendIfFree();
+    this.#awaitsTurn = true;
+    afterTurn(() => {
+      this.#awaitsTurn = false;
+      this.#sendIfFree();
+    });
   }
   #sendIfFree() {
     this.#timer?.cancel();
@@ -3815,7 +3824,7 @@ class CallQueue {
       if (calls.length > 1)
         this.#busyUntil = this.clock.now() + LATE_MS;
       this.#flights = this.#flights.filter((each) => each !== flight);
-      this.#sendIfFree();
+      this.#sendSoon();
     };
     if (isAlone)
       return void first.sendAlone().then(onEnd);

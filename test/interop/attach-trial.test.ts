@@ -22,7 +22,9 @@ import {
   victimOf,
 } from "./attach-trial/faults.ts";
 
-/** A lane runs its rounds one after another, and all lanes run at once. A round mostly waits, for about 50 s. */
+/** A cluster takes a quarter of a core, and more when pods start. Ten at once stall a machine with two cores. */
+const MAX_CLUSTERS = 4;
+/** A lane runs its rounds one after another. A round mostly waits, for about 50 s. */
 const ROUNDS_PER_LANE = LONG ? 10 : 1;
 /** The long form has two lanes for each language. Python's two drivers have one each. */
 const lanesOf = (driver: string) => (LONG && !driver.startsWith("Python") ? 2 : 1);
@@ -49,6 +51,20 @@ beforeAll(async () => {
 }, TIMEOUT_MS);
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
+let clusters = 0;
+const waiting: (() => void)[] = [];
+
+/** Waits until fewer than MAX_CLUSTERS run. Dispose the result after the cluster's end. */
+async function clusterPermit(): Promise<Disposable> {
+  if (++clusters > MAX_CLUSTERS) await new Promise<void>((resolve) => waiting.push(resolve));
+  return {
+    [Symbol.dispose]() {
+      clusters--;
+      waiting.shift()?.();
+    },
+  };
+}
+
 async function expectNoViolation(trial: AttachTrial, after: string): Promise<void> {
   await trial.recovered();
   const violations = await trial.violations();
@@ -58,6 +74,7 @@ async function expectNoViolation(trial: AttachTrial, after: string): Promise<voi
 
 /** Runs each fault once on new pods, beginning with fault number `round`. Returns the counts of the events. */
 async function runRound(driver: string, round: number): Promise<Record<string, number>> {
+  using _ = await clusterPermit();
   await using trial = await AttachTrial.start({ command: commandOf(driver), leaseMs: LEASE_MS });
   const faults = [...Object.entries(ATTACH_FAULTS).entries()];
   faults.push(...faults.splice(0, round % faults.length));
@@ -132,6 +149,7 @@ async function killService(driver: string, trial: AttachTrial): Promise<void> {
 }
 
 async function expectTwoHolders(command: readonly string[], binary?: string): Promise<void> {
+  using _ = await clusterPermit();
   await using trial = await AttachTrial.start({ command, leaseMs: LEASE_MS, binary });
   const symptom = /worked \d+ ms after the next holder/;
   let found = "";

@@ -56,7 +56,10 @@ export class CallQueue {
   /** The callers that a batch has woken make their next calls in one turn. The first would leave without the others. */
   #sendSoon(): void {
     if (this.#awaitsTurn) return;
-    if (this.clock.now() >= this.#busyUntil) return this.#sendIfFree();
+    if (this.clock.now() >= this.#busyUntil) {
+      this.#sendIfFree();
+      return;
+    }
     this.#awaitsTurn = true;
     afterTurn(() => {
       this.#awaitsTurn = false;

@@ -3614,8 +3614,10 @@ class CallQueue {
   #sendSoon() {
     if (this.#awaitsTurn)
       return;
-    if (this.clock.now() >= this.#busyUntil)
-      return this.#sendIfFree();
+    if (this.clock.now() >= this.#busyUntil) {
+      this.#sendIfFree();
+      return;
+    }
     this.#awaitsTurn = true;
     afterTurn(() => {
       this.#awaitsTurn = false;

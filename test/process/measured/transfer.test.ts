@@ -1,5 +1,6 @@
 // Moves many keys from a document in etcd's format to SQLite, and from there to PostgreSQL. The long run has a million.
 import { expect, test } from "bun:test";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
@@ -37,6 +38,18 @@ async function countRightKeys(path: string): Promise<number> {
     .length;
 }
 
+/** Reads a process's peak resident memory until it ends. Its `maxRSS` would include the peak of this process before the fork. */
+async function peakMemoryMb(child: Bun.Subprocess): Promise<number> {
+  let peakKib = 0;
+  while (child.exitCode === null && child.signalCode === null) {
+    // The file or its line is missing once the process has ended.
+    const status = await readFile(`/proc/${child.pid}/status`, "utf8").catch(() => "");
+    peakKib = Number(/VmHWM:\s*(\d+)/.exec(status)?.[1] ?? peakKib);
+    await Bun.sleep(10);
+  }
+  return (peakKib * 1024) / 1e6;
+}
+
 describeWithPostgres("moving keys", () => {
   test(
     `${KEYS} keys reach PostgreSQL with flat memory, although the import is killed halfway`,
@@ -53,8 +66,8 @@ describeWithPostgres("moving keys", () => {
       const run = async (server: string, ...argv: string[]) => {
         const startedAt = performance.now();
         const command = start(server, argv);
-        expect(await command.ended(), command.stderr).toBe(0);
-        const memoryMb = (command.child.resourceUsage()?.maxRSS ?? Number.NaN) / 1e6;
+        const [code, memoryMb] = await Promise.all([command.ended(), peakMemoryMb(command.child)]);
+        expect(code, command.stderr).toBe(0);
         const seconds = (performance.now() - startedAt) / 1e3;
         console.log(`${argv.join(" ")}: ${seconds.toFixed(1)} s, ${memoryMb.toFixed(0)} MB`);
         expect(memoryMb).toBeWithin(10, MAX_MEMORY_MB);

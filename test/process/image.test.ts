@@ -44,7 +44,14 @@ describeUnless(MISSING_FOR_CONTAINERS, "the image", () => {
       [["--version"], /^\d+\.\d+\.\d+\n$/],
       [["--help"], /^Usage: hedgerow /],
       [
-        ["k8s", "manifest", "--store", "spanner:projects/my-project/instances/ours/databases/ours"],
+        [
+          "k8s",
+          "manifest",
+          "--image",
+          "ours:1",
+          "--store",
+          "spanner:projects/my-project/instances/ours/databases/ours",
+        ],
         /^apiVersion: v1\n/,
       ],
     ] as const) {

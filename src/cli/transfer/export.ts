@@ -1,4 +1,4 @@
-import { writeFile } from "node:fs/promises";
+import { appendFile, writeFile } from "node:fs/promises";
 import { durationMs } from "@bufbuild/protobuf/wkt";
 import { HedgerowError, messageOf, usageError } from "../../errors.ts";
 import type { Entry, ListResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -121,9 +121,11 @@ async function createExportFile(
   chunks: AsyncIterable<Uint8Array>,
 ): Promise<void> {
   try {
-    await createWhole(file, runtime.random.id(), (partial) =>
-      writeFile(partial, chunks, { flag: "wx", mode: 0o600 }),
-    );
+    await createWhole(file, runtime.random.id(), async (partial) => {
+      await writeFile(partial, "", { flag: "wx", mode: 0o600 });
+      // Given an iterable with large chunks, the `writeFile` of Bun 1.4 damages the file.
+      for await (const chunk of chunks) await appendFile(partial, chunk);
+    });
   } catch (error) {
     if (HedgerowError.is(error)) throw error;
     const fix = "name a file in a writable folder with enough space";

@@ -1,4 +1,4 @@
-// Runs the tests that need no built binary: `bun scripts/test.ts quick | slow | postgres [FLAG...]`. The flags go to `bun test`.
+// Runs the quick or the slow tests: `bun scripts/test.ts quick | slow | postgres [FLAG...]`. The flags go to `bun test`.
 // A test's folder decides its kind. Each file is either quick or slow, or belongs to test:cluster, test:interop or accept.
 import { findTests, runBun } from "./bun.ts";
 
@@ -31,6 +31,8 @@ if (kind === "quick") {
   runTests([...PARALLEL, ...findTests(["**"], [...BUILT, ...MEASURED, ...SLOW])]);
 } else if (kind === "slow") {
   runTests([...PARALLEL, ...findTests(SLOW, [...BUILT, ...MEASURED])]);
+  // The memory of commands is that of the built binary.
+  runBun(["scripts/build.ts", "--if-stale"]);
   runTests(findTests(MEASURED));
 } else if (kind === "postgres") {
   // Without this check the tests would be skipped, and the command would succeed.

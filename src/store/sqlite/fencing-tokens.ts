@@ -10,6 +10,8 @@ const AHEAD_MICROS = 10_000_000;
 const LAST = "last_token";
 const BOUND = "token_bound/";
 
+type WriteInMemory = <T>(options: CallOptions, work: () => T) => Promise<T>;
+
 /**
  * Creates the tokens of one file. Each is greater than all earlier ones, even if rows were deleted, the wall clock
  * was set back, or a power failure lost a token. For that, a bound on the disk limits the tokens of this boot, and
@@ -19,6 +21,8 @@ export class FencingTokens {
   readonly #read: Statement<{ name: string; value: number }, []>;
   readonly #write: Statement<unknown, [string, number]>;
   readonly #dropBounds: Statement<unknown, []>;
+  /** Number of durable writes that have begun. */
+  #durableWrites = 0;
 
   constructor(private readonly connection: Connection) {
     const bounds = `name >= '${BOUND}' AND name < '${BOUND}~'`;
@@ -34,17 +38,24 @@ export class FencingTokens {
 
   /**
    * Runs `work` as a transaction that creates a token, and syncs it to the disk only if it must be durable. `work`
-   * returns null if `next` does.
+   * returns null if `next` does. `writeInMemory` runs the attempts that are not durable.
    */
   async write<T>(
     what: string,
     options: CallOptions,
     work: (durable: boolean) => T | null,
+    writeInMemory: WriteInMemory = (call, step) => this.connection.write(what, call, step, false),
   ): Promise<T> {
     const rest = timeLeft(this.connection.runtime.clock, options);
-    const attempt = (durable: boolean) =>
-      this.connection.write(what, rest(), () => work(durable), durable);
-    return (await attempt(false)) ?? ((await attempt(true)) as T); // a durable attempt never returns null
+    let durableWrites: number;
+    // One durable write moves the bound for all concurrent callers. A sync for each would block the event loop.
+    do {
+      durableWrites = this.#durableWrites;
+      const result = await writeInMemory(rest(), () => work(false));
+      if (result !== null) return result;
+    } while (this.#durableWrites !== durableWrites);
+    this.#durableWrites++;
+    return (await this.connection.write(what, rest(), () => work(true))) as T; // a durable attempt never returns null
   }
 
   /**

@@ -1,6 +1,5 @@
 import { OWN_ROW_PREFIX } from "../../api/checks/locks.ts";
 import { checkClaim, checkContender, checkTakeOver } from "../argument-checks.ts";
-import { timeLeft } from "../calls.ts";
 import { checkLockRow, ESCAPED_ROW_PREFIX } from "../reserved-names.ts";
 import type {
   LockContender,
@@ -139,11 +138,12 @@ export function sqliteLocks(connection: Connection, lockTable: string): LockStor
     async acquireFree(contender, options = {}) {
       checkContender(contender);
       const what = "take the lock";
-      const rest = timeLeft(clock, options);
-      const work = (durable: boolean) => acquireFree(contender, durable);
-      const result =
-        (await heartbeats.write(what, options, () => work(false), true)) ??
-        (await tokens.write(what, rest(), work));
+      const result = await tokens.write(
+        what,
+        options,
+        (durable) => acquireFree(contender, durable),
+        (call, work) => heartbeats.write(what, call, work, true),
+      );
       return result.kind === "acquired" ? result.token : null;
     },
 

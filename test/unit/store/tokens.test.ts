@@ -60,6 +60,15 @@ test("within the bound a token is the time, not the bound", async () => {
   expect(tokens.map((token) => token - first)).toEqual([0, 10_000, 20_000, 30_000, 40_000, 50_000]);
 });
 
+test("of many concurrent take-overs beyond the bound, one waits for the disk", async () => {
+  const { lock } = await openFile(newPath());
+  using write = spyOn(Connection.prototype, "write");
+  const take = (i: number) => lock.acquireFree?.({ name: `n${i}`, writer: "a:1", leaseMs: 5_000 });
+  const tokens = await Promise.all(Array.from({ length: 300 }, (_, i) => take(i)));
+  expect(new Set(tokens.filter(Number.isInteger)).size).toBe(300);
+  expect(write.mock.calls.filter(([, , , durable = true]) => durable).length).toBe(1);
+});
+
 test("the store waits for the disk before it acknowledges a put", async () => {
   const levels: unknown[] = [];
   const { write } = Connection.prototype;

@@ -109,6 +109,10 @@ export class Gossip {
     return this.#table.present();
   }
 
+  hasMemberLeft(address: string): boolean {
+    return this.#table.hasLeft(address);
+  }
+
   /** This node's incarnation. It rises if an earlier process at this address had a greater one. */
   get incarnation(): number {
     return this.#table.self.incarnation;

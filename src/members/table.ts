@@ -121,6 +121,12 @@ export class MemberTable {
       );
   }
 
+  /** Whether the latest process at this address has said good-bye. */
+  hasLeft(address: string): boolean {
+    const records = this.all().filter((record) => record.address === address);
+    return records.sort((a, b) => b.incarnation - a.incarnation)[0]?.liveness === Liveness.LEFT;
+  }
+
   /** Merges a record. Returns whether it was new. Refutes a wrong record about this node. */
   merge(received: MemberRecord, now: number, source: RecordSource = "update"): boolean {
     if (received.name === this.#self.name) return this.#mergeOwn(received, now, source);

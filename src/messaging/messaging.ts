@@ -33,6 +33,8 @@ export interface MessagingOptions extends LeaderAccess, Handlers, GapReporterOpt
   readonly limits?: StreamLimits | undefined;
   /** Maximum running handlers of each kind. Default: no limit. */
   readonly maxCalls?: number | undefined;
+  /** Whether the member at this address has said good-bye. */
+  readonly hasLeft: (address: string) => boolean;
 }
 
 /** Messages to the leader and to all members. */
@@ -100,7 +102,7 @@ export class Messaging {
     const targets = targetsOf(this.options, options);
     this.#gaps.onBroadcast();
     using operation = new Operation(clock, "broadcast", options, BROADCAST_TIMEOUT_MS, shutdown);
-    const replies = targets.map(() => Promise.withResolvers<api.BroadcastReply>());
+    const replies = targets.map(() => Promise.withResolvers<api.BroadcastReply | null>());
     let next = 0;
     const deliverTo = async (address: string) => {
       const reply = await this.#broadcastTo(address, message, operation);
@@ -111,7 +113,10 @@ export class Messaging {
       .run(operation, message.data.length * targets.length, all)
       .catch((error: unknown) => replies[0]?.reject(error)); // the call never started
     try {
-      for (const { promise } of replies) yield await promise;
+      for (const { promise } of replies) {
+        const reply = await promise;
+        if (reply !== null) yield reply;
+      }
     } finally {
       operation.abandon();
     }
@@ -141,11 +146,12 @@ export class Messaging {
     });
   }
 
+  /** Returns null if the member has left before the message reached it. */
   async #broadcastTo(
     node: string,
     message: Message,
     operation: Operation,
-  ): Promise<api.BroadcastReply> {
+  ): Promise<api.BroadcastReply | null> {
     const call = {
       timeoutMs: operation.remainingMs(),
       signal: operation.signal,
@@ -157,10 +163,8 @@ export class Messaging {
       return { node, data: this.#reply(reply) };
     } catch (thrown) {
       const error = HedgerowError.from(thrown);
-      return {
-        node,
-        error: error === operation.ended ? interruptedError(call.what, error) : error,
-      };
+      if (error === operation.ended) return { node, error: interruptedError(call.what, error) };
+      return error.code === "unavailable" && this.options.hasLeft(node) ? null : { node, error };
     }
   }
 

@@ -312,6 +312,7 @@ export class Core {
       limits: config.limits,
       maxCalls: config.maxCalls,
       members: () => groups.receivers(),
+      hasLeft: (at: string) => gossip.hasMemberLeft(at),
     };
     const withGoNodes = () => [
       ...groups.receivers(),

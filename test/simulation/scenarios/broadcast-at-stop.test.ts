@@ -1,0 +1,40 @@
+// Broadcasts that are on their way while a member ends.
+import { expect, test } from "bun:test";
+import type { BroadcastReply } from "../../../src/api/messages.ts";
+import { HedgerowError } from "../../../src/errors.ts";
+import { Story } from "./world.ts";
+
+const SEEDS = Array.from({ length: 20 }, (_, i) => i + 1);
+
+/** Ends a member, while another broadcasts each millisecond. Returns the codes of the replies' errors. */
+function errorsAt(
+  end: "stop" | "crash",
+  seed: number,
+  onBroadcast: () => string | Promise<string>,
+) {
+  const story = new Story({ configure: () => ({ onBroadcast }) }, seed);
+  const [, sender, ending] = story.leaderFirst();
+  const sent: Promise<BroadcastReply[]>[] = [];
+  for (let ms = 0; ms < 200; ms++) {
+    if (ms === 20) story.cluster[end](ending);
+    const onlySendTo = [ending.address];
+    sent.push(Array.fromAsync(sender.core.messaging.broadcast("x", { onlySendTo })));
+    story.pass(1);
+  }
+  const replies = story.value(Promise.all(sent)).flat();
+  expect(story.wrong).toEqual([]);
+  const errors = replies.flatMap((reply) => ("error" in reply ? reply.error : []));
+  return [...new Set(errors.map((error) => HedgerowError.from(error).code))];
+}
+
+test("a broadcast that crosses a member's good-bye has no error", () => {
+  expect(SEEDS.flatMap((seed) => errorsAt("stop", seed, () => "here"))).toEqual([]);
+});
+
+test("a member that stops during its handler has an error as its reply", () => {
+  expect(errorsAt("stop", 1, () => new Promise(() => {}))).toEqual(["timeout"]);
+});
+
+test("a member that crashes has an error as its reply", () => {
+  expect(errorsAt("crash", 1, () => "here")).toContain("unavailable");
+});

@@ -115,13 +115,14 @@ func send(ctx context.Context, node *hedgerow.AttachedNode, c command) (fields, 
 		return fields{}, err
 	}
 	replies, err := node.Broadcast(ctx, data)
-	failed := []string{}
+	failed, messages := []string{}, []string{}
 	for _, reply := range replies {
 		if reply.Err != nil {
 			failed = append(failed, reply.Node)
+			messages = append(messages, reply.Err.Error())
 		}
 	}
-	return fields{"failed": failed}, err
+	return fields{"failed": failed, "errors": messages}, err
 }
 
 func call(ctx context.Context, node *hedgerow.AttachedNode, c command) {

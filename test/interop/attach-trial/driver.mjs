@@ -58,9 +58,13 @@ print("attached", { at: Date.now() });
 const methods = {
   SendToOwner: async ({ key, id }) => ({ reply: text(await node.sendToOwner(key, id)) }),
   Send: async ({ id }) => void (await node.send(id)),
-  Broadcast: async ({ id }) => ({
-    failed: (await node.broadcast(id)).flatMap((reply) => (reply.error ? reply.node : [])),
-  }),
+  async Broadcast({ id }) {
+    const failed = (await node.broadcast(id)).filter((reply) => reply.error);
+    return {
+      failed: failed.map((reply) => reply.node),
+      errors: failed.map((reply) => reply.error.message),
+    };
+  },
 };
 
 for await (const line of createInterface({ input: process.stdin })) {

@@ -79,7 +79,9 @@ async def call(node: hedgerow.AsyncAttachedCluster, command: dict[str, Any]) -> 
             case "Send":
                 await node.send(request["id"])
             case "Broadcast":
-                result["failed"] = [reply.node for reply in await node.broadcast(request["id"]) if reply.error]
+                failed = [reply for reply in await node.broadcast(request["id"]) if reply.error]
+                result["failed"] = [reply.node for reply in failed]
+                result["errors"] = [str(reply.error) for reply in failed]
     except hedgerow.HedgerowError as error:
         result = {"code": error.code, "message": str(error)}
     emit("returned", call=command["call"], **result)

@@ -78,7 +78,9 @@ def call(node: hedgerow.AttachedCluster, command: dict[str, Any]) -> None:
             case "Send":
                 node.send(request["id"])
             case "Broadcast":
-                result["failed"] = [reply.node for reply in node.broadcast(request["id"]) if reply.error]
+                failed = [reply for reply in node.broadcast(request["id"]) if reply.error]
+                result["failed"] = [reply.node for reply in failed]
+                result["errors"] = [str(reply.error) for reply in failed]
     except hedgerow.HedgerowError as error:
         result = {"code": error.code, "message": str(error)}
     emit("returned", call=command["call"], **result)

@@ -1,12 +1,19 @@
 // Runs the process tests in their full length: `bun scripts/accept.ts [PART [-t PATTERN]]`. PATTERN selects tests by name.
-// All parts take over 85 minutes on two cores. Tests of network partitions and full disks need root, and are skipped
-// without.
+// All parts take about two and a half hours on two cores. Tests of network partitions and full disks need root, and are
+// skipped without.
 import { findTests, root, runBun } from "./bun.ts";
 
 /** Files that run at the same time. The tests mostly wait. */
 const LANES = 2;
-/** Files that count processor time or memory, and so run alone. */
-const MEASURED = "test/process/measured/";
+/** Files that run alone. They count processor time or memory, or keep two cores busy and would stall a neighbor's nodes. */
+const SERIAL = [
+  "test/process/measured/",
+  "test/process/many-calls.test.ts",
+  "test/process/faults/processes.test.ts",
+  "test/interop/attach-trial.test.ts",
+  "test/interop/client-trial.test.ts",
+  "test/interop/update-trial.test.ts",
+];
 
 /** Paths of files and folders. The longest come first, so the lanes end together. */
 const PARTS: Readonly<Record<string, readonly string[]>> = {
@@ -108,7 +115,7 @@ if (tests === undefined || !isFilterValid) {
 const files = [...new Set(tests.flatMap(filesAt))];
 runBun(["scripts/build.ts", "--all", "--if-stale"]);
 const { serialFiles = [], parallelFiles = [] } = Object.groupBy(files, (file) =>
-  file.includes(MEASURED) ? "serialFiles" : "parallelFiles",
+  SERIAL.some((path) => file.includes(path)) ? "serialFiles" : "parallelFiles",
 );
 await runFiles(serialFiles, 1, filter);
 await runFiles(parallelFiles, LANES, filter);

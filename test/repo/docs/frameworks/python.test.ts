@@ -199,6 +199,10 @@ describe("prefork", () => {
   const startWorker = (project: Project): Process =>
     project.start(`${project.commandWith("celery")} --max-tasks-per-child 1 --without-mingle`);
 
+  /** The ids of a worker's pool processes. */
+  const poolOf = async (worker: Process): Promise<Set<string>> =>
+    new Set((await Bun.$`pgrep -P ${worker.child.pid}`.text()).trim().split("\n"));
+
   test("the schedule queues a task, pool processes change, and SIGTERM releases the lock", async (project) => {
     await createApp(project);
     const worker = startWorker(project);
@@ -206,8 +210,11 @@ describe("prefork", () => {
     await project.untilPrinted(worker, "sending mail");
     const countReports = async () => (await project.node.get("last-report", { limit: 10 })).length;
     for (let reports = 1; reports <= 4; reports++) {
+      const pool = await poolOf(worker);
       await project.runReport(worker);
       await project.until(worker, async () => (await countReports()) === reports);
+      // A run by hand has one attempt, which a closing process would take and report as interrupted.
+      await project.until(worker, async () => !pool.isSubsetOf(await poolOf(worker)));
       await project.untilMailerHas(worker, 2);
     }
     await project.expectCleanStop(worker);

@@ -1,5 +1,5 @@
 // Runs the process tests in their full length: `bun scripts/accept.ts [PART [-t PATTERN]]`. PATTERN selects tests by name.
-// All parts take about two and a half hours on two cores. Tests of network partitions and full disks need root, and are
+// All parts take over two hours on two cores. Tests of network partitions and full disks need root, and are
 // skipped without.
 import { findTests, root, runBun } from "./bun.ts";
 

@@ -185,6 +185,26 @@ class Config(AppConfig):
 describe("prefork", () => {
   const test = projectTests(PAGE, "Celery", "python");
 
+  /** The pool processes call the cluster only after the worker's own start. */
+  const POOL_WAITS_FOR_WORKER = `
+import pathlib, time
+started = pathlib.Path("started")
+@signals.worker_ready.connect
+def mark_started(**_):
+    started.touch()
+@signals.worker_process_init.connect
+def wait_for_worker(**_):
+    while not started.exists():
+        time.sleep(0.05)
+`;
+  /** The worker's own start goes on only after a pool process has exited. */
+  const WORKER_WAITS_FOR_EXIT = `
+import os
+@signals.worker_ready.connect
+def wait_for_exit(**_):
+    os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOWAIT)
+`;
+
   async function createApp(project: Project): Promise<void> {
     if (Bun.which("redis-server") === null)
       throw new Error("redis-server is missing: install it, as by apt-get install redis-server");
@@ -193,6 +213,8 @@ describe("prefork", () => {
     await project.untilPrinted(broker, "Ready to accept connections");
     await project.addPageFiles();
     await project.edit("tasks.py", ":6379", `:${port}`);
+    // By default Celery kills a pool process whose start takes 4 s, as on a busy machine.
+    await project.append("tasks.py", "\napp.conf.worker_proc_alive_timeout = 60\n");
   }
 
   /** Celery replaces a pool process after each task. */
@@ -220,10 +242,17 @@ describe("prefork", () => {
     await project.expectCleanStop(worker);
   });
 
-  /** Starts a worker, and then its node, after each pool process has failed to declare the schedule. */
-  async function startBeforeNode(project: Project): Promise<{ worker: Process; node: Hedgerow }> {
+  /** Points the app at a port without a node, and returns that address. */
+  async function useAbsentNode(project: Project): Promise<string> {
     const http = `127.0.0.1:${freePort()}`;
     await project.edit("tasks.py", `"${project.node.httpUrl}"`, `"http://${http}", timeout=1`);
+    return http;
+  }
+
+  /** Starts a worker, and then its node, after each pool process has failed to declare the schedule. */
+  async function startBeforeNode(project: Project): Promise<{ worker: Process; node: Hedgerow }> {
+    const http = await useAbsentNode(project);
+    await project.edit("tasks.py", "@signals.worker_process_init", `${POOL_WAITS_FOR_WORKER}$&`);
     const worker = startWorker(project);
     await project.until(worker, () => outputOf(worker).split("no schedule: ").length > 3);
     return { worker, node: await startNode(http) };
@@ -237,7 +266,16 @@ describe("prefork", () => {
     await project.until(worker, async () => (await node.get("last-report")).length === 1);
   });
 
-  test("control: without the exit, such a worker runs on without the schedule", async (project) => {
+  test("a worker ends if a pool process exits during the worker's own start", async (project) => {
+    await createApp(project);
+    await useAbsentNode(project);
+    await project.append("tasks.py", WORKER_WAITS_FOR_EXIT);
+    const worker = startWorker(project);
+    expect(await worker.ended()).toBe(1);
+    expect(outputOf(worker)).toMatch(/no schedule: .*Could not start worker processes/s);
+  });
+
+  test("control: without the exit, a worker without a node runs on without the schedule", async (project) => {
     await createApp(project);
     await project.edit("tasks.py", "sys.exit(", "print(");
     const { worker, node } = await startBeforeNode(project);

@@ -122,6 +122,7 @@ func TestOwnAuthorityIsTrustedOnlyIfGiven(t *testing.T) {
 	proxy.EnableHTTP2, proxy.Config.ErrorLog = true, log.New(io.Discard, "", 0)
 	proxy.StartTLS()
 	t.Cleanup(proxy.Close)
+	must(x509.SystemCertPool()) // else the first handshake loads it, which can take seconds with -race
 	config := hedgerow.Config{Addresses: []string{proxy.URL}, Timeout: 3 * time.Second}
 	expectError(t, errOf(connect(t, config).Members(t.Context())), hedgerow.ErrUnavailable, "Config.TLS")
 	config.TLS = &tls.Config{RootCAs: x509.NewCertPool()}

@@ -8,6 +8,7 @@ import { serve } from "../../kit/cli/serve-kit.ts";
 import { allOk, clientsOf, runCases } from "../../kit/cluster-suite/run-cases.ts";
 import { installPythonClient } from "../../kit/python.ts";
 import { RELEASE_57A2479A, RELEASE_83E23D28, RELEASE_C50DFAC6 } from "../../kit/released.ts";
+import { LONG } from "../processes.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
 const TIMEOUT_MS = 300_000;
@@ -55,6 +56,9 @@ describe.each(PAIRS)(
       },
       TIMEOUT_MS,
     );
+
+    // The suites in Python and Go take minutes. The short run has those of the oldest release.
+    if (!LONG && release !== RELEASE_57A2479A) return;
 
     test(
       "in Python",

@@ -16,6 +16,8 @@ const (
 	maxBackoff     = time.Second
 	// Minimum timeout of an attempt that may be repeated.
 	minAttemptTime = time.Second
+	// Minimum time for a retry after a timeout. With less it would time out too, and leave a node that works.
+	minRetryTime = 50 * time.Millisecond
 	// Maximum timeout of a write's attempt, with several nodes. Later attempts must fit before its ValidUntil.
 	maxWriteAttemptTime = 15 * time.Second
 	// Retry delay of a failure that is not retried.
@@ -100,7 +102,8 @@ func call[Request, Response any](
 		isLastWait := p.wait > 0 && (attempt == len(c.nodes)-1 || time.Until(deadline) < p.wait+minAttemptTime)
 		// An attempt just before the deadline would time out, and hide the reason of the failures before it.
 		remaining := time.Until(deadline)
-		isTooLate := pause >= remaining-min(remaining/2, minAttemptTime)
+		isTooLate := pause >= remaining-min(remaining/2, minAttemptTime) ||
+			(last.Code == ErrTimeout && remaining < minRetryTime)
 		if !mayRepeat || isLastWait || isTooLate {
 			return response, finalError(ctx, p, last, hadUnknownOutcome)
 		}

@@ -49,3 +49,22 @@ func TestCallIsRepeatedAfterDelayOfMoreThanHalfItsTime(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestTimeoutJustBeforeTheDeadlineLeavesTheClientAtTheNextNode(t *testing.T) {
+	t.Parallel()
+	addresses := []string{"http://127.0.0.1:9090", "http://127.0.0.1:9091"}
+	client, err := Connect(Config{Addresses: addresses, Timeout: minAttemptTime + 40*time.Millisecond})
+	if err != nil {
+		t.Fatal(err)
+	}
+	hang := func(_ api, ctx context.Context, _ struct{}) (struct{}, error) {
+		<-ctx.Done()
+		return struct{}{}, &Error{Code: ErrTimeout}
+	}
+	if _, err = call(t.Context(), client, policy{what: "get"}, hang, struct{}{}); !errors.Is(err, ErrTimeout) {
+		t.Fatalf("the call did not time out: %v", err)
+	}
+	if current := client.current.Load(); current != client.nodes[1] {
+		t.Fatalf("the next call goes to %s", current.url)
+	}
+}

@@ -59,7 +59,9 @@ import { SharedRequests } from "./sharing/shared-requests.ts";
 const PAUSE = { first: 50, longest: 1_000 };
 /** Minimum milliseconds for an attempt that a retry can follow. */
 const MIN_ATTEMPT_MS = 1_000;
-/** Maximum milliseconds for such an attempt of a write, which leaves the next attempts some of the write's valid time. */
+/** Minimum milliseconds for a retry after a timeout. With less it would time out too, and leave a node that works. */
+const MIN_RETRY_MS = 50;
+/** Maximum milliseconds for an attempt of a write that a retry can follow. Later attempts need some of its valid time. */
 const MAX_WRITE_ATTEMPT_MS = 15_000;
 /** Maximum number of last valid times for one write. A write gets a new one only if no attempt had an effect. */
 const MAX_VALID_TIMES = 3;
@@ -389,7 +391,8 @@ export class Calls {
           MAX_STREAM_TIMEOUT_MS,
           operation.remainingMs() - this.options.graceMs,
         );
-        const isOver = operation.ended !== null || pauseMs >= remainingMs;
+        const neededMs = pauseMs + (error.code === "timeout" ? MIN_RETRY_MS : 0);
+        const isOver = operation.ended !== null || neededMs >= remainingMs;
         if (isOver || attempt >= retries || !mayRepeat(error, idempotency)) {
           // The node may hang, or is about to stop. So the next call starts with another node.
           if (error.code === "timeout" || error.code === "stopped") this.#addresses.leave(url);

@@ -3883,6 +3883,7 @@ class SharedRequests {
 // src/client/transport/calls.ts
 var PAUSE = { first: 50, longest: 1000 };
 var MIN_ATTEMPT_MS = 1000;
+var MIN_RETRY_MS = 50;
 var MAX_WRITE_ATTEMPT_MS = 15000;
 var MAX_VALID_TIMES = 3;
 var RETRIES_WITHOUT_DEADLINE = 20;
@@ -4098,7 +4099,8 @@ class Calls {
           attempt = 0;
         const pauseMs = this.#pauseMs(attempt, error);
         const remainingMs = Math.min(MAX_STREAM_TIMEOUT_MS, operation.remainingMs() - this.options.graceMs);
-        const isOver = operation.ended !== null || pauseMs >= remainingMs;
+        const neededMs = pauseMs + (error.code === "timeout" ? MIN_RETRY_MS : 0);
+        const isOver = operation.ended !== null || neededMs >= remainingMs;
         if (isOver || attempt >= retries || !mayRepeat(error, idempotency)) {
           if (error.code === "timeout" || error.code === "stopped")
             this.#addresses.leave(url);

@@ -4,7 +4,7 @@ import type { PutOptions } from "../../../src/api/keys.ts";
 import { createClient, type ErrorCode, HedgerowError } from "../../../src/client/index.ts";
 import type { HedgerowNode } from "../../../src/api/node.ts";
 import { fakeNode } from "../../kit/http/fake-node.ts";
-import { failing, failureOf, NOBODY, serving } from "./client-kit.ts";
+import { failing, failureOf, httpServer, NOBODY, serving } from "./client-kit.ts";
 
 const error = (code: ErrorCode, retryDelayMs?: number) =>
   new HedgerowError(code, "not now", { retryDelayMs });
@@ -130,6 +130,17 @@ describe("several addresses", () => {
     using silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
     const addresses = [`http://127.0.0.1:${silent.port}`, serving()];
     await createClient({ addresses, timeoutMs: 3_000 }).status({});
+  });
+
+  test("a call that a silent node has left almost no time leaves the client at the next node", async () => {
+    using silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
+    const slow = httpServer(async () => {
+      await Bun.sleep(100);
+      return new Response("", { headers: { "content-type": "application/proto" } });
+    });
+    const client = createClient({ addresses: [`http://127.0.0.1:${silent.port}`, slow.url] });
+    expect((await failureOf(client.status({}, { timeoutMs: 1_040 }))).code).toBe("timeout");
+    await client.stepDown({}); // has one attempt
   });
 
   test("a node gets the whole wait of a request for a lock", async () => {

@@ -10,6 +10,8 @@ import { buildWithGoClient, GO_CLIENT } from "./go-kit.ts";
 
 /** The first build compiles Go's standard library. */
 const TIMEOUT_MS = 600_000;
+/** Lines of `go test -v` that would hide a failure's message. */
+const PROGRESS = /^\s*(=== (RUN|PAUSE|CONT)|--- PASS).*\n/gm;
 const GO_TESTS =
   (await $`cat ${GO_CLIENT}/*_test.go`.text()).match(/(?<=^func )Test\w+(?=\(t )/gm) ?? [];
 
@@ -27,7 +29,8 @@ describe("go test -race", () => {
     [report, exitCode] = [tested.text(), tested.exitCode];
   }, TIMEOUT_MS);
 
-  test("finds no failure and no race", () => expect(exitCode, report).toBe(0));
+  test("finds no failure and no race", () =>
+    expect(exitCode, report.replace(PROGRESS, "")).toBe(0));
   test.each(GO_TESTS)("%s", (name) => expect(report.includes(`--- PASS: ${name} (`)).toBe(true));
 });
 

@@ -188,6 +188,7 @@ describe("prefork", () => {
   /** The pool processes call the cluster only after the worker's own start. */
   const POOL_WAITS_FOR_WORKER = `
 import pathlib, time
+app.conf.worker_proc_alive_timeout = 60  # else Celery kills them after 4 s of this wait
 started = pathlib.Path("started")
 @signals.worker_ready.connect
 def mark_started(**_):
@@ -213,8 +214,6 @@ def wait_for_exit(**_):
     await project.untilPrinted(broker, "Ready to accept connections");
     await project.addPageFiles();
     await project.edit("tasks.py", ":6379", `:${port}`);
-    // By default Celery kills a pool process whose start takes 4 s, as on a busy machine.
-    await project.append("tasks.py", "\napp.conf.worker_proc_alive_timeout = 60\n");
   }
 
   /** Celery replaces a pool process after each task. */

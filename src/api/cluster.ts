@@ -225,7 +225,7 @@ export interface Cluster extends AsyncDisposable {
   sendToOwner(key: string, data: Bytes, options?: CallOptions): Promise<Uint8Array>;
   /**
    * Sends a message to the `onBroadcast` of all members, including this node. Returns all replies, in no particular
-   * order.
+   * order. A member that stops before the message reaches it has no reply.
    *
    * @example
    * for (const reply of await cluster.broadcast("flush", { skipSelf: true })) {

@@ -121,9 +121,10 @@ export class MemberTable {
       );
   }
 
-  /** Whether the latest process at this address has said good-bye. */
+  /** Whether the latest process at this address has said good-bye, and no member is there. */
   hasLeft(address: string): boolean {
     const records = this.all().filter((record) => record.address === address);
+    if (records.some(isPresent)) return false;
     return records.sort((a, b) => b.incarnation - a.incarnation)[0]?.liveness === Liveness.LEFT;
   }
 

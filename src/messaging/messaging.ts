@@ -33,7 +33,7 @@ export interface MessagingOptions extends LeaderAccess, Handlers, GapReporterOpt
   readonly limits?: StreamLimits | undefined;
   /** Maximum running handlers of each kind. Default: no limit. */
   readonly maxCalls?: number | undefined;
-  /** Whether the member at this address has said good-bye. */
+  /** Whether the member at this address has said good-bye, and has no successor there. */
   readonly hasLeft: (address: string) => boolean;
 }
 

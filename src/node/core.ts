@@ -312,7 +312,8 @@ export class Core {
       limits: config.limits,
       maxCalls: config.maxCalls,
       members: () => groups.receivers(),
-      hasLeft: (at: string) => gossip.hasMemberLeft(at),
+      hasLeft: (at: string) =>
+        gossip.hasMemberLeft(at) && !this.#goMembers.some(({ address }) => address === at),
     };
     const withGoNodes = () => [
       ...groups.receivers(),

@@ -22,8 +22,8 @@ export async function mixedCluster(leaseMs = LONG_LEASE_MS) {
   const sql = new Sql(database.host, database.path);
   for (const opened of [database, sql]) atEnd(() => opened[Symbol.asyncDispose]());
 
-  function startGo(): HedgeStandIn {
-    const node = new HedgeStandIn(sql, leaseMs);
+  function startGo(address?: string): HedgeStandIn {
+    const node = new HedgeStandIn(sql, leaseMs, address);
     atEnd(() => node[Symbol.asyncDispose]());
     return node;
   }

@@ -14,9 +14,8 @@ const HEARTBEAT_MS = 400;
 const failed = (text: string) => `ACK ${base64(text)}`;
 
 export class HedgeStandIn implements AsyncDisposable {
-  readonly address = `127.0.0.1:${freePort()}`;
   readonly log: GoLog;
-  members = new Set([this.address]);
+  members: Set<string>;
   /** Whether it takes connections without responding, like a paused process. */
   isPaused = false;
   readonly #lock: GoContender;
@@ -28,7 +27,9 @@ export class HedgeStandIn implements AsyncDisposable {
   constructor(
     private readonly sql: Sql,
     leaseMs: number,
+    readonly address = `127.0.0.1:${freePort()}`,
   ) {
+    this.members = new Set([address]);
     this.log = new GoLog(sql, this.address);
     this.#lock = new GoContender(sql, { name: NAME, id: this.address, leaseMs });
     this.#server.listen(Number(this.address.split(":")[1]), "127.0.0.1");

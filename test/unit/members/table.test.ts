@@ -45,6 +45,16 @@ test("a suspect that does not refute is dead, and forgotten in the end", () => {
   expect(table.find("b")).toBeUndefined();
 });
 
+test("an address has not left while a member is there, even one whose clock is behind", () => {
+  const table = tableOf();
+  table.merge(record("b"), 0);
+  table.merge(record("b", { liveness: Liveness.LEFT }), 0);
+  expect(table.hasLeft("b:1")).toBe(true);
+  table.merge(record("successor", { address: "b:1", incarnation: 999 }), 10);
+  expect(names(table)).toContain("successor");
+  expect(table.hasLeft("b:1")).toBe(false);
+});
+
 test("a node refutes records about itself: suspicion, death, another state", () => {
   for (const said of [
     record("self", { liveness: Liveness.SUSPECT }),

@@ -110,6 +110,21 @@ describeWithEmulator("a cluster with nodes of hedge", () => {
     expect(textOf(await node.send("late"))).toBe(`send ${leader.address} late`);
   });
 
+  test("a Go node that crashes at the address of a stopped node has an error as its reply to a broadcast", async () => {
+    const { startGo, startGoLeader, startOwn } = await mixedCluster();
+    const leader = await startGoLeader();
+    const [sender, stopped] = [await startOwn(), await startOwn()];
+    await untilMembers(sender, [leader, sender, stopped]);
+    await stopped.stop();
+    await untilMembers(sender, [leader, sender]);
+    const go = startGo(stopped.address);
+    await go.heartbeat();
+    await untilMembers(sender, [leader, sender, go]);
+    await go[Symbol.asyncDispose]();
+    const replies = await sender.broadcast("x", { onlySendTo: [go.address] });
+    expect(replies).toMatchObject([{ node: go.address, error: { code: "unavailable" } }]);
+  });
+
   test("while a Hedgerow node leads, Go nodes join, put and send, and leave the list when they stop", async () => {
     const { startGo, startOwn } = await mixedCluster();
     const changes: string[] = [];

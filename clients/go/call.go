@@ -16,7 +16,7 @@ const (
 	maxBackoff     = time.Second
 	// Minimum timeout of an attempt that may be repeated.
 	minAttemptTime = time.Second
-	// Minimum time for a retry after a timeout. With less it would time out too, and leave a node that works.
+	// Minimum time for a retry after a timeout. A shorter retry would time out too, and skip a working node.
 	minRetryTime = 50 * time.Millisecond
 	// Maximum timeout of a write's attempt, with several nodes. Later attempts must fit before its ValidUntil.
 	maxWriteAttemptTime = 15 * time.Second

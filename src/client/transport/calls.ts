@@ -59,7 +59,7 @@ import { SharedRequests } from "./sharing/shared-requests.ts";
 const PAUSE = { first: 50, longest: 1_000 };
 /** Minimum milliseconds for an attempt that a retry can follow. */
 const MIN_ATTEMPT_MS = 1_000;
-/** Minimum milliseconds for a retry after a timeout. With less it would time out too, and leave a node that works. */
+/** Minimum milliseconds for a retry after a timeout. A shorter retry would time out too, and skip a working node. */
 const MIN_RETRY_MS = 50;
 /** Maximum milliseconds for an attempt of a write that a retry can follow. Later attempts need some of its valid time. */
 const MAX_WRITE_ATTEMPT_MS = 15_000;

@@ -42,6 +42,7 @@ func (c *Client) SendToOwner(ctx context.Context, key string, data []byte) ([]by
 }
 
 // Broadcast sends a message to the handlers of all members, at most once, and returns one reply per member.
+// A member that stops before the message reaches it has no reply.
 func (c *Client) Broadcast(ctx context.Context, data []byte, options ...BroadcastOption) ([]Reply, error) {
 	request := &pb.BroadcastRequest{Data: data}
 	for _, option := range options {

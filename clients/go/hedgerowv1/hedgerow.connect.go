@@ -232,7 +232,8 @@ type HedgerowServiceClient interface {
 	// owner. Needs nodes with the option `--shards`. The errors are those of Send.
 	SendToOwner(context.Context, *SendToOwnerRequest) (*SendToOwnerResponse, error)
 	// Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
-	// member fails, its response has the error, and the call continues.
+	// member fails, its response has the error, and the call continues. A member that stops before the message
+	// reaches it has no response.
 	Broadcast(context.Context, *BroadcastRequest) (*connect.ServerStreamForClient[BroadcastResponse], error)
 	// Opens a stream to the leader's stream handler. Messages flow in both directions at the same time.
 	//
@@ -1333,7 +1334,8 @@ type HedgerowServiceHandler interface {
 	// owner. Needs nodes with the option `--shards`. The errors are those of Send.
 	SendToOwner(context.Context, *SendToOwnerRequest) (*SendToOwnerResponse, error)
 	// Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
-	// member fails, its response has the error, and the call continues.
+	// member fails, its response has the error, and the call continues. A member that stops before the message
+	// reaches it has no response.
 	Broadcast(context.Context, *BroadcastRequest, *connect.ServerStream[BroadcastResponse]) error
 	// Opens a stream to the leader's stream handler. Messages flow in both directions at the same time.
 	//

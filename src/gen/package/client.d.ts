@@ -4360,7 +4360,8 @@ declare const HedgerowService: GenService<{
     };
     /**
      * Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
-     * member fails, its response has the error, and the call continues.
+     * member fails, its response has the error, and the call continues. A member that stops before the message
+     * reaches it has no response.
      *
      * @generated from rpc hedgerow.v1.HedgerowService.Broadcast
      */

@@ -531,6 +531,7 @@ class AsyncCluster:
     ) -> builtins.list[Reply]:
         """Sends a message to all members, or to those with the given addresses. Returns each one's reply or error.
 
+        A member that stops before the message reaches it has no reply.
         `skip_self` leaves out the node that the client calls.
 
         Example:

@@ -148,7 +148,8 @@ class HedgerowService(Protocol):
     def broadcast(self, request: BroadcastRequest, ctx: RequestContext[BroadcastRequest, BroadcastResponse], /) -> AsyncIterator[BroadcastResponse]:
         """
         Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
-        member fails, its response has the error, and the call continues.
+        member fails, its response has the error, and the call continues. A member that stops before the message
+        reaches it has no response.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1476,7 +1477,8 @@ class HedgerowServiceClient(ConnectClient):
     ) -> AsyncIterator[BroadcastResponse]:
         """
         Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
-        member fails, its response has the error, and the call continues.
+        member fails, its response has the error, and the call continues. A member that stops before the message
+        reaches it has no response.
         """
         return self.execute_server_stream(
             request=request,
@@ -2700,7 +2702,8 @@ class HedgerowServiceSync(Protocol):
     def broadcast(self, request: BroadcastRequest, ctx: RequestContext[BroadcastRequest, BroadcastResponse], /) -> Iterator[BroadcastResponse]:
         """
         Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
-        member fails, its response has the error, and the call continues.
+        member fails, its response has the error, and the call continues. A member that stops before the message
+        reaches it has no response.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -4026,7 +4029,8 @@ class HedgerowServiceClientSync(ConnectClientSync):
     ) -> Iterator[BroadcastResponse]:
         """
         Sends a message to the handlers of all members. Returns one response per member, in the order of arrival. If a
-        member fails, its response has the error, and the call continues.
+        member fails, its response has the error, and the call continues. A member that stops before the message
+        reaches it has no response.
         """
         return self.execute_server_stream(
             request=request,

@@ -18,6 +18,7 @@ import json
 import re
 import signal
 import sys
+from contextlib import suppress
 from dataclasses import dataclass, field
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -73,6 +74,10 @@ class RequestHandler(BaseHTTPRequestHandler):
     """Runs on any pod, and keeps no state."""
 
     timeout = 10
+
+    def handle(self) -> None:
+        with suppress(ConnectionError):  # the caller has left
+            super().handle()
 
     def do_GET(self) -> None:
         self.ask_owner("")

@@ -1,5 +1,7 @@
 // examples/documents in three pods, under edits from all sides.
 import { expect, test } from "bun:test";
+import { once } from "node:events";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
 import type { Process } from "../kit/cli/process-kit.ts";
@@ -128,6 +130,23 @@ test(
     first.service.child.kill("SIGTERM");
     expect([await first.service.ended(), first.service.stderr]).toEqual([0, ""]);
     expect(await read(await startPod(), "notes")).toEqual(edited);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  "a caller that leaves before the response causes no traceback",
+  async () => {
+    const pod = await (await podsOf(SOURCE))();
+    const caller = connect(Number(new URL(pod.url).port), "127.0.0.1");
+    await once(caller, "connect");
+    caller.write("PATCH /documents/notes HTTP/1.1\r\ncontent-length: 2\r\n\r\n");
+    await read(pod, "notes"); // the service accepts connections in order, so it now has the caller's
+    caller.resetAndDestroy();
+    await once(caller, "close");
+
+    pod.service.child.kill("SIGTERM");
+    expect([await pod.service.ended(), pod.service.stderr]).toEqual([0, ""]);
   },
   TIMEOUT_MS,
 );

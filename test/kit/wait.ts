@@ -3,6 +3,9 @@ type Condition<T> = () => T | Promise<T>;
 const DEFAULT_WITHIN_MS = 25_000;
 const LONGEST_PAUSE_MS = 10;
 
+/** Options of a call that a node refuses after 9/10 of the timeout. The last tenth must suffice on a busy machine. */
+export const LATE_REFUSAL = { timeoutMs: 5_000 };
+
 /**
  * Returns the first truthy result of `condition`. Throws if there is none within `withinMs`. The error names `what`, or
  * else quotes the condition.

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { DeliveryKind } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { testFolder } from "../../../kit/cli/process-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
-import { until } from "../../../kit/wait.ts";
+import { LATE_REFUSAL, until } from "../../../kit/wait.ts";
 import { attachingNode, SHARDS, WITH_SHARDS } from "./nodes.ts";
 import {
   type Api,
@@ -52,9 +52,8 @@ test("a message from any node reaches the process that leads or owns, and its re
 
 test("without a process, messages fail with unavailable, and streams get no built-in reply", async () => {
   const { api, url } = await attachingNode(WITH_SHARDS);
-  const call = { timeoutMs: 2_000 };
-  const outcomes = [api.send({}, call), api.sendToOwner({ key: "k" }, call)].map(outcomeOf);
-  expect(await Promise.all(outcomes)).toEqual([
+  const calls = [api.send({}, LATE_REFUSAL), api.sendToOwner({ key: "k" }, LATE_REFUSAL)];
+  expect(await Promise.all(calls.map(outcomeOf))).toEqual([
     expect.stringMatching(/^unavailable: send: no attached process/),
     expect.stringMatching(/^unavailable: sendToOwner: no node owns/),
   ]);
@@ -88,7 +87,7 @@ test("a process gets no message under a grant that it has not listed", async () 
   process.appliesResponses = false;
   process.roles = LEADER;
   await until(async () => (await api.status({})).isLeader);
-  expect(await outcomeOf(api.send({}, { timeoutMs: 1_000 }))).toStartWith("unavailable");
+  expect(await outcomeOf(api.send({}, LATE_REFUSAL))).toStartWith("unavailable");
   expect(process.deliveries).toEqual([]);
   const sent = outcomeOf(api.send({}));
   process.appliesResponses = true;
@@ -169,7 +168,7 @@ test("a handler's message to its own key waits for the handler, and names the cy
   const first = ask(api, "k", "");
   const running = await process.next();
   const { callers } = running;
-  const awaited = api.sendToOwner({ key: "k", callers }, { timeoutMs: 2_000 });
+  const awaited = api.sendToOwner({ key: "k", callers }, LATE_REFUSAL);
   const notAwaited = api.sendToOwner({ key: "k", callers });
   expect(await outcomeOf(awaited)).toMatch(/^conflict: .*cycle/);
   await process.reply(running, "1");

@@ -3,7 +3,7 @@ import { type AttachedNode, silentLogger } from "../../../../../src/client/node.
 import { atEnd } from "../../../../kit/at-end.ts";
 import { expectCode } from "../../../../kit/errors.ts";
 import { TcpProxy } from "../../../../kit/tcp-proxy.ts";
-import { until } from "../../../../kit/wait.ts";
+import { LATE_REFUSAL, until } from "../../../../kit/wait.ts";
 import { attachTo, serveAlone, textOf } from "./attach-kit.ts";
 
 test("each handler gets its messages, and can use the node", async () => {
@@ -94,10 +94,10 @@ test("a handler that awaits a message to its own key learns of the cycle", async
     onKey: (data, { key }) =>
       data.length === 0
         ? "inner"
-        : node.sendToOwner(key, "", { timeoutMs: 1_000 }).catch((error) => error.message),
+        : node.sendToOwner(key, "", LATE_REFUSAL).catch((error) => error.message),
   });
   expect(textOf(await node.sendToOwner("k", "outer"))).toContain('cycle, "k" -> "k"');
-});
+}, 30_000);
 
 test("a handler that runs while its process closes still replies", async () => {
   const { url } = await serveAlone();
@@ -136,5 +136,5 @@ test("a stream without a byte for a lease is replaced", async () => {
 
 test("a message that finds no process fails with unavailable", async () => {
   const node = await attachTo((await serveAlone()).url);
-  await expectCode(node.send("", { timeoutMs: 3_000 }), "unavailable");
-});
+  await expectCode(node.send("", LATE_REFUSAL), "unavailable");
+}, 30_000);

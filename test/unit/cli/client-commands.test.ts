@@ -129,6 +129,16 @@ describe("send and broadcast", () => {
     expect(json.stdout).toBe('{"node":"a:1","reply":"fine"}\n{"node":"b:2","error":"no answer"}\n');
   });
 
+  test("broadcast ends with 1 if a member that --only names has no reply, unless --skip-self skips it", async () => {
+    const node = broadcasting();
+    const call = (...flags: string[]) => run(node, "broadcast", "m", "--only", ...flags);
+    expect(await call("10.0.0.2:8080")).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/^10.0.0.2:8080 {2}FAILED: got no message.*\n$/),
+    });
+    expect(await call("10.0.0.1:8080", "--skip-self")).toEqual({ code: 0, stdout: "", stderr: "" });
+  });
+
   test("flags of broadcast reach the node; with an unknown address nothing is sent", async () => {
     const seen: api.BroadcastOptions[] = [];
     async function* broadcastStream(

@@ -132,7 +132,7 @@ describe("several addresses", () => {
     await createClient({ addresses, timeoutMs: 3_000 }).status({});
   });
 
-  test("a call that a silent node has left almost no time leaves the client at the next node", async () => {
+  test("after a timeout just before the deadline, the next call goes to the next node", async () => {
     using silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
     const slow = httpServer(async () => {
       await Bun.sleep(100);

@@ -1,13 +1,13 @@
 // Broadcasts that are on their way while a member ends.
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
 import type { BroadcastReply } from "../../../src/api/messages.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { Story } from "./world.ts";
 
 const SEEDS = Array.from({ length: 20 }, (_, i) => i + 1);
 
-/** Ends a member, while another broadcasts each millisecond. Returns the codes of the replies' errors. */
-function errorsAt(
+/** Ends a member, while another broadcasts each millisecond. Returns the replies. */
+function repliesAt(
   end: "stop" | "crash",
   seed: number,
   onBroadcast: () => string | Promise<string>,
@@ -23,18 +23,26 @@ function errorsAt(
   }
   const replies = story.value(Promise.all(sent)).flat();
   expect(story.wrong).toEqual([]);
+  return replies;
+}
+
+function errorCodesOf(replies: readonly BroadcastReply[]) {
   const errors = replies.flatMap((reply) => ("error" in reply ? reply.error : []));
   return [...new Set(errors.map((error) => HedgerowError.from(error).code))];
 }
 
-test("a broadcast that crosses a member's good-bye has no error", () => {
-  expect(SEEDS.flatMap((seed) => errorsAt("stop", seed, () => "here"))).toEqual([]);
+test("a broadcast that crosses a member's good-bye has a reply if it was handled, and no error", () => {
+  const handler = mock(() => "here");
+  const replies = SEEDS.flatMap((seed) => repliesAt("stop", seed, handler));
+  expect(errorCodesOf(replies)).toEqual([]);
+  expect(handler).toHaveBeenCalled();
+  expect(handler).toHaveBeenCalledTimes(replies.length);
 });
 
 test("a member that stops during its handler has an error as its reply", () => {
-  expect(errorsAt("stop", 1, () => new Promise(() => {}))).toEqual(["timeout"]);
+  expect(errorCodesOf(repliesAt("stop", 1, () => new Promise(() => {})))).toEqual(["timeout"]);
 });
 
 test("a member that crashes has an error as its reply", () => {
-  expect(errorsAt("crash", 1, () => "here")).toContain("unavailable");
+  expect(errorCodesOf(repliesAt("crash", 1, () => "here"))).toContain("unavailable");
 });

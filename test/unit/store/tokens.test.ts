@@ -4,6 +4,7 @@ import { systemRuntime } from "../../../src/runtime/system.ts";
 import { Connection } from "../../../src/store/sqlite/connection.ts";
 import { createTables } from "../../../src/store/sqlite/schema.ts";
 import { append } from "../../kit/append.ts";
+import type { Store } from "../../../src/store/ports.ts";
 import { takeFence, useWorld } from "../../contract/world.ts";
 import { sqliteWorld } from "../../contract/worlds.ts";
 import { newPath, openFile } from "./sqlite/kit.ts";
@@ -60,11 +61,16 @@ test("within the bound a token is the time, not the bound", async () => {
   expect(tokens.map((token) => token - first)).toEqual([0, 10_000, 20_000, 30_000, 40_000, 50_000]);
 });
 
-test("of many concurrent take-overs beyond the bound, one waits for the disk", async () => {
-  const { lock } = await openFile(newPath());
+test.each([
+  ["acquire", async (opened: Store, name: string) => (await takeFence(opened, name)).token],
+  [
+    "acquireFree",
+    ({ lock }: Store, name: string) => lock.acquireFree?.({ name, writer: "a:1", leaseMs: 5_000 }),
+  ],
+])("of many concurrent calls of %s beyond the bound, one waits for the disk", async (_, take) => {
+  const opened = await openFile(newPath());
   using write = spyOn(Connection.prototype, "write");
-  const take = (i: number) => lock.acquireFree?.({ name: `n${i}`, writer: "a:1", leaseMs: 5_000 });
-  const tokens = await Promise.all(Array.from({ length: 300 }, (_, i) => take(i)));
+  const tokens = await Promise.all(Array.from({ length: 300 }, (_, i) => take(opened, `n${i}`)));
   expect(new Set(tokens.filter(Number.isInteger)).size).toBe(300);
   expect(write.mock.calls.filter(([, , , durable = true]) => durable).length).toBe(1);
 });

@@ -6,18 +6,38 @@ import type {
 } from "../../../src/client/cluster/claims/claim-calls.ts";
 import { runWhileHeld } from "../../../src/cli/hold/run-while-held.ts";
 import { HedgerowError } from "../../../src/errors.ts";
+import { sleep } from "../../../src/runtime/operation.ts";
+import type { Clock } from "../../../src/runtime/runtime.ts";
 import { cliKit } from "../../kit/cli/cli-kit.ts";
 
 const lease = durationFromMs(60_000);
 const claim: GrantResponse = { id: "a", lease };
 
+/** The same clock, whose time passes only when a timer fires. So a stalled process makes the same calls. */
+function movedByTimers(clock: Clock): Clock {
+  let nowMs = 0;
+  return {
+    ...clock,
+    now: () => nowMs,
+    schedule(ms, run) {
+      const dueAt = nowMs + ms;
+      return clock.schedule(ms, () => {
+        nowMs = Math.max(nowMs, dueAt);
+        run();
+      });
+    },
+  };
+}
+
 /** Runs `hedgerow semaphore acquire jobs -- true`, with `acquire` in place of a node. Counts its calls. */
 async function hold(
   waitMs: number,
-  acquire: (call: number, request: ClaimRequest) => Promise<GrantResponse>,
+  acquire: (call: number, request: ClaimRequest, clock: Clock) => Promise<GrantResponse>,
   renew = async () => lease,
 ) {
-  const { context, written } = cliKit([], { PATH: process.env.PATH });
+  const kit = cliKit([], { PATH: process.env.PATH });
+  const { clock, ...runtime } = kit.context.runtime;
+  const context = { ...kit.context, runtime: { ...runtime, clock: movedByTimers(clock) } };
   let calls = 0;
   const code = await runWhileHeld(context, {
     called: "hedgerow semaphore acquire",
@@ -28,14 +48,14 @@ async function hold(
     servers: { server: ["http://127.0.0.1:1"] },
     command: ["true"],
     waitMs,
-    acquire: (_, request) => acquire(++calls, request),
+    acquire: (_, request) => acquire(++calls, request, context.runtime.clock),
     renew,
     release: async () => {},
     open: () => {
       throw new Error("only for older nodes");
     },
   });
-  return { code, stderr: written.stderr, calls };
+  return { code, stderr: kit.written.stderr, calls };
 }
 
 const held = new HedgerowError("already_held", "a already holds a permit: use another owner");
@@ -74,8 +94,8 @@ test("the last call of an owner whose permit stays held has no time: the error n
 });
 
 test("the error names the whole wait, not that of the last call", async () => {
-  const { code, stderr } = await hold(300, async (_, { wait }) => {
-    await Bun.sleep(100);
+  const { code, stderr } = await hold(300, async (_, { wait }, clock) => {
+    await sleep(clock, 100);
     const ms = Math.round(wait.nanos / 1e6);
     throw new HedgerowError("not_acquired", `jobs: not done within ${ms} ms (one is held)`);
   });
@@ -89,9 +109,9 @@ test("a claim that is lost before the command runs is followed by another", asyn
     if (grants === 1) throw new HedgerowError("claim_lost", "gone");
     return lease;
   };
-  const acquire = async (call: number) => {
+  const acquire = async (call: number, _: ClaimRequest, clock: Clock) => {
     grants = call;
-    await Bun.sleep(20); // longer than an eighth of the lease, so a renewal must confirm the grant
+    await sleep(clock, 20); // longer than an eighth of the lease, so a renewal must confirm the grant
     return { ...claim, lease: durationFromMs(100) };
   };
   expect(await hold(10_000, acquire, renew)).toEqual({ code: 0, stderr: "", calls: 2 });

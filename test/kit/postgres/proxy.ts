@@ -50,6 +50,13 @@ export class PostgresProxy implements AsyncDisposable {
     return `127.0.0.1:${this.port}`;
   }
 
+  /** The `client_port` of each backend whose connection was forgotten, and that has not closed its side. */
+  get forgottenPorts(): number[] {
+    return [...this.#links].flatMap(({ state, server }) =>
+      state === "open" || server.destroyed ? [] : (server.localPort ?? []),
+    );
+  }
+
   /** Forgets the open connections, without telling either side. New ones work. */
   forget(state: "silent" | "reset" = "silent"): void {
     for (const link of this.#links) link.state = state;

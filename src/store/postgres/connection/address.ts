@@ -46,6 +46,7 @@ export const URL_FORM = "postgres://USER@HOST:PORT/DATABASE";
 
 const DEFAULT_PORT = 5432;
 const DEFAULT_CONNECT_TIMEOUT_MS = 5_000;
+export const DEFAULT_APPLICATION_NAME = "hedgerow";
 /** Directory in which psql of Linux distributions looks for the server's socket. */
 const DEFAULT_SOCKET_DIRECTORY = "/var/run/postgresql";
 /** Limits of `pool_size`. One connection is left to renewals; the maximum is the default. */
@@ -107,7 +108,10 @@ export function parseAddress(url: string): PostgresAddress {
     connectTimeoutMs: timeoutSeconds > 0 ? timeoutSeconds * 1e3 : DEFAULT_CONNECT_TIMEOUT_MS,
     poolSize: Number(parameters.pool_size ?? POOL_SIZE.max),
     tls,
-    startup: { application_name: application ?? "hedgerow", ...(options && { options }) },
+    startup: {
+      application_name: application ?? DEFAULT_APPLICATION_NAME,
+      ...(options && { options }),
+    },
   };
 }
 

@@ -141,6 +141,11 @@ export class ConnectionPool {
     return this.#idle.length + this.#checkouts.size + this.#attempts.size;
   }
 
+  /** Orphans alone are no reason to connect, so their inspection waits for an idle connection. */
+  get #awaitsOrphanInspection(): boolean {
+    return this.connector.orphans.isScheduled && this.#idle.length > 0;
+  }
+
   /** Assigns idle connections to waiters, and checks or opens connections for the others. */
   #dispatch(): void {
     if (this.closed.aborted) return;
@@ -172,7 +177,8 @@ export class ConnectionPool {
     }
     const isQuiet =
       running.length === 0 && this.#checkouts.size === 0 && this.#idle.length <= KEPT_IDLE;
-    if (!isQuiet) this.#timer ??= this.#clock.schedule(TICK_MS, () => this.#tick());
+    if (!isQuiet || this.#awaitsOrphanInspection)
+      this.#timer ??= this.#clock.schedule(TICK_MS, () => this.#tick());
   }
 
   #countRecentAttempts(): number {
@@ -296,7 +302,13 @@ export class ConnectionPool {
         connection.close();
     }
     this.#inspectOverdue();
+    this.#inspectOrphans();
     this.#dispatch();
+  }
+
+  #inspectOrphans(): void {
+    if (this.#isInspecting || !this.#awaitsOrphanInspection) return;
+    if (this.connector.orphans.takeDueInspection()) void this.#inspect();
   }
 
   /** Starts an inspection if a statement is overdue. Connections that have been idle since then may be silent, too. */
@@ -331,6 +343,7 @@ export class ConnectionPool {
       this.connector.logger.debug("cannot inspect unanswered statements", {
         error: messageOf(error),
       });
+      this.connector.orphans.scheduleInspection();
       for (const checkout of this.#overdue())
         checkout.inspectAt = this.#clock.now() + checkout.connection.inspectAfterMs;
     }
@@ -352,6 +365,7 @@ export class ConnectionPool {
       else if (activity === null || activity === "idle") this.#checkouts.delete(checkout);
       else this.#postpone(checkout);
     }
+    if (backends !== null) await this.#unlessRefused(this.connector.orphans.end(inspector));
   }
 
   /**

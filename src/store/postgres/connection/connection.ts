@@ -47,12 +47,15 @@ export interface PostgresConnectOptions {
   readonly isPooled: boolean;
   /** Limits the time for opening the connection. */
   readonly operation: Operation;
+  /** Called once, when a connection that has logged in is closed. */
+  readonly onClose: (connection: Connection) => void;
 }
 
 /** One connection to the primary. */
 export class Connection {
   /** Begins each statement, so `pg_stat_activity` shows the connection's backend, also behind a pooler. */
   readonly tag: string;
+  readonly host: PostgresHost;
   readonly isPooled: boolean;
   /** End of the last statement, by the node's clock. */
   usedAt = 0;
@@ -66,6 +69,7 @@ export class Connection {
   #server: PrimaryServer | null = null;
   #checkedAt = 0;
   #closed = false;
+  #onClose: PostgresConnectOptions["onClose"] | null = null;
 
   private constructor({
     address,
@@ -76,6 +80,7 @@ export class Connection {
     isPooled,
   }: PostgresConnectOptions) {
     this.tag = `hedgerow:${runtime.random.id()}`;
+    this.host = host;
     this.isPooled = isPooled;
     this.#clock = runtime.clock;
     this.#reader = reader;
@@ -172,12 +177,14 @@ export class Connection {
     if (this.#closed) return;
     this.#closed = true;
     this.#client.close({ timeout: 0 }).catch(() => {}); // the connection is closed in any case
+    this.#onClose?.(this);
   }
 
   /** Returns false if a pooler has dropped the mark. */
-  async #start({ address, host }: PostgresConnectOptions): Promise<boolean> {
+  async #start({ address, host, onClose }: PostgresConnectOptions): Promise<boolean> {
     await this.#client.connect();
     if (this.#closed) await this.#client.close({ timeout: 0 }); // closed while it connected
+    this.#onClose = onClose;
     const sentAt = this.#clock.now();
     const { replica, read_only, mark, started, database, tables } = await this.#query(
       `SELECT pg_is_in_recovery()::text AS replica, current_setting('transaction_read_only') AS read_only,

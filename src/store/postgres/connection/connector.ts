@@ -5,6 +5,7 @@ import type { Runtime, Timer } from "../../../runtime/runtime.ts";
 import { addressName, type PostgresAddress, type PostgresHost } from "./address.ts";
 import { Connection, type PostgresConnectOptions } from "./connection.ts";
 import { isRefusedParameter, isTransient, isRefusedAnyway } from "../errors.ts";
+import { OrphanedBackends } from "./orphaned-backends.ts";
 import type { PrimaryServer, ServerReader } from "./server-reader.ts";
 import { UsedServers } from "./used-servers.ts";
 
@@ -14,12 +15,15 @@ const NEXT_HOST_MS = 250;
 /** Connects to the primary among the hosts of an address. */
 export class Connector {
   readonly servers = new UsedServers();
+  readonly orphans: OrphanedBackends;
   /** Name of the database in errors, without user and password. */
   readonly name: string;
   /** In the order in which they are tried, the last primary first. */
   #hosts: readonly PostgresHost[];
   /** Hosts that have refused or dropped the mark. */
   readonly #poolers = new Set<PostgresHost>();
+  /** Hosts that have returned the mark, and have not refused it since. */
+  readonly #directHosts = new Set<PostgresHost>();
   readonly #replaced = Promise.withResolvers<HedgerowError>();
   #replacedError: HedgerowError | null = null;
 
@@ -31,6 +35,7 @@ export class Connector {
   ) {
     this.name = addressName(address);
     this.#hosts = address.hosts;
+    this.orphans = new OrphanedBackends(runtime.clock);
   }
 
   /** Resolves when the address leads to another database than before. */
@@ -94,10 +99,12 @@ export class Connector {
     using operation = new Operation(runtime.clock, "connect", {}, address.connectTimeoutMs, closed);
     try {
       const password = await operation.race(askPassword(address));
-      const options = { address, host, password, runtime, reader, operation };
+      const onClose = (connection: Connection) => this.orphans.add(connection);
+      const options = { address, host, password, runtime, reader, operation, onClose };
       return this.#accept(host, await this.#openDirectOrPooled(options));
     } catch (error) {
       if (error !== operation.ended) throw error;
+      this.orphans.scheduleInspection();
       const problem = `${this.#nameOf(host)} cannot be reached within ${operation.timeoutMs} ms`;
       throw new HedgerowError("unavailable", `${problem}: check address, port and network`);
     }
@@ -108,13 +115,23 @@ export class Connector {
     options: Omit<PostgresConnectOptions, "isPooled">,
   ): Promise<Connection> {
     const { host } = options;
+    const wasDirect = this.#directHosts.has(host);
     let isPooler = true;
     if (!this.#poolers.has(host)) {
       try {
         const direct = await Connection.open({ ...options, isPooled: false });
-        if (direct !== null) return direct;
+        if (direct !== null) {
+          this.#directHosts.add(host);
+          return direct;
+        }
       } catch (error) {
         if (error instanceof HedgerowError || isRefusedAnyway(error)) throw error;
+        if (wasDirect) {
+          // A lost connection is more likely than a new pooler.
+          this.#directHosts.delete(host);
+          this.orphans.scheduleInspection();
+          return this.#openDirectOrPooled(options);
+        }
         isPooler = isRefusedParameter(error); // after other errors, the next connection tries the mark again
       }
     }

@@ -62,6 +62,12 @@ export class PostgresProxy implements AsyncDisposable {
     for (const link of this.#links) link.state = state;
   }
 
+  /** Forgets the open connections, and resets the clients' sides at once. */
+  resetClients(): void {
+    this.forget();
+    for (const { client } of this.#links) if (!client.destroyed) client.resetAndDestroy();
+  }
+
   /** Forgets the open connections when a client next sends this text, which the server then does not get. */
   forgetAt(text: string, state: "silent" | "reset"): Promise<void> {
     return new Promise((resolve) => {

@@ -26,6 +26,8 @@ const MAX_INSPECTION_PAUSE_MS = 2_000;
 const INSPECTION_TIMEOUT_FACTOR = 4;
 /** Milliseconds for which an inspection waits for a connection. */
 const INSPECTION_WAIT_MS = 10_000;
+/** Milliseconds for which a sweep of orphaned backends may run. */
+const SWEEP_TIMEOUT_MS = 10_000;
 
 /** A statement that needs a connection. */
 export interface ConnectionRequest extends LaneRequest {
@@ -39,7 +41,7 @@ export interface ConnectionRequest extends LaneRequest {
 /** The checkout of a connection for one statement. It lasts until the backend is done, even if the caller has left. */
 export interface Checkout {
   readonly connection: Connection;
-  /** null for the check of an idle connection. */
+  /** null for the check of an idle connection, and for a sweep. */
   readonly request: ConnectionRequest | null;
   readonly startedAt: number;
   readonly deadline: number;
@@ -118,6 +120,7 @@ export class ConnectionPool {
       this.#finish(checkout);
       return result;
     } catch (error) {
+      if (isConnectionLost(error)) this.connector.orphans.scheduleSweep();
       if (isConnectionLost(error) && checkout.request !== INSPECTION) this.#abandon(checkout);
       else {
         const isStale = isReplica(error) || isMissingTable(error); // a pooler may have changed the server
@@ -139,11 +142,6 @@ export class ConnectionPool {
   /** Number of backends that this node may have at the server. */
   get #count(): number {
     return this.#idle.length + this.#checkouts.size + this.#attempts.size;
-  }
-
-  /** Orphans alone are no reason to connect, so their inspection waits for an idle connection. */
-  get #awaitsOrphanInspection(): boolean {
-    return this.connector.orphans.isScheduled && this.#idle.length > 0;
   }
 
   /** Assigns idle connections to waiters, and checks or opens connections for the others. */
@@ -177,7 +175,7 @@ export class ConnectionPool {
     }
     const isQuiet =
       running.length === 0 && this.#checkouts.size === 0 && this.#idle.length <= KEPT_IDLE;
-    if (!isQuiet || this.#awaitsOrphanInspection)
+    if (!isQuiet || this.#findSweeper() !== undefined)
       this.#timer ??= this.#clock.schedule(TICK_MS, () => this.#tick());
   }
 
@@ -302,13 +300,26 @@ export class ConnectionPool {
         connection.close();
     }
     this.#inspectOverdue();
-    this.#inspectOrphans();
+    this.#sweepOrphans();
     this.#dispatch();
   }
 
-  #inspectOrphans(): void {
-    if (this.#isInspecting || !this.#awaitsOrphanInspection) return;
-    if (this.connector.orphans.takeDueInspection()) void this.#inspect();
+  /** Returns an idle connection if a sweep is scheduled. A pooler's backends are no orphans: they serve other clients. */
+  #findSweeper(): Connection | undefined {
+    if (this.connector.orphans.sweepAt === Infinity) return undefined;
+    return this.#idle.findLast(({ isPooled }) => !isPooled);
+  }
+
+  /** Runs a due sweep like a check, so a lost sweep delays no inspection. */
+  #sweepOrphans(): void {
+    const { orphans } = this.connector;
+    const now = this.#clock.now();
+    const sweeper = this.#findSweeper();
+    if (sweeper === undefined || now < orphans.sweepAt) return;
+    if (this.#isInspecting || this.#checkouts.values().some(isSilent)) return; // the retries of lost statements come first
+    const checkout = this.#start(sweeper, null, now + SWEEP_TIMEOUT_MS);
+    checkout.isAwaited = true;
+    this.run(checkout, () => this.#unlessRefused(orphans.sweep(sweeper))).catch(() => {}); // the loss schedules another sweep
   }
 
   /** Starts an inspection if a statement is overdue. Connections that have been idle since then may be silent, too. */
@@ -343,7 +354,6 @@ export class ConnectionPool {
       this.connector.logger.debug("cannot inspect unanswered statements", {
         error: messageOf(error),
       });
-      this.connector.orphans.scheduleInspection();
       for (const checkout of this.#overdue())
         checkout.inspectAt = this.#clock.now() + checkout.connection.inspectAfterMs;
     }
@@ -365,7 +375,6 @@ export class ConnectionPool {
       else if (activity === null || activity === "idle") this.#checkouts.delete(checkout);
       else this.#postpone(checkout);
     }
-    if (backends !== null) await this.#unlessRefused(this.connector.orphans.end(inspector));
   }
 
   /**

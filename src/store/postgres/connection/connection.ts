@@ -47,8 +47,8 @@ export interface PostgresConnectOptions {
   readonly isPooled: boolean;
   /** Limits the time for opening the connection. */
   readonly operation: Operation;
-  /** Called once, when a connection that has logged in is closed. */
-  readonly onClose: (connection: Connection) => void;
+  /** Called once, when a connection that has logged in is closed. `isLost`: by the server or the network. */
+  readonly onClose: (connection: Connection, isLost: boolean) => void;
 }
 
 /** One connection to the primary. */
@@ -97,7 +97,7 @@ export class Connection {
       prepare: !isPooled,
       connectionTimeout: 0, // with a timeout, Bun repeats an attempt that a pooler refuses by closing the connection
       connection: { ...address.startup, ...(!isPooled && { [MARK]: this.tag }) },
-      onclose: () => this.close(), // Bun would reconnect, perhaps to another server
+      onclose: () => this.#close(true), // Bun would reconnect, perhaps to another server
     });
   }
 
@@ -174,10 +174,14 @@ export class Connection {
 
   /** Closes the connection at once. Pending statements fail. */
   close(): void {
+    this.#close(false);
+  }
+
+  #close(isLost: boolean): void {
     if (this.#closed) return;
     this.#closed = true;
     this.#client.close({ timeout: 0 }).catch(() => {}); // the connection is closed in any case
-    this.#onClose?.(this);
+    this.#onClose?.(this, isLost);
   }
 
   /** Returns false if a pooler has dropped the mark. */

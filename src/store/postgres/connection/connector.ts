@@ -22,7 +22,7 @@ export class Connector {
   #hosts: readonly PostgresHost[];
   /** Hosts that have refused or dropped the mark. */
   readonly #poolers = new Set<PostgresHost>();
-  /** Hosts that have returned the mark, and have not refused it since. */
+  /** Hosts that have returned the mark. */
   readonly #directHosts = new Set<PostgresHost>();
   readonly #replaced = Promise.withResolvers<HedgerowError>();
   #replacedError: HedgerowError | null = null;
@@ -99,12 +99,12 @@ export class Connector {
     using operation = new Operation(runtime.clock, "connect", {}, address.connectTimeoutMs, closed);
     try {
       const password = await operation.race(askPassword(address));
-      const onClose = (connection: Connection) => this.orphans.add(connection);
+      const onClose = this.orphans.onClose.bind(this.orphans);
       const options = { address, host, password, runtime, reader, operation, onClose };
       return this.#accept(host, await this.#openDirectOrPooled(options));
     } catch (error) {
       if (error !== operation.ended) throw error;
-      this.orphans.scheduleInspection();
+      this.orphans.onAttemptLost();
       const problem = `${this.#nameOf(host)} cannot be reached within ${operation.timeoutMs} ms`;
       throw new HedgerowError("unavailable", `${problem}: check address, port and network`);
     }
@@ -113,9 +113,9 @@ export class Connector {
   /** Tries the mark first. A pooler may drop it, or refuse it with any error or by closing the connection. */
   async #openDirectOrPooled(
     options: Omit<PostgresConnectOptions, "isPooled">,
+    isRetry = false,
   ): Promise<Connection> {
     const { host } = options;
-    const wasDirect = this.#directHosts.has(host);
     let isPooler = true;
     if (!this.#poolers.has(host)) {
       try {
@@ -126,11 +126,10 @@ export class Connector {
         }
       } catch (error) {
         if (error instanceof HedgerowError || isRefusedAnyway(error)) throw error;
-        if (wasDirect) {
+        if (this.#directHosts.has(host)) {
           // A lost connection is more likely than a new pooler.
-          this.#directHosts.delete(host);
-          this.orphans.scheduleInspection();
-          return this.#openDirectOrPooled(options);
+          this.orphans.onAttemptLost();
+          if (!isRetry) return this.#openDirectOrPooled(options, true);
         }
         isPooler = isRefusedParameter(error); // after other errors, the next connection tries the mark again
       }

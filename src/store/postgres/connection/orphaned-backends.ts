@@ -6,62 +6,68 @@ import type { Connection } from "./connection.ts";
 const MAX_CLOSED = 1_000;
 /** Milliseconds after which a backend without any statement is an orphan. A node sends its first statement at once. */
 const UNUSED_MS = 2_000;
-/** Milliseconds from a loss to its inspection. */
-const INSPECTION_DELAY_MS = UNUSED_MS + 500;
+/** Milliseconds from a lost connection attempt to its second sweep. */
+const SECOND_SWEEP_MS = UNUSED_MS + 500;
+/** Minimum milliseconds between two sweeps. */
+const SWEEP_PAUSE_MS = 500;
 
-const END = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-  WHERE usename = session_user AND datname = current_database() AND wait_event_type = 'Client' AND (
-    split_part(query, ' ', 2) = ANY ($1::text[])
-    OR (query = '' AND state = 'idle' AND application_name = '${DEFAULT_APPLICATION_NAME}'
-      AND state_change < clock_timestamp() - interval '${UNUSED_MS} ms'))`;
+const IS_UNUSED = `query = '' AND state = 'idle' AND state_change < clock_timestamp() - interval '${UNUSED_MS} ms'
+  AND application_name = '${DEFAULT_APPLICATION_NAME}' AND application_name = current_setting('application_name')`;
+const TERMINATE = `SELECT split_part(query, ' ', 2) AS tag,
+    CASE WHEN wait_event_type = 'Client' THEN pg_terminate_backend(pid) ELSE false END AS is_terminated
+  FROM pg_stat_activity WHERE usename = session_user AND datname = current_database()
+    AND (split_part(query, ' ', 2) = ANY ($1::text[]) OR ($2::boolean AND ${IS_UNUSED}))`;
 
-/** The backends that may still wait for a closed connection, since the network has lost its end. */
+interface Orphan {
+  readonly tag: string;
+  readonly is_terminated: boolean;
+}
+
+/** The backends that may still wait for a closed connection, since the server has not noticed the close. */
 export class OrphanedBackends {
   /** Hosts of the closed connections by their tags, the oldest first. */
   readonly #closed = new Map<string, PostgresHost>();
-  /** Times of the first and the last scheduled inspection. */
-  #firstDueAt = Infinity;
-  #lastDueAt = Infinity;
-  /** Whether a scheduled inspection has begun. It must search for unused backends, even without any tag. */
-  #isSearchDue = false;
+  #sweepAt = Infinity;
+  #sweptAt = Number.NEGATIVE_INFINITY;
+  /** Time by which the backends of lost connection attempts count as unused. null once they are terminated. */
+  #unusedAt: number | null = null;
 
   constructor(private readonly clock: Clock) {}
 
-  /** Whether an inspection is scheduled. */
-  get isScheduled(): boolean {
-    return this.#firstDueAt < Infinity;
+  /** Time of the next sweep, or Infinity. */
+  get sweepAt(): number {
+    return Math.max(this.#sweepAt, this.#sweptAt + SWEEP_PAUSE_MS);
   }
 
-  add({ tag, host }: Connection): void {
+  onClose({ tag, host }: Connection, isLost: boolean): void {
     this.#closed.set(tag, host);
     if (this.#closed.size > MAX_CLOSED)
       this.#closed.delete(this.#closed.keys().next().value as string);
+    if (isLost) this.scheduleSweep(); // a reset may have reached only this side
   }
 
-  /** Schedules an inspection after a loss that leaves no statement overdue. */
-  scheduleInspection(): void {
-    this.#lastDueAt = this.clock.now() + INSPECTION_DELAY_MS;
-    this.#firstDueAt = Math.min(this.#firstDueAt, this.#lastDueAt);
+  /** Schedules two sweeps: at once, and when a backend without a tag counts as unused. */
+  onAttemptLost(): void {
+    this.scheduleSweep();
+    this.#unusedAt = this.clock.now() + SECOND_SWEEP_MS;
   }
 
-  /** Returns whether an inspection is due, and removes it from the schedule. */
-  takeDueInspection(): boolean {
-    const now = this.clock.now();
-    if (now < this.#firstDueAt) return false;
-    this.#firstDueAt = now < this.#lastDueAt ? this.#lastDueAt : Infinity;
-    this.#isSearchDue = true;
-    return true;
+  scheduleSweep(): void {
+    this.#sweepAt = this.clock.now();
   }
 
-  /** Ends the orphans at the inspector's host. A pooler's backends stay, since they serve other clients. */
-  async end(inspector: Connection): Promise<void> {
-    if (inspector.isPooled) return;
-    const tags = [...this.#closed]
-      .filter(([, host]) => host === inspector.host)
-      .map(([tag]) => tag);
-    if (tags.length === 0 && !this.#isSearchDue) return;
-    await inspector.run(END, [tags]);
-    this.#isSearchDue = false;
-    for (const tag of tags) this.#closed.delete(tag);
+  /** Terminates the idle orphans at the host of a direct connection. Busy orphans wait for the next sweep. */
+  async sweep(connection: Connection): Promise<void> {
+    this.#sweptAt = this.clock.now();
+    const unusedAt = this.#unusedAt;
+    const isEarly = unusedAt !== null && this.#sweptAt < unusedAt;
+    this.#sweepAt = isEarly ? unusedAt : Infinity;
+    const tags = [...this.#closed.keys()].filter(
+      (tag) => this.#closed.get(tag) === connection.host,
+    );
+    const orphans = await connection.run<Orphan>(TERMINATE, [tags, unusedAt !== null]);
+    const busy = orphans.filter(({ is_terminated }) => !is_terminated).map(({ tag }) => tag);
+    for (const tag of tags) if (!busy.includes(tag)) this.#closed.delete(tag);
+    if (!isEarly && this.#unusedAt === unusedAt) this.#unusedAt = null;
   }
 }

@@ -8,7 +8,7 @@ import { atEnd } from "../../../kit/at-end.ts";
 import { PostgresProxy, type UnknownParameters } from "../../../kit/postgres/proxy.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { sharedPostgres } from "../../../kit/postgres/server.ts";
-import { until } from "../../../kit/wait.ts";
+import { failureOf, until, untilStill } from "../../../kit/wait.ts";
 
 const FIRST_STATEMENT = "pg_is_in_recovery";
 const LAST_STATEMENT_OF_START = "plan_cache_mode";
@@ -42,12 +42,21 @@ async function poolBehindNat(user: string, unknown: UnknownParameters = "pass") 
 }
 
 describeWithPostgres("backends whose connections a NAT has forgotten", () => {
-  test("if an idle connection is closed unnoticed, the next inspection ends its backend", async () => {
+  test("if an idle connection is closed unnoticed, its backend ends after the next loss", async () => {
     const { nat, connect, read, countOrphans, untilNoOrphan } = await poolBehindNat("orphan_idle");
     const idle = await connect();
     nat.forget();
     idle.close();
-    expect(await countOrphans()).toBe(2);
+    expect(await countOrphans()).toBeGreaterThanOrEqual(2);
+    await read();
+    await untilNoOrphan();
+  });
+
+  test("if only the node gets the reset of an idle connection, its backend ends", async () => {
+    const { nat, connect, read, untilNoOrphan } = await poolBehindNat("orphan_one_sided");
+    const idle = await connect();
+    nat.resetClients();
+    await until("the reset arrives", () => !idle.isOpen);
     await read();
     await untilNoOrphan();
   });
@@ -80,11 +89,33 @@ describeWithPostgres("backends whose connections a NAT has forgotten", () => {
     expect(await server.sql(other)).toEqual([{ query: "" }]);
   });
 
+  test("a busy backend of a closed connection stays, until a sweep finds it idle", async () => {
+    const { server, nat, connect, read, countOrphans, untilNoOrphan } =
+      await poolBehindNat("orphan_busy");
+    const busy = await connect();
+    const failure = failureOf(busy.runScript("SELECT pg_sleep(60)"));
+    const sleeper =
+      "FROM pg_stat_activity WHERE usename = 'orphan_busy' AND wait_event = 'PgSleep'";
+    const isSleeping = async () => (await server.sql(`SELECT ${sleeper}`)).length === 1;
+    await until("the backend sleeps", isSleeping);
+    nat.forget();
+    busy.close();
+    await failure;
+    await read();
+    await until("one orphan is left", async () => (await countOrphans()) === 1);
+    expect(await isSleeping()).toBe(true);
+    await server.sql(`SELECT pg_cancel_backend(pid) ${sleeper}`);
+    nat.forget();
+    await read();
+    await untilNoOrphan();
+  });
+
   test("behind a pooler, which may reuse them, idle backends stay", async () => {
     const { nat, connect, read } = await poolBehindNat("orphan_pooled", "drop");
     (await connect()).close();
     nat.forget();
     await read();
+    await untilStill(() => nat.sent.length, 600);
     expect(nat.sent.join()).toContain(INSPECTION);
     expect(nat.sent.join()).not.toContain("pg_terminate_backend");
   });

@@ -60,7 +60,7 @@ export class Connection {
   /** End of the last statement, by the node's clock. */
   usedAt = 0;
   /** Milliseconds within which a quick statement has its response. */
-  inspectAfterMs = INSPECT_AFTER.minMs;
+  inspectAfterMs = INSPECT_AFTER.maxMs;
   readonly #client: SQL;
   readonly #clock: Clock;
   readonly #reader: ServerReader;
@@ -130,8 +130,10 @@ export class Connection {
    */
   async run<R>(statement: string, values: readonly Value[]): Promise<R[]> {
     const text = this.#statements.get(statement) ?? this.#adapt(statement);
+    const sentAt = this.#clock.now();
     try {
       const rows = (await this.#client.unsafe(text, values.map(storedValue))) as Row[];
+      this.#recordRoundTrip(sentAt);
       rows.forEach(restoreTexts);
       return rows as R[];
     } catch (error) {
@@ -189,15 +191,9 @@ export class Connection {
     await this.#client.connect();
     if (this.#closed) await this.#client.close({ timeout: 0 }); // closed while it connected
     this.#onClose = onClose;
-    const sentAt = this.#clock.now();
     const { replica, read_only, mark, started, database, tables } = await this.#query(
       `SELECT pg_is_in_recovery()::text AS replica, current_setting('transaction_read_only') AS read_only,
         current_setting('${MARK}', true) AS mark, ${this.#reader.columns}`,
-    );
-    const inspectAfterMs = INSPECT_AFTER.roundTrips * (this.#clock.now() - sentAt);
-    this.inspectAfterMs = Math.min(
-      INSPECT_AFTER.maxMs,
-      Math.max(INSPECT_AFTER.minMs, inspectAfterMs),
     );
     // A single host that is read-only still serves reads.
     if (replica === "true" || (read_only === "on" && address.hosts.length > 1)) {
@@ -229,10 +225,18 @@ export class Connection {
 
   /** Not prepared, since the server may be a pooler. */
   async #query(text: string): Promise<TextRow> {
+    const sentAt = this.#clock.now();
     const [row = {}] = (await this.#client
       .unsafe(`/* ${this.tag} */ ${text}`)
       .simple()) as TextRow[];
+    this.#recordRoundTrip(sentAt);
     return row;
+  }
+
+  /** The fastest statement counts, since a busy machine delays the others. */
+  #recordRoundTrip(sentAt: number): void {
+    const ms = INSPECT_AFTER.roundTrips * (this.#clock.now() - sentAt);
+    this.inspectAfterMs = Math.max(INSPECT_AFTER.minMs, Math.min(this.inspectAfterMs, ms));
   }
 
   /** Adds the tag, and replaces the timeline's functions, which the server may refuse, by a check of the server. */

@@ -1,5 +1,9 @@
 import { expect, test } from "bun:test";
 import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
+import { systemRuntime } from "../../../../src/runtime/system.ts";
+import { connectorOf } from "../../../../src/store/postgres/open.ts";
+import { atEnd } from "../../../kit/at-end.ts";
+import { until } from "../../../kit/wait.ts";
 import { append } from "../../../kit/append.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { entry } from "../../../contract/world.ts";
@@ -28,6 +32,26 @@ describeWithPostgres("PostgreSQL on a slow network", () => {
     };
     for (let round = 0; round < ROUNDS; round++) await Promise.all(entries.map(check));
   }, 30_000);
+
+  test("if a connection's start was slow, a fast statement shortens its wait for an inspection", async () => {
+    await using relay = await TcpProxy.before((await sharedPostgres()).host);
+    const url = `postgres://postgres@${relay.host}/postgres`;
+    const connector = connectorOf({
+      url,
+      lockTable: "none",
+      logTable: "",
+      runtime: systemRuntime(),
+    });
+    relay.responseDelayMs = 100;
+    const connection = await connector.connect(new AbortController().signal);
+    atEnd(() => connection.close());
+    expect(connection.inspectAfterMs).toBeGreaterThan(350);
+    relay.responseDelayMs = 0;
+    await until("the wait is minimal", async () => {
+      await connection.check();
+      return connection.inspectAfterMs === 250;
+    });
+  });
 
   test("a large response that is still on the network is not read again", async () => {
     await using relay = await TcpProxy.before((await sharedPostgres()).host);

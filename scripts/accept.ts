@@ -72,6 +72,8 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
 /** `empty`: all tests of the file were skipped, or none has a matching name. */
 type Outcome = "passed" | "failed" | "empty";
 
+const filesWithSkips: string[] = [];
+
 /** Runs one file in a process of its own, and prints its output in one piece. */
 async function runFile(file: string, filter: readonly string[]): Promise<Outcome> {
   const words = ["test", "--timeout", "60000", "--pass-with-no-tests", ...filter, file];
@@ -81,8 +83,10 @@ async function runFile(file: string, filter: readonly string[]): Promise<Outcome
     .quiet()
     .nothrow();
   console.log(`${stdout}${stderr}`);
+  const report = Bun.stripANSI(`${stderr}`);
+  if (/^ *[1-9]\d* skip$/m.test(report)) filesWithSkips.push(file);
   if (exitCode !== 0) return "failed";
-  return /^ *[1-9]\d* pass$/m.test(Bun.stripANSI(`${stderr}`)) ? "passed" : "empty";
+  return /^ *[1-9]\d* pass$/m.test(report) ? "passed" : "empty";
 }
 
 const filesByOutcome: Record<Outcome, string[]> = { passed: [], failed: [], empty: [] };
@@ -124,6 +128,7 @@ if (passed.length + failed.length === 0) {
   console.error("no test ran: check the pattern, and the reasons for skipped tests");
   process.exit(1);
 }
+for (const file of filesWithSkips) console.log(`has skipped tests: ${file}`);
 for (const file of failed) console.log(`failed: ${file}`);
 console.log(`${passed.length} files passed, ${failed.length} failed, ${empty.length} ran no test`);
 process.exit(failed.length === 0 ? 0 : 1);

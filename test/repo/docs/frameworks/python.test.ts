@@ -231,7 +231,10 @@ def wait_for_exit(**_):
     await project.untilPrinted(worker, "sending mail");
     const countReports = async () => (await project.node.get("last-report", { limit: 10 })).length;
     for (let reports = 1; reports <= 4; reports++) {
-      const pool = await poolOf(worker);
+      const pool = await project.until(worker, async () => {
+        const ids = await poolOf(worker);
+        return ids.size === 3 ? ids : null; // Celery forks a replacement some time after an exit
+      });
       await project.runReport(worker);
       await project.until(worker, async () => (await countReports()) === reports);
       // A run by hand has one attempt, which a closing process would take and report as interrupted.

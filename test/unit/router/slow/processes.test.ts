@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
+import { createClient } from "../../../../src/client/client.ts";
 import type { Fields } from "../../../../src/router/http2/hpack.ts";
 import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import { RELEASE_104A0BD9, RELEASE_57A2479A } from "../../../kit/released.ts";
@@ -22,6 +23,8 @@ const OK: Fields = [[":status", "200"]];
 class Pod {
   readonly requests: Side[] = [];
   readonly port = freePort();
+  readonly #peerAddress = `127.0.0.1:${freePort()}`;
+  readonly #httpAddress = `127.0.0.1:${freePort()}`;
   readonly node: Bun.Subprocess;
 
   constructor(
@@ -41,7 +44,7 @@ class Pod {
           null,
         );
     });
-    const addresses = ["--peer-addr", `127.0.0.1:${freePort()}`, "--http-addr", "127.0.0.1:0"];
+    const addresses = ["--peer-addr", this.#peerAddress, "--http-addr", this.#httpAddress];
     const route = [
       "--shards",
       "31",
@@ -55,27 +58,46 @@ class Pod {
     atEnd(() => this.node.kill("SIGKILL"));
   }
 
-  /** Waits for a key that this pod's router sends to the owner. */
-  async keyOf(owner: Pod): Promise<string> {
+  /** Waits for the placement of two pods, and returns a key of the owner. A key of the first pod alone may still move. */
+  async assignedKey(owner: Pod): Promise<string> {
+    const client = createClient({ addresses: `http://${this.#httpAddress}`, timeoutMs: 30_000 });
+    const { shards } = await until(
+      "both pods have shards",
+      async () => {
+        const { owners } = await client.shards({});
+        return owners.length === 2
+          ? owners.find(({ address }) => address === owner.#peerAddress)
+          : null;
+      },
+      60_000,
+    );
     for (let key = 0; ; key++) {
+      if (shards.includes(Number(Bun.hash.xxHash64(`${key}`) % 31n))) return `${key}`;
+    }
+  }
+
+  /** Waits until this pod's router sends the key to the owner. */
+  async untilRouted(owner: Pod, key: string): Promise<void> {
+    for (;;) {
       const client = await connectClient(this.version, this.port).catch(() => null);
       client?.sendHead(
         [
           [":method", "GET"],
           [":path", "/owner"],
-          ["x-shard-key", `${key}`],
+          ["x-shard-key", key],
         ],
         null,
       );
       await until(() => client?.end !== null);
       client?.abort("close");
-      if (client?.field("x-pod") === String(owner.port)) return `${key}`;
+      if (client?.field("x-pod") === String(owner.port)) return;
       await Bun.sleep(50);
     }
   }
 
   /** Begins an upload through this pod, and its response. Resolves when both sides have the first data. */
   async begin(owner: Pod, key: string, framing: "chunks" | "close" = "chunks") {
+    await this.untilRouted(owner, key);
     const client = await connectClient(this.version, this.port);
     client.sendHead(
       [
@@ -106,7 +128,7 @@ describe.each([...VERSIONS])("%s", (version) => {
         [released, current],
         [current, released],
       ] as const) {
-        const { client, application } = await entry.begin(owner, await entry.keyOf(owner));
+        const { client, application } = await entry.begin(owner, await current.assignedKey(owner));
         client.sendEnd([["x-sent", "1"]]);
         await until(() => application.end);
         application.sendEnd([["x-received", "1"]]);
@@ -116,7 +138,8 @@ describe.each([...VERSIONS])("%s", (version) => {
         expect(client.heads[0]?.filter(([name]) => name === "set-cookie")).toHaveLength(2);
       }
       const client = await connectClient(version, current.port);
-      const key = await current.keyOf(released);
+      const key = await current.assignedKey(released);
+      await current.untilRouted(released, key);
       client.sendHead(
         [
           [":method", "GET"],
@@ -138,8 +161,8 @@ describe.each([...VERSIONS])("%s", (version) => {
   test("when the owner is killed, clients and application see an abort, also of a response that ends with its connection", async () => {
     const folder = await temporaryFolder();
     const [owner, other] = [new Pod(version, folder, PROGRAM), new Pod(version, folder, PROGRAM)];
-    await owner.keyOf(other);
-    const key = await other.keyOf(owner);
+    await owner.untilRouted(other, await owner.assignedKey(other));
+    const key = await other.assignedKey(owner);
     const requests = [
       await owner.begin(owner, key, "close"),
       await other.begin(owner, key, "close"),
@@ -167,7 +190,7 @@ test("with a long drain, a response finishes after SIGTERM, beyond the usual lim
     new Pod("HTTP/1.1", forLibrary, "main.ts"),
   ];
   const stop = async (pod: Pod) => {
-    const { client, application } = await pod.begin(pod, await pod.keyOf(pod));
+    const { client, application } = await pod.begin(pod, "any");
     client.sendEnd();
     pod.node.kill("SIGTERM");
     await Bun.sleep(8_500);

@@ -149,6 +149,11 @@ async function revokeUnderLoad({
     () => releases || names.some(hasSuccessor),
     40_000,
   );
+  // Each revocation may have come before the last permit's grant.
+  const limit = kind === "lock" ? 1 : kind;
+  await until("a claim has had all its holders at once", () =>
+    names.some((name) => mostAtOnce(spansOf(pods, name)) >= limit),
+  );
   const spans = names.map((name) => spansOf(pods, name));
   const most = Math.max(...spans.map(mostAtOnce));
   if (LONG)

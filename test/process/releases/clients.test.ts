@@ -85,12 +85,11 @@ describe.each(PAIRS)(
         );
         await $`cp -r ${clientRoot}/clients/go/. ${module} && rm ${module}/*_test.go && cp ${tests} ${module}`;
         for (const part of ["-run", "-skip"]) {
-          const tested =
-            await $`go test -trimpath -vet off -count 1 -parallel 8 ${part} ${RUNS_ALONE} . 2>&1`
-              .cwd(module)
-              .env({ ...process.env, TEST_BINARY: binary })
-              .nothrow()
-              .text();
+          const tested = await $`go test -vet off -count 1 -parallel 8 ${part} ${RUNS_ALONE} . 2>&1`
+            .cwd(module)
+            .env({ ...process.env, TEST_BINARY: binary })
+            .nothrow()
+            .text();
           expect(tested).toMatch(/^ok\s+hedgerow\s+[\d.]+s$/m);
         }
       },

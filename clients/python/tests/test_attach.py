@@ -103,7 +103,7 @@ def test_a_task_runs_again_after_an_error_and_its_stop_ends_the_role(server: Nod
         assert (runs[1].lost.is_set(), first.is_leader, len(runs)) == (True, False, 2)
 
 
-def test_keys_move_to_a_second_node_only_after_their_work_has_ended(server: Node, tmp_path: Path) -> None:
+def test_keys_move_to_a_second_node_only_after_their_work_has_ended(tmp_path: Path) -> None:
     running: set[str] = set()
     overlaps: list[str] = []
     sizes: list[int] = []
@@ -116,12 +116,13 @@ def test_keys_move_to_a_second_node_only_after_their_work_has_ended(server: Node
         time.sleep(0.2)
         running.discard(owned.key)
 
-    with attach(server.url) as first:
+    maglev = ("--placement", "maglev")  # rendezvous may give all seven shards to one node
+    with attach_node(tmp_path, *maglev) as server, attach(server.url) as first:
         first.observe(lambda members: sizes.append(len(members)), participants_only=True)
         for key in KEYS:
             first.while_owner(key, task)
         until(lambda: len(running) == len(KEYS))
-        with attach_node(tmp_path) as other, attach(other.url) as second:
+        with attach_node(tmp_path, *maglev) as other, attach(other.url) as second:
             for key in KEYS:
                 second.while_owner(key, task)
             until(lambda: any(map(second.owned, KEYS)) and len(running) == len(KEYS))

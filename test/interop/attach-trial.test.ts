@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { LONG } from "../kit/long.ts";
 import {
   allConclusive,
   conclusively,
@@ -10,7 +11,7 @@ import {
   Stopwatch,
   unlessStalled,
 } from "../kit/real-time.ts";
-import { LONG, UNPROTECTED_BINARY } from "../process/processes.ts";
+import { UNPROTECTED_BINARY } from "../process/processes.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { AttachTrial } from "./attach-trial/attach-trial.ts";
 import { KEYS, longestVacancyMs } from "./attach-trial/checks.ts";

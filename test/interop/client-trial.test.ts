@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { LONG } from "../kit/long.ts";
 import {
   allConclusive,
   conclusively,
@@ -10,7 +11,6 @@ import {
   Stopwatch,
   unlessStalled,
 } from "../kit/real-time.ts";
-import { LONG } from "../process/processes.ts";
 import { BATCH_RACES } from "./client-trial/batch-races.ts";
 import {
   lateSignals,

@@ -8,7 +8,7 @@ import {
   type ScheduleDefinition,
 } from "../../src/schedules/schedule-definition.ts";
 import { temporaryFolder } from "../kit/at-end.ts";
-import { LONG } from "../process/processes.ts";
+import { LONG } from "../kit/long.ts";
 import { Prng } from "../simulation/world/prng.ts";
 import { run } from "./go-kit.ts";
 

@@ -7,6 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
+import { LONG } from "../kit/long.ts";
 import { writeCertificate } from "../repo/deploy/certificate.ts";
 import { kustomize, writeKustomization } from "../repo/deploy/kustomize.ts";
 import type { Resources } from "../repo/deploy/resources.ts";
@@ -22,7 +23,7 @@ const NAMESPACE = "my-namespace";
 const PAGE = "docs/operate/deploy.md";
 
 // Only `bun run accept` runs these tests. kubernetes.test.ts is their short form.
-if (process.env.HEDGEROW_LONG === "1")
+if (LONG)
   describe("kube-apiserver", () => {
     let folder: string;
     let server: KubeApiserver;

@@ -3,9 +3,10 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { type ServedNode, serve, startProcess } from "../kit/cli/serve-kit.ts";
+import { LONG } from "../kit/long.ts";
 import { freePort } from "../kit/ports.ts";
 import { until } from "../kit/wait.ts";
-import { callApi, LONG } from "./processes.ts";
+import { callApi } from "./processes.ts";
 
 const RULES = join(import.meta.dir, "../../deploy/monitoring/alerts.yaml");
 const MINUTE_MS = 60_000;

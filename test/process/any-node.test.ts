@@ -1,6 +1,7 @@
 // Locks and permits of clients behind a load balancer, which sends each connection or request to another node.
 import { expect } from "bun:test";
 import { atEnd } from "../kit/at-end.ts";
+import { LONG } from "../kit/long.ts";
 import {
   allConclusive,
   expectWithin,
@@ -11,7 +12,7 @@ import {
 import { Balancer } from "./balancer.ts";
 import { StreamFailure, serverStream } from "./faults/server-stream.ts";
 import { HoldCommand } from "./hold-command.ts";
-import { type Answer, callApi, Cluster, LONG, type Node } from "./processes.ts";
+import { type Answer, callApi, Cluster, type Node } from "./processes.ts";
 import { TcpBalancer } from "./tcp-balancer.ts";
 
 /** Lease of the nodes and of the locks. */

@@ -3,8 +3,9 @@ import { expect, test } from "bun:test";
 import { atEnd } from "../kit/at-end.ts";
 import { PROGRAM, testFolder } from "../kit/cli/process-kit.ts";
 import { serve, type ServedNode, startProcess } from "../kit/cli/serve-kit.ts";
+import { LONG } from "../kit/long.ts";
 import { until } from "../kit/wait.ts";
-import { callApi, LONG } from "./processes.ts";
+import { callApi } from "./processes.ts";
 import { POSTGRES, SPANNER, SQLITE, type StoreKind } from "./stores.ts";
 
 const SHARDS = 31;

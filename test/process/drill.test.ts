@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import type { DrillResult } from "../../src/cli/drill/run-drill.ts";
-import { BINARY, LONG } from "./processes.ts";
+import { LONG } from "../kit/long.ts";
+import { BINARY } from "./processes.ts";
 
 async function drill(...flags: string[]): Promise<DrillResult> {
   const child = Bun.spawn([BINARY, "drill", "--json", ...flags], {

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { LONG } from "../kit/long.ts";
 import {
   conclusively,
   type Duration,
@@ -9,7 +10,7 @@ import {
 } from "../kit/real-time.ts";
 import { Callers } from "./faults/callers.ts";
 import { Recorder } from "./faults/recorder.ts";
-import { Cluster, LONG, type Node } from "./processes.ts";
+import { Cluster, type Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 import { describeOnStores, type StoreKind } from "./stores.ts";
 

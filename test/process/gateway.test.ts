@@ -5,9 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
+import { LONG } from "../kit/long.ts";
 import { Envoy, ENDPOINT_HEADER } from "./envoy.ts";
 import { describeUnless, missingPrograms } from "../kit/root.ts";
-import { BINARY, type FreePlace, freePlaces, LONG, Node } from "./processes.ts";
+import { BINARY, type FreePlace, freePlaces, Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 
 const SHARDS = 251;

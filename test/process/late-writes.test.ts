@@ -9,6 +9,7 @@ import { cli } from "../kit/cli/cli-kit.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { type ServedNode, serve } from "../kit/cli/serve-kit.ts";
 import { expectCode } from "../kit/errors.ts";
+import { LONG } from "../kit/long.ts";
 import { lookedAtLater, until } from "../kit/wait.ts";
 
 /** Two nodes on one SQLite file. Their lease outlasts each suspension of the leader. */
@@ -68,8 +69,6 @@ describe("the leader is suspended with a copy of a write", () => {
   });
 });
 
-const IS_LONG = process.env.HEDGEROW_LONG !== undefined;
-
 /** Does to the table what a minute does after a purge. The log's time is never before its newest version. */
 function skipMinute(database: Database): void {
   database.run("DELETE FROM logtable WHERE value = 'secret'");
@@ -96,7 +95,7 @@ test("a put lies at a suspended node until its value is purged and erased: the v
   await cluster.put("k", "secret", { timeoutMs: 6_000 });
   await cluster.purge("k");
   const isStored = () => database.query("SELECT 1 FROM logtable WHERE value = 'secret'").get();
-  if (IS_LONG) await until("the value is erased", () => !isStored(), 100_000);
+  if (LONG) await until("the value is erased", () => !isStored(), 100_000);
   else skipMinute(database);
 
   follower.process.child.kill("SIGCONT");

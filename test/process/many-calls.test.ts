@@ -2,12 +2,13 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { inFolder } from "../kit/cli/process-kit.ts";
+import { LONG } from "../kit/long.ts";
 import { until } from "../kit/wait.ts";
 import { LoadProcess } from "../unit/node/load-process.ts";
 import type { Flood, Outcome } from "./children/many-calls.ts";
 
 const SCRIPT = join(import.meta.dir, "children/many-calls.ts");
-const CALLS = process.env.HEDGEROW_LONG === "1" ? 60_000 : 6_000;
+const CALLS = LONG ? 60_000 : 6_000;
 /** Processor time in one turn of the event loop. */
 const MAX_BUSY_MS = 50;
 const MAX_GROWN_MB = 500;

@@ -2,9 +2,10 @@ import { expect, test } from "bun:test";
 import { createClient } from "../../src/client/index.ts";
 import { Hedgerow } from "../../src/index.ts";
 import { inFolder } from "../kit/cli/process-kit.ts";
+import { LONG } from "../kit/long.ts";
 import { LEADS, Program, programSource } from "../unit/node/program-kit.ts";
 import { conclusively, expectWithin, MAX_RUNS, Stopwatch } from "../kit/real-time.ts";
-import { BINARY, Cluster, LONG, type Node } from "./processes.ts";
+import { BINARY, Cluster, type Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 
 const KILLS = LONG ? 20 : 2;

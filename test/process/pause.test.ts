@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
+import { LONG } from "../kit/long.ts";
 import { Callers } from "./faults/callers.ts";
 import { type Put, type PutResult, Recorder } from "./faults/recorder.ts";
-import { BINARY, Cluster, type Entry, LONG, type Node, UNPROTECTED_BINARY } from "./processes.ts";
+import { BINARY, Cluster, type Entry, type Node, UNPROTECTED_BINARY } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 import { describeOnStores, type StoreKind, untilConclusive } from "./stores.ts";
 

@@ -12,9 +12,6 @@ export const BINARY = join(dist, "hedgerow");
 /** The control: fence and deadline checks are off. */
 export const UNPROTECTED_BINARY = join(dist, "hedgerow-unprotected");
 
-/** Long versions: `bun run accept`. */
-export const LONG = process.env.HEDGEROW_LONG === "1";
-
 export interface Entry {
   readonly key: string;
   readonly value?: string;

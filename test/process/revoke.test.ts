@@ -7,9 +7,9 @@ import { createClient } from "../../src/client/client.ts";
 import { HedgerowError } from "../../src/errors.ts";
 import { type Process, testFolder } from "../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../kit/cli/serve-kit.ts";
+import { LONG } from "../kit/long.ts";
 import { RELEASE_104A0BD9 } from "../kit/released.ts";
 import { until } from "../kit/wait.ts";
-import { LONG } from "./processes.ts";
 import { POSTGRES, SPANNER, SQLITE, type StoreKind } from "./stores.ts";
 
 const PROGRAM = [process.execPath, join(import.meta.dir, "children/stuck-holder.ts")];

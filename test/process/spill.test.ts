@@ -3,10 +3,11 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { atEnd } from "../kit/at-end.ts";
+import { LONG } from "../kit/long.ts";
 import { expectWithin, realTimeTests, Stopwatch, within } from "../kit/real-time.ts";
 import { MISSING_FOR_DISKS, SmallDisk } from "./faults/small-disk.ts";
 import { describeUnless } from "../kit/root.ts";
-import { Cluster, LONG, type Node } from "./processes.ts";
+import { Cluster, type Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 import { pour, readAround, readBack, scratchFiles } from "./spill-kit.ts";
 

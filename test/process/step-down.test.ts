@@ -4,8 +4,8 @@ import { createClient } from "../../src/client/client.ts";
 import { cli } from "../kit/cli/cli-kit.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { serve, type ServedNode } from "../kit/cli/serve-kit.ts";
+import { LONG } from "../kit/long.ts";
 import { until } from "../kit/wait.ts";
-import { LONG } from "./processes.ts";
 import { POSTGRES, SPANNER, SQLITE, type StoreKind } from "./stores.ts";
 
 async function stepDownUnderLoad(store: StoreKind, times: number): Promise<void> {

@@ -1,8 +1,8 @@
 // The stores that clusters of real processes are tested on.
 import { describe } from "bun:test";
+import { LONG } from "../kit/long.ts";
 import { describeWithPostgres } from "../kit/postgres/rule.ts";
 import { type PostgresServer, sharedPostgres } from "../kit/postgres/server.ts";
-import { LONG } from "./processes.ts";
 import { freshDatabase } from "../kit/spanner/database.ts";
 import { describeWithEmulator } from "../kit/spanner/rule.ts";
 

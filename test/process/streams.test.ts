@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { LONG } from "../kit/long.ts";
 import {
   expectWithin,
   realTimeTests,
@@ -7,7 +8,7 @@ import {
   unlessStalled,
   within,
 } from "../kit/real-time.ts";
-import { Cluster, freePlaces, LONG, type Node } from "./processes.ts";
+import { Cluster, freePlaces, type Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 import { type ClientStream, StreamClient } from "./stream-client.ts";
 

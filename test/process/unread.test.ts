@@ -2,7 +2,8 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { Cluster, freePlaces, LONG, type Node } from "./processes.ts";
+import { LONG } from "../kit/long.ts";
+import { Cluster, freePlaces, type Node } from "./processes.ts";
 
 const VERSION_BYTES = 1_000_000;
 /**

@@ -1,8 +1,8 @@
 // An operator's work on the dashboard of real nodes, in headless Chromium.
 import { afterAll, beforeAll, expect } from "bun:test";
 import type { Browser, Page } from "playwright-core";
+import { LONG } from "../../kit/long.ts";
 import { until } from "../../kit/wait.ts";
-import { LONG } from "../processes.ts";
 import { launchChromium, testInBrowser } from "./chromium.ts";
 import { enterToken, openDashboard, violations } from "./page-kit.ts";
 import {

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { Cluster, LONG } from "../processes.ts";
+import { LONG } from "../../kit/long.ts";
+import { Cluster } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import { SQLITE } from "../stores.ts";
 import { Figures } from "./figures.ts";

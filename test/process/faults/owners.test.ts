@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { Cluster, LONG, type Node } from "../processes.ts";
+import { LONG } from "../../kit/long.ts";
+import { Cluster, type Node } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import { Figures } from "./figures.ts";
 import { MISSING_FOR_NETWORKS, Network } from "./network.ts";

@@ -1,8 +1,9 @@
 // Packet loss between nodes and PostgreSQL. A node closes a connection that does not respond, but its kernel still
 // retransmits the statement, which may arrive seconds after its repetition.
 import { expect, test } from "bun:test";
+import { LONG } from "../../kit/long.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
-import { Cluster, LONG } from "../processes.ts";
+import { Cluster } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import { POSTGRES, untilConclusive } from "../stores.ts";
 import { Figures } from "./figures.ts";

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { LONG, type Node } from "../processes.ts";
+import { LONG } from "../../kit/long.ts";
+import type { Node } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import { describeOnStores, type StoreKind } from "../stores.ts";
 import { Figures } from "./figures.ts";

@@ -1,6 +1,7 @@
 // Clusters on a PostgreSQL primary with a synchronous replica, whose backends and servers end.
 import { expect, test } from "bun:test";
-import { Cluster, LONG } from "../processes.ts";
+import { LONG } from "../../kit/long.ts";
+import { Cluster } from "../processes.ts";
 import { POSTGRES, untilConclusive } from "../stores.ts";
 import { Figures } from "./figures.ts";
 import { describeOnRoutes, type Route } from "./postgres-routes.ts";

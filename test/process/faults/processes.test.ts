@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { Cluster, LONG, type Node } from "../processes.ts";
+import { LONG } from "../../kit/long.ts";
+import { Cluster, type Node } from "../processes.ts";
 import { describeOnStores, type StoreKind } from "../stores.ts";
 import { Figures } from "./figures.ts";
 import { Trial } from "./trial.ts";

@@ -1,11 +1,12 @@
 // Clusters whose database server is suspended, badly connected, or loses the database.
 import { expect, test } from "bun:test";
+import { LONG } from "../../kit/long.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
 import { createDatabase, databasePath, dropDatabase } from "../../kit/spanner/database.ts";
 import { startEmulator } from "../../kit/spanner/emulator.ts";
 import { describeWithOwnEmulator } from "../../kit/spanner/rule.ts";
-import { BINARY, Cluster, LONG, type Node, UNPROTECTED_BINARY } from "../processes.ts";
+import { BINARY, Cluster, type Node, UNPROTECTED_BINARY } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import { onPostgres, onSpanner, POSTGRES, type ServedStore, SPANNER } from "../stores.ts";
 import { Figures } from "./figures.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
+import { LONG } from "../../kit/long.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
-import { LONG } from "../processes.ts";
 import { CleaningTrial, judgeGrowth, type Load } from "./cleaning-trial.ts";
 
 const PER_SECOND = 2_000;

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
+import { LONG } from "../../kit/long.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
-import { LONG, type Node } from "../processes.ts";
+import type { Node } from "../processes.ts";
 import { CleaningTrial, judgeGrowth, type Load } from "./cleaning-trial.ts";
 
 const TERM_SECONDS = 120;

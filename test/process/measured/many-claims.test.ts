@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { inFolder } from "../../kit/cli/process-kit.ts";
+import { LONG } from "../../kit/long.ts";
 import { until } from "../../kit/wait.ts";
 import type { Claims, ClaimsOutcome } from "../../unit/node/children/many-claims.ts";
 import { LoadProcess } from "../../unit/node/load-process.ts";
 
 const SCRIPT = join(import.meta.dir, "../../unit/node/children/many-claims.ts");
-const LONG = process.env.HEDGEROW_LONG === "1";
 const KEEP_MS = LONG ? 8_000 : 1_000;
 const COUNTS = LONG
   ? { permits: 8_000, locks: 10_000, waiters: 8_000 }

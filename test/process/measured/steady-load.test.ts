@@ -4,12 +4,12 @@ import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { inFolder } from "../../kit/cli/process-kit.ts";
+import { LONG } from "../../kit/long.ts";
 import { until } from "../../kit/wait.ts";
 import { LoadProcess } from "../../unit/node/load-process.ts";
 import type { SteadyLoad, SteadyOutcome } from "./children/steady-load.ts";
 
 const SCRIPT = join(import.meta.dir, "children/steady-load.ts");
-const LONG = process.env.HEDGEROW_LONG === "1";
 const SECONDS = LONG ? { warmUp: 120, load: 600 } : { warmUp: 5, load: 5 };
 const CALLERS = 64;
 /** Maximum duration of 99 % of the event loop turns. */

@@ -4,10 +4,11 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
+import { LONG } from "../../kit/long.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { until } from "../../kit/wait.ts";
 import { managedPostgres } from "../../repo/docs/managed-postgres.ts";
-import { BINARY, LONG } from "../processes.ts";
+import { BINARY } from "../processes.ts";
 
 const KEYS = LONG ? 1_000_000 : 20_000;
 const TIMEOUT_MS = LONG ? 1_800_000 : 120_000;

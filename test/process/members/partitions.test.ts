@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect } from "bun:test";
 import { temporaryFolder } from "../../kit/at-end.ts";
+import { LONG } from "../../kit/long.ts";
 import {
   type Duration,
   expectWithin,
@@ -10,7 +11,7 @@ import {
 import { Figures } from "../faults/figures.ts";
 import { MISSING_FOR_NETWORKS, Network } from "../faults/network.ts";
 import { describeUnless } from "../../kit/root.ts";
-import { BINARY, Cluster, LONG, Node } from "../processes.ts";
+import { BINARY, Cluster, Node } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import { changesOf, isWhole, knows, lateProbes, listOf, metricsOf, whole } from "./lists.ts";
 

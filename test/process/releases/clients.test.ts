@@ -6,9 +6,9 @@ import { $ } from "bun";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { allOk, clientsOf, runCases } from "../../kit/cluster-suite/run-cases.ts";
+import { LONG } from "../../kit/long.ts";
 import { installPythonClient } from "../../kit/python.ts";
 import { RELEASE_57A2479A, RELEASE_83E23D28, RELEASE_C50DFAC6 } from "../../kit/released.ts";
-import { LONG } from "../processes.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
 const TIMEOUT_MS = 300_000;

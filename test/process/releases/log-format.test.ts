@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
+import { LONG } from "../../kit/long.ts";
 import { sharedPostgres } from "../../kit/postgres/server.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 import {
@@ -15,7 +16,6 @@ import { Sql } from "../../kit/spanner/sql.ts";
 import { cliOn } from "../../kit/spanner/with-host.ts";
 import { until } from "../../kit/wait.ts";
 import { clusterOf, startNode } from "../../unit/node/source-node.ts";
-import { LONG } from "../processes.ts";
 import { POSTGRES, SPANNER, SQLITE, type StoreKind } from "../stores.ts";
 import { leaderOf, type Pod, podStarter, type Version, versionsOf } from "./pod.ts";
 

@@ -5,6 +5,7 @@ import { createClient } from "../../../src/client/index.ts";
 import { scripts, version } from "../../../package.json";
 import { barePath } from "../../kit/bare-path.ts";
 import { startDev, startProcess } from "../../kit/cli/serve-kit.ts";
+import { LONG } from "../../kit/long.ts";
 import { until } from "../../kit/wait.ts";
 import { serving } from "../../unit/client/client-kit.ts";
 import { commit, pack, Project } from "./package-kit.ts";
@@ -66,7 +67,7 @@ const BY_NPM = [
 const INSTALLS = [
   ["bun add FILE", BUN_ADD, pack],
   ["bun add GIT_URL", BUN_ADD, commit],
-  ...(process.env.HEDGEROW_LONG === "1" ? BY_NPM : []),
+  ...(LONG ? BY_NPM : []),
 ] as const;
 
 /** Runs the first program of docs/reference/clients.md on Node, against the installed package's `hedgerow dev`. */

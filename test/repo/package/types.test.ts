@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
+import { LONG } from "../../kit/long.ts";
 import { type Outcome, pack, Project } from "./package-kit.ts";
 import { releasedPrograms } from "./released-programs.ts";
 
@@ -59,7 +60,7 @@ test("strict programs pass the type check of old and new compilers", async () =>
   expect(await check(NEWEST, BOTH)).toEqual(fine);
   // The client needs the declarations of @bufbuild/protobuf, which require 5.7.
   expect(await check(compilerOf("5.4"), ["library.ts"])).toEqual(fine);
-  if (process.env.HEDGEROW_LONG === "1") {
+  if (LONG) {
     const node10 = { module: "esnext", moduleResolution: "node", skipLibCheck: true };
     expect(await check(compilerOf("5.4"), BOTH, node10)).toEqual(fine);
     expect(await check(compilerOf("5.8"), BOTH)).toEqual(fine);

@@ -1,10 +1,11 @@
 import { expect, test } from "bun:test";
+import { LONG } from "../../kit/long.ts";
 import type { ScheduleStory } from "../scenarios/schedule-story.ts";
 import { wrongBeginnings, wrongEntries } from "../schedules/checkers.ts";
 import { PausingOperator } from "../schedules/pausing-operator.ts";
 import { ScheduleSeed, type SeedOptions } from "../schedules/run-seed.ts";
 
-const SEEDS = Array.from({ length: process.env.HEDGEROW_LONG === "1" ? 100 : 3 }, (_, i) => i + 1);
+const SEEDS = Array.from({ length: LONG ? 100 : 3 }, (_, i) => i + 1);
 
 function violationsOf(seed: number, options?: SeedOptions) {
   const simulation = new ScheduleSeed(seed, options);

@@ -3,12 +3,13 @@ import { connect } from "node:net";
 import { atEnd } from "../../kit/at-end.ts";
 import { Hedgerow } from "../../../src/hedgerow.ts";
 import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
+import { LONG } from "../../kit/long.ts";
 import { until } from "../../kit/wait.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 
 const ANY_PORT = "127.0.0.1:0";
 // 1,024 is Debian's default limit for a process.
-const MAX_FILES = process.env.HEDGEROW_LONG === "1" ? 1_024 : 256;
+const MAX_FILES = LONG ? 1_024 : 256;
 
 test.each(["http", "grpc"])(
   "more idle %s clients than file descriptors: the node still leads, accepts peers, and later serves clients again",

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { LONG } from "../../kit/long.ts";
 import { describeUnless, missingTools } from "../../kit/root.ts";
 import { inFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
@@ -110,7 +111,7 @@ test("a second signal ends a program with a hanging stop at once", () =>
     expect(performance.now() - sentAt).toBeLessThan(AT_ONCE_MS);
   }));
 
-if (process.env.HEDGEROW_LONG === "1") {
+if (LONG) {
   test("with a hanging stop, the signal ends the program after 8 s", () =>
     inFolder(async (folder) => {
       await using program = await Program.run(folder, programSource(HANGS));

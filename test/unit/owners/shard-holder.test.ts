@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { LONG } from "../../kit/long.ts";
 import type { BrokenRule } from "./broken-rules.ts";
 import { OwnersWorld, SHARDS } from "./world.ts";
 
@@ -71,10 +72,7 @@ test("a node that reaches the store but no other node has no shards until it rea
   world.expectSettled();
 });
 
-const seeds = Array.from(
-  { length: process.env.HEDGEROW_LONG === "1" ? 400 : 12 },
-  (_, seed) => seed,
-);
+const seeds = Array.from({ length: LONG ? 400 : 12 }, (_, seed) => seed);
 
 /** Maximum delay in milliseconds of some calls to the store and their responses: far beyond their timeouts. */
 const LATEST_MS = 20_000;

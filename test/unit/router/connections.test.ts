@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import type { RequestListener } from "node:http";
+import { LONG } from "../../kit/long.ts";
 import { LOCAL, portOf, RoutedCluster, type RoutedNode, startServer, twoNodes } from "./cluster.ts";
 import { freePort } from "../../kit/ports.ts";
 
@@ -182,7 +183,7 @@ test("a node owns keys only while its application listens", async () => {
 });
 
 // By default Bun ends accepted connections after two minutes.
-if (process.env.HEDGEROW_LONG === "1") {
+if (LONG) {
   test("an event stream goes on for longer than two minutes", async () => {
     const { at } = await startRouted((_, response) => {
       response.writeHead(200, { "content-type": "text/event-stream" });

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { Http2Connection } from "../../../src/router/http2/connection.ts";
 import type { Fields } from "../../../src/router/http2/hpack.ts";
 import { NO_STREAM_SINK, type Stream } from "../../../src/router/http2/stream.ts";
+import { LONG } from "../../kit/long.ts";
 import { LOCAL, portOf, twoNodes } from "./cluster.ts";
 import { connectPipe, listenForPipes } from "./endpoints.ts";
 import { until } from "../../kit/wait.ts";
@@ -11,7 +12,7 @@ const MESSAGE_BYTES = 1_000_000;
 const HEAD_BYTES = 10;
 /** Closes a WebSocket with code 1000 and the reason "all". */
 const CLOSE_FRAME = Buffer.from([0x88, 5, 0x03, 0xe8, ...Buffer.from("all")]);
-const MESSAGES = process.env.HEDGEROW_LONG === "1" ? 300 : 30;
+const MESSAGES = LONG ? 300 : 30;
 
 test("a slow WebSocket reader gets all data, and the routers buffer little", async () => {
   const message = new Uint8Array(MESSAGE_BYTES).fill(7);

@@ -3,6 +3,7 @@ import { Http2Connection } from "../../../src/router/http2/connection.ts";
 import type { Field, Fields } from "../../../src/router/http2/hpack.ts";
 import { END, type Stream } from "../../../src/router/http2/stream.ts";
 import type { Pipe } from "../../../src/router/pipe.ts";
+import { LONG } from "../../kit/long.ts";
 import { Prng } from "../../simulation/world/prng.ts";
 import { twoNodes } from "./cluster.ts";
 import {
@@ -21,13 +22,12 @@ import { until } from "../../kit/wait.ts";
 // Random requests go to an application directly, through the owner's router, and through another node's. Client and
 // application must see the same each time. A request depends only on its seed: `SEED=17 bun test FILE` begins with it.
 
-const IS_LONG = process.env.HEDGEROW_LONG === "1";
 const FIRST_SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 1e9));
 /** Among the requests from this seed on, an abort can be taken for an end. */
 const CONTROL_SEED = 1;
-const REQUESTS = IS_LONG ? 3_000 : 120;
-const INTERRUPTED_REQUESTS = IS_LONG ? 100 : 12;
-const TIMEOUT_MS = IS_LONG ? 1_200_000 : 120_000;
+const REQUESTS = LONG ? 3_000 : 120;
+const INTERRUPTED_REQUESTS = LONG ? 100 : 12;
+const TIMEOUT_MS = LONG ? 1_200_000 : 120_000;
 console.log(`SEED=${FIRST_SEED}`);
 
 interface Message {

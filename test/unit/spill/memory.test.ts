@@ -1,9 +1,8 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
+import { LONG } from "../../kit/long.ts";
 import { Folder } from "../../kit/spill.ts";
 
-/** Set by `bun run accept`. */
-const LONG = process.env.HEDGEROW_LONG === "1";
 const MEMORY_MB = 32;
 
 test.skipIf(process.platform !== "linux")(

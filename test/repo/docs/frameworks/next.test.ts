@@ -2,9 +2,9 @@
 import { expect } from "bun:test";
 import { dirname } from "node:path";
 import type { Process } from "../../../kit/cli/process-kit.ts";
+import { LONG } from "../../../kit/long.ts";
 import { outputOf, type Project, projectTests } from "./project.ts";
 
-const IS_LONG = process.env.HEDGEROW_LONG !== undefined;
 const test = projectTests("docs/guide/frameworks.md", "Next.js", "next");
 
 /** A route that responds only after the test has written the key "continue". */
@@ -81,7 +81,7 @@ test("the build runs no task; SIGTERM releases the lock, and a slow request succ
   expect([await server.ended(), server.stderr]).toEqual([143, ""]);
 });
 
-if (IS_LONG) {
+if (LONG) {
   test("SIGTERM releases the lock of an idle standalone server", async (project) => {
     await createApp(project, { output: "standalone" });
     await slowDownTask(project);

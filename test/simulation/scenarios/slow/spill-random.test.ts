@@ -1,13 +1,14 @@
 import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../../src/errors.ts";
 import type { SpillStore } from "../../../../src/api/spill.ts";
+import { LONG } from "../../../kit/long.ts";
 import type { SimulatedNode } from "../../world/cluster.ts";
 import { Prng } from "../../world/prng.ts";
 import { checkAll, pour } from "../../../kit/spill.ts";
 import { claim, EXPIRY_MS, keptBy, RECORD_BYTES, spilled } from "../spill-kit.ts";
 import type { Story } from "../world.ts";
 
-const SEEDS = process.env.HEDGEROW_LONG === "1" ? 500 : 25;
+const SEEDS = LONG ? 500 : 25;
 const FAULTS = 8;
 const GENTLE = ["claim", "claim", "partition", "pause", "loss"] as const;
 /** Maximum length of a gentle fault: the owner still renews its segments before they expire. */

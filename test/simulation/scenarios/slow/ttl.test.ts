@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { DUE_PREFIX } from "../../../../src/store/reserved-names.ts";
 import type { LogStore, Store } from "../../../../src/store/ports.ts";
+import { LONG } from "../../../kit/long.ts";
 import type { SimulatedNode } from "../../world/cluster.ts";
 import {
   ERASURE_LATE_MS,
@@ -254,7 +255,7 @@ test("1,000 keys are due at once: no commit exceeds the store's rows for backgro
   expect(mostRows).toBe(100);
 });
 
-const MANY = process.env.HEDGEROW_LONG === undefined ? 5_000 : 100_000;
+const MANY = LONG ? 100_000 : 5_000;
 
 test(`${MANY} keys are purged within 10 s of their time, and leave no row after an hour`, () => {
   story = new LifetimeStory({}, { nodes: 1, leaseMs: LONG_LEASE_MS });

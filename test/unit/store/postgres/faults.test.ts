@@ -3,12 +3,13 @@ import type { Fence } from "../../../../src/store/ports.ts";
 import { append, commitOf } from "../../../kit/append.ts";
 import { expectCode } from "../../../kit/errors.ts";
 import { entry, type FullStore, takeFence } from "../../../contract/world.ts";
+import { LONG } from "../../../kit/long.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { openTables } from "./kit.ts";
 
 /** Number of promotions under load. */
-const PROMOTIONS = process.env.HEDGEROW_LONG === "1" ? 10 : 1;
+const PROMOTIONS = LONG ? 10 : 1;
 
 function put({ log }: FullStore, key: string, id: string, timeoutMs = 2_000) {
   return log.commit(commitOf([entry(key, id, `value ${id}`)]), null, { timeoutMs });

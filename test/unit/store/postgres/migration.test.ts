@@ -10,6 +10,7 @@ import { PROGRAM } from "../../../kit/cli/process-kit.ts";
 import { ANY_PORTS } from "../../../kit/cli/serve-kit.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { expectCode } from "../../../kit/errors.ts";
+import { LONG } from "../../../kit/long.ts";
 import { hasPgBouncer, PgBouncer } from "../../../kit/postgres/pooler.ts";
 import { releasedAppend } from "../../../kit/postgres/released-tables.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
@@ -18,9 +19,8 @@ import { start } from "../../../kit/started.ts";
 import { failureOf, until } from "../../../kit/wait.ts";
 import { ChangeReader, openAt, ReleasedDatabase, runLoops, untilOrdered } from "./released-kit.ts";
 
-const IS_LONG = process.env.HEDGEROW_LONG === "1";
-const ROWS = IS_LONG ? 1_000_000 : 5_000;
-const TIMEOUT_MS = IS_LONG ? 600_000 : 60_000;
+const ROWS = LONG ? 1_000_000 : 5_000;
+const TIMEOUT_MS = LONG ? 600_000 : 60_000;
 
 /** Conditions on the backends of the migration's steps. */
 const BUILDS = "query LIKE '%CREATE INDEX CONCURRENTLY%' AND wait_event = 'virtualxid'";
@@ -72,7 +72,7 @@ async function startLoad(database: ReleasedDatabase) {
       await Promise.all([loops.stop(), reading.stop()]);
       expect(await reader.missed(database)).toEqual([]);
       expect(reader.entries).toHaveLength(puts);
-      if (IS_LONG) console.log(`${puts} puts, the longest took ${longestMs.toFixed(0)} ms`);
+      if (LONG) console.log(`${puts} puts, the longest took ${longestMs.toFixed(0)} ms`);
     },
   };
 }

@@ -9,6 +9,7 @@ import { append, commitOf } from "../../../kit/append.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
 import { ANY_PORTS } from "../../../kit/cli/serve-kit.ts";
 import { expectCode } from "../../../kit/errors.ts";
+import { LONG } from "../../../kit/long.ts";
 import { LateRelay } from "../../../kit/postgres/late-relay.ts";
 import { hashOf, releasedAppend } from "../../../kit/postgres/released-tables.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
@@ -19,7 +20,7 @@ import { openTables } from "./kit.ts";
 import { ChangeReader, openAt, ReleasedDatabase, runLoops, TABLES } from "./released-kit.ts";
 
 const ACCOUNTS = ["bank/a", "bank/b", "bank/c"];
-const TRANSFERS = process.env.HEDGEROW_LONG === "1" ? 5_000 : 150;
+const TRANSFERS = LONG ? 5_000 : 150;
 const HOUR = 3_600_000_000;
 const WAITS_FOR_TABLE = "wait_event = 'advisory'";
 

@@ -47,6 +47,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     "test/process/measured/lock-names.test.ts",
   ],
   clients: ["test/interop/client-trial.test.ts"],
+  compatibility: ["test/process/releases", "test/process/released-holds.test.ts"],
   expiry: ["test/simulation/scenarios/slow/ttl.test.ts"],
   faults: ["test/process/faults"],
   frameworks: ["test/repo/docs/frameworks"],

@@ -1,5 +1,6 @@
 import { mkdir, symlink } from "node:fs/promises";
 import { join } from "node:path";
+import { LONG } from "./long.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 
@@ -49,6 +50,10 @@ export const RELEASES_WITHOUT_BATCHES = [
   RELEASE_C50DFAC6,
 ];
 export const RELEASES = [...RELEASES_WITHOUT_BATCHES, RELEASE_83E23D28];
+/** For tests that start nodes of each release. The short run has the first release of each stored format. */
+export const RELEASES_TO_RUN = LONG
+  ? RELEASES
+  : [RELEASE_3CA1CB9, RELEASE_104A0BD9, RELEASE_57A2479A];
 
 function git(...words: string[]): Buffer {
   const { success, stdout, stderr } = Bun.spawnSync(["git", "-C", ROOT, ...words]);

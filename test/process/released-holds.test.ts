@@ -2,12 +2,12 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
 import { Process } from "../kit/cli/process-kit.ts";
-import { RELEASES } from "../kit/released.ts";
+import { RELEASES_TO_RUN } from "../kit/released.ts";
 import { BINARY, Cluster, freePlaces, type FreePlace } from "./processes.ts";
 
 const HELD = ["--", "sh", "-c", 'echo "$HEDGEROW_LOCK_TOKEN$HEDGEROW_SEMAPHORE_OWNER"; sleep 3'];
 
-test.each(RELEASES)(
+test.each(RELEASES_TO_RUN)(
   "commands hold locks and permits at nodes of $name, and its commands at current nodes",
   async (release) => {
     const folder = await temporaryFolder();

@@ -57,8 +57,8 @@ describe.each(PAIRS)(
       TIMEOUT_MS,
     );
 
-    // The suites in Python and Go take minutes. The short run has those of the oldest release.
-    if (!LONG && release !== RELEASE_57A2479A) return;
+    // The suites in Python and Go take minutes.
+    if (!LONG) return;
 
     test(
       "in Python",

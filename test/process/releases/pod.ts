@@ -2,6 +2,7 @@
 import { dirname, join } from "node:path";
 import type { HedgerowOptions } from "../../../src/index.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
+import { LONG } from "../../kit/long.ts";
 import { until } from "../../kit/wait.ts";
 import { type ClusterStore, POSTGRES, SQLITE, type StoreKind } from "../stores.ts";
 import {
@@ -15,10 +16,22 @@ import type { PodActions, PodEvent, PodMessage, PodRequest } from "./pod-program
 const PROGRAM = join(import.meta.dir, "pod-program.ts");
 const CURRENT_LIBRARY = join(import.meta.dir, "../../../src/index.ts");
 
-/** One release of each stored format that has shards and schedules, and the newest release, on each store that needs no emulator. */
-export const UPGRADES = [RELEASE_104A0BD9, RELEASE_57A2479A, RELEASE_83E23D28].flatMap((release) =>
-  [SQLITE, POSTGRES].map((kind) => ({ release, kind })),
-);
+/**
+ * One release of each stored format that has shards and schedules, and the newest release, on each store that needs no
+ * emulator. The short run has each release once.
+ */
+export const UPGRADES = [
+  { release: RELEASE_104A0BD9, kind: POSTGRES },
+  { release: RELEASE_57A2479A, kind: POSTGRES },
+  { release: RELEASE_83E23D28, kind: SQLITE },
+  ...(LONG
+    ? [
+        { release: RELEASE_104A0BD9, kind: SQLITE },
+        { release: RELEASE_57A2479A, kind: SQLITE },
+        { release: RELEASE_83E23D28, kind: POSTGRES },
+      ]
+    : []),
+];
 
 export type Version = "released" | "current";
 type PodOptions = Pick<HedgerowOptions, "lease" | "shards" | "store">;

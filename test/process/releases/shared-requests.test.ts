@@ -9,7 +9,7 @@ import { DriverProcess } from "../../interop/client-trial/driver-process.ts";
 import { DRIVERS } from "../../interop/client-trial/drivers.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
-import { RELEASES } from "../../kit/released.ts";
+import { RELEASES_TO_RUN } from "../../kit/released.ts";
 import { TcpProxy } from "../../kit/tcp-proxy.ts";
 
 const TIMEOUT_MS = 300_000;
@@ -142,7 +142,7 @@ async function expectOutcomes(host: string, lacks: (method: string) => boolean):
   await Promise.all([...commands.keys()].map(check));
 }
 
-test.each(RELEASES)(
+test.each(RELEASES_TO_RUN)(
   "at a node of $name, concurrent calls of each client end as single calls do, also with a read-only token",
   async (release) => {
     const folder = await temporaryFolder();

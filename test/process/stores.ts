@@ -116,9 +116,9 @@ export const POSTGRES: StoreKind = {
   pauseAttempts: 1,
 };
 
-/** Runs the tests on each store; on PostgreSQL only with HEDGEROW_LONG=1. */
+/** Runs the tests on each store. The short run has only PostgreSQL, the store of most users. */
 export function describeOnStores(what: string, tests: (store: StoreKind) => void): void {
-  for (const store of LONG ? [SQLITE, POSTGRES, SPANNER] : [SQLITE, SPANNER]) {
+  for (const store of LONG ? [SQLITE, POSTGRES, SPANNER] : [POSTGRES]) {
     store.describe(`${what} on ${store.name}`, () => tests(store));
   }
 }

@@ -1,4 +1,4 @@
-// Runs the process tests in their full length: `bun scripts/accept.ts [PART [-t PATTERN]]`. PATTERN selects tests by name.
+// Runs the long trials, and the process tests in their full length: `bun scripts/accept.ts [PART [-t PATTERN]]`. PATTERN selects tests by name.
 // All parts take over two hours on two cores. Tests of network partitions and full disks need root, and are
 // skipped without.
 import { findTests, root, runBun } from "./bun.ts";
@@ -14,6 +14,8 @@ const SERIAL = [
   "test/interop/client-trial.test.ts",
   "test/interop/update-trial.test.ts",
 ];
+/** Simulations use one core each. They run beside each other, but not beside tests in real time. */
+const SIMULATED = "test/simulation/";
 
 /** Paths of files and folders. The longest come first, so the lanes end together. */
 const PARTS: Readonly<Record<string, readonly string[]>> = {
@@ -32,7 +34,9 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     "test/release",
     "test/repo/package",
     "test/repo/docs/frameworks",
+    "test/simulation/long",
     "test/simulation/slow/schedules.test.ts",
+    "test/simulation/scenarios/slow/rolling-restart.test.ts",
     "test/simulation/scenarios/slow/ttl.test.ts",
     "test/unit/cli/spare-descriptors.test.ts",
     "test/unit/spill/memory.test.ts",
@@ -64,6 +68,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   package: ["test/repo/package"],
   release: ["test/release"],
   schedules: ["test/simulation/slow/schedules.test.ts", "test/interop/cron.test.ts"],
+  simulation: ["test/simulation/long", "test/simulation/scenarios/slow/rolling-restart.test.ts"],
   spill: ["test/process/spill.test.ts", "test/unit/spill/memory.test.ts"],
   streams: ["test/process/streams.test.ts", "test/process/unread.test.ts"],
   transfer: ["test/process/measured/transfer.test.ts"],
@@ -110,6 +115,11 @@ function filesAt(path: string): string[] {
   return files;
 }
 
+function groupOf(file: string): "serial" | "simulated" | "parallel" {
+  if (SERIAL.some((path) => file.includes(path))) return "serial";
+  return file.includes(SIMULATED) ? "simulated" : "parallel";
+}
+
 const [part = "all", ...filter] = process.argv.slice(2);
 const tests = PARTS[part];
 const isFilterValid = filter.length === 0 || (filter.length === 2 && filter[0] === "-t");
@@ -119,11 +129,10 @@ if (tests === undefined || !isFilterValid) {
 }
 const files = [...new Set(tests.flatMap(filesAt))];
 runBun(["scripts/build.ts", "--all", "--if-stale"]);
-const { serialFiles = [], parallelFiles = [] } = Object.groupBy(files, (file) =>
-  SERIAL.some((path) => file.includes(path)) ? "serialFiles" : "parallelFiles",
-);
-await runFiles(serialFiles, 1, filter);
-await runFiles(parallelFiles, LANES, filter);
+const { serial = [], simulated = [], parallel = [] } = Object.groupBy(files, groupOf);
+await runFiles(serial, 1, filter);
+await runFiles(simulated, LANES, filter);
+await runFiles(parallel, LANES, filter);
 const { passed, failed, empty } = filesByOutcome;
 if (passed.length + failed.length === 0) {
   console.error("no test ran: check the pattern, and the reasons for skipped tests");

@@ -2,14 +2,14 @@
 // A test's folder decides its kind. Each file is either quick or slow, or belongs to test:cluster, test:interop or accept.
 import { findTests, runBun } from "./bun.ts";
 
-/** Tests of test:cluster, test:interop and `accept release`. */
+/** Tests of test:cluster and test:interop. */
 const BUILT = [
-  "test/{interop,release}/**",
+  "test/interop/**",
   "test/process/*",
   "test/process/{browser,clients,faults,members}/**",
 ];
-/** Tests that count processor time or memory, and so run alone. */
-const MEASURED = ["test/process/measured/**"];
+/** Tests that only accept runs. */
+const LONG = ["test/**/long/**", "test/{process/measured,release,repo/docs/frameworks}/**"];
 const POSTGRES = ["test/**/postgres/**"];
 /** Tests that need a database server or the git history, or take long. All others are quick. */
 const SLOW = [
@@ -18,7 +18,7 @@ const SLOW = [
   "test/{fuzz,process/releases,repo/docs,repo/package}/**",
 ];
 const LEFT_OUT = `Left out: PostgreSQL and Spanner, older releases, the package, the manual's programs, fuzzing, long simulations,
-and the built binary under faults, in browsers and beside other programs. "bun run test:all" runs all tests.`;
+and the built binary under faults, in browsers and beside other programs. "bun run test:all" and "bun run accept" run them.`;
 
 const PARALLEL = ["--parallel=4", "--no-isolate"];
 
@@ -28,12 +28,9 @@ const runTests = (words: readonly string[]) =>
 
 if (kind === "quick") {
   process.on("exit", () => console.log(`\n${LEFT_OUT}`));
-  runTests([...PARALLEL, ...findTests(["**"], [...BUILT, ...MEASURED, ...SLOW])]);
+  runTests([...PARALLEL, ...findTests(["**"], [...BUILT, ...LONG, ...SLOW])]);
 } else if (kind === "slow") {
-  runTests([...PARALLEL, ...findTests(SLOW, [...BUILT, ...MEASURED])]);
-  // The memory of commands is that of the built binary.
-  runBun(["scripts/build.ts", "--if-stale"]);
-  runTests(findTests(MEASURED));
+  runTests([...PARALLEL, ...findTests(SLOW, [...BUILT, ...LONG])]);
 } else if (kind === "postgres") {
   // Without this check the tests would be skipped, and the command would succeed.
   const { findPostgres } = await import("../test/kit/postgres/server.ts");
@@ -41,7 +38,7 @@ if (kind === "quick") {
     console.error("PostgreSQL is missing: install it, as by apt-get install postgresql");
     process.exit(1);
   }
-  runTests([...PARALLEL, ...findTests(POSTGRES, [...BUILT, ...MEASURED])]);
+  runTests([...PARALLEL, ...findTests(POSTGRES, [...BUILT, ...LONG])]);
 } else {
   console.error("bun scripts/test.ts quick | slow | postgres [FLAG...]");
   process.exit(2);

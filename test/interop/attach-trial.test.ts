@@ -26,10 +26,10 @@ import {
 /** A cluster takes a quarter of a core, and more when pods start. Ten at once stall a machine with two cores. */
 const MAX_CLUSTERS = 4;
 /** A lane runs its rounds one after another. A round mostly waits, for about 50 s. */
-const ROUNDS_PER_LANE = LONG ? 10 : 1;
-/** The long form has two lanes for each language. Python's two drivers have one each. */
-const lanesOf = (driver: string) => (LONG && !driver.startsWith("Python") ? 2 : 1);
-const TIMEOUT_MS = 300_000 * (1 + ROUNDS_PER_LANE);
+const ROUNDS_PER_LANE = 10;
+/** Each language has two lanes. Python's two drivers have one each. */
+const lanesOf = (driver: string) => (driver.startsWith("Python") ? 1 : 2);
+const TIMEOUT_MS = 300_000 * (LONG ? 1 + ROUNDS_PER_LANE : 2);
 /** A slow machine can make a fault miss its moment. */
 const CONTROL_ATTEMPTS = 10;
 /** The lease of the manifests. */
@@ -191,6 +191,9 @@ POSTGRES.describe("attached processes", () => {
       TIMEOUT_MS,
     );
   }
+
+  // Even one round of each driver takes over a minute.
+  if (!LONG) return;
 
   for (const driver of Object.keys(ATTACHED_DRIVERS)) {
     test.concurrent(

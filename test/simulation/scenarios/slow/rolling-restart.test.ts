@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
 import type { MembersChange } from "../../../../src/api/members.ts";
+import { LONG } from "../../../kit/long.ts";
 import type { SimulatedNode } from "../../world/cluster.ts";
 import { LEASE_MS, Story } from "../world.ts";
 
-const PODS = 100;
+const PODS = LONG ? 100 : 20;
 
 /** Replaces pods like a Kubernetes rolling update: new pods become ready, then as many old pods stop at the same time. */
 class RollingRestart {
@@ -77,11 +78,11 @@ function isReady({ core, machine }: SimulatedNode): boolean {
 }
 
 test.each([
-  ["25 at a time", PODS / 4, 0],
+  ["a quarter at a time", PODS / 4, 0],
   ["all at once", PODS, 0],
-  ["10 at a time, with 1 % message loss", PODS / 10, 0.01],
+  ["a tenth at a time, with 1 % message loss", PODS / 10, 0.01],
 ])(
-  "100 pods are replaced %s: no member is lost, and a leader is missing for less than the lease",
+  `${PODS} pods are replaced %s: no member is lost, and a leader is missing for less than the lease`,
   (_, surge, loss) => {
     const rolling = new RollingRestart(PODS);
     const { story } = rolling;

@@ -13,6 +13,7 @@ const SERIAL = [
   "test/interop/attach-trial.test.ts",
   "test/interop/client-trial.test.ts",
   "test/interop/update-trial.test.ts",
+  "test/repo/long/oldest-bun.test.ts",
 ];
 /** Simulations use one core each. They run beside each other, but not beside tests in real time. */
 const SIMULATED = "test/simulation/";
@@ -32,6 +33,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     "test/process/members",
     "test/process/revoke.test.ts",
     "test/release",
+    "test/repo/long",
     "test/repo/package",
     "test/repo/docs/frameworks",
     "test/simulation/long",
@@ -45,6 +47,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   ],
   alerts: ["test/process/alerts.test.ts"],
   attach: ["test/interop/attach-trial.test.ts"],
+  bun14: ["test/repo/long/oldest-bun.test.ts"],
   calls: ["test/process/many-calls.test.ts", "test/unit/cli/spare-descriptors.test.ts"],
   cleaning: [
     "test/process/measured/expiring-keys.test.ts",

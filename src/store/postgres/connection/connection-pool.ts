@@ -49,8 +49,10 @@ export interface Checkout {
   inspectAt: number;
   /** Time at which the connection counts as silent. */
   closeAt: number;
-  /** Whether a waiting request relies on this check. */
+  /** Whether a waiting request may rely on this check or sweep. */
   isAwaited: boolean;
+  /** Whether an inspection has found the backend busy after the connection's close. */
+  isLingering: boolean;
 }
 
 interface Waiter extends PromiseWithResolvers<Checkout> {
@@ -250,6 +252,7 @@ export class ConnectionPool {
       inspectAt,
       closeAt: Infinity,
       isAwaited: false,
+      isLingering: false,
     };
     this.#checkouts.add(checkout);
     return checkout;
@@ -316,7 +319,8 @@ export class ConnectionPool {
     const now = this.#clock.now();
     const sweeper = this.#findSweeper();
     if (sweeper === undefined || now < orphans.sweepAt) return;
-    if (this.#isInspecting || this.#checkouts.values().some(isSilent)) return; // the retries of lost statements come first
+    const hasNewLoss = this.#checkouts.values().some((each) => isSilent(each) && !each.isLingering);
+    if (this.#isInspecting || hasNewLoss) return; // the retries of lost statements come first
     const checkout = this.#start(sweeper, null, now + SWEEP_TIMEOUT_MS);
     checkout.isAwaited = true;
     this.run(checkout, () => this.#unlessRefused(orphans.sweep(sweeper))).catch(() => {}); // the loss schedules another sweep
@@ -373,7 +377,10 @@ export class ConnectionPool {
       if (!closed.includes(checkout.connection))
         this.#handleOverdue(checkout, activity, isReceived);
       else if (activity === null || activity === "idle") this.#checkouts.delete(checkout);
-      else this.#postpone(checkout);
+      else {
+        checkout.isLingering = true;
+        this.#postpone(checkout);
+      }
     }
   }
 
@@ -398,7 +405,7 @@ export class ConnectionPool {
     checkout.inspectAt = now + Math.min(MAX_INSPECTION_PAUSE_MS, (now - checkout.startedAt) / 2);
   }
 
-  /** Returns null if the server refuses a statement of an inspection. */
+  /** Returns null if the server refuses a statement of an inspection or a sweep. */
   async #unlessRefused<T>(statement: Promise<T>): Promise<T | null> {
     try {
       return await statement;

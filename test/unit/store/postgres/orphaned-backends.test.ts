@@ -38,7 +38,7 @@ async function poolBehindNat(user: string, unknown: UnknownParameters = "pass") 
     atEnd(() => connection.close());
     return connection;
   };
-  return { server, nat, connect, read, countOrphans, untilNoOrphan };
+  return { server, nat, lane, connect, read, countOrphans, untilNoOrphan };
 }
 
 describeWithPostgres("backends whose connections a NAT has forgotten", () => {
@@ -108,6 +108,25 @@ describeWithPostgres("backends whose connections a NAT has forgotten", () => {
     nat.forget();
     await read();
     await untilNoOrphan();
+  });
+
+  test("while an abandoned statement keeps running at the server, other orphans end", async () => {
+    const { server, nat, lane, connect, read, countOrphans } =
+      await poolBehindNat("orphan_abandoned");
+    const failure = failureOf(lane.read("sleep", { timeoutMs: 2_000 }, "SELECT pg_sleep(60)"));
+    const sleeper =
+      "FROM pg_stat_activity WHERE usename = 'orphan_abandoned' AND wait_event = 'PgSleep'";
+    atEnd(() => server.sql(`SELECT pg_terminate_backend(pid) ${sleeper}`));
+    const isSleeping = async () => (await server.sql(`SELECT ${sleeper}`)).length === 1;
+    await until("the backend sleeps", isSleeping);
+    nat.forget();
+    await failure;
+    await Bun.sleep(1_000); // an inspection closes the statement's connection
+    await connect();
+    nat.resetClients();
+    await read();
+    await until("one orphan is left", async () => (await countOrphans()) === 1);
+    expect(await isSleeping()).toBe(true);
   });
 
   test("behind a pooler, which may reuse them, idle backends stay", async () => {

@@ -8,6 +8,7 @@ import {
   type HedgerowOptions,
   type OwnedKey,
 } from "../../../src/index.ts";
+import { untilKeysSettle } from "../../kit/settled-keys.ts";
 import { until } from "../../kit/wait.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hedgerow-owners-"));
@@ -26,8 +27,7 @@ beforeAll(async () => {
       `${nodes[count]?.address} has ${key} by ${token}: ${text(data)}`;
     nodes.push(await start({ onKey }));
   }
-  const owners = (node: HedgerowNode) => new Set(keys.map((key) => node.ownerOf(key)?.address));
-  await until("all nodes own keys", () => nodes.every((node) => owners(node).size === 3));
+  await untilKeysSettle(nodes, keys);
 });
 
 afterAll(async () => {
@@ -74,6 +74,7 @@ test("a put with a former owner's claim is rejected", async () => {
 });
 
 test("tasks run only on the owner and on the leader", async () => {
+  await untilKeysSettle(nodes, keys);
   const [key = ""] = keys;
   const running: string[] = [];
   const ends = nodes.flatMap((node) => {

@@ -3,6 +3,7 @@ import type { Hedgerow } from "../../../src/hedgerow.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { freePort } from "../../kit/ports.ts";
+import { untilKeysSettle } from "../../kit/settled-keys.ts";
 import { until } from "../../kit/wait.ts";
 import { start } from "../../kit/started.ts";
 
@@ -34,8 +35,10 @@ test("any node accepts a request, and the application of the key's owner handles
     return `${response.status} ${await response.text()}`;
   };
   const keys = Array.from({ length: 30 }, (_, key) => `document ${key}`);
-  const owners = () => new Set(keys.map((key) => pods[0]?.node.ownerOf(key)?.address));
-  await until("all nodes own keys", () => owners().size === 3, 5_000);
+  await untilKeysSettle(
+    pods.map(({ node }) => node),
+    keys,
+  );
   for (const key of keys) {
     const replies = await Promise.all(pods.map((pod) => ask(pod, key)));
     const owner = pods.findIndex(({ node }) => node.owned(key) !== null);

@@ -18,7 +18,7 @@ const SERIAL = [
 /** Simulations use one core each. They run beside each other, but not beside tests in real time. */
 const SIMULATED = "test/simulation/";
 
-/** Paths of files and folders. The longest come first, so the lanes end together. */
+/** Paths or patterns of files and folders. The longest come first, so the lanes end together. */
 const PARTS: Readonly<Record<string, readonly string[]>> = {
   all: [
     "test/process/alerts.test.ts",
@@ -26,10 +26,12 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     "test/interop/attach-trial.test.ts",
     "test/interop/client-trial.test.ts",
     "test/interop/update-trial.test.ts",
+    "test/interop/proxies.test.ts",
     "test/process/failover.test.ts",
+    "test/interop/cron.test.ts",
     "test/interop/kube-apiserver.test.ts",
     "test/unit/owners",
-    "test/unit/store/postgres/migration.test.ts",
+    "test/unit/store/postgres/{faults,migration,table-order}.test.ts",
     "test/process/members",
     "test/process/revoke.test.ts",
     "test/release",
@@ -38,11 +40,11 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
     "test/repo/docs/frameworks",
     "test/simulation/long",
     "test/simulation/slow/schedules.test.ts",
-    "test/simulation/scenarios/slow/rolling-restart.test.ts",
-    "test/simulation/scenarios/slow/ttl.test.ts",
+    "test/simulation/scenarios/slow/{rolling-restart,spill-random,ttl}.test.ts",
     "test/unit/cli/spare-descriptors.test.ts",
     "test/unit/spill/memory.test.ts",
-    "test/unit/router/connections.test.ts",
+    "test/unit/node/signals.test.ts",
+    "test/unit/router/{connections,slow-reader,transparency}.test.ts",
     "test/process",
   ],
   alerts: ["test/process/alerts.test.ts"],

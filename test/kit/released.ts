@@ -50,10 +50,10 @@ export const RELEASES_WITHOUT_BATCHES = [
   RELEASE_C50DFAC6,
 ];
 export const RELEASES = [...RELEASES_WITHOUT_BATCHES, RELEASE_83E23D28];
-/** For tests that start nodes of each release. The short run has the first release of each stored format. */
+/** For tests that start nodes of each release. The short run has the first release of each stored format, and the newest. */
 export const RELEASES_TO_RUN = LONG
   ? RELEASES
-  : [RELEASE_3CA1CB9, RELEASE_104A0BD9, RELEASE_57A2479A];
+  : [RELEASE_3CA1CB9, RELEASE_104A0BD9, RELEASE_57A2479A, RELEASE_83E23D28];
 
 function git(...words: string[]): Buffer {
   const { success, stdout, stderr } = Bun.spawnSync(["git", "-C", ROOT, ...words]);

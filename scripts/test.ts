@@ -8,8 +8,7 @@ const BUILT = [
   "test/process/*",
   "test/process/{browser,clients,faults,members}/**",
 ];
-/** Tests that only accept runs. */
-const LONG = ["test/**/long/**", "test/{process/measured,release,repo/docs/frameworks}/**"];
+const ACCEPT_ONLY = ["test/**/long/**", "test/{process/measured,release,repo/docs/frameworks}/**"];
 const POSTGRES = ["test/**/postgres/**"];
 /** Tests that need a database server or the git history, or take long. All others are quick. */
 const SLOW = [
@@ -28,9 +27,9 @@ const runTests = (words: readonly string[]) =>
 
 if (kind === "quick") {
   process.on("exit", () => console.log(`\n${LEFT_OUT}`));
-  runTests([...PARALLEL, ...findTests(["**"], [...BUILT, ...LONG, ...SLOW])]);
+  runTests([...PARALLEL, ...findTests(["**"], [...BUILT, ...ACCEPT_ONLY, ...SLOW])]);
 } else if (kind === "slow") {
-  runTests([...PARALLEL, ...findTests(SLOW, [...BUILT, ...LONG])]);
+  runTests([...PARALLEL, ...findTests(SLOW, [...BUILT, ...ACCEPT_ONLY])]);
 } else if (kind === "postgres") {
   // Without this check the tests would be skipped, and the command would succeed.
   const { findPostgres } = await import("../test/kit/postgres/server.ts");
@@ -38,7 +37,7 @@ if (kind === "quick") {
     console.error("PostgreSQL is missing: install it, as by apt-get install postgresql");
     process.exit(1);
   }
-  runTests([...PARALLEL, ...findTests(POSTGRES, [...BUILT, ...LONG])]);
+  runTests([...PARALLEL, ...findTests(POSTGRES, [...BUILT, ...ACCEPT_ONLY])]);
 } else {
   console.error("bun scripts/test.ts quick | slow | postgres [FLAG...]");
   process.exit(2);

@@ -1,4 +1,4 @@
-// Each test compiles an application. CI runs the first one, and `bun run accept frameworks` all.
+// Each test compiles an application. `bun test` runs the first one, and `bun run accept frameworks` all.
 import { expect } from "bun:test";
 import { dirname } from "node:path";
 import type { Process } from "../../../kit/cli/process-kit.ts";

@@ -1,5 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { create } from "@bufbuild/protobuf";
+import { EventLoopBudget } from "../../../../src/concurrency/event-loop-budget.ts";
 import { GetRequestSchema, HedgerowService } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { entryToWire } from "../../../../src/http/api/log-reads.ts";
 import type { PeerRoute } from "../../../../src/rpc/port.ts";
@@ -37,6 +38,8 @@ describeWithPostgres("a client's Get of the newest version", () => {
     const get = routes.find(({ method }) => method === HedgerowService.method.get) as PeerRoute;
     const call = { timeoutMs: 10_000, headers: new Headers() };
     const hashes = KEYS.map((key) => keyHash(key));
+    // On a busy machine the turn's time would run out, and the remaining calls would wait for the next turn.
+    using _ = spyOn(EventLoopBudget.prototype, "hasTime").mockReturnValue(true);
     using read = spyOn(ConnectionLane.prototype, "read");
     for (const fields of [{}, { limit: 1n }, { pageToken: "" }]) {
       read.mockClear();

@@ -52,6 +52,9 @@ test("status at any member lists the processes of each node with --attach, and t
   expect(text).toContain(`\n${busy.peer}|web/2\\n|keys|leadership\n`);
   expect(text).toContain(`\n${empty.peer}|none|-|-\n`);
 
+  // Opens the link between both nodes. A call that was never sent may fail with `unavailable` instead.
+  await untilMembers(busy.url, 3);
+  expect((await reportAt(busy.url)).nodes).toEqual(nodes);
   empty.process.child.kill("SIGSTOP");
   expect((await reportAt(busy.url)).nodes).toContainEqual({
     address: empty.peer,

@@ -64,7 +64,8 @@ func TestAttachWaitsForItsNodeUntilItsDeadline(t *testing.T) {
 	ctx, proxy := beginAttached(t)
 	short, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	expectError(t, errOf(tryAttach(short, "http://"+freeAddress(), hedgerow.AttachConfig{})), hedgerow.ErrTimeout, "cannot connect")
+	// The node of another test could take a free port.
+	expectError(t, errOf(tryAttach(short, "http://127.0.0.1:1", hedgerow.AttachConfig{})), hedgerow.ErrTimeout, "cannot connect")
 
 	var attempts atomic.Int32
 	proxy.set("Attach", func(w http.ResponseWriter, r *http.Request, pass http.Handler) {

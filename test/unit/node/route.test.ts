@@ -35,6 +35,8 @@ test("any node accepts a request, and the application of the key's owner handles
     return `${response.status} ${await response.text()}`;
   };
   const keys = Array.from({ length: 30 }, (_, key) => `document ${key}`);
+  const owners = () => new Set(keys.map((key) => pods[0]?.node.ownerOf(key)?.address));
+  await until("all nodes own keys", () => owners().size === 3, 5_000);
   await untilKeysSettle(
     pods.map(({ node }) => node),
     keys,

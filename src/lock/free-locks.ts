@@ -3,14 +3,13 @@ import { errorFields, HedgerowError } from "../errors.ts";
 import { contendFrom, decideTakeOver } from "../lease/lease-state.ts";
 import { namedRowName } from "../lease/row-name.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
-import { Operation } from "../runtime/operation.ts";
+import type { Operation } from "../runtime/operation.ts";
+import type { AbandonedLocks } from "./abandoned-locks.ts";
 import type { LocksOptions } from "./locks-options.ts";
 import type { LockQueueClient } from "./lock-queue-client.ts";
 
 /** Limits concurrent take-overs, since thousands of results at once would block the event loop. */
 const BOUNDS = { ...CALL_BOUNDS, running: 256 };
-/** Milliseconds that a stopping node waits for the releases of locks whose callers have gone. */
-const STOP_TIMEOUT_MS = 2_000;
 
 /** A lock's name, a contender's lease, and its text in the lock's row. */
 export interface LockTerms {
@@ -32,12 +31,11 @@ export type AcceptGrant<Held> = (grant: LockGrant) => Held;
 /** Takes locks that have no row or are released, without a position in the queue and without a `Lease`. */
 export class FreeLocks {
   readonly #limiter: CallLimiter;
-  /** Releases of grants that no caller has accepted. */
-  readonly #releases = new Set<Promise<void>>();
 
   constructor(
     private readonly options: LocksOptions,
     private readonly client: LockQueueClient,
+    private readonly abandoned: AbandonedLocks,
     stopped: AbortSignal,
   ) {
     this.#limiter = new CallLimiter(options.runtime.clock, stopped, BOUNDS);
@@ -92,12 +90,6 @@ export class FreeLocks {
     });
   }
 
-  /** Waits for the releases of locks whose callers have gone. */
-  async stop(): Promise<void> {
-    using bound = new Operation(this.options.runtime.clock, "release", {}, STOP_TIMEOUT_MS);
-    await bound.race(Promise.all(this.#releases)).catch(() => {}); // those locks expire
-  }
-
   async #take<Held>(
     terms: LockTerms,
     operation: Operation,
@@ -126,10 +118,8 @@ export class FreeLocks {
   }
 
   #releaseLater(name: string, taking: Promise<number | null>): Promise<void> {
-    const release: Promise<void> = this.#release(name, taking).then(() => {
-      this.#releases.delete(release);
-    });
-    this.#releases.add(release);
+    const release = this.#release(name, taking);
+    this.abandoned.add(name, release);
     return release;
   }
 

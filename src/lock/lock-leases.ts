@@ -5,6 +5,7 @@ import { RecentMap } from "../runtime/recent-map.ts";
 import { acquireWithin } from "../portable/held-claim.ts";
 import { namedRowName, parseToken } from "../lease/row-name.ts";
 import { lockTiming, reportedLeaseMs } from "../lease/timing.ts";
+import type { AbandonedLocks } from "./abandoned-locks.ts";
 import type { LockGrant, LockTerms } from "./free-locks.ts";
 import { HeldLock } from "./held-lock.ts";
 import type { LockWaiter } from "./lock-queue-server.ts";
@@ -13,6 +14,8 @@ import { passLock } from "./pass-lock.ts";
 
 /** Maximum leases to remember. The node reads others from the store. */
 const MAX_KNOWN = 10_000;
+/** Milliseconds that a canceled call waits for the release of its lock. Clients abort it after that time. */
+const RELEASE_AT_CANCEL_MS = 1_000;
 
 export interface AcquireOptions extends CallOptions {
   /** Milliseconds that the caller has already waited. The caller gets its queue position back. Default 0. */
@@ -69,18 +72,12 @@ export class LockLeases {
 
   constructor(
     private readonly options: LocksOptions,
+    private readonly abandoned: AbandonedLocks,
     private readonly source: LockSource,
   ) {}
 
   async acquire(request: LockLeaseRequest, call: CallOptions): Promise<LockLease> {
-    const { name, waitMs, waitedMs } = request;
-    const { source } = this;
-    const terms = source.termsOf(name, request);
-    const taken = isTry(request)
-      ? await source.tryAcquire(terms, call)
-      : await acquireWithin(waitMs, call, (timeoutMs) =>
-          source.acquire(terms, { ...call, timeoutMs, waitedMs }),
-        );
+    const taken = await this.#take(request, call);
     if (!(taken instanceof HeldLock)) return await this.#deliver(request, taken, call);
     if (call.signal?.aborted === true) {
       await taken.release();
@@ -141,6 +138,23 @@ export class LockLeases {
   /** Called with the first waiter for a lock that a caller has acquired through this node. */
   setNext(name: string, token: string, next: LockWaiter): void {
     this.#next.set(claimOf(name, token), next);
+  }
+
+  async #take(request: LockLeaseRequest, call: CallOptions): Promise<LockGrant | HeldLock> {
+    const { name, waitMs, waitedMs } = request;
+    const { source, abandoned } = this;
+    const terms = source.termsOf(name, request);
+    try {
+      if (isTry(request)) return await source.tryAcquire(terms, call);
+      return await acquireWithin(waitMs, call, (timeoutMs) =>
+        source.acquire(terms, { ...call, timeoutMs, waitedMs }),
+      );
+    } catch (error) {
+      // A closing client waits for this response, and then expects a free lock.
+      if (HedgerowError.is(error, "canceled"))
+        await abandoned.waitForReleases(name, RELEASE_AT_CANCEL_MS);
+      throw error;
+    }
   }
 
   /** Releases the grant if the call has ended. Reads the signal again, since a batch replaces that of a late call. */

@@ -18,6 +18,7 @@ import { withReason } from "../portable/held-claim.ts";
 import { Lease } from "../lease/lease.ts";
 import { nameOfRow, namedRowName } from "../lease/row-name.ts";
 import { lockTiming } from "../lease/timing.ts";
+import { AbandonedLocks } from "./abandoned-locks.ts";
 import { Acquisition, type LeaseEvents } from "./acquisition.ts";
 import {
   type AcceptGrant,
@@ -53,6 +54,8 @@ const {
 } = ClaimService.method;
 
 const TRY_TIMEOUT_MS = 10_000;
+/** Milliseconds that a stopping node waits for the releases of abandoned locks. */
+const RELEASE_AT_STOP_MS = 2_000;
 /** Milliseconds that a stopping node tries to notify waiters that its locks are free. */
 const NOTIFY_AT_STOP_MS = 300;
 /** Limits of concurrent releases. No release is rejected: there are no more of them than held locks. */
@@ -91,8 +94,9 @@ export class Locks {
   readonly #held = new Map<string, HeldLock>();
   /** This node's first waiter for each lock, by the lock's name. */
   readonly #acquisitions = new Map<string, Acquisition>();
-  /** Leases that are ending in the background. */
+  /** Leases that are ending in the background. A stopping node waits for them: they have their own time limit. */
   readonly #ending = new Set<Promise<void>>();
+  readonly #abandoned: AbandonedLocks;
   readonly #stopped = new AbortController();
   readonly #firstReads: CallLimiter;
   readonly #releases: CallLimiter;
@@ -106,9 +110,10 @@ export class Locks {
     this.#client = new LockQueueClient(options);
     const { clock } = options.runtime;
     this.#warner = new RateLimitedWarner(clock, options.logger);
-    this.#free = new FreeLocks(options, this.#client, this.#stopped.signal);
+    this.#abandoned = new AbandonedLocks(clock);
+    this.#free = new FreeLocks(options, this.#client, this.#abandoned, this.#stopped.signal);
     const asGrant = (grant: LockGrant) => grant;
-    this.leases = new LockLeases(options, {
+    this.leases = new LockLeases(options, this.#abandoned, {
       termsOf: (name, given) => this.#termsOf(name, given),
       acquire: (terms, call) => this.#acquire(terms, call, asGrant),
       tryAcquire: (terms, call) => this.#tryAcquire(terms, call, asGrant),
@@ -225,7 +230,8 @@ export class Locks {
     });
     // Callers that fail now end their leases first. One may still acquire its lock, which must then be released.
     await sleep(this.options.runtime.clock, 0);
-    await Promise.all([...releases, ...this.#ending, this.#free.stop()]);
+    const abandoned = this.#abandoned.waitForAllReleases(RELEASE_AT_STOP_MS);
+    await Promise.all([...releases, ...this.#ending, abandoned]);
     await this.#client.close(NOTIFY_AT_STOP_MS);
     this.queues.close();
   }
@@ -363,6 +369,7 @@ export class Locks {
       if (token !== null) void this.#handOver(name, token, null);
     });
     this.#ending.add(ending);
+    this.#abandoned.add(name, ending);
   }
 
   /** Resolves when the lease has ended. Then notifies other nodes that the lock is free. */

@@ -134,6 +134,40 @@ test("a caller that is canceled while it takes a free lock leaves the lock free"
   }
 });
 
+describe.each([
+  ["at once", {}],
+  ["in the queue", { acquireFree: undefined }],
+])("a client's call that is canceled while it takes a lock %s", (_, changes) => {
+  /** Cancels the call after its take-over has committed. The store's response is `lateMs` late. */
+  function cancelTakeOver(waitMs: number, lateMs: number) {
+    story = new LockStory({ store: changedStore({ lock: () => changes }) });
+    const [, node, other] = story.leaderFirst();
+    const { storeFaults } = story.cluster;
+    storeFaults.lateMs = (_, what) => (what === "acquire answer" ? lateMs : 0);
+    const controller = new AbortController();
+    const { signal } = controller;
+    const call = node.core.locks.leases.acquire({ ...requestOf(), waitMs }, { signal });
+    story.pass(50);
+    storeFaults.lateMs = () => 0;
+    controller.abort();
+    const { error, tookMs } = story.outcome(call);
+    expect(error?.code).toBe("canceled");
+    return { tookMs, isFree: () => story.outcome(lockOf(other).tryAcquire()).error === null };
+  }
+
+  test.each([60_000, 0])("ends when the lock is free again (wait: %d ms)", (waitMs) => {
+    expect(cancelTakeOver(waitMs, 300).isFree()).toBe(true);
+  });
+
+  test("waits 1 s for a slow store, and the release follows", () => {
+    const { tookMs, isFree } = cancelTakeOver(60_000, 1_500);
+    expect(tookMs).toBeWithin(990, 1_010);
+    expect(isFree()).toBe(false);
+    story.pass(500);
+    expect(isFree()).toBe(true);
+  });
+});
+
 test("a grant that arrives after its lease is not held, and is released", () => {
   story = new LockStory();
   const [, node, other] = story.leaderFirst();

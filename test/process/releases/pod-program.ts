@@ -39,7 +39,6 @@ const send = (message: PodMessage): void => void process.send?.(message);
 
 const node: library.HedgerowNode = await Hedgerow.start({
   store: process.env.HEDGEROW_STORE ?? "sqlite:hedgerow.db",
-  address: "127.0.0.1:0",
   ...("shards" in JSON.parse(options) && { onKey: appendLine }),
   onSend: (message) => message,
   onStream: (messages) => messages,

@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import type { HedgerowOptions } from "../../../src/index.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { LONG } from "../../kit/long.ts";
+import { freePort } from "../../kit/ports.ts";
 import { until } from "../../kit/wait.ts";
 import { type ClusterStore, POSTGRES, SQLITE, type StoreKind } from "../stores.ts";
 import {
@@ -125,7 +126,9 @@ export async function podStarter(
   const released = join(dirname(await release.extract(join(folder, "released"))), "index.ts");
   return async (version, options) => {
     const library = version === "released" ? released : CURRENT_LIBRARY;
-    const command = [process.execPath, PROGRAM, library, JSON.stringify(options)];
+    // With port 0, older releases choose a port long before they listen, and another socket can take it.
+    const address = `127.0.0.1:${freePort()}`;
+    const command = [process.execPath, PROGRAM, library, JSON.stringify({ address, ...options })];
     const pod = new Pod(version, command, folder, env);
     await pod.ready();
     return pod;

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { dirname, join } from "node:path";
 import { type ScheduledRun, silentLogger } from "../../../src/index.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
+import { freePort } from "../../kit/ports.ts";
 import { RELEASE_83E23D28, RELEASE_104A0BD9 } from "../../kit/released.ts";
 import { start } from "../../kit/started.ts";
 import { until } from "../../kit/wait.ts";
@@ -61,7 +62,7 @@ test("a roll-back ends a pause although no time is due", async () => {
   end();
   const isPaused = async () => (await operator.schedules())[0]?.pausedAt !== null;
 
-  await using old = await Hedgerow.start(config);
+  await using old = await Hedgerow.start({ ...config, address: `127.0.0.1:${freePort()}` });
   expect(await old.schedules()).toMatchObject([{ name: "job" }]);
   expect(await isPaused()).toBe(true); // control: the older node has no worker yet
   old.schedule(...yearly);

@@ -3,6 +3,7 @@ import { mkdir, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { atEnd } from "../../kit/at-end.ts";
 import { freePlaces, Node, type FreePlace } from "../../process/processes.ts";
+import { freePort } from "../../kit/ports.ts";
 import { until } from "../../kit/wait.ts";
 import {
   RELEASE_3CA1CB9,
@@ -33,7 +34,7 @@ async function runExample(project: Project, page: string, library: string): Prom
   const folder = `program-${Bun.randomUUIDv7()}`;
   await mkdir(join(project.folder, folder, "node_modules"), { recursive: true });
   await symlink(library, join(project.folder, folder, "node_modules/hedgerow"));
-  const anyPort = example.replace(STORE, `${STORE} address: "127.0.0.1:0",`);
+  const anyPort = example.replace(STORE, `${STORE} address: "127.0.0.1:${freePort()}",`);
   await project.write(`${folder}/program.ts`, anyPort);
   const output = await project.run(process.execPath, `${folder}/program.ts`);
   return output

@@ -20,7 +20,11 @@ import (
 )
 
 // crossing cancels an acquisition when the node has responded, and the client has not read the response.
-type crossing struct{ cancel context.CancelFunc }
+type crossing struct {
+	cancel context.CancelFunc
+	// Text that only a response with a grant has. Empty: any response.
+	grant string
+}
 
 func (c crossing) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := http.DefaultTransport.RoundTrip(request)
@@ -30,6 +34,9 @@ func (c crossing) RoundTrip(request *http.Request) (*http.Response, error) {
 	body := must(io.ReadAll(response.Body))
 	response.Body.Close()
 	response.Body = io.NopCloser(bytes.NewReader(body))
+	if !bytes.Contains(body, []byte(c.grant)) {
+		return response, nil
+	}
 	c.cancel()
 	select {
 	case <-request.Context().Done():
@@ -50,7 +57,7 @@ func TestGrantThatCrossesItsCancellationIsReleased(t *testing.T) {
 		},
 	} {
 		canceled, cancel := context.WithCancel(ctx)
-		client := connect(t, hedgerow.Config{Transport: crossing{cancel}})
+		client := connect(t, hedgerow.Config{Transport: crossing{cancel: cancel}})
 		expectError(t, acquire(canceled, client), hedgerow.ErrCanceled, "")
 		client.Close()
 		must(other.TryLock(ctx, "crossing", lease)).Release()
@@ -113,7 +120,7 @@ func TestAttemptThatCrossesTheEndOfItsDeclarationIsRecorded(t *testing.T) {
 	// The last run was in 2020, so the declaration gets an attempt.
 	must(other.Put(ctx, "schedule/crossing-run", `{"time":1582943400000,"attempt":1,"done":true}`))
 	canceled, cancel := context.WithCancel(ctx)
-	client := connect(t, hedgerow.Config{Transport: crossing{cancel}})
+	client := connect(t, hedgerow.Config{Transport: crossing{cancel: cancel, grant: "schedule/crossing-run"}})
 	job := func(context.Context, hedgerow.Run) error { return nil }
 	expect(t, client.Schedule(canceled, "crossing-run", "30 2 29 2 *", job, hedgerow.TimeZone("UTC")), nil)
 	expect(t, must(other.Runs(ctx, "crossing-run"))[0].Outcome, "interrupted")

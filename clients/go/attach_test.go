@@ -64,8 +64,7 @@ func TestAttachWaitsForItsNodeUntilItsDeadline(t *testing.T) {
 	ctx, proxy := beginAttached(t)
 	short, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	// The node of another test could take a free port.
-	expectError(t, errOf(tryAttach(short, "http://127.0.0.1:1", hedgerow.AttachConfig{})), hedgerow.ErrTimeout, "cannot connect")
+	expectError(t, errOf(tryAttach(short, refusingURL, hedgerow.AttachConfig{})), hedgerow.ErrTimeout, "cannot connect")
 
 	var attempts atomic.Int32
 	proxy.set("Attach", func(w http.ResponseWriter, r *http.Request, pass http.Handler) {

@@ -91,7 +91,7 @@ func TestSemaphoreAdmitsOnlyItsLimit(t *testing.T) {
 func TestWaiterWhoseGrantIsLostWaitsForItsOwnPermitToExpire(t *testing.T) {
 	ctx, _ := begin(t)
 	lossy := &network{}
-	client := connect(t, hedgerow.Config{Addresses: []string{addresses[0], "http://" + freeAddress()}, Transport: lossy})
+	client := connect(t, hedgerow.Config{Addresses: []string{addresses[0], refusingURL}, Transport: lossy})
 	lossy.losses.Store(1)
 	must(client.Semaphore("lost-grant", 1).Acquire(ctx))
 }

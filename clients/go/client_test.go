@@ -33,7 +33,7 @@ func noJob(context.Context, hedgerow.Run) error   { return nil }
 func TestMessagesReachLeaderOwnerAndMembers(t *testing.T) {
 	ctx, _ := begin(t)
 	// The first address refuses connections, so nothing was sent there.
-	client := connect(t, hedgerow.Config{Addresses: []string{"http://" + freeAddress(), addresses[0]}})
+	client := connect(t, hedgerow.Config{Addresses: []string{refusingURL, addresses[0]}})
 	expect(t, string(must(client.Send(ctx, []byte("hello")))), "signed hello")
 	expect(t, strings.Contains(string(must(client.SendToOwner(ctx, "key", []byte("hello")))), "hello"), true)
 	until(t, "both members reply", func() bool { return len(must(client.Broadcast(ctx, nil))) == 2 })
@@ -95,7 +95,7 @@ func TestWrongAddressNamesFix(t *testing.T) {
 	at := func(address string) *hedgerow.Client {
 		return connect(t, hedgerow.Config{Addresses: []string{address}, Timeout: 2 * time.Second})
 	}
-	nobody := at("http://" + freeAddress())
+	nobody := at(refusingURL)
 	expectError(t, errOf(nobody.Put(t.Context(), "k", "v")), hedgerow.ErrUnavailable, "hedgerow dev")
 	expectError(t, errOf(nobody.Lock(ctx, "k")), hedgerow.ErrUnavailable, "hedgerow dev")
 	expectError(t, errOf(nobody.Mirror(ctx, "k")), hedgerow.ErrUnavailable, "hedgerow dev")

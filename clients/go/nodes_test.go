@@ -97,6 +97,9 @@ func startNodes(command []string, count int, flags ...string) (urls []string, st
 	return urls, stop, nil
 }
 
+// refusingURL refuses connections. The node of another test could take a freeAddress.
+const refusingURL = "http://127.0.0.1:1"
+
 func freeAddress() string {
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
 	defer listener.Close()

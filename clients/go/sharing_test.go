@@ -320,7 +320,7 @@ func TestBatchWithoutResultsIsOneAttemptOfEachCall(t *testing.T) {
 
 func TestCallsOfBatchThatCannotConnectContinueAtNextAddress(t *testing.T) {
 	ctx, _ := begin(t)
-	client := connect(t, hedgerow.Config{Addresses: []string{"http://" + freeAddress(), addresses[0]}})
+	client := connect(t, hedgerow.Config{Addresses: []string{refusingURL, addresses[0]}})
 	expectNoErrors(t, together(t, client, 8, func(i int) error { return expectValue(ctx, client, nameOf(t, i), "") }))
 }
 

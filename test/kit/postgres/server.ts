@@ -53,15 +53,16 @@ export const AS_POSTGRES = [
     : ["--"]),
 ];
 
+const PARENT = process.env.TEST_POSTGRES_FOLDER ?? tmpdir();
 const FOLDER = "hedgerow-postgres-";
 
 /** Removes folders of test processes that have ended. Only root can remove those of other users. */
 function removeOldFolders(): void {
   const uid = process.getuid?.();
-  for (const name of readdirSync(tmpdir())) {
+  for (const name of readdirSync(PARENT)) {
     const owner = name.startsWith(FOLDER) ? name.slice(FOLDER.length).split("-")[0] : undefined;
     if (owner === undefined || existsSync(`/proc/${owner}`)) continue;
-    const folder = join(tmpdir(), name);
+    const folder = join(PARENT, name);
     if (uid !== 0 && statSync(folder, { throwIfNoEntry: false })?.uid !== uid) continue;
     rmSync(folder, { recursive: true, force: true });
   }
@@ -75,7 +76,7 @@ let newCluster: Promise<string> | null = null;
 async function initialize(): Promise<string> {
   const data = join(makeFolder(), "data");
   const flags = ["-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale", "-N"];
-  await run("initdb", ["-D", data, ...flags]);
+  await run(programOf("initdb"), ["-D", data, ...flags]);
   return data;
 }
 
@@ -92,8 +93,7 @@ export class PostgresServer implements AsyncDisposable {
   static async start(settings: Settings = {}): Promise<PostgresServer> {
     newCluster ??= initialize();
     const folder = makeFolder();
-    const copied = Bun.spawnSync(["cp", "-a", await newCluster, join(folder, "data")]);
-    if (!copied.success) throw new Error(`cp: ${copied.stderr}`);
+    await run("cp", ["-a", await newCluster, join(folder, "data")]);
     return PostgresServer.#startIn(folder, settings);
   }
 
@@ -111,7 +111,14 @@ export class PostgresServer implements AsyncDisposable {
     const folder = makeFolder();
     const source = `host=127.0.0.1 port=${from.port} user=postgres application_name=replica`;
     const fast = ["-X", "stream", "-c", "fast", "-N"];
-    await run("pg_basebackup", ["-D", join(folder, "data"), "-d", source, ...fast, ...flags]);
+    await run(programOf("pg_basebackup"), [
+      "-D",
+      join(folder, "data"),
+      "-d",
+      source,
+      ...fast,
+      ...flags,
+    ]);
     return PostgresServer.#startIn(folder, {});
   }
 
@@ -134,13 +141,13 @@ export class PostgresServer implements AsyncDisposable {
 
   /** Starts the server, and waits until it accepts connections. */
   async restart(): Promise<void> {
-    const binary = join(findPostgres() ?? "", "postgres");
+    const binary = programOf("postgres");
     const child = Bun.spawn([...AS_POSTGRES, binary, "-D", join(this.folder, "data")], {
       cwd: join(this.folder, "data"),
       stdio: ["ignore", "ignore", Bun.file(join(this.folder, "log"))],
     });
     this.#child = child;
-    const ready = join(findPostgres() ?? "", "pg_isready");
+    const ready = programOf("pg_isready");
     for (let tries = 0; tries < START_MS / 20; tries++) {
       const answer = Bun.spawnSync([ready, "-q", "-h", "127.0.0.1", "-p", `${this.port}`]);
       if (answer.exitCode === 0) return;
@@ -207,16 +214,19 @@ export class PostgresServer implements AsyncDisposable {
 
 function makeFolder(): string {
   removeOldFolders();
-  const folder = mkdtempSync(join(tmpdir(), `${FOLDER}${process.pid}-`));
+  const folder = mkdtempSync(join(PARENT, `${FOLDER}${process.pid}-`));
   if (process.getuid?.() !== 0) return folder;
   const id = (flag: string) => Number(Bun.spawnSync(["id", flag, "postgres"]).stdout.toString());
   chownSync(folder, id("-u"), id("-g"));
   return folder;
 }
 
+function programOf(name: string): string {
+  return join(findPostgres() ?? "", name);
+}
+
 async function run(program: string, flags: readonly string[]): Promise<void> {
-  const binary = join(findPostgres() ?? "", program);
-  const child = Bun.spawn([...AS_POSTGRES, binary, ...flags], {
+  const child = Bun.spawn([...AS_POSTGRES, program, ...flags], {
     cwd: "/",
     stdio: ["ignore", "ignore", "pipe"],
   });

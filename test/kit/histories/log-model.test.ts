@@ -158,6 +158,15 @@ describe("a key of noAppend puts", () => {
     expect(isValid(...calls)).toBe(true);
     expect(isValid(...calls, get(1, 1.5, ["older"]))).toBe(false);
   });
+
+  test("many puts with an unknown outcome leave no history undecided", () => {
+    const open = Array.from({ length: 30 }, (_, i) => put(4, null, `open-${i}`));
+    const check = (value: string) =>
+      checkNoAppendHistories(new Map([["key", [...puts, ...open, get(8, 9, [value])]]]), 1_000);
+    expect(check("newer")).toEqual([]);
+    expect(check("open-7")).toEqual([]);
+    expect(check("older")).toEqual([expect.stringContaining("is not linearizable")]);
+  });
 });
 
 describe("the promotion of a replica that was away", () => {

@@ -169,11 +169,7 @@ export function withLatePromotion(
 ): KeyHistory {
   const pendingAt = (time: number) => calls.filter(({ endedAt }) => (endedAt ?? Infinity) >= time);
   // Versions that no caller saw explain nothing, and would only prolong the search. A tombstone shows without its id.
-  const shown = new Set(
-    pendingAt(replicaLostAt).flatMap(({ call }) =>
-      call.kind === "get" ? call.ids : (call.conflictsWith ?? []),
-    ),
-  );
+  const shown = shownIds(pendingAt(replicaLostAt));
   const unreplicated = pendingAt(primaryStoppingAt).flatMap(({ call, startedAt }) =>
     call.kind === "put" && startedAt < primaryStoppedAt && (shown.has(call.id) || call.isDelete)
       ? [{ call: { kind: "unreplicated", put: call } as const, startedAt, endedAt: null }]
@@ -206,7 +202,28 @@ export function checkNoAppendHistories(
   calls: ReadonlyMap<string, KeyHistory>,
   maxSteps?: number,
 ): string[] {
-  return [...calls].flatMap(([key, history]) => checkKey(key, REPLACED_VERSION, history, maxSteps));
+  return [...calls].flatMap(([key, history]) =>
+    checkKey(key, REPLACED_VERSION, withoutUnseenPuts(history), maxSteps),
+  );
+}
+
+/** Removes open puts whose values no caller saw. They explain nothing, and each doubles the search. */
+function withoutUnseenPuts(history: KeyHistory): KeyHistory {
+  const shown = shownIds(history);
+  return history.filter(
+    ({ call, endedAt }) =>
+      call.kind !== "put" || endedAt !== null || call.isDelete || shown.has(call.id),
+  );
+}
+
+/** Ids of the versions in the responses. */
+function shownIds(history: KeyHistory): Set<string> {
+  return new Set(
+    history.flatMap(({ call }) => {
+      if (call.kind === "get") return call.ids;
+      return call.kind === "put" ? (call.conflictsWith ?? []) : [];
+    }),
+  );
 }
 
 /**

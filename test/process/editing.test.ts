@@ -57,7 +57,10 @@ describe.skipIf(Bun.which("node") === null)("documents in the memory of a server
   test("pods are replaced one by one: all see every edit, and it is stored", async () => {
     await using pods = await EditingPods.start();
     using editors = new Editors(pods);
-    await until("all are there", () => editors.all.every(({ editor }) => editor.isSaved), 15_000);
+    // They keep typing, so on a slow machine there is no moment at which all are saved.
+    await Promise.all(
+      editors.all.map(({ editor }) => until("an editor is there", () => editor.isSaved, 15_000)),
+    );
     for (const pod of pods.pods) await pods.replace(pod);
     editors.stopTyping();
     await until("all see all", () => editors.incomplete.length === 0, 15_000);

@@ -26,7 +26,7 @@ import { ProcessNode } from "./process-nodes.ts";
 import { checkSpillDir, warnOfMemory } from "./spill-capacity.ts";
 import { limitedRoutes } from "./routes.ts";
 import { openTracer, tracedRoutes, tracedStreamRoutes } from "./tracing.ts";
-import { findAddress, openEndpoint } from "./transport.ts";
+import { findAddress, hasLostSelectedPort, openEndpoint } from "./transport.ts";
 
 /** The listener of the option `http`. The caller of `startNode` opens it, since this folder may not import `http/`. */
 export interface ClientListener extends AsyncDisposable {
@@ -83,13 +83,40 @@ export async function startNode<N extends { stop(): Promise<void> }>(
 ): Promise<N> {
   checkArguments("start", {}, call, OPTIONS_OF.call);
   const runtime = systemRuntime();
-  const { logger, limits } = checked;
   await using opening = new AsyncDisposableStack();
   const processNode = opening.use(new ProcessNode(runtime.clock));
   using starting = new Operation(runtime.clock, "start", call, Infinity, processNode.signal);
-  const { signal } = starting;
   await starting.race(processNode.replaceFormer());
   const http = opening.use(await checked.openHttp?.(runtime.clock));
+  let node: N | null = null;
+  const stopNode = async () => node?.stop();
+  const start = () => startParts(checked, { runtime, processNode, starting, isolation, stopNode });
+  const parts = await start().catch((error: unknown) => {
+    if (hasLostSelectedPort(checked, error)) return start();
+    throw error;
+  });
+  opening.use(parts.opened);
+  node = make({ ...parts, http, opened: opening.move() });
+  return processNode.started(node);
+}
+
+interface StartContext {
+  readonly runtime: Runtime;
+  readonly processNode: ProcessNode;
+  readonly starting: Operation;
+  readonly isolation: Isolation | undefined;
+  /** Called after a fatal error. */
+  readonly stopNode: () => Promise<void>;
+}
+
+/** Finds the node's address, and starts the parts that depend on it. Closes them if it throws. */
+async function startParts(
+  checked: StartOptions,
+  { runtime, processNode, starting, isolation, stopNode }: StartContext,
+): Promise<Omit<NodeParts, "http">> {
+  const { logger, limits } = checked;
+  const { signal } = starting;
+  await using opening = new AsyncDisposableStack();
   using portReservation = new DisposableStack();
   const peerAddress = await findAddress(checked, portReservation);
   const { address } = peerAddress;
@@ -123,7 +150,6 @@ export async function startNode<N extends { stop(): Promise<void> }>(
     network,
   });
   opening.defer(() => peers.close());
-  let node: N | null = null;
   const config: NodeConfig = {
     ...known,
     ...settings,
@@ -135,7 +161,7 @@ export async function startNode<N extends { stop(): Promise<void> }>(
       return checked.onLeaderChange?.(leads);
     },
     onFatal: async (error) => {
-      await node?.stop();
+      await stopNode();
       await checked.onFatal?.(error);
     },
   };
@@ -188,7 +214,6 @@ export async function startNode<N extends { stop(): Promise<void> }>(
     logger.warn(`this passive node has found no other node: ${fix}`, { lock: config.lockName });
   }
   const { endpoint } = listener;
-  const parts = { core, runtime, inFlight, counts, tracer, endpoint, route: nodeRoute, http };
-  node = make({ ...parts, opened: opening.move() });
-  return processNode.started(node);
+  const opened = opening.move();
+  return { core, runtime, inFlight, counts, tracer, endpoint, route: nodeRoute, opened };
 }

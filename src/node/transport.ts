@@ -3,8 +3,9 @@ import { type EndpointOptions, PeerEndpoint } from "../peers/endpoint.ts";
 import { startPeerListener } from "../peers/listener.ts";
 import type { ProcessNetwork } from "../peers/memory-network.ts";
 import type { HostPort } from "../router/application.ts";
+import { isPortInUse } from "../rpc/bind.ts";
 import type { Credentials } from "../tls/tls.ts";
-import { isAddress, isLoopback } from "../runtime/hosts.ts";
+import { isAddress, isLoopback, parseHostPort } from "../runtime/hosts.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { findAdapter } from "../store/open.ts";
 import { type PeerAddress, resolvePeerAddress, splitAddress } from "./address.ts";
@@ -36,6 +37,14 @@ export async function findAddress(
   const found = await resolvePeerAddress(address, reservation);
   checkReachable(choice, address, found);
   return found;
+}
+
+/**
+ * Whether another socket took the port that was selected for port 0. Bun cannot hand a bound port to a listener, so the
+ * port is free for a moment after its reservation.
+ */
+export function hasLostSelectedPort({ address }: CheckedOptions, error: unknown): boolean {
+  return isPortInUse(error) && parseHostPort(address ?? "")?.port === 0;
 }
 
 /** Opens the listener or the memory network. A listener of the node's own always uses the current certificates. */

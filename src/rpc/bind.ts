@@ -60,11 +60,19 @@ function notAnAddressError(host: string, cause: unknown): HedgerowError {
   );
 }
 
+/** Whether `bind` or `bindError` made this error for a port that is in use. */
+export function isPortInUse(error: unknown): error is HedgerowError {
+  return HedgerowError.is(error, "unavailable") && systemCode(error.cause) === "EADDRINUSE";
+}
+
+function systemCode(error: unknown): string {
+  return error instanceof Error && "code" in error ? String(error.code) : "";
+}
+
 /** Converts an error of binding, as `bind` does. */
 export function bindError(host: string, port: number, error: unknown): HedgerowError {
-  const code = error instanceof Error && "code" in error ? String(error.code) : "";
   const extras = { cause: error };
-  switch (code) {
+  switch (systemCode(error)) {
     case "EADDRINUSE":
       return new HedgerowError(
         "unavailable",

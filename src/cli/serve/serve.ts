@@ -10,6 +10,7 @@ import { boundedWrite, createLogger } from "../../observe/format.ts";
 import { durationText } from "../../node/options/setting-kinds.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { DEFAULT_KEY_HEADER } from "../../router/key-source.ts";
+import { isPortInUse } from "../../rpc/bind.ts";
 import { Isolation } from "../../peers/isolation.ts";
 import { EventLoopBudget } from "../../concurrency/event-loop-budget.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
@@ -176,10 +177,9 @@ async function loadParts(clock: Clock) {
 
 /** Adds the flag to the error for a used peer port, as the HTTP listener does. */
 function withPeerFlag(error: unknown, peerAddr: string): unknown {
-  if (!HedgerowError.is(error, "unavailable")) return error;
+  if (!isPortInUse(error)) return error;
   const { cause, code, message } = error;
-  const inUse = cause instanceof Error && "code" in cause && cause.code === "EADDRINUSE";
-  return inUse ? new HedgerowError(code, `--peer-addr ${peerAddr}: ${message}`, { cause }) : error;
+  return new HedgerowError(code, `--peer-addr ${peerAddr}: ${message}`, { cause });
 }
 
 function isStoreGiven({ argv, environment }: CliContext): boolean {

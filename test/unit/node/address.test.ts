@@ -1,6 +1,10 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import { resolvePeerAddress, splitAddress } from "../../../src/node/address.ts";
 import { isAddress } from "../../../src/runtime/hosts.ts";
+import { atEnd } from "../../kit/at-end.ts";
+import { testFolder } from "../../kit/cli/process-kit.ts";
+import { until } from "../../kit/wait.ts";
 
 test("host and port are separated, with IPv6 in brackets", () => {
   expect(splitAddress("10.0.0.1:8080")).toEqual({ host: "10.0.0.1", port: 8080 });
@@ -59,4 +63,45 @@ test("no other socket can take a selected port until its reservation ends", asyn
   expect(listen).toThrow(expect.objectContaining({ code: "EADDRINUSE" }));
   reservation.dispose();
   expect(listen).not.toThrow();
+});
+
+/** Listens at each of the next `count` given ports just before `Bun.serve` does. Returns the ports taken so far. */
+function takePortsFirst(count: number): number[] {
+  const taken: number[] = [];
+  const { serve } = Bun;
+  const spy = spyOn(Bun, "serve").mockImplementation((options) => {
+    const port = Number(options.port);
+    if (port !== 0 && taken.length < count) {
+      const other = Bun.listen({
+        hostname: "127.0.0.1",
+        port,
+        exclusive: true,
+        socket: { data() {} },
+      });
+      atEnd(() => other.stop(true));
+      taken.push(port);
+    }
+    return serve(options);
+  });
+  atEnd(() => spy.mockRestore());
+  return taken;
+}
+
+test("a node whose selected port is taken starts at another port", async () => {
+  const options = { store: `sqlite:${await testFolder()}/hedgerow.db`, address: "127.0.0.1:0" };
+  const taken = takePortsFirst(1);
+  await using leader = await Hedgerow.start(options);
+  await until("the node leads", () => leader.isLeader);
+  expect(taken).toHaveLength(1);
+  expect(leader.address).not.toBe(`127.0.0.1:${taken[0]}`);
+  await using follower = await Hedgerow.start(options);
+  await follower.put("key", "value");
+  expect(leader.isLeader).toBe(true);
+});
+
+test("a start fails if its second selected port is taken too", async () => {
+  const options = { store: `sqlite:${await testFolder()}/hedgerow.db`, address: "127.0.0.1:0" };
+  const taken = takePortsFirst(Infinity);
+  await expect(Hedgerow.start(options)).rejects.toThrow("is in use");
+  expect(taken).toHaveLength(2);
 });

@@ -16,20 +16,19 @@ export class IdleClients {
   readonly #since = new Map<ClientConnection, number>();
   #sweeps = 0;
   #isClosed = false;
-  #timer: Timer;
+  #timer: Timer | null = null;
 
   constructor(
     private readonly clock: Clock,
     private readonly maxClients: number,
-  ) {
-    this.#timer = clock.schedule(SWEEP_MS, () => this.#sweep());
-  }
+  ) {}
 
   add(client: ClientConnection): void {
     if (this.#isClosed) {
       client.leave();
       return;
     }
+    this.#timer ??= this.clock.schedule(SWEEP_MS, () => this.#sweep());
     this.#since.set(client, this.#sweeps);
     if (this.#since.size <= this.maxClients) return;
     const [oldest] = this.#since.keys();
@@ -43,7 +42,7 @@ export class IdleClients {
   /** Closes all idle connections, and later each connection that becomes idle. */
   close(): void {
     this.#isClosed = true;
-    this.#timer.cancel();
+    this.#timer?.cancel();
     for (const client of [...this.#since.keys()]) client.leave();
   }
 

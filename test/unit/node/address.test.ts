@@ -5,6 +5,8 @@ import { isAddress } from "../../../src/runtime/hosts.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
+import { freePort } from "../../kit/ports.ts";
+import { Program, programSource } from "./program-kit.ts";
 
 test("host and port are separated, with IPv6 in brackets", () => {
   expect(splitAddress("10.0.0.1:8080")).toEqual({ host: "10.0.0.1", port: 8080 });
@@ -65,7 +67,7 @@ test("no other socket can take a selected port until its reservation ends", asyn
   expect(listen).not.toThrow();
 });
 
-/** Listens at each of the next `count` given ports just before `Bun.serve` does. Returns the ports taken so far. */
+/** Takes the next `count` ports other than 0 just before `Bun.serve` binds them. Adds them to the returned array. */
 function takePortsFirst(count: number): number[] {
   const taken: number[] = [];
   const { serve } = Bun;
@@ -99,9 +101,21 @@ test("a node whose selected port is taken starts at another port", async () => {
   expect(leader.isLeader).toBe(true);
 });
 
-test("a start fails if its second selected port is taken too", async () => {
+test("if the second selected port is taken too, the start fails", async () => {
   const options = { store: `sqlite:${await testFolder()}/hedgerow.db`, address: "127.0.0.1:0" };
   const taken = takePortsFirst(Infinity);
   await expect(Hedgerow.start(options)).rejects.toThrow("is in use");
   expect(taken).toHaveLength(2);
+});
+
+test("if a node with a route finds its peer port in use, nothing keeps the program running", async () => {
+  const route = { listen: `127.0.0.1:${freePort()}`, to: `127.0.0.1:${freePort()}` };
+  const source = programSource(`
+    using other = Bun.listen({ hostname: "127.0.0.1", port: 0, exclusive: true, socket: { data() {} } });
+    const options = { store: "sqlite:cluster.db", shards: 31, route: ${JSON.stringify(route)} };
+    await Hedgerow.start({ ...options, address: "127.0.0.1:" + other.port }).catch(({ message }) => console.log(message));
+  `);
+  await using program = await Program.run(await testFolder(), source);
+  await program.printed("is in use");
+  expect(await program.end()).toBe(0);
 });

@@ -193,3 +193,8 @@ export function errorFields(thrown: unknown): { readonly code: ErrorCode; readon
   const { code, message } = HedgerowError.from(thrown);
   return { code, error: message };
 }
+
+/** Code of an error of the operating system, such as `EEXIST`; "" if there is no code. */
+export function systemErrorCode(error: unknown): string {
+  return error instanceof Error && "code" in error ? String(error.code) : "";
+}

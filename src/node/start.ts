@@ -26,7 +26,7 @@ import { ProcessNode } from "./process-nodes.ts";
 import { checkSpillDir, warnOfMemory } from "./spill-capacity.ts";
 import { limitedRoutes } from "./routes.ts";
 import { openTracer, tracedRoutes, tracedStreamRoutes } from "./tracing.ts";
-import { findAddress, hasLostSelectedPort, openEndpoint } from "./transport.ts";
+import { findAddress, isSelectedPortTaken, openEndpoint } from "./transport.ts";
 
 /** The listener of the option `http`. The caller of `startNode` opens it, since this folder may not import `http/`. */
 export interface ClientListener extends AsyncDisposable {
@@ -92,8 +92,10 @@ export async function startNode<N extends { stop(): Promise<void> }>(
   const stopNode = async () => node?.stop();
   const start = () => startParts(checked, { runtime, processNode, starting, isolation, stopNode });
   const parts = await start().catch((error: unknown) => {
-    if (hasLostSelectedPort(checked, error)) return start();
-    throw error;
+    if (!isSelectedPortTaken(checked, error)) throw error;
+    starting.check();
+    checked.logger.info("another socket took the selected port: starting at another port");
+    return start();
   });
   opening.use(parts.opened);
   node = make({ ...parts, http, opened: opening.move() });
@@ -109,7 +111,7 @@ interface StartContext {
   readonly stopNode: () => Promise<void>;
 }
 
-/** Finds the node's address, and starts the parts that depend on it. Closes them if it throws. */
+/** Finds the node's address, and starts the parts that need the address. Closes the parts after an error. */
 async function startParts(
   checked: StartOptions,
   { runtime, processNode, starting, isolation, stopNode }: StartContext,

@@ -43,7 +43,7 @@ export async function findAddress(
  * Whether another socket took the port that was selected for port 0. Bun cannot hand a bound port to a listener, so the
  * port is free for a moment after its reservation.
  */
-export function hasLostSelectedPort({ address }: CheckedOptions, error: unknown): boolean {
+export function isSelectedPortTaken({ address }: CheckedOptions, error: unknown): boolean {
   return isPortInUse(error) && parseHostPort(address ?? "")?.port === 0;
 }
 

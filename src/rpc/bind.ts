@@ -1,4 +1,4 @@
-import { HedgerowError, messageOf } from "../errors.ts";
+import { HedgerowError, messageOf, systemErrorCode } from "../errors.ts";
 
 export type Server = Bun.Server<undefined>;
 
@@ -62,17 +62,13 @@ function notAnAddressError(host: string, cause: unknown): HedgerowError {
 
 /** Whether `bind` or `bindError` made this error for a port that is in use. */
 export function isPortInUse(error: unknown): error is HedgerowError {
-  return HedgerowError.is(error, "unavailable") && systemCode(error.cause) === "EADDRINUSE";
-}
-
-function systemCode(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : "";
+  return HedgerowError.is(error, "unavailable") && systemErrorCode(error.cause) === "EADDRINUSE";
 }
 
 /** Converts an error of binding, as `bind` does. */
 export function bindError(host: string, port: number, error: unknown): HedgerowError {
   const extras = { cause: error };
-  switch (systemCode(error)) {
+  switch (systemErrorCode(error)) {
     case "EADDRINUSE":
       return new HedgerowError(
         "unavailable",

@@ -1,6 +1,7 @@
 import { dlopen } from "bun:ffi";
 import { close, closeSync, constants, openSync, unlinkSync, writev } from "node:fs";
 import { join } from "node:path";
+import { systemErrorCode } from "../errors.ts";
 import type { ScratchFile, ScratchFiles } from "./scratch.ts";
 
 /** FALLOC_FL_PUNCH_HOLE with the required FALLOC_FL_KEEP_SIZE. */
@@ -27,7 +28,7 @@ function openNameless(folder: string): number | null {
   try {
     return openSync(folder, TEMPORARY, MODE);
   } catch (error) {
-    if (["EOPNOTSUPP", "EISDIR", "EINVAL"].includes(codeOf(error))) return null;
+    if (["EOPNOTSUPP", "EISDIR", "EINVAL"].includes(systemErrorCode(error))) return null;
     throw error;
   }
 }
@@ -39,7 +40,7 @@ function openUnlinked(folder: string): number {
     try {
       fd = openSync(path, "wx+", MODE);
     } catch (error) {
-      if (codeOf(error) === "EEXIST" && tries < MAX_NAMES) continue;
+      if (systemErrorCode(error) === "EEXIST" && tries < MAX_NAMES) continue;
       throw error;
     }
     try {
@@ -50,10 +51,6 @@ function openUnlinked(folder: string): number {
       throw error;
     }
   }
-}
-
-function codeOf(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : "";
 }
 
 class UnlinkedFile implements ScratchFile {

@@ -82,7 +82,7 @@ export class GossipRpc {
 
   /** Pings a member and exchanges updates. Returns its digest. Throws transport errors, and `other_cluster`. */
   async ping(member: MemberRecord, timeoutMs: number): Promise<number> {
-    const { peers, cluster, directory, table, notices, timing } = this.options;
+    const { peers, cluster, directory, table, notices, timing, runtime } = this.options;
     const nextNotices = notices.nextUpdates(MAX_NOTICES, retransmits(timing, table.names.size));
     const request = {
       label: cluster.label,
@@ -97,6 +97,7 @@ export class GossipRpc {
     const { ping } = GossipService.method;
     const reply = await peers.unary(member.address, ping, request, { timeoutMs });
     this.#mergeReply(reply.updates, reply, "update");
+    table.noteResponse(runtime.clock.now());
     this.#compareIfDifferent(member, reply);
     return reply.digest;
   }

@@ -311,6 +311,7 @@ export class Gossip {
     const waitMs = Math.min(DEATH_WATCH_MS, Math.max(1, next - this.#now()));
     this.#timers.deaths = this.#stalls.schedule(waitMs, () => {
       this.stats.deaths += this.#table.expire(this.#now());
+      this.#table.repeatSuspicions(this.#now());
       this.#scheduleDeaths();
       this.#onTableChange();
     });

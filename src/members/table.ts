@@ -1,6 +1,7 @@
 import { ChangeCollector, type TableChange } from "./change-collector.ts";
 import {
   checkTransition,
+  isAccused,
   isPresent,
   Liveness,
   MAX_INCARNATION,
@@ -43,6 +44,7 @@ export class MemberTable {
   readonly #updates = new GossipQueue();
   #self: MemberRecord;
   #digest = 0;
+  #respondedAt = Number.NEGATIVE_INFINITY;
   #present: MemberRecord[] | null = null;
   readonly #changes = new ChangeCollector();
 
@@ -178,6 +180,24 @@ export class MemberTable {
     return due.length;
   }
 
+  /**
+   * Keeps suspicions among the updates: this node's own, whose messages may all be lost, and others during their last
+   * probe interval. If this node has missed a refutation, it gets it in a response.
+   */
+  repeatSuspicions(now: number): void {
+    for (const [name, suspect] of this.#suspects) {
+      if (this.#updates.has(name)) continue;
+      const isOwn = suspect.record.accusers?.includes(this.#self.name) === true;
+      const isEnding = this.#dueAt(suspect) - now <= this.timing.probeIntervalMs;
+      if (isOwn || isEnding) this.#updates.add(name);
+    }
+  }
+
+  /** Records that a member has responded to a ping, with all refutations that it knows. */
+  noteResponse(now: number): void {
+    this.#respondedAt = now;
+  }
+
   /** Gives suspects more time, because this node was suspended for `ms` and could not receive refutations. */
   extendSuspicions(ms: number): void {
     for (const suspect of this.#suspects.values()) suspect.since += ms;
@@ -225,12 +245,13 @@ export class MemberTable {
     return names.map((name) => this.find(name) as MemberRecord);
   }
 
-  /** Records for a response, without those just `heard`. They do not count as sent. */
+  /** Records for a response: refutations of those just `heard`, then other updates. They do not count as sent. */
   responseUpdates(max: number, heard: readonly MemberRecord[]): MemberRecord[] {
-    if (this.#updates.size === 0) return [];
+    const refuted = heard.filter((record) => this.#isRefuted(record)).map(({ name }) => name);
+    if (refuted.length === 0 && this.#updates.size === 0) return [];
     const receivedByName = new Map(heard.map((record) => [record.name, record]));
-    return this.#updates
-      .peek(max)
+    return [...new Set([...refuted, ...this.#updates.peek(max)])]
+      .slice(0, max)
       .map((name) => this.find(name) as MemberRecord)
       .filter((record) => {
         const received = receivedByName.get(record.name);
@@ -256,6 +277,12 @@ export class MemberTable {
     if (completed === known.record) return;
     known.record = completed;
     this.#present = null;
+  }
+
+  #isRefuted(received: MemberRecord): boolean {
+    if (!isAccused(received)) return false;
+    const known = this.find(received.name);
+    return known !== undefined && isPresent(known) && supersedes(known, received);
   }
 
   /** Whether a record is known or older, and names no new accuser of a suspect. This is the usual case. */
@@ -332,7 +359,16 @@ export class MemberTable {
     return suspicionMs(this.timing, this.#names.size, accusers);
   }
 
-  #deadAt({ record, since, confirmed }: Known): number {
+  /** While no other member responds, this node may be cut off. It then waits for the minimum time once more. */
+  #deadAt(suspect: Known): number {
+    const dueAt = this.#dueAt(suspect);
+    const hasOthers = this.#names.size > this.#suspects.size + 1;
+    const mayBeCutOff = hasOthers && this.#respondedAt < dueAt - this.timing.probeTimeoutMs;
+    return mayBeCutOff ? dueAt + this.#suspicionMs(Infinity) : dueAt;
+  }
+
+  /** End of a suspect's time to refute. */
+  #dueAt({ record, since, confirmed }: Known): number {
     const accusers = confirmed ? Infinity : (record.accusers?.length ?? 0);
     return since + this.#suspicionMs(accusers);
   }

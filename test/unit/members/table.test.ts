@@ -29,6 +29,42 @@ test("a suspect stays a member until its time is over, and a refutation ends the
   expect(table.find("b")?.liveness).toBe(Liveness.ALIVE);
 });
 
+/** A table of three members that has sent all updates. The suspect "b" is due at 1,000 ms. */
+function tableWithSuspect(accuser: string): MemberTable {
+  const table = tableOf();
+  for (const name of ["b", "c"]) table.merge(record(name), 0);
+  table.suspect("b", [accuser], 0);
+  while (table.hasUpdates) table.nextUpdates(10);
+  return table;
+}
+
+test.each([
+  ["self", 1, true],
+  ["c", 499, false],
+  ["c", 500, true],
+])("a suspicion by %s is sent again after %d ms: %p", (accuser, now, isSent) => {
+  const table = tableWithSuspect(accuser);
+  table.repeatSuspicions(now);
+  expect(table.isUpdate("b")).toBe(isSent);
+});
+
+test("the response to a refuted suspicion has the refutation, also when that is no update any more", () => {
+  const table = tableWithSuspect("c");
+  const suspicion = record("b", { liveness: Liveness.SUSPECT });
+  expect(table.responseUpdates(10, [suspicion])).toEqual([]);
+  table.merge(record("b", { version: 1 }), 100);
+  while (table.hasUpdates) table.nextUpdates(10);
+  expect(table.responseUpdates(10, [suspicion])).toEqual([record("b", { version: 1 })]);
+});
+
+test("a suspect gets more time while no other member responds", () => {
+  const table = tableWithSuspect("c");
+  table.noteResponse(799);
+  expect([table.nextDeath(), table.expire(1_500)]).toEqual([2_000, 0]);
+  table.noteResponse(1_500);
+  expect(table.expire(1_500)).toBe(1);
+});
+
 test("a suspect that does not refute is dead, and forgotten in the end", () => {
   const table = tableOf();
   table.merge(record("b"), 0);

@@ -26,6 +26,24 @@ test("at 10% message loss no member of a small cluster is declared dead", () => 
   expect(falseDeaths({ seed: 2, nodes: 7, timing }, 0.1, 600_000)).toEqual([]);
 }, 60_000);
 
+test("short cuts of one node after another remove no member of five", () => {
+  const removals: string[] = [];
+  for (let seed = 1; seed <= 100; seed++) {
+    const swarm = runningSwarm(seed, 5);
+    swarm.onNote = (node, { left }) => {
+      for (const { address } of left) removals.push(`${seed}: ${node.address} removed ${address}`);
+    };
+    for (let cuts = 0; cuts < 30; cuts++) {
+      swarm.partition([swarm.prng.pick(swarm.nodes)]);
+      swarm.pass(swarm.prng.between(50, 250));
+      swarm.heal();
+      swarm.pass(swarm.prng.between(0, 100));
+    }
+    swarm.pass(6_000);
+  }
+  expect(removals).toEqual([]);
+}, 120_000);
+
 test("two halves of 151 nodes are one cluster within 10 s after their partition ends", () => {
   expect(heal({ seed: 3, nodes: 151, timing }, 30_000, 10_000)).toBeLessThan(10_000);
 }, 60_000);

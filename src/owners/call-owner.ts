@@ -12,6 +12,8 @@ interface OwnerCall {
   readonly operation: Operation;
   /** Whether the call may be retried. True only for failures that certainly had no effect. */
   readonly mayRetry: (failure: HedgerowError) => boolean;
+  /** Time at which a pause ends early while the shard has no owner, so that `attempt` can give up. */
+  readonly ownerlessUntil?: number;
 }
 
 /**
@@ -20,7 +22,7 @@ interface OwnerCall {
  * pause. Moves of other shards do not, since thousands of callers may wait, and would retry at each move.
  */
 export async function callOwner<T>(
-  { shardHolder, shard, runtime, operation, mayRetry }: OwnerCall,
+  { shardHolder, shard, runtime, operation, mayRetry, ownerlessUntil = Infinity }: OwnerCall,
   attempt: (owner: Participant | null) => Promise<T>,
 ): Promise<T> {
   for (let tries = 0; ; tries++) {
@@ -38,6 +40,8 @@ export async function callOwner<T>(
       const failure = HedgerowError.from(error);
       const hasWaited = HedgerowError.is(failure, "timeout");
       pauseMs = hasWaited ? 0 : backoffMs(runtime.random, tries, 10, 500);
+      if (owner === null)
+        pauseMs = Math.min(pauseMs, Math.max(1, ownerlessUntil - runtime.clock.now()));
       const isLate = pauseMs + unavailableForMs(failure) >= operation.remainingMs();
       if (!mayRetry(failure) || isLate) throw failure;
     }

@@ -25,8 +25,8 @@ import type { ShardHolder } from "./shard-holder.ts";
 import type { KeyShards } from "./shard-placement.ts";
 import type { ShardClaim } from "./shard-claim.ts";
 
-/** A message without an owner fails at least this many milliseconds before its deadline. */
-const NO_OWNER_DELAY_MS = 50;
+/** The end of its timeout in which a message no longer waits for an owner, so that its sender gets the cause in time. */
+const NO_OWNER_MARGIN = { share: 0.1, minMs: 50, maxMs: 500 };
 
 interface KeyMessage extends Message {
   readonly key: string;
@@ -130,13 +130,17 @@ export class KeyMessages {
     // Only messages that certainly did not reach a handler are sent again.
     const mayRetry = (failure: HedgerowError) =>
       HedgerowError.is(failure, "moved", "unavailable", "overloaded");
-    return await callOwner({ shardHolder, shard, runtime, operation, mayRetry }, async (owner) => {
+    const marginMs = noOwnerMarginMs(operation.timeoutMs);
+    const ownerlessUntil = operation.deadline - marginMs;
+    const ownerCall = { shardHolder, shard, runtime, operation, mayRetry, ownerlessUntil };
+    return await callOwner(ownerCall, async (owner) => {
       const call = {
         timeoutMs: operation.remainingMs(),
         signal: operation.callerSignal,
         what: operation.what,
       };
-      if (owner === null) throw noOwnerError(message.key);
+      // The delay keeps this node and its client from another attempt, which could end in a timeout.
+      if (owner === null) throw noOwnerError(message.key, call.timeoutMs > marginMs ? 0 : marginMs);
       try {
         if (shardHolder.claim(shard) !== null || shardHolder.isOwn(shard)) {
           const own = { ...message, data: new Uint8Array(message.data) };
@@ -200,12 +204,15 @@ function guardOf(turn: KeyTurn, claim: ShardClaim): HandlerGuard {
   };
 }
 
-function noOwnerError(key: string): HedgerowError {
+function noOwnerMarginMs(timeoutMs: number): number {
+  const { share, minMs, maxMs } = NO_OWNER_MARGIN;
+  return Math.min(maxMs, Math.max(minMs, Math.ceil(share * timeoutMs)));
+}
+
+function noOwnerError(key: string, retryDelayMs: number): HedgerowError {
   const problem = `sendToOwner: no node owns ${JSON.stringify(key)}`;
   const fix = "start a node with its service, or see `hedgerow doctor`";
-  return new HedgerowError("unavailable", `${problem}: ${fix}`, {
-    retryDelayMs: NO_OWNER_DELAY_MS,
-  });
+  return new HedgerowError("unavailable", `${problem}: ${fix}`, { retryDelayMs });
 }
 
 /** The error for a message that did not reach a handler. The caller may send the message to another node. */

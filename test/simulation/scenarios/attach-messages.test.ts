@@ -48,3 +48,18 @@ test.each([true, false])(
     expect(reportGap).toHaveBeenCalledTimes(hasBroadcast ? 1 : 0);
   },
 );
+
+test.each([
+  [200, 50],
+  [2_000, 200],
+  [30_000, 500],
+])(
+  "without an owner, a message with a timeout of %d ms fails %d ms early, and asks for no further attempt",
+  (timeoutMs, marginMs) => {
+    const story = new AttachStory();
+    const { messages } = story.settledLeader().core.owners;
+    const { error, tookMs } = story.outcome(messages.send("k", "", { timeoutMs }));
+    expect(error).toMatchObject({ code: "unavailable", retryDelayMs: marginMs });
+    expect(tookMs).toBeCloseTo(timeoutMs - marginMs, -1);
+  },
+);

@@ -163,7 +163,7 @@ export class Exchange implements PipeSink, Movable {
 
   closed(isCut: boolean): void {
     if (this.#state === "head") {
-      this.#fail(this.#failureAtClose(isCut));
+      this.#fail(this.#failureAtClose(isCut), this.options.upstream.failure?.message);
     } else if (isCut && this.#state !== "uploading") {
       this.abort();
     } else if (this.#state === "body" && this.#response?.body === "until close") {

@@ -23,6 +23,8 @@ export interface Pipe {
   readonly isReused: boolean;
   /** Whether data was written after the other side had closed. */
   readonly isBroken: boolean;
+  /** The error that ended a stream to another node. */
+  readonly failure?: Error | null;
   /** Whether some written data has not been sent yet. */
   readonly hasUnsent: boolean;
   /**

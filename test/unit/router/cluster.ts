@@ -3,6 +3,7 @@ import { createServer, type RequestListener } from "node:http";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { ApplicationMonitor } from "../../../src/node/node-route.ts";
+import type { Peers } from "../../../src/rpc/port.ts";
 import { Owners } from "../../../src/owners/owners.ts";
 import { Router, type RouterOptions } from "../../../src/router/router.ts";
 import { MemoryDatabase } from "../../kit/memory-store/database.ts";
@@ -17,6 +18,7 @@ export interface RoutedNode {
   readonly at: string;
   readonly owners: Owners;
   readonly router: Router;
+  readonly peers: Peers;
 }
 
 /** Nodes with a router each, on one database, connected by real sockets. */
@@ -69,7 +71,7 @@ export class RoutedCluster {
       (isUp) => void owners.setEndpoint(isUp ? address : null),
     );
     atEnd(() => monitor[Symbol.dispose]());
-    const node = { address, at: `127.0.0.1:${router.port}`, owners, router };
+    const node = { address, at: `127.0.0.1:${router.port}`, owners, router, peers: clients };
     this.nodes.push(node);
     return node;
   }

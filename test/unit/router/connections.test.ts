@@ -141,6 +141,17 @@ test("if the application disconnects, the client gets a 502, or a partial respon
   expect(await begun.text().catch((error: unknown) => error)).toBeInstanceOf(Error);
 });
 
+test("if the connection to the owner breaks, the 502 names the cause", async () => {
+  const arrived = Promise.withResolvers<void>();
+  const { cluster, a, b } = await twoNodes(await startServer(() => arrived.resolve()));
+  const request = fetch(`http://${a.at}/`, { headers: { "x-shard-key": cluster.keyOf(b) } });
+  await arrived.promise;
+  a.peers.forget(b.address);
+  const response = await request;
+  expect(response.status).toBe(502);
+  expect(await response.text()).toEndWith(`: ${b.address} is no longer a member\n`);
+});
+
 test("400 concurrent streams complete, half of them through another node's router", async () => {
   let open = 0;
   const all = Promise.withResolvers<void>();

@@ -1,6 +1,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { Hedgerow } from "../../../src/hedgerow.ts";
 import { resolvePeerAddress, splitAddress } from "../../../src/node/address.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
 import { isAddress } from "../../../src/runtime/hosts.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
@@ -106,6 +107,25 @@ test("if the second selected port is taken too, the start fails", async () => {
   const taken = takePortsFirst(Infinity);
   await expect(Hedgerow.start(options)).rejects.toThrow("is in use");
   expect(taken).toHaveLength(2);
+});
+
+test("a route's port that is in use causes no second start", async () => {
+  using other = Bun.listen({
+    hostname: "127.0.0.1",
+    port: 0,
+    exclusive: true,
+    socket: { data() {} },
+  });
+  const lines: string[] = [];
+  const start = Hedgerow.start({
+    store: `sqlite:${await testFolder()}/hedgerow.db`,
+    address: "127.0.0.1:0",
+    shards: 31,
+    route: { listen: `127.0.0.1:${other.port}`, to: `127.0.0.1:${freePort()}` },
+    logger: { ...silentLogger, info: (line) => lines.push(line) },
+  });
+  await expect(start).rejects.toThrow("is in use");
+  expect(lines).not.toContainEqual(expect.stringContaining("another port"));
 });
 
 test("if a node with a route finds its peer port in use, nothing keeps the program running", async () => {

@@ -1,4 +1,4 @@
-import { HedgerowError } from "../errors.ts";
+import { HedgerowError, systemErrorCode } from "../errors.ts";
 import type { Gossip } from "./gossip.ts";
 import { shuffled } from "./peer-selection.ts";
 import type { Logger } from "../observe/logger.ts";
@@ -216,6 +216,6 @@ function isPermanent({ code }: HedgerowError): boolean {
 
 /** Whether the other node's certificate is expired or not yet valid by this machine's clock. */
 function isCertificateOutOfDate(cause: unknown): boolean {
-  const code = cause instanceof Error && "code" in cause ? cause.code : null;
+  const code = systemErrorCode(cause);
   return code === "CERT_HAS_EXPIRED" || code === "CERT_NOT_YET_VALID";
 }

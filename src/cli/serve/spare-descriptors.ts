@@ -1,5 +1,5 @@
 import { closeSync, openSync } from "node:fs";
-import { HedgerowError } from "../../errors.ts";
+import { HedgerowError, systemErrorCode } from "../../errors.ts";
 import type { HttpListener } from "../../http/listener.ts";
 import type { Logger } from "../../observe/logger.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
@@ -57,7 +57,7 @@ function hold(held: number[], count: number): boolean {
     while (held.length < count) held.push(openSync("/", "r"));
     return true;
   } catch (error) {
-    const code = error instanceof Error && "code" in error ? error.code : null;
+    const code = systemErrorCode(error);
     if (code !== "EMFILE" && code !== "ENFILE") throw error;
     return false;
   }

@@ -157,7 +157,7 @@ export class MemberTable {
     return this.merge({ ...record, liveness: Liveness.SUSPECT, accusers }, now);
   }
 
-  /** Time at which the next suspect is due; null if there is none. */
+  /** Time at which the next suspect is declared dead; null if there is none. */
   nextDeath(): number | null {
     let next: number | null = null;
     const leastMs = this.#suspicionMs(Infinity);
@@ -193,7 +193,7 @@ export class MemberTable {
     }
   }
 
-  /** Records that a member has responded to a ping, with all refutations that it knows. */
+  /** Records that a member has responded to a ping. */
   noteResponse(now: number): void {
     this.#respondedAt = now;
   }

@@ -12,7 +12,7 @@ interface OwnerCall {
   readonly operation: Operation;
   /** Whether the call may be retried. True only for failures that certainly had no effect. */
   readonly mayRetry: (failure: HedgerowError) => boolean;
-  /** Time at which a pause ends early while the shard has no owner, so that `attempt` can give up. */
+  /** Time at which a pause ends early while the shard has no owner. `attempt` can then give up. */
   readonly ownerlessUntil?: number;
 }
 

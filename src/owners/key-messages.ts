@@ -25,7 +25,7 @@ import type { ShardHolder } from "./shard-holder.ts";
 import type { KeyShards } from "./shard-placement.ts";
 import type { ShardClaim } from "./shard-claim.ts";
 
-/** The end of its timeout in which a message no longer waits for an owner, so that its sender gets the cause in time. */
+/** The end of its timeout in which a message no longer waits for an owner. Its sender then gets the cause in time. */
 const NO_OWNER_MARGIN = { share: 0.1, minMs: 50, maxMs: 500 };
 
 interface KeyMessage extends Message {

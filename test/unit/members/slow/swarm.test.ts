@@ -26,7 +26,7 @@ test("at 10% message loss no member of a small cluster is declared dead", () => 
   expect(falseDeaths({ seed: 2, nodes: 7, timing }, 0.1, 600_000)).toEqual([]);
 }, 60_000);
 
-test("short cuts of one node after another remove no member of five", () => {
+test("short partitions of one node after another remove no member of five", () => {
   const removals: string[] = [];
   for (let seed = 1; seed <= 100; seed++) {
     const swarm = runningSwarm(seed, 5);

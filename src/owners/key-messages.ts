@@ -211,7 +211,7 @@ function noOwnerMarginMs(timeoutMs: number): number {
 
 function noOwnerError(key: string, retryDelayMs: number): HedgerowError {
   const problem = `sendToOwner: no node owns ${JSON.stringify(key)}`;
-  const fix = "start a node with its service, or see `hedgerow doctor`";
+  const fix = "start a service with onKey, or see `hedgerow doctor`";
   return new HedgerowError("unavailable", `${problem}: ${fix}`, { retryDelayMs });
 }
 

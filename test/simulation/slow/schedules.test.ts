@@ -72,7 +72,7 @@ test("control: if the rows forget an attempt, a time that begins twice is found"
 
 test("control: if the rows forget skipped times, a time that never began is found", () => {
   const sabotage = rewriting((value) => value.replace(/,\{[^{}]*"skipped"[^{}]*\}/g, ""));
-  expect(violationsOf(1, { sabotage }).beginnings).toContainEqual(
+  expect(violationsOf(1, { sabotage, faults: ["jump"] }).beginnings).toContainEqual(
     expect.stringContaining("began 0 times"),
   );
 });

@@ -102,6 +102,7 @@ testInRealTime("a slow call at a leader that stops delays no other node's writes
   const stopwatch = new Stopwatch();
   leader.signal("SIGTERM");
   await untilWritable(others);
-  expectWithin("the others write", stopwatch.read(), 1_000);
+  const unwritable = stopwatch.read();
   expect((await slow).text).toContain("slow");
+  expectWithin("the others write", unwritable, 1_000);
 });

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
+import { Liveness, toWire } from "../../../../src/members/member.ts";
 import { detect, falseDeaths, heal, idle } from "../../../simulation/swarm/experiments.ts";
-import { memberAt, runningSwarm, timing } from "../kit.ts";
+import { memberAt, ping, runningSwarm, timing } from "../kit.ts";
 
 // `bun run bench gossip` runs the long versions of the first tests.
 
@@ -43,6 +44,25 @@ test("short partitions of one node after another remove no member of five", () =
   }
   expect(removals).toEqual([]);
 }, 120_000);
+
+test("a suspicion whose first messages were all lost is sent again, and refuted", () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const swarm = runningSwarm(seed, 3);
+    const [accuser, { address }] = [swarm.node(0), swarm.node(1)];
+    const record = memberAt(accuser, address);
+    const suspicion = toWire({
+      ...record,
+      liveness: Liveness.SUSPECT,
+      accusers: [accuser.address],
+    });
+    swarm.partition([accuser]);
+    void ping(accuser, memberAt(swarm.node(2)), { updates: [suspicion] });
+    swarm.pass(300);
+    swarm.heal();
+    swarm.pass(300);
+    expect(memberAt(accuser, address).version).toBeGreaterThan(record.version);
+  }
+});
 
 test("two halves of 151 nodes are one cluster within 10 s after their partition ends", () => {
   expect(heal({ seed: 3, nodes: 151, timing }, 30_000, 10_000)).toBeLessThan(10_000);

@@ -36,6 +36,8 @@ const STOP_GRACE_MS = 3_000;
  * request on a connection that is closed at the same time fails, and its client cannot know whether it was executed.
  */
 const LAST_REPLIES_MS = 200;
+/** That time is counted in steps. A stalled process sends no responses, so a stall must use up only one step. */
+const LAST_REPLIES_STEPS = 10;
 
 /** The HTTP listener. While the node starts, calls wait for a moment, and probes get a response. */
 export class HttpListener {
@@ -98,7 +100,8 @@ export class HttpListener {
   /** Serves for 200 ms more, and asks clients to close their connections. The node must still accept all calls. */
   async askClientsToClose(): Promise<void> {
     this.#isLeaving = true;
-    await sleep(this.#clock, LAST_REPLIES_MS);
+    for (let step = 0; step < LAST_REPLIES_STEPS; step++)
+      await sleep(this.#clock, LAST_REPLIES_MS / LAST_REPLIES_STEPS);
   }
 
   /** Accepts no more connections, ends streams, and waits for requests in progress, up to the limit. */

@@ -83,29 +83,43 @@ function leaderlessMs(nodes: readonly Node[]): number {
   return total;
 }
 
+/** Restarts each node under load, and checks that no call fails and that a leader is missing for 1 s at most. */
+async function checkRestarts(stop: (node: Node) => void | Promise<void>): Promise<void> {
+  await using cluster = await Cluster.start({ nodes: NODES, flags: ["--lease", "5s"] });
+  await cluster.settled();
+  const load = new MixedLoad(cluster.nodes);
+  await until("the load is in progress", () => load.done > 100, 10_000);
+  const stopwatch = new Stopwatch();
+  for (const node of cluster.nodes) {
+    await stop(node);
+    expect(await node.exited()).toBe(0);
+    node.start();
+    await cluster.settled();
+  }
+  await load.stop();
+  const missingMs = leaderlessMs(cluster.nodes);
+  process.stderr.write(`${load.done} calls, without a leader for ${missingMs} ms in all\n`);
+  expect(load.doubleGrants).toBe(0);
+  const restarts = stopwatch.read();
+  unlessStalled({ ...restarts, stalledMs: load.longestPauseMs }, NOTICE_MS / 2, () =>
+    expect(load.failures).toEqual([]),
+  );
+  expect(missingMs).toBeGreaterThan(0); // otherwise the logs have another format
+  expectWithin("the changes of leader", { ...restarts, ms: missingMs }, 1_000);
+}
+
 testInRealTime(
   `${NODES} nodes restart one by one under load: no call fails, and a leader is missing for 1 s at most`,
-  async () => {
-    await using cluster = await Cluster.start({ nodes: NODES, flags: ["--lease", "5s"] });
-    await cluster.settled();
-    const load = new MixedLoad(cluster.nodes);
-    await until("the load is in progress", () => load.done > 100, 10_000);
-    const stopwatch = new Stopwatch();
-    for (const node of cluster.nodes) {
-      node.signal("SIGTERM");
-      expect(await node.exited()).toBe(0);
-      node.start();
-      await cluster.settled();
-    }
-    await load.stop();
-    const missingMs = leaderlessMs(cluster.nodes);
-    process.stderr.write(`${load.done} calls, without a leader for ${missingMs} ms in all\n`);
-    expect(load.doubleGrants).toBe(0);
-    const restarts = stopwatch.read();
-    unlessStalled({ ...restarts, stalledMs: load.longestPauseMs }, NOTICE_MS / 2, () =>
-      expect(load.failures).toEqual([]),
-    );
-    expect(missingMs).toBeGreaterThan(0); // otherwise the logs have another format
-    expectWithin("the changes of leader", { ...restarts, ms: missingMs }, 1_000);
-  },
+  () => checkRestarts((node) => node.signal("SIGTERM")),
+);
+
+testInRealTime("no call fails if each node stalls at the start of its stop", () =>
+  checkRestarts(async (node) => {
+    node.signal("SIGTERM");
+    while (node.running && !node.stderr.includes("stopping")) await Bun.sleep(0);
+    await Bun.sleep(1); // the notice has begun, but most clients have not got it
+    node.signal("SIGSTOP");
+    await Bun.sleep(1.5 * NOTICE_MS);
+    node.signal("SIGCONT");
+  }),
 );

@@ -58,6 +58,16 @@ test("before a stop responses ask clients to close their connections", async () 
   await listener.stop();
 });
 
+test("a stall does not use up the time in which clients are asked to close", async () => {
+  const listener = listen();
+  const asking = listener.askClientsToClose();
+  Bun.sleepSync(300);
+  const resumedAt = performance.now();
+  await asking;
+  expect(performance.now() - resumedAt).toBeGreaterThan(150);
+  await listener.stop();
+});
+
 test("a stop lets a request in progress finish, and ends streams", async () => {
   const listener = listen();
   const entered = Promise.withResolvers<void>();

@@ -35,9 +35,12 @@ const STOP_GRACE_MS = 3_000;
  * Milliseconds in which responses ask clients to close their connections, before the listener closes idle ones. A
  * request on a connection that is closed at the same time fails, and its client cannot know whether it was executed.
  */
-const LAST_REPLIES_MS = 200;
-/** That time is counted in steps. A stalled process sends no responses, so a stall must use up only one step. */
-const LAST_REPLIES_STEPS = 10;
+const CLOSE_NOTICE_MS = 200;
+/**
+ * Steps of the notice. A stalled process sends no responses, so a stall must use up only one step. More steps would
+ * delay the stop of a program that blocks each turn of its event loop.
+ */
+const CLOSE_NOTICE_STEPS = 4;
 
 /** The HTTP listener. While the node starts, calls wait for a moment, and probes get a response. */
 export class HttpListener {
@@ -97,11 +100,11 @@ export class HttpListener {
     this.#server.resume();
   }
 
-  /** Serves for 200 ms more, and asks clients to close their connections. The node must still accept all calls. */
+  /** Serves for minimum 200 ms, and asks clients to close their connections. The node must still accept all calls. */
   async askClientsToClose(): Promise<void> {
     this.#isLeaving = true;
-    for (let step = 0; step < LAST_REPLIES_STEPS; step++)
-      await sleep(this.#clock, LAST_REPLIES_MS / LAST_REPLIES_STEPS);
+    for (let step = 0; step < CLOSE_NOTICE_STEPS; step++)
+      await sleep(this.#clock, CLOSE_NOTICE_MS / CLOSE_NOTICE_STEPS);
   }
 
   /** Accepts no more connections, ends streams, and waits for requests in progress, up to the limit. */

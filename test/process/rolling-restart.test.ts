@@ -83,7 +83,7 @@ function leaderlessMs(nodes: readonly Node[]): number {
   return total;
 }
 
-/** Restarts each node under load, and checks that no call fails and that a leader is missing for 1 s at most. */
+/** Restarts each node under load, and checks that no call fails and that a leader is missing for maximum 1 s. */
 async function checkRestarts(stop: (node: Node) => void | Promise<void>): Promise<void> {
   await using cluster = await Cluster.start({ nodes: NODES, flags: ["--lease", "5s"] });
   await cluster.settled();
@@ -113,11 +113,10 @@ testInRealTime(
   () => checkRestarts((node) => node.signal("SIGTERM")),
 );
 
-testInRealTime("no call fails if each node stalls at the start of its stop", () =>
+testInRealTime("if each node stalls at the start of its stop, no call fails", () =>
   checkRestarts(async (node) => {
     node.signal("SIGTERM");
-    while (node.running && !node.stderr.includes("stopping")) await Bun.sleep(0);
-    await Bun.sleep(1); // the notice has begun, but most clients have not got it
+    await until("the stop has begun", () => node.stderr.includes("stopping"));
     node.signal("SIGSTOP");
     await Bun.sleep(1.5 * NOTICE_MS);
     node.signal("SIGCONT");

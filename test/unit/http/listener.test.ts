@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import { HttpListener } from "../../../src/http/listener.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
 
 const clock = systemClock();
 const listen = (address = "127.0.0.1:0") => new HttpListener({ address, clock });
@@ -64,7 +65,19 @@ test("a stall does not use up the time in which clients are asked to close", asy
   Bun.sleepSync(300);
   const resumedAt = performance.now();
   await asking;
-  expect(performance.now() - resumedAt).toBeGreaterThan(150);
+  expect(performance.now() - resumedAt).toBeGreaterThan(140);
+  await listener.stop();
+});
+
+test("if each turn of the event loop blocks, clients are asked to close for maximum four turns", async () => {
+  const manual = new ManualClock();
+  const listener = new HttpListener({ address: "127.0.0.1:0", clock: manual });
+  const asking = listener.askClientsToClose();
+  for (let turn = 0; turn < 4; turn++) {
+    manual.pass(800);
+    await Bun.sleep(0);
+  }
+  expect(Bun.peek.status(asking)).toBe("fulfilled");
   await listener.stop();
 });
 

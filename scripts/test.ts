@@ -16,6 +16,11 @@ const SLOW = [
   "test/**/{emulator,slow}/**",
   "test/{fuzz,process/releases,repo/docs,repo/package}/**",
 ];
+/**
+ * Slow tests that run alone. The emulator compares each key of a lookup with each row. With a quarter of a core, a
+ * watch's full page takes it longer than a read may last.
+ */
+const SERIAL = ["test/contract/emulator/**"];
 const LEFT_OUT = `Left out: PostgreSQL and Spanner, older releases, the package, the manual's programs, fuzzing, long simulations,
 and the built binary under faults, in browsers and beside other programs. "bun run test:all" and "bun run accept" run them.`;
 
@@ -29,7 +34,8 @@ if (kind === "quick") {
   process.on("exit", () => console.log(`\n${LEFT_OUT}`));
   runTests([...PARALLEL, ...findTests(["**"], [...BUILT, ...ACCEPT_ONLY, ...SLOW])]);
 } else if (kind === "slow") {
-  runTests([...PARALLEL, ...findTests(SLOW, [...BUILT, ...ACCEPT_ONLY])]);
+  runTests(["--pass-with-no-tests", ...findTests(SERIAL)]); // the flags may select only others
+  runTests([...PARALLEL, ...findTests(SLOW, [...BUILT, ...ACCEPT_ONLY, ...SERIAL])]);
 } else if (kind === "postgres") {
   // Without this check the tests would be skipped, and the command would succeed.
   const { findPostgres } = await import("../test/kit/postgres/server.ts");

@@ -25,6 +25,11 @@ export class Emulator implements AsyncDisposable {
 
   constructor(private readonly binary: string) {}
 
+  /** Whether another party has ended it with SIGTERM. A crash does not count. */
+  get isTerminated(): boolean {
+    return this.#child?.signalCode === "SIGTERM";
+  }
+
   /** Starts the emulator, and waits until it accepts connections. */
   async start(): Promise<void> {
     if (this.#child !== null) throw new Error("the emulator runs already");
@@ -117,6 +122,13 @@ async function startShared(): Promise<string> {
   }
   owned = await startEmulator();
   return owned.host;
+}
+
+/** Bun terminates child processes when a test times out. Without a restart all later tests would fail, too. */
+export async function restartSharedEmulatorIfTerminated(): Promise<void> {
+  if (!owned?.isTerminated) return;
+  await owned.stop();
+  await owned.start();
 }
 
 /** Ends the shared emulator if this process started it. */

@@ -1,12 +1,16 @@
-import { afterAll, beforeAll, describe } from "bun:test";
-import { sharedEmulator, stopSharedEmulator } from "./emulator.ts";
+import { afterAll, beforeAll, beforeEach, describe } from "bun:test";
+import {
+  restartSharedEmulatorIfTerminated,
+  sharedEmulator,
+  stopSharedEmulator,
+} from "./emulator.ts";
 import { findBinary, findEmulator } from "./find.ts";
 
 /** Describes tests that use `sharedEmulator`. Without an emulator they are skipped, with the reason on stderr. */
 export function describeWithEmulator(name: string, tests: () => void): void {
   describeUnlessMissing(name, findEmulator(), () => {
-    // Starts the emulator before the tests, since a test that times out also ends the processes that it started.
     beforeAll(async () => void (await sharedEmulator()));
+    beforeEach(restartSharedEmulatorIfTerminated);
     tests();
     afterAll(stopSharedEmulator); // after the hooks of the tests
   });

@@ -1,5 +1,5 @@
 // Runs the long trials, and the process tests in their full length: `bun scripts/accept.ts [PART [-t PATTERN]]`. PATTERN selects tests by name.
-// All parts take over two hours on two cores. Tests of network partitions and full disks need root, and are
+// All parts take over three hours on two cores. Tests of network partitions and full disks need root, and are
 // skipped without.
 import { findTests, root, runBun } from "./bun.ts";
 
@@ -10,6 +10,7 @@ const SERIAL = [
   "test/process/measured/",
   "test/process/many-calls.test.ts",
   "test/process/faults/processes.test.ts",
+  "test/process/revoke.test.ts",
   "test/interop/attach-trial.test.ts",
   "test/interop/client-trial.test.ts",
   "test/interop/update-trial.test.ts",

@@ -55,7 +55,8 @@ export class HeldTask {
       const pauseMs = backoffMs(runtime.random, failures, PAUSE_MS.first, PAUSE_MS.longest);
       await sleep(runtime.clock, pauseMs, signal).catch(() => {}); // the claim has ended
     }
-    leave();
+    // A task that has returned may have left work behind, such as a timer. Its signal must still abort.
+    if (signal.aborted) leave();
   }
 }
 

@@ -2805,7 +2805,8 @@ class HeldTask {
       const pauseMs = backoffMs(runtime.random, failures, PAUSE_MS3.first, PAUSE_MS3.longest);
       await sleep(runtime.clock, pauseMs, signal).catch(() => {});
     }
-    leave();
+    if (signal.aborted)
+      leave();
   }
 }
 function isAbortError({ reason }, error) {

@@ -94,6 +94,18 @@ test("tasks run only on the owner and on the leader", async () => {
   await until("the tasks end", () => running.length === 0);
 });
 
+test("tasks that have returned are signaled when they are ended", async () => {
+  await untilKeysSettle(nodes, keys);
+  const signals: AbortSignal[] = [];
+  const task = ({ signal }: { signal: AbortSignal }) => signals.push(signal);
+  const working = () => signals.filter(({ aborted }) => !aborted).length;
+  const ends = nodes.flatMap((node) => [node.whileOwner("k", task), node.whileLeader(task)]);
+  await until("both have begun their work", () => working() === 2);
+  await Bun.sleep(0); // the tasks return
+  for (const end of ends) end();
+  expect(working()).toBe(0);
+});
+
 test("a node with other shards, or without shards, gets an error", async () => {
   const refusal = async (options: HedgerowOptions): Promise<string[]> => {
     const error = await start(options).catch((thrown) => thrown);

@@ -47,6 +47,21 @@ test("runs never overlap, even if a task ignores its signal", () => {
   expect(runs).toEqual([0, 5_000]);
 });
 
+test.each(["claim", "task"])(
+  "the end of the %s aborts the signal of a task that has returned",
+  (ended) => {
+    let aborts = 0;
+    const { scheduler, held } = world((signal) => signal.addEventListener("abort", () => aborts++));
+    const claim = new AbortController();
+    void held.begin(claim.signal);
+    scheduler.runUntil(1_000);
+    expect(aborts).toBe(0);
+    if (ended === "claim") claim.abort();
+    else held.end();
+    expect(aborts).toBe(1);
+  },
+);
+
 test("a failed task that was ended does not run again", () => {
   const { scheduler, held, runs } = world((signal) => {
     if (!signal.aborted) throw new Error("no luck");

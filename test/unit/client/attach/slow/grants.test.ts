@@ -112,6 +112,22 @@ test("a standby takes over when the active process closes, and the former fences
   await standby.put("k", "by the next leader", { fence: terms[1] as LeaderTerm });
 });
 
+test("tasks that have returned are signaled when their node crashes", async () => {
+  const { url, process } = await serveAlone();
+  const node = await attachTo(url);
+  let working = 0;
+  const task = ({ signal }: { signal: AbortSignal }) => {
+    working++;
+    signal.addEventListener("abort", () => working--);
+  };
+  node.whileLeader(task);
+  node.whileOwner("k", task);
+  await until("both have begun their work", () => working === 2);
+  process.child.kill("SIGKILL");
+  await until("it has neither", () => !node.isLeader && node.owned("k") === null);
+  expect(working).toBe(0);
+});
+
 test("behind a silent proxy a process loses its grants before a standby gets them, and returns", async () => {
   const { url } = await serveAlone();
   const proxy = await TcpProxy.before(new URL(url).host);

@@ -89,7 +89,8 @@ test("two processes agree with their nodes on the owner and the lock of each key
 });
 
 test("a standby takes over when the active process closes, and the former fences are refused", async () => {
-  const { url, peer } = await serveAlone();
+  // The lease outlasts the test, so only the close can end a term.
+  const { url, peer } = await serveAlone([...ATTACH, "--lease", "60s"]);
   const terms: LeaderTerm[] = [];
   const attachLeader = async () => {
     const node = await attachTo(url, { onKey: () => "" });

@@ -63,6 +63,10 @@ export interface OwnedKey {
   readonly heldForMs: number;
 }
 
+/**
+ * A `signal` that the handler reads is valid only until the handler ends. For longer work, such as a timer, use that of
+ * `node.owned(key)`.
+ */
 export type KeyHandler = (
   data: Uint8Array,
   owned: OwnedKey & MessageContext,

@@ -1351,6 +1351,10 @@ interface OwnedKey {
     /** Milliseconds for which this node owns the key unless it renews its lease; 0 once the key is lost. */
     readonly heldForMs: number;
 }
+/**
+ * A `signal` that the handler reads is valid only until the handler ends. For longer work, such as a timer, use that of
+ * `node.owned(key)`.
+ */
 type KeyHandler = (data: Uint8Array, owned: OwnedKey & MessageContext) => ReturnType<MessageHandler>;
 /** The keys of some shards. */
 interface KeySet {

@@ -106,6 +106,20 @@ test("tasks that have returned are signaled when they are ended", async () => {
   expect(working()).toBe(0);
 });
 
+test("a context that outlives its handler is signaled when the key is lost", async () => {
+  const contexts: OwnedKey[] = [];
+  const onKey = (_data: Uint8Array, owned: OwnedKey) => {
+    owned.signal.throwIfAborted();
+    contexts.push(owned);
+    return "";
+  };
+  await using node = await start({ store: `sqlite:${join(folder, "alone.db")}`, onKey });
+  await node.sendToOwner("k", "");
+  expect(contexts[0]?.signal.aborted).toBe(false);
+  await node.stop();
+  expect(contexts[0]?.signal.aborted).toBe(true);
+});
+
 test("a node with other shards, or without shards, gets an error", async () => {
   const refusal = async (options: HedgerowOptions): Promise<string[]> => {
     const error = await start(options).catch((thrown) => thrown);

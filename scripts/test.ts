@@ -34,8 +34,9 @@ if (kind === "quick") {
   process.on("exit", () => console.log(`\n${LEFT_OUT}`));
   runTests([...PARALLEL, ...findTests(["**"], [...BUILT, ...ACCEPT_ONLY, ...SLOW])]);
 } else if (kind === "slow") {
-  runTests(["--pass-with-no-tests", ...findTests(SERIAL)]); // the flags may select only others
-  runTests([...PARALLEL, ...findTests(SLOW, [...BUILT, ...ACCEPT_ONLY, ...SERIAL])]);
+  const parallel = [...PARALLEL, ...findTests(SLOW, [...BUILT, ...ACCEPT_ONLY, ...SERIAL])];
+  // The flags may select tests of only one run.
+  for (const words of [parallel, findTests(SERIAL)]) runTests(["--pass-with-no-tests", ...words]);
 } else if (kind === "postgres") {
   // Without this check the tests would be skipped, and the command would succeed.
   const { findPostgres } = await import("../test/kit/postgres/server.ts");

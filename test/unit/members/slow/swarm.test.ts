@@ -5,6 +5,9 @@ import { memberAt, ping, runningSwarm, timing } from "../kit.ts";
 
 // `bun run bench gossip` runs the long versions of the first tests.
 
+/** Real time for a large simulation. One needs up to 17 s alone, and five times as long beside other tests. */
+const LARGE_TIMEOUT_MS = 180_000;
+
 test.each([
   { nodes: 151, crashes: 10, withinMs: 5_000, codecEvery: 1 },
   { nodes: 1_000, crashes: 3, withinMs: 8_000, codecEvery: 97 },
@@ -16,7 +19,7 @@ test.each([
     expect(Math.max(...ms)).toBeLessThan(withinMs);
     expect(wrong).toEqual([]);
   },
-  120_000, // a thousand nodes need 17 s alone, and more on a busy machine
+  LARGE_TIMEOUT_MS,
 );
 
 test("at 1% message loss no member is declared dead", () => {
@@ -64,9 +67,13 @@ test("a suspicion whose first messages were all lost is sent again, and refuted"
   }
 });
 
-test("two halves of 151 nodes are one cluster within 10 s after their partition ends", () => {
-  expect(heal({ seed: 3, nodes: 151, timing }, 30_000, 10_000)).toBeLessThan(10_000);
-}, 60_000);
+test(
+  "two halves of 151 nodes are one cluster within 10 s after their partition ends",
+  () => {
+    expect(heal({ seed: 3, nodes: 151, timing }, 30_000, 10_000)).toBeLessThan(10_000);
+  },
+  LARGE_TIMEOUT_MS,
+);
 
 test("an idle cluster of 151 sends at most 50 B/s per node besides its probes", () => {
   const traffic = idle({ seed: 4, nodes: 151, timing }, 60_000);
@@ -140,20 +147,24 @@ test("a node whose event loop is blocked for a second declares no member dead, a
   expect(swarm.falseDeaths.filter((line) => line.includes(`${address} gave`))).toEqual([]);
 });
 
-test("when a hundred nodes are replaced one by one, no member is lost", () => {
-  const swarm = runningSwarm(10, 100);
-  for (let i = 0; i < 100; i++) {
-    const old = swarm.node(i);
-    swarm.join(swarm.add(100 + i));
-    swarm.pass(200);
-    void old.gossip.leave().then(() => old.machine.kill());
-    swarm.pass(300);
-  }
-  expect(swarm.until(5_000, () => swarm.isWhole())).toBeLessThan(5_000);
-  expect(swarm.living.length).toBe(100);
-  const lost = swarm.falseDeaths.filter((line) => !/ gave 10\.0\.0\.(\d{1,2}|100):/.test(line));
-  expect(lost).toEqual([]);
-}, 60_000);
+test(
+  "when a hundred nodes are replaced one by one, no member is lost",
+  () => {
+    const swarm = runningSwarm(10, 100);
+    for (let i = 0; i < 100; i++) {
+      const old = swarm.node(i);
+      swarm.join(swarm.add(100 + i));
+      swarm.pass(200);
+      void old.gossip.leave().then(() => old.machine.kill());
+      swarm.pass(300);
+    }
+    expect(swarm.until(5_000, () => swarm.isWhole())).toBeLessThan(5_000);
+    expect(swarm.living.length).toBe(100);
+    const lost = swarm.falseDeaths.filter((line) => !/ gave 10\.0\.0\.(\d{1,2}|100):/.test(line));
+    expect(lost).toEqual([]);
+  },
+  LARGE_TIMEOUT_MS,
+);
 
 test("all leave and start again at once: none stays missing, and the updates end", () => {
   const swarm = runningSwarm(12, 30, 2_000);

@@ -162,9 +162,9 @@ export class KeyMessages {
     return async (data, { signal: sender, timeoutMs, id, attempt, from }) => {
       // Created at first use, since most handlers never read the signal.
       let joint: ReturnType<typeof anySignal> | null = null;
-      let hasEnded = false;
+      let followsClaim = false;
       const signal = () => {
-        if (hasEnded) return claim.signal;
+        if (followsClaim) return claim.signal;
         joint ??= anySignal(sender, claim.signal);
         return joint.signal;
       };
@@ -173,7 +173,7 @@ export class KeyMessages {
       try {
         return await runAsCaller({ message, sender }, () => onKey(data, context));
       } finally {
-        hasEnded = true;
+        followsClaim = !sender.aborted; // a canceled message stays canceled
         (joint as ReturnType<typeof anySignal> | null)?.leave();
       }
     };

@@ -8,6 +8,7 @@ import {
   type HedgerowOptions,
   type OwnedKey,
 } from "../../../src/index.ts";
+import { expectCode } from "../../kit/errors.ts";
 import { untilKeysSettle } from "../../kit/settled-keys.ts";
 import { until } from "../../kit/wait.ts";
 
@@ -118,6 +119,21 @@ test("a context that outlives its handler is signaled when the key is lost", asy
   expect(contexts[0]?.signal.aborted).toBe(false);
   await node.stop();
   expect(contexts[0]?.signal.aborted).toBe(true);
+});
+
+test("the context of a canceled message stays aborted after its handler has ended", async () => {
+  const contexts: OwnedKey[] = [];
+  const sender = new AbortController();
+  const onKey = async (_data: Uint8Array, owned: OwnedKey) => {
+    contexts.push(owned);
+    sender.abort();
+    if (contexts.length === 1) await until(() => owned.signal.aborted);
+    return "";
+  };
+  await using node = await start({ store: `sqlite:${join(folder, "canceled.db")}`, onKey });
+  await expectCode(node.sendToOwner("k", "", { signal: sender.signal }), "canceled");
+  await node.sendToOwner("k", ""); // waits for the first handler
+  expect(contexts.map(({ signal }) => signal.aborted)).toEqual([true, false]);
 });
 
 test("a node with other shards, or without shards, gets an error", async () => {

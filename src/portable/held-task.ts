@@ -42,7 +42,8 @@ export class HeldTask {
 
   async #run(held: AbortSignal): Promise<void> {
     const { runtime, logger, onFailure } = this.options;
-    const { signal, leave } = anySignal(held, this.#end.signal);
+    // No `leave`: a task that has returned may have started a timer, so its signal must still abort.
+    const { signal } = anySignal(held, this.#end.signal);
     for (let failures = 0; !signal.aborted; failures++) {
       try {
         rejectGenerator("task", await this.task(signal));
@@ -55,8 +56,6 @@ export class HeldTask {
       const pauseMs = backoffMs(runtime.random, failures, PAUSE_MS.first, PAUSE_MS.longest);
       await sleep(runtime.clock, pauseMs, signal).catch(() => {}); // the claim has ended
     }
-    // A task that has returned may have left work behind, such as a timer. Its signal must still abort.
-    if (signal.aborted) leave();
   }
 }
 

@@ -76,6 +76,7 @@ export function anySignal(caller: AbortSignal, end: AbortSignal) {
     if (signal.aborted) joint.abort(signal.reason);
     else unfollows.push(onAbort(signal, abort));
   }
+  if (joint.signal.aborted) leave();
   if (checks.has(caller) || checks.has(end))
     checkOnRead(joint.signal, () => caller.aborted || end.aborted);
   return { signal: joint.signal, leave };

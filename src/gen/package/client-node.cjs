@@ -1683,6 +1683,8 @@ function anySignal(caller, end) {
     else
       unfollows.push(onAbort(signal, abort));
   }
+  if (joint.signal.aborted)
+    leave();
   if (checks.has(caller) || checks.has(end))
     checkOnRead(joint.signal, () => caller.aborted || end.aborted);
   return { signal: joint.signal, leave };
@@ -2790,7 +2792,7 @@ class HeldTask {
   }
   async #run(held) {
     const { runtime, logger, onFailure } = this.options;
-    const { signal, leave } = anySignal(held, this.#end.signal);
+    const { signal } = anySignal(held, this.#end.signal);
     for (let failures = 0;!signal.aborted; failures++) {
       try {
         rejectGenerator("task", await this.task(signal));
@@ -2805,8 +2807,6 @@ class HeldTask {
       const pauseMs = backoffMs(runtime.random, failures, PAUSE_MS3.first, PAUSE_MS3.longest);
       await sleep(runtime.clock, pauseMs, signal).catch(() => {});
     }
-    if (signal.aborted)
-      leave();
   }
 }
 function isAbortError({ reason }, error) {

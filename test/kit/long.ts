@@ -1,2 +1,2 @@
-/** Whether tests run in their full length. `bun run accept` sets this for the files that scripts/accept.ts lists. */
+/** Whether tests run in their full length. Most parts of `bun run accept` set this. */
 export const LONG = process.env.HEDGEROW_LONG === "1";

@@ -1,43 +1,32 @@
-// Time bounds on a machine that may stall. A missed bound fails the test, unless a measured stall explains the delay.
-// Such a run is inconclusive and repeats itself. No other failure is ever repeated. Imports nothing of src.
-import { beforeEach, test } from "bun:test";
+// Time bounds. Only a timed run judges them: the long run starts it with one file at a time, alone on the machine. Any
+// other run only waits. A missed bound fails the test, unless the hypervisor withheld the processors for as long. Such
+// a run is inconclusive and repeats itself. No other failure is ever repeated. Imports nothing of src.
+import { beforeEach, describe, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { closeAll } from "./at-end.ts";
 import { until } from "./wait.ts";
 
+/** Whether this run judges time. */
+export const TIMED = process.env.TEST_TIMED === "1";
 export const MAX_RUNS = 5;
-/** Maximum milliseconds to wait for a condition that has missed its bound. */
-const GIVE_UP_MS = 30_000;
-const TICK_MS = 50;
+/** Maximum milliseconds to wait for a condition, whatever its bound. */
+const GIVE_UP_MS = 60_000;
 
 /** The run has shown neither a violation nor the promise. Throw it only after the run's checks of safety. */
 export class Inconclusive extends Error {}
 
 export interface Duration {
   readonly ms: number;
-  /** The part of `ms` in which the machine delayed processes. */
+  /** The part of `ms` in which the hypervisor withheld a processor. */
   readonly stalledMs: number;
 }
 
-/** Files in which Linux counts the time that processes have waited for a processor or a disk. */
-const PRESSURE_FILES = ["/proc/pressure/cpu", "/proc/pressure/io"].filter(existsSync);
-
-function waitedMs(file: string): number {
-  return Number(/^some .* total=(\d+)/.exec(readFileSync(file, "utf8"))?.[1]) / 1e3;
+/** Milliseconds of steal time of each processor. Unlike pressure and late timers, no test can cause it. */
+function stallCounters(): number[] {
+  if (!existsSync("/proc/stat")) return [0];
+  const processors = readFileSync("/proc/stat", "utf8").match(/^cpu\d.*/gm) ?? [];
+  return processors.map((line) => Number(line.split(" ")[8]) * 10); // in ticks of 10 ms
 }
-
-/** Late timers also show the suspension of a whole virtual machine, which Linux does not count. */
-let lateMs = 0;
-let tickedAt = performance.now();
-function tick(): number {
-  const now = performance.now();
-  lateMs += Math.max(0, now - tickedAt - 2 * TICK_MS);
-  tickedAt = now;
-  return lateMs;
-}
-setInterval(tick, TICK_MS).unref();
-
-const stallCounters = (): number[] => [tick(), ...PRESSURE_FILES.map(waitedMs)];
 
 export class Stopwatch {
   readonly #counters = stallCounters();
@@ -60,15 +49,22 @@ export async function timeUntil(
   return stopwatch.read();
 }
 
-/** Throws if the duration reaches the bound: `Inconclusive` if its stall explains that. */
-export function expectWithin(what: string, { ms, stalledMs }: Duration, boundMs: number): void {
-  if (ms < boundMs) return;
+/** Returns null if the duration is below the bound, and else an error: `Inconclusive` if its stall explains the excess. */
+export function missedBoundError(what: string, duration: Duration, boundMs: number): Error | null {
+  const { ms, stalledMs } = duration;
+  if (ms < boundMs) return null;
   const took = `${Math.round(ms)} ms, while the machine stalled for ${Math.round(stalledMs)} ms`;
   const message = `${what}: not within ${boundMs} ms but ${took}`;
-  throw ms - stalledMs < boundMs ? new Inconclusive(message) : new Error(message);
+  return ms - stalledMs < boundMs ? new Inconclusive(message) : new Error(message);
 }
 
-/** Waits for a condition that must hold within the bound. Throws like `expectWithin`. */
+/** In a timed run, throws if the duration reaches the bound. */
+export function expectWithin(what: string, duration: Duration, boundMs: number): void {
+  const error = judgesTime() ? missedBoundError(what, duration, boundMs) : null;
+  if (error !== null) throw error;
+}
+
+/** Waits for a condition. In a timed run it must hold within the bound. */
 export async function within(
   what: string,
   boundMs: number,
@@ -77,18 +73,33 @@ export async function within(
   expectWithin(what, await timeUntil(what, condition), boundMs);
 }
 
-/** Runs a check of progress that a stall of `toleratedMs` may break. Never pass a check of safety. */
+/** In a timed run, runs a check of progress that a stall of `toleratedMs` may break. Never pass a check of safety. */
 export function unlessStalled(
   { stalledMs }: Duration,
   toleratedMs: number,
   check: () => void,
 ): void {
+  if (!judgesTime()) return;
   try {
     check();
   } catch (cause) {
     if (stalledMs < toleratedMs) throw cause;
     throw new Inconclusive(`the machine stalled for ${Math.round(stalledMs)} ms: ${cause}`);
   }
+}
+
+/** Declares tests whose whole subject is real time. They exist only in a timed run. */
+export function describeTimed(name: string, tests: () => void): void {
+  if (judgesTime()) describe(name, tests);
+}
+
+function judgesTime(): boolean {
+  return TIMED;
+}
+
+/** Prints the line by which the gate and the long run count inconclusive runs. */
+export function reportInconclusive(reason: string): void {
+  process.stderr.write(`inconclusive: ${reason.split("\n")[0]}\n`);
 }
 
 /** Like `Promise.all`, but waits for all parts of a run: an inconclusive part must not hide another's violation. */
@@ -110,7 +121,7 @@ export async function conclusively(
       return await run();
     } catch (error) {
       if (!(error instanceof Inconclusive) || runs === MAX_RUNS) throw error;
-      process.stderr.write(`inconclusive: ${error.message.split("\n")[0]}\n`);
+      reportInconclusive(error.message);
     }
     await reset();
   }

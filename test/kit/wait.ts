@@ -1,6 +1,6 @@
 type Condition<T> = () => T | Promise<T>;
 
-const DEFAULT_WITHIN_MS = 25_000;
+const DEFAULT_WITHIN_MS = 50_000;
 const LONGEST_PAUSE_MS = 10;
 
 /** Options of a call that a node refuses after 9/10 of the timeout. The last tenth must suffice on a busy machine. */

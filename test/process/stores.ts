@@ -1,6 +1,7 @@
 // The stores that clusters of real processes are tested on.
 import { describe } from "bun:test";
 import { LONG } from "../kit/long.ts";
+import { reportInconclusive } from "../kit/real-time.ts";
 import { describeWithPostgres } from "../kit/postgres/rule.ts";
 import { type PostgresServer, sharedPostgres } from "../kit/postgres/server.ts";
 import { freshDatabase } from "../kit/spanner/database.ts";
@@ -131,6 +132,9 @@ export async function untilConclusive(
   attempts: number,
   attempt: () => Promise<boolean>,
 ): Promise<void> {
-  for (let i = 0; i < attempts; i++) if (await attempt()) return;
+  for (let i = 0; i < attempts; i++) {
+    if (await attempt()) return;
+    reportInconclusive("the fault missed its moment");
+  }
   throw new Error(`none of ${attempts} attempts was conclusive`);
 }

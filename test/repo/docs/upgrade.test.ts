@@ -29,7 +29,7 @@ test.skipIf(findPostgres() === null || Bun.which("kubectl") === null)(
       `hedgerow() { '${process.execPath}' '${older}' "$@"; }
       ${blockWith(DEPLOY, "export HEDGEROW_STORE", examples)}
       ${blockWith(DEPLOY, "secret generic hedgerow-clients")}
-      ${blockWith(DEPLOY, "my-namespace --image", { "0.5.0": "0.2.0", "--store-secret hedgerow-store": "" })}
+      ${blockWith(DEPLOY, "my-namespace --image", { "0.6.0": "0.2.0", "--store-secret hedgerow-store": "" })}
       kubectl -n my-namespace rollout status deployment/hedgerow
       ${IN_POD} put before old ${TOKEN}`,
     );
@@ -40,8 +40,8 @@ test.skipIf(findPostgres() === null || Bun.which("kubectl") === null)(
     const status = () => namespace.run(`${IN_POD} status ${TOKEN}`);
     await until("format 2", async () => /^log +format 2$/m.test(await status()), 60_000);
     const checked = await namespace.run(blockWith(PAGE, "/hedgerow status"));
-    expect(checked.match(/ participant +\d+ +0\.5\.0$/gm)).toHaveLength(3);
-    expect(checked).toContain("0.5.0 everywhere");
+    expect(checked.match(/ participant +\d+ +0\.6\.0$/gm)).toHaveLength(3);
+    expect(checked).toContain("0.6.0 everywhere");
     await namespace.run(`${IN_POD} put after new --ttl 1h ${TOKEN}`);
 
     await namespace.run(blockWith(PAGE, "rollout undo"));

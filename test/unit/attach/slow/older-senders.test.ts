@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { testFolder } from "../../../kit/cli/process-kit.ts";
 import { serve } from "../../../kit/cli/serve-kit.ts";
-import { RELEASE_3CA1CB9, RELEASE_83E23D28, type Release } from "../../../kit/released.ts";
+import { RELEASE_3CA1CB9, RELEASE_57A2479A, type Release } from "../../../kit/released.ts";
 import { until } from "../../../kit/wait.ts";
 import { attachingNode, WITH_SHARDS } from "./nodes.ts";
 import { apiAt, LEADER, LISTENER, OWNER, outcomeOf, RawProcess, textOf } from "./raw-process.ts";
@@ -19,7 +19,7 @@ async function besideRelease(release: Release, flags: readonly string[]) {
   return { node, attached, older };
 }
 
-test.each([RELEASE_3CA1CB9, RELEASE_83E23D28])(
+test.each([RELEASE_3CA1CB9, RELEASE_57A2479A])(
   "messages and broadcasts from a node of $name reach an attached process",
   async (release) => {
     const { node, attached, older } = await besideRelease(release, []);
@@ -37,8 +37,8 @@ test.each([RELEASE_3CA1CB9, RELEASE_83E23D28])(
   60_000,
 );
 
-test("a message from a node of 0.4.0 reaches the process that owns its key, also after a refusal", async () => {
-  const { node, attached, older } = await besideRelease(RELEASE_83E23D28, WITH_SHARDS);
+test("a message from a node of 57a2479a reaches the process that owns its key, also after a refusal", async () => {
+  const { node, attached, older } = await besideRelease(RELEASE_57A2479A, WITH_SHARDS);
   await until(async () => (await older.shards({})).owners.length === 2);
   let tried = 0;
   const key = await until(async () => {

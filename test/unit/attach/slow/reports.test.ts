@@ -6,7 +6,7 @@ import { cli } from "../../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../../kit/cli/process-kit.ts";
 import { serve } from "../../../kit/cli/serve-kit.ts";
 import { parseExposition, sampleOf } from "../../../kit/observe/exposition.ts";
-import { RELEASE_3CA1CB9, RELEASE_83E23D28 } from "../../../kit/released.ts";
+import { RELEASE_3CA1CB9, RELEASE_57A2479A } from "../../../kit/released.ts";
 import { until } from "../../../kit/wait.ts";
 import { attachingNode, SHARDS, WITH_SHARDS, WITHOUT_STORE } from "./nodes.ts";
 import { apiAt, LEADER, LISTENER, OWNER, RawProcess } from "./raw-process.ts";
@@ -62,7 +62,7 @@ test("status at any member lists the processes of each node with --attach, and t
   });
 }, 60_000);
 
-test.each([RELEASE_3CA1CB9, RELEASE_83E23D28])(
+test.each([RELEASE_3CA1CB9, RELEASE_57A2479A])(
   "a member of $name counts as one without --attach",
   async (release) => {
     const folder = await testFolder();

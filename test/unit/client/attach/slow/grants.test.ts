@@ -7,7 +7,7 @@ import { testFolder } from "../../../../kit/cli/process-kit.ts";
 import { serve } from "../../../../kit/cli/serve-kit.ts";
 import { expectCode } from "../../../../kit/errors.ts";
 import { freePort } from "../../../../kit/ports.ts";
-import { RELEASE_83E23D28 } from "../../../../kit/released.ts";
+import { RELEASE_57A2479A } from "../../../../kit/released.ts";
 import { TcpProxy } from "../../../../kit/tcp-proxy.ts";
 import { until } from "../../../../kit/wait.ts";
 import { NOBODY } from "../../client-kit.ts";
@@ -35,7 +35,7 @@ test("the wait for a node ends after waitMs, and at its signal", async () => {
 
 test("a node without the flag, and one of an older release, name the flag", async () => {
   const folder = await testFolder();
-  const older = [process.execPath, await RELEASE_83E23D28.extract(join(folder, "older"))];
+  const older = [process.execPath, await RELEASE_57A2479A.extract(join(folder, "older"))];
   for (const { url } of await Promise.all([serveAlone([]), serve(folder, [], older)])) {
     expect((await expectCode(attachTo(url), "not_supported")).message).toContain("--attach");
   }

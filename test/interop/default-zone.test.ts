@@ -23,7 +23,7 @@ const SETUPS: Readonly<Record<string, readonly [string, string | null]>> = {
 
 // Each program declares the schedule $NAME.
 const LIBRARY = `import { Hedgerow } from "${SRC}/index.ts";
-const node = await Hedgerow.start({ store: "sqlite:hedgerow.db", address: "127.0.0.1:0", lease: "2s" });
+const node = await Hedgerow.start({ store: "sqlite:hedgerow.db", address: "127.0.0.1:0" });
 node.schedule(process.env.NAME, "@yearly", () => {});`;
 const TYPESCRIPT = `import { connect } from "${SRC}/client/node.ts";
 connect(process.env.URL).schedule(process.env.NAME, "@yearly", () => {});`;

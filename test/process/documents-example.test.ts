@@ -27,7 +27,7 @@ async function podsOf(source: string): Promise<() => Promise<Pod>> {
   const [folder, python] = await Promise.all([temporaryFolder(), installPythonClient()]);
   await Bun.write(join(folder, "server.py"), source);
   return async () => {
-    const node = await serve(folder, ["--attach", "--shards", "251"]);
+    const node = await serve(folder, ["--attach", "--shards", "251", "--lease", "2s"]);
     const port = freePort();
     const service = startProcess(["server.py", node.url, `${port}`], folder, {}, [python]);
     const url = `http://127.0.0.1:${port}`;

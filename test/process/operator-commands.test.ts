@@ -122,7 +122,7 @@ test("`locks` shows a stuck lock, and `locks revoke` ends its command and fences
 });
 
 test("a revoked permit counts until its lease ends, its hold stays refused, and its owner may wait", async () => {
-  const { call, client, startPod } = await withNode();
+  const { call, client, startPod } = await withNode("--lease", "2s");
   const pod = await startPod();
   const lease = { name: "exports", limit: 2, owner: "client", hold: "h1", wait: {} };
   await client.acquireSemaphore(lease);
@@ -146,7 +146,7 @@ test("a revoked permit counts until its lease ends, its hold stays refused, and 
 });
 
 test("`semaphore acquire` ends its command when the permit is revoked", async () => {
-  const { folder, server, call } = await withNode();
+  const { folder, server, call } = await withNode("--lease", "2s");
   const flags = ["--limit", "1", "--owner", "night", ...server];
   const command = ["sh", "-c", "echo begun; sleep 60"];
   const stuck = startProcess(

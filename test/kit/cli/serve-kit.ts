@@ -6,6 +6,9 @@ import { until } from "../wait.ts";
 /** Listeners at free ports. */
 export const ANY_PORTS = ["--peer-addr", "127.0.0.1:0", "--http-addr", "127.0.0.1:0"];
 
+/** For a test that waits for a lease to expire. Such a test must allow for a leader that loses its lease. */
+export const SHORT_LEASE = ["--lease", "2s"];
+
 /** A process that is killed when the test ends. */
 export function startProcess(...given: ConstructorParameters<typeof Process>): Process {
   const process = new Process(...given);
@@ -24,14 +27,14 @@ export interface ServedNode {
   readonly peer: string;
 }
 
-/** Starts `hedgerow serve` at free ports, and waits until the node is ready. */
+/** Starts `hedgerow serve` at free ports with a lease that outlasts a stall, and waits until the node is ready. */
 export async function serve(
   folder: string,
   flags: readonly string[] = [],
   program?: readonly string[],
   env: Readonly<Record<string, string>> = {},
 ): Promise<ServedNode> {
-  const argv = ["serve", ...ANY_PORTS, "--lease", "2s", ...flags];
+  const argv = ["serve", ...ANY_PORTS, "--lease", "60s", ...flags];
   const process = startProcess(argv, folder, env, program);
   const [, url = "", peer = ""] = await until("the node serves", () => {
     if (process.child.exitCode !== null) throw new Error(`the node ended: ${process.stderr}`);

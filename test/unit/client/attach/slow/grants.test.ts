@@ -114,7 +114,7 @@ test("a standby takes over when the active process closes, and the former fences
 });
 
 test("tasks that have returned are signaled when their node crashes", async () => {
-  const { url, process } = await serveAlone();
+  const { url, process } = await serveAlone([...ATTACH, "--lease", "2s"]);
   const node = await attachTo(url);
   let working = 0;
   const task = ({ signal }: { signal: AbortSignal }) => {
@@ -130,7 +130,7 @@ test("tasks that have returned are signaled when their node crashes", async () =
 });
 
 test("behind a silent proxy a process loses its grants before a standby gets them, and returns", async () => {
-  const { url } = await serveAlone();
+  const { url } = await serveAlone([...ATTACH, "--lease", "2s"]);
   const proxy = await TcpProxy.before(new URL(url).host);
   atEnd(() => proxy.refuse());
   const cut = await attachTo(`http://${proxy.host}`, { onSend: () => "", onKey: () => "" });
@@ -150,7 +150,7 @@ test("behind a silent proxy a process loses its grants before a standby gets the
 
 test("a process waits for its node, and its task runs again after the node's crash", async () => {
   const [folder, address] = [await testFolder(), `127.0.0.1:${freePort()}`];
-  const start = () => serve(folder, [...ATTACH, "--http-addr", address]);
+  const start = () => serve(folder, [...ATTACH, "--http-addr", address, "--lease", "2s"]);
   let gaps = 0;
   const [node, first] = await Promise.all([
     attachTo(`http://${address}`, { onGap: () => gaps++ }),

@@ -114,7 +114,7 @@ test("a handler that runs while its process closes still replies", async () => {
 });
 
 test("a stream without a byte for a lease is replaced", async () => {
-  const { url } = await serveAlone();
+  const { url } = await serveAlone(["--attach", "--lease", "2s"]);
   let [streams, gaps] = [0, 0];
   const stalling = async (target: string, init: RequestInit) => {
     const response = await fetch(target, init);

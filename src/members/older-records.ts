@@ -1,5 +1,5 @@
 // Needed for older releases, which drop the fields that they do not know when they forward a member's record: 0.1.0
-// (3ca1cb9) drops `release`, all up to 0.2.0 (11ad47b6) drop `passive`, and all up to 0.4.0 drop `lacksProcess`.
+// (3ca1cb9) drops `release`, all up to 0.1.0 (104a0bd9) drop `passive`, and all before 0.5.0 drop `lacksProcess`.
 import type { MemberRecord } from "./member.ts";
 
 /** Adds the dropped fields from another record of the same process. Returns `record` itself if none is missing. */

@@ -26,7 +26,7 @@ export function ignoresPauses(release: string | undefined): boolean {
 }
 
 /**
- * The state as it is stored. Releases up to 0.4.0 ignore a pause, but keep its field. So a pause is stored with an
+ * The state as it is stored. Releases before 0.5.0 ignore a pause, but keep its field. So a pause is stored with an
  * impossible `retryAt`, which their workers remove at their first read.
  */
 export function markPause(state: ScheduleState): ScheduleState {

@@ -33,27 +33,22 @@ export class Release {
 
 /** Has no PostgreSQL, owners of keys or schedules. Its nodes do not report their version. */
 export const RELEASE_3CA1CB9 = new Release("3ca1cb9");
-/** Its nodes report the version 0.1.0. */
+/** The last one without deletes, expiry, transactions and links. Its nodes report the version 0.1.0. */
 export const RELEASE_104A0BD9 = new Release("104a0bd9");
-/** The last one without deletes, expiry and transactions. Its nodes report the version 0.2.0. */
-export const RELEASE_11AD47B6 = new Release("11ad47b6");
-/** The first one with log format 2 and the clients for Python and Go. Its nodes also report the version 0.2.0. */
+/**
+ * Version 0.2.0. The first one with log format 2 and the clients for Python and Go, and the last one without batch
+ * methods, pauses and attached processes.
+ */
 export const RELEASE_57A2479A = new Release("57a2479a");
-/** Version 0.3.0. The first one with `CancelWait`, and the last one without batch methods. */
-export const RELEASE_C50DFAC6 = new Release("c50dfac6");
-/** Version 0.4.0. The last one without attached processes. */
-export const RELEASE_83E23D28 = new Release("83e23d28");
-export const RELEASES_WITHOUT_DELETES = [RELEASE_3CA1CB9, RELEASE_104A0BD9, RELEASE_11AD47B6];
-export const RELEASES_WITHOUT_BATCHES = [
-  ...RELEASES_WITHOUT_DELETES,
-  RELEASE_57A2479A,
-  RELEASE_C50DFAC6,
-];
-export const RELEASES = [...RELEASES_WITHOUT_BATCHES, RELEASE_83E23D28];
-/** For tests that start nodes of each release. The short run has the first release of each stored format, and the newest. */
-export const RELEASES_TO_RUN = LONG
-  ? RELEASES
-  : [RELEASE_3CA1CB9, RELEASE_104A0BD9, RELEASE_57A2479A, RELEASE_83E23D28];
+/** Version 0.5.0. The first one with batch methods, pauses, attached processes and export files. */
+export const RELEASE_91C23CB3 = new Release("91c23cb3");
+export const LAST_RELEASE = RELEASE_91C23CB3;
+export const RELEASES_WITHOUT_DELETES = [RELEASE_3CA1CB9, RELEASE_104A0BD9];
+export const RELEASES_WITHOUT_BATCHES = [...RELEASES_WITHOUT_DELETES, RELEASE_57A2479A];
+export const RELEASES = [...RELEASES_WITHOUT_BATCHES, RELEASE_91C23CB3];
+export const RELEASES_WITH_CLIENTS = [RELEASE_57A2479A, RELEASE_91C23CB3];
+/** The releases whose nodes run beside today's nodes and clients. The gate has only the last release. */
+export const RELEASES_TO_RUN = LONG ? RELEASES : [LAST_RELEASE];
 
 function git(...words: string[]): Buffer {
   const { success, stdout, stderr } = Bun.spawnSync(["git", "-C", ROOT, ...words]);

@@ -1,4 +1,4 @@
-"""The client against nodes of older releases. test/process/releases/python.test.ts runs each test with its nodes."""
+"""The client against nodes of older releases. test/process/releases/long/python.test.ts runs each test."""
 
 import asyncio
 import os

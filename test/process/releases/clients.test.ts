@@ -8,18 +8,20 @@ import { serve } from "../../kit/cli/serve-kit.ts";
 import { allOk, clientsOf, runCases } from "../../kit/cluster-suite/run-cases.ts";
 import { LONG } from "../../kit/long.ts";
 import { installPythonClient } from "../../kit/python.ts";
-import { RELEASE_57A2479A, RELEASE_83E23D28, RELEASE_C50DFAC6 } from "../../kit/released.ts";
+import { RELEASES_TO_RUN, RELEASES_WITH_CLIENTS } from "../../kit/released.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
-const TIMEOUT_MS = 300_000;
+const TIMEOUT_MS = 480_000;
 /** The first case needs the handlers of a program on the library. The second compares texts of errors, which may change. */
 const LEFT_OUT = /^messages reach the leader|^a wrong argument fails/;
 /** This Go test gives a node 250 ms to respond. The other tests would all start at that moment. */
 const RUNS_ALONE = "TestHeldLockIsTakenUntilReleased";
 
-const PAIRS = [RELEASE_57A2479A, RELEASE_C50DFAC6, RELEASE_83E23D28].flatMap((release) => [
+const PAIRS = RELEASES_WITH_CLIENTS.flatMap((release) => [
   [release.name, "released", "current", release] as const,
-  [release.name, "current", "released", release] as const,
+  ...(RELEASES_TO_RUN.includes(release)
+    ? [[release.name, "current", "released", release] as const]
+    : []),
 ]);
 
 describe.each(PAIRS)(
@@ -43,7 +45,7 @@ describe.each(PAIRS)(
         const { released, clientRoot, binary } = await prepare("test/kit/cluster-suite");
         const { connect } = await import(join(clientRoot, "src/client/node.ts"));
         const { CASES } = await import(join(released, "test/kit/cluster-suite/cases.ts"));
-        const { url } = await serve(released, ["--lease", "5s", "--shards", "7"], [binary]);
+        const { url } = await serve(released, ["--shards", "7"], [binary]);
         const cases = Object.fromEntries(
           Object.entries<(world: unknown) => Promise<void>>(CASES).filter(
             ([title]) => !LEFT_OUT.test(title),

@@ -1,10 +1,15 @@
-// One version opens the database that the other version left behind in a crash.
+// One version opens the database that the other version left behind.
 import { expect, test } from "bun:test";
-import { RELEASES_WITHOUT_DELETES } from "../../kit/released.ts";
+import { LONG } from "../../kit/long.ts";
+import { LAST_RELEASE, RELEASES_WITHOUT_DELETES } from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
-import { leaderOf, type Pod, podsOn, runsOf, UPGRADES, versionsOf } from "./pod.ts";
+import { POSTGRES } from "../stores.ts";
+import { DIRECTIONS, leaderOf, type Pod, podsOn, runsOf, UPGRADES, versionsOf } from "./pod.ts";
 
 const SHARDS = 13;
+/** The reader waits for the end of the crashed writer's leases. Differs from each release's default. */
+const LEASE_MS = 4_000;
+const TIMEOUT_MS = 240_000;
 const ODD_KEY = `grüße/🦔 "'\\ ${"k".repeat(700)}`;
 const KEYS = ["history", "register", ODD_KEY, "document"];
 
@@ -15,22 +20,23 @@ const contentOf = async (pod: Pod) => ({
 });
 
 for (const { release, kind } of UPGRADES) {
+  // The gate has each update. Of the roll-backs it has the one to the last release on PostgreSQL.
+  const hasRollBack = LONG || (release === LAST_RELEASE && kind === POSTGRES);
+  const directions = DIRECTIONS.slice(0, hasRollBack ? 2 : 1);
+
   kind.describe(`${release.name} on ${kind.name}`, () => {
-    test.each([
-      ["released", "current"],
-      ["current", "released"],
-    ] as const)(
+    test.each(directions)(
       "the %s library crashes: the %s library continues its log, lease, locks, permits, shards and schedule",
       async (writing, reading) => {
         const start = await podsOn(kind, release);
-        const writer = await start(writing, { shards: SHARDS, lease: "2s" });
+        const writer = await start(writing, { shards: SHARDS, lease: `${LEASE_MS}ms` });
         const { id, timestamp } = await writer.call("put", "history", "first", { id: "1" });
         await writer.call("put", "history", "€".repeat(10_000), { id: "2" });
         for (const value of ["older", "newer"])
           await writer.call("put", "register", value, { noAppend: true });
         await writer.call("put", ODD_KEY, "");
         const shard = await writer.call("sendToOwner", "document", "before");
-        const token = await writer.call("lock", "jobs", "acquire");
+        const token = await writer.call("lock", "jobs", "acquire", LEASE_MS);
         await writer.call("permit", "exports", "acquire");
         await writer.call("schedule", "hangs");
         const begun = await until("the job runs", () => runsOf(writer)[0]);
@@ -38,8 +44,8 @@ for (const { release, kind } of UPGRADES) {
         expect(written.histories.map(({ length }) => length)).toEqual([2, 1, 1, 1]);
         await writer.kill();
 
-        const reader = await start(reading, { shards: SHARDS });
-        expect((await reader.call("status")).leaseMs).toBe(2_000);
+        const reader = await start(reading, { shards: SHARDS, lease: undefined });
+        expect((await reader.call("status")).leaseMs).toBe(LEASE_MS);
         await leaderOf([reader]);
         expect(await contentOf(reader)).toEqual(written);
 
@@ -73,18 +79,15 @@ for (const { release, kind } of UPGRADES) {
         expect(register).toMatchObject([{ value: "newest" }]);
         expect(document).toMatchObject([{ value: "before\nafter\n" }]);
       },
-      120_000,
+      TIMEOUT_MS,
     );
 
     if (RELEASES_WITHOUT_DELETES.includes(release)) return;
-    test.each([
-      ["released", "current"],
-      ["current", "released"],
-    ] as const)(
+    test.each(directions)(
       "the %s library crashes: the %s library keeps its deletes, purges and runs, and ends its lifetimes",
       async (writing, reading) => {
         const start = await podsOn(kind, release);
-        const writer = await start(writing, { lease: "2s" });
+        const writer = await start(writing, { lease: `${LEASE_MS}ms` });
         await leaderOf([writer]);
         for (const key of ["deleted", "purged", "moved"]) await writer.call("put", `k/${key}`, "v");
         await writer.call("delete", "k/deleted");
@@ -97,6 +100,7 @@ for (const { release, kind } of UPGRADES) {
         await writer.call("put", "ending/ephemeral", "v", { ephemeral: true });
         await writer.call("schedule", "ends");
         await until("two runs", () => runsOf(writer).length > 1);
+        await writer.call("endSchedule"); // further runs would push the first ones out of the history
         const run = await until("a recorded run", async () =>
           (await writer.call("runs")).find(({ outcome }) => outcome === "ok"),
         );
@@ -110,7 +114,7 @@ for (const { release, kind } of UPGRADES) {
         await writer.call("put", "ending/ttl", "v", { ttl: "2s" });
         await writer.kill();
 
-        const reader = await start(reading, {});
+        const reader = await start(reading, { lease: undefined });
         await leaderOf([reader]);
         const keysBelow = async (prefix: string) =>
           (await reader.call("list", prefix)).entries.map(({ key }) => key);
@@ -123,7 +127,39 @@ for (const { release, kind } of UPGRADES) {
           60_000,
         );
       },
-      120_000,
+      TIMEOUT_MS,
+    );
+
+    if (release !== LAST_RELEASE) return;
+    test.each(directions)(
+      "the %s library pauses a schedule: the %s library skips its times, resumes it, and may pause it beside the other",
+      async (writing, reading) => {
+        const start = await podsOn(kind, release);
+        const writer = await start(writing, {});
+        await writer.call("schedule", "ends");
+        await until("the job runs", () => runsOf(writer)[0]);
+        const { pausedAt } = await writer.call("pauseSchedule");
+        expect(pausedAt).toBeInstanceOf(Date);
+        await writer.stop();
+
+        const stoppedAt = Date.now();
+        const reader = await start(reading, {});
+        await reader.call("schedule", "ends");
+        await until("the reader skips a time", async () => {
+          const [newest] = await reader.call("runs");
+          return newest?.outcome === "skipped" && Number(newest.ended) > stoppedAt;
+        });
+        expect(await reader.call("schedules")).toMatchObject([{ pausedAt, next: null }]);
+        expect(runsOf(reader)).toEqual([]);
+        await reader.call("resumeSchedule");
+        await until("the job runs again", () => runsOf(reader)[0]);
+
+        const other = await start(writing, {});
+        await leaderOf([reader, other]);
+        const paused = await reader.call("pauseSchedule");
+        expect(await other.call("schedules")).toMatchObject([{ pausedAt: paused.pausedAt }]);
+      },
+      TIMEOUT_MS,
     );
   });
 }

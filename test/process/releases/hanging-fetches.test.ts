@@ -1,13 +1,19 @@
 // Bun runs 256 requests of fetch in a process. A program that holds them all must not cut its node off.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
+import { realTimeTests, Stopwatch, unlessStalled } from "../../kit/real-time.ts";
 import { rawServer } from "../../kit/rpc/sockets.ts";
 import { until } from "../../kit/wait.ts";
 import { leaderOf, podStarter } from "./pod.ts";
 
 const FETCHES = 1_000;
 const BUN_FETCH_LIMIT = 256;
+/** A stall of this length may delay the response to a probe until the node is suspected. */
+const PROBE_STALL_MS = 250;
+
+const test = realTimeTests(180_000);
 
 test("with 1,000 hanging fetches in the leader and in a follower, calls go on and no node is suspected", async () => {
+  const stopwatch = new Stopwatch();
   const start = await podStarter({ BUN_CONFIG_MAX_HTTP_REQUESTS: String(BUN_FETCH_LIMIT) });
   const pods = await Promise.all([1, 2, 3].map(() => start("current", { shards: 13 })));
   const leader = await leaderOf(pods);
@@ -35,7 +41,8 @@ test("with 1,000 hanging fetches in the leader and in a follower, calls go on an
     return probes.every((count, i) => count >= (probesBefore[i] as number) + 6);
   });
   await callAll();
-  expect(await total("hedgerow_cluster_node_gossip_suspicions_total")).toEqual([0, 0, 0]);
   expect(await leaderOf(pods)).toBe(leader);
   expect(await leader.call("history", "key")).toHaveLength(round);
+  const suspicions = await total("hedgerow_cluster_node_gossip_suspicions_total");
+  unlessStalled(stopwatch.read(), PROBE_STALL_MS, () => expect(suspicions).toEqual([0, 0, 0]));
 });

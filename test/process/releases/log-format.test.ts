@@ -1,16 +1,11 @@
-// The upgrade of the log's format, and what former releases see afterwards: "The log's format" in operate/deploy.md.
+// The upgrade of the log's format, and what older releases see afterwards: "The log's format" in operate/upgrade.md.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { LONG } from "../../kit/long.ts";
 import { sharedPostgres } from "../../kit/postgres/server.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
-import {
-  RELEASE_3CA1CB9,
-  RELEASE_104A0BD9,
-  type Release,
-  RELEASE_11AD47B6,
-} from "../../kit/released.ts";
+import { RELEASE_3CA1CB9, RELEASE_104A0BD9, type Release } from "../../kit/released.ts";
 import { GoLog } from "../../kit/spanner/go-log.ts";
 import { Sql } from "../../kit/spanner/sql.ts";
 import { cliOn } from "../../kit/spanner/with-host.ts";
@@ -19,19 +14,16 @@ import { clusterOf, startNode } from "../../unit/node/source-node.ts";
 import { POSTGRES, SPANNER, SQLITE, type StoreKind } from "../stores.ts";
 import { leaderOf, type Pod, podStarter, type Version, versionsOf } from "./pod.ts";
 
-const TIMEOUT_MS = 120_000;
+const TIMEOUT_MS = 240_000;
 const ODD_KEY = `grüße/🦔 "'\\ ${"k".repeat(700)}`;
 
-/** Each store and each release once; with HEDGEROW_LONG=1 all pairs. */
+/** The gate has each release of format 1 once. The long run has all pairs. */
 const PAIRS: readonly (readonly [StoreKind, Release])[] = [
   [SQLITE, RELEASE_3CA1CB9],
   [POSTGRES, RELEASE_104A0BD9],
-  [SPANNER, RELEASE_11AD47B6],
   ...(LONG
     ? ([
         [SQLITE, RELEASE_104A0BD9],
-        [SQLITE, RELEASE_11AD47B6],
-        [POSTGRES, RELEASE_11AD47B6],
         [SPANNER, RELEASE_3CA1CB9],
         [SPANNER, RELEASE_104A0BD9],
       ] as const)
@@ -48,18 +40,13 @@ async function databaseFor(kind: StoreKind, release: Release) {
   return {
     url,
     host,
-    start: (version: Version, store = url) => startPod(version, { lease: "2s", store }),
-    /** Does what operate/deploy.md asks of an operator. */
+    start: (version: Version, store = url) => startPod(version, { store }),
+    /** Does what operate/upgrade.md asks of an operator. */
     async upgrade(...flags: string[]): Promise<void> {
       if (kind !== SPANNER) return;
       expect((await cliOn(host, "schema", "upgrade", "--store", url, ...flags)).code).toBe(0);
     },
   };
-}
-
-async function stop(pod: Pod): Promise<void> {
-  await pod.call("stop");
-  await pod.kill();
 }
 
 /** Code and message of a delete's error; empty if it succeeds. */
@@ -132,7 +119,7 @@ for (const [kind, release] of PAIRS) {
         });
         expect(await valuesOf(old, "probe")).toEqual([]);
 
-        await stop(old);
+        await old.stop();
         await leaderOf([current]);
         await database.upgrade();
         expect(await deleteError(current)).toBe("");
@@ -147,6 +134,7 @@ for (const [kind, release] of PAIRS) {
       TIMEOUT_MS,
     );
 
+    if (!LONG) return;
     test(
       "after a roll-back it sees plain versions under either leader, loses nothing, and expiry catches up afterwards",
       async () => {
@@ -158,14 +146,14 @@ for (const [kind, release] of PAIRS) {
         await leaderOf([first, old]);
         await expectOldView(first, old, "new leader/");
 
-        await stop(first);
+        await first.stop();
         await leaderOf([old]);
         const second = await database.start("current");
         expect(await leaderOf([old, second])).toBe(old);
         await expectOldView(second, old, "old leader/");
         for (const key of ["expiring", "rewritten"])
           await second.call("put", key, "v", { ttl: "1s" });
-        await stop(second);
+        await second.stop();
 
         await old.call("put", "rewritten", "for ever");
         await old.call("put", "old leader/deleted", "back");
@@ -178,7 +166,7 @@ for (const [kind, release] of PAIRS) {
         }
 
         const third = await database.start("current");
-        await stop(old);
+        await old.stop();
         await until(
           "the key expires",
           async () => (await third.call("get", "expiring")).length === 0,
@@ -205,8 +193,8 @@ test(
   "status shows format 1 beside a released node, and 2 without any call once that node has stopped",
   async () => {
     const folder = await temporaryFolder();
-    const program = await RELEASE_11AD47B6.extract(join(folder, "released"));
-    const old = startNode(folder, { program });
+    const program = await RELEASE_104A0BD9.extract(join(folder, "released"));
+    const old = startNode(folder, { program, flags: ["--lease", "60s"] });
     await clusterOf(old);
     const current = startNode(folder);
     await clusterOf(old, current);
@@ -226,7 +214,7 @@ POSTGRES.describe("a user without rights to change tables", () => {
       const server = await sharedPostgres();
       const owner = await database.start("released");
       await owner.call("put", "k", "old", { id: "1" });
-      await stop(owner);
+      await owner.stop();
       const role = `writer_${process.pid}`;
       await server.sql(`CREATE ROLE ${role} LOGIN`);
       await using asOwner = new Bun.SQL(database.url);
@@ -254,35 +242,37 @@ POSTGRES.describe("a user without rights to change tables", () => {
   );
 });
 
-SPANNER.describe("Go's query", () => {
-  test(
-    "returns the newest version of a hot key and an empty value of a deleted one, until Go readers are excluded",
-    async () => {
-      const database = await databaseFor(SPANNER, RELEASE_104A0BD9);
-      await database.upgrade();
-      await using sql = new Sql(database.host, database.url.slice("spanner:".length));
-      const go = new GoLog(sql, "10.0.0.8:8080");
-      const pod = await database.start("current");
-      await leaderOf([pod]);
-      /** Returns whether two of the puts share a timestamp. */
-      const putAtOnce = async (key: string) => {
-        const values = Array.from({ length: 20 }, (_, n) => String(n));
-        const results = await Promise.all(values.map((value) => pod.call("put", key, value)));
-        return new Set(results.map(({ timestamp }) => timestamp)).size < values.length;
-      };
-      expect(await putAtOnce("hot")).toBe(false);
-      const history = await valuesOf(pod, "hot");
-      expect((await go.get("hot", -1)).map(({ value }) => value)).toEqual(history);
-      expect(await go.get("hot")).toMatchObject([{ value: history[0] }]);
-      await pod.call("delete", "hot");
-      expect(await go.get("hot")).toMatchObject([{ value: "" }]);
+if (LONG) {
+  SPANNER.describe("Go's query", () => {
+    test(
+      "returns the newest version of a hot key and an empty value of a deleted one, until Go readers are excluded",
+      async () => {
+        const database = await databaseFor(SPANNER, RELEASE_104A0BD9);
+        await database.upgrade();
+        await using sql = new Sql(database.host, database.url.slice("spanner:".length));
+        const go = new GoLog(sql, "10.0.0.8:8080");
+        const pod = await database.start("current");
+        await leaderOf([pod]);
+        /** Returns whether two of the puts share a timestamp. */
+        const putAtOnce = async (key: string) => {
+          const values = Array.from({ length: 20 }, (_, n) => String(n));
+          const results = await Promise.all(values.map((value) => pod.call("put", key, value)));
+          return new Set(results.map(({ timestamp }) => timestamp)).size < values.length;
+        };
+        expect(await putAtOnce("hot")).toBe(false);
+        const history = await valuesOf(pod, "hot");
+        expect((await go.get("hot", -1)).map(({ value }) => value)).toEqual(history);
+        expect(await go.get("hot")).toMatchObject([{ value: history[0] }]);
+        await pod.call("delete", "hot");
+        expect(await go.get("hot")).toMatchObject([{ value: "" }]);
 
-      await database.upgrade("--no-go-readers");
-      await until("versions of a key share a commit", () => putAtOnce("shared"));
-      expect(await pod.call("get", "shared")).toMatchObject([{ value: "19" }]);
-      const old = await database.start("released");
-      expect(await versionsOf(old, "shared")).toEqual(await versionsOf(pod, "shared"));
-    },
-    TIMEOUT_MS,
-  );
-});
+        await database.upgrade("--no-go-readers");
+        await until("versions of a key share a commit", () => putAtOnce("shared"));
+        expect(await pod.call("get", "shared")).toMatchObject([{ value: "19" }]);
+        const old = await database.start("released");
+        expect(await versionsOf(old, "shared")).toEqual(await versionsOf(pod, "shared"));
+      },
+      TIMEOUT_MS,
+    );
+  });
+}

@@ -30,8 +30,9 @@ export type PodMessage = PodEvent | PodResponse | "started";
 const SAMPLE_EVERY_MS = 50;
 const LETTER_MS = 10;
 const TICK_MS = 250;
-/** Long enough to wait for the shards of a crashed pod. */
-const SEND_TIMEOUT_MS = 30_000;
+/** Outlasts a stall, and the wait for the shards of a crashed pod. */
+const CALL = { timeoutMs: 60_000 };
+const LOCK_LEASE_MS = 60_000;
 
 const [path = "", options = ""] = process.argv.slice(2);
 const { Hedgerow, HedgerowError }: typeof library = await import(path);
@@ -47,9 +48,9 @@ const node: library.HedgerowNode = await Hedgerow.start({
 
 /** Appends the message to the key's document. Two owners at once would lose a line, unless the fence stops one. */
 async function appendLine(line: Uint8Array, owned: library.OwnedKey): Promise<string> {
-  const [stored] = await node.get(owned.key);
+  const [stored] = await node.get(owned.key, CALL);
   const text = `${stored?.value ?? ""}${new TextDecoder().decode(line)}\n`;
-  await node.put(owned.key, text, { noAppend: true, fence: owned });
+  await node.put(owned.key, text, { ...CALL, noAppend: true, fence: owned });
   return JSON.stringify({ owner: node.address, name: owned.name, token: owned.token });
 }
 
@@ -61,27 +62,30 @@ function reportOwned(key: string): void {
 
 /** Claims that this pod has acquired. It never releases them. */
 const claims: (library.HeldLock | library.HeldPermit)[] = [];
+let endSchedule = (): void => {};
 
 const actions = {
   status: () => node.status(),
-  put: (key: string, value: string, options?: library.PutOptions) => node.put(key, value, options),
-  history: (key: string) => node.get(key, { limit: -1 }),
-  keys: () => node.keys(),
-  get: (key: string) => node.get(key),
-  list: (prefix: string) => node.list({ prefix }),
-  delete: (key: string) => node.delete(key),
-  purge: (key: string) => node.purge(key),
-  runs: () => node.runs("ticks"),
-  transaction: (transaction: library.Transaction) => node.transaction(transaction),
+  put: (key: string, value: string, options?: library.PutOptions) =>
+    node.put(key, value, { ...CALL, ...options }),
+  history: (key: string) => node.get(key, { ...CALL, limit: -1 }),
+  keys: () => node.keys(CALL),
+  get: (key: string) => node.get(key, CALL),
+  list: (prefix: string) => node.list({ ...CALL, prefix }),
+  delete: (key: string) => node.delete(key, CALL),
+  purge: (key: string) => node.purge(key, CALL),
+  runs: () => node.runs("ticks", CALL),
+  schedules: () => node.schedules(CALL),
+  pauseSchedule: () => node.pauseSchedule("ticks", CALL),
+  resumeSchedule: () => node.resumeSchedule("ticks", CALL),
+  transaction: (transaction: library.Transaction) => node.transaction(transaction, CALL),
 
   async sendToOwner(key: string, line: string) {
-    const reply = new TextDecoder().decode(
-      await node.sendToOwner(key, line, { timeoutMs: SEND_TIMEOUT_MS }),
-    );
+    const reply = new TextDecoder().decode(await node.sendToOwner(key, line, CALL));
     return JSON.parse(reply) as { owner: string; name: string; token: string };
   },
 
-  send: async (text: string) => new TextDecoder().decode(await node.send(text)),
+  send: async (text: string) => new TextDecoder().decode(await node.send(text, CALL)),
 
   /** Sends the text to the leader letter by letter, and returns the echo. */
   async stream(text: string): Promise<string> {
@@ -93,7 +97,7 @@ const actions = {
 
   /** Acquires and releases a lock. Returns its token. */
   async passLock(name: string): Promise<string> {
-    const held = await node.lock(name, { leaseMs: 5_000 }).acquire();
+    const held = await node.lock(name, { leaseMs: LOCK_LEASE_MS }).acquire();
     await held.release();
     return held.token;
   },
@@ -103,8 +107,12 @@ const actions = {
   },
 
   /** Returns the lock's token. */
-  async lock(name: string, how: "acquire" | "tryAcquire"): Promise<string> {
-    const held = await node.lock(name, { leaseMs: 5_000 })[how]();
+  async lock(
+    name: string,
+    how: "acquire" | "tryAcquire",
+    leaseMs = LOCK_LEASE_MS,
+  ): Promise<string> {
+    const held = await node.lock(name, { leaseMs })[how]();
     claims.push(held);
     return held.token;
   },
@@ -120,11 +128,13 @@ const actions = {
     const parse = (_: string, after: number) =>
       new Date((Math.floor(after / TICK_MS) + 1) * TICK_MS);
     Object.assign(Bun.cron, { parse });
-    node.schedule("ticks", "* * * * *", async ({ time, attempt }) => {
+    endSchedule = node.schedule("ticks", "* * * * *", async ({ time, attempt }) => {
       send({ kind: "run", time: time.getTime(), attempt });
       if (job === "hangs") await new Promise(() => {});
     });
   },
+
+  endSchedule: () => endSchedule(),
 
   /** Starts requests to a server that never responds. They end with the process. */
   startFetches(url: string, count: number): void {

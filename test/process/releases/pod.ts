@@ -2,7 +2,6 @@
 import { dirname, join } from "node:path";
 import type { HedgerowOptions } from "../../../src/index.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
-import { LONG } from "../../kit/long.ts";
 import { freePort } from "../../kit/ports.ts";
 import { until } from "../../kit/wait.ts";
 import { type ClusterStore, POSTGRES, SQLITE, type StoreKind } from "../stores.ts";
@@ -10,32 +9,28 @@ import {
   type Release,
   RELEASE_104A0BD9,
   RELEASE_57A2479A,
-  RELEASE_83E23D28,
+  LAST_RELEASE,
 } from "../../kit/released.ts";
 import type { PodActions, PodEvent, PodMessage, PodRequest } from "./pod-program.ts";
 
 const PROGRAM = join(import.meta.dir, "pod-program.ts");
 const CURRENT_LIBRARY = join(import.meta.dir, "../../../src/index.ts");
 
-/**
- * One release of each stored format that has shards and schedules, and the newest release, on each store that needs no
- * emulator. The short run has each release once.
- */
-export const UPGRADES = [
-  { release: RELEASE_104A0BD9, kind: POSTGRES },
-  { release: RELEASE_57A2479A, kind: POSTGRES },
-  { release: RELEASE_83E23D28, kind: SQLITE },
-  ...(LONG
-    ? [
-        { release: RELEASE_104A0BD9, kind: SQLITE },
-        { release: RELEASE_57A2479A, kind: SQLITE },
-        { release: RELEASE_83E23D28, kind: POSTGRES },
-      ]
-    : []),
-];
+/** Each release that has shards and schedules, on each store that needs no emulator. */
+export const UPGRADES = [RELEASE_104A0BD9, RELEASE_57A2479A, LAST_RELEASE].flatMap((release) =>
+  [POSTGRES, SQLITE].map((kind) => ({ release, kind })),
+);
+
+/** Each order in which two versions follow each other: an update, and a roll-back. */
+export const DIRECTIONS = [
+  ["released", "current"],
+  ["current", "released"],
+] as const;
 
 export type Version = "released" | "current";
-type PodOptions = Pick<HedgerowOptions, "lease" | "shards" | "store">;
+type PodOptions = Pick<HedgerowOptions, "shards" | "store"> & {
+  readonly lease?: string | undefined;
+};
 
 /** A running pod-program.ts. It is killed when the test is over. */
 export class Pod {
@@ -85,6 +80,12 @@ export class Pod {
     await Promise.allSettled(this.#calls.values().map(({ promise }) => promise));
   }
 
+  /** Stops the node, and then ends the process. */
+  async stop(): Promise<void> {
+    await this.call("stop");
+    await this.kill();
+  }
+
   async kill(): Promise<void> {
     this.#child.kill("SIGKILL");
     await this.#child.exited;
@@ -117,7 +118,10 @@ export async function podsOn(kind: StoreKind, release: Release): Promise<StartPo
   return podStarter(store.env, release);
 }
 
-/** Returns a function that starts pods with these environment variables. Released pods run `release`. */
+/**
+ * Returns a function that starts pods with these environment variables. Released pods run `release`. Their default lease
+ * outlasts a stall. With `lease: undefined` a pod takes the lease of its cluster.
+ */
 export async function podStarter(
   env: ClusterStore["env"],
   release = RELEASE_104A0BD9,
@@ -128,7 +132,12 @@ export async function podStarter(
     const library = version === "released" ? released : CURRENT_LIBRARY;
     // With port 0, older releases choose a port long before they listen, and another socket can take it.
     const address = `127.0.0.1:${freePort()}`;
-    const command = [process.execPath, PROGRAM, library, JSON.stringify({ address, ...options })];
+    const command = [
+      process.execPath,
+      PROGRAM,
+      library,
+      JSON.stringify({ address, lease: "60s", ...options }),
+    ];
     const pod = new Pod(version, command, folder, env);
     await pod.ready();
     return pod;
@@ -155,7 +164,7 @@ export function runsOf(...pods: Pick<Pod, "events">[]): Extract<PodEvent, { kind
   return pods.flatMap(({ events }) => events.filter((event) => event.kind === "run"));
 }
 
-/** The history of a key, without the fields that former releases lack. */
+/** The history of a key, without the fields that older releases lack. */
 export async function versionsOf(pod: Pod, key: string) {
   const history = await pod.call("history", key);
   return history.map(({ id, value, leader, timestamp }) => ({ id, value, leader, timestamp }));

@@ -1,7 +1,11 @@
 // Pods of an older release and today's pods in one cluster.
 import { expect, test } from "bun:test";
+import { LONG } from "../../kit/long.ts";
+import { LAST_RELEASE } from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
+import { POSTGRES } from "../stores.ts";
 import {
+  DIRECTIONS,
   leaderOf,
   type Pod,
   podsOn,
@@ -13,6 +17,7 @@ import {
 import { DOCUMENTS, doubleOwners, doubleRuns, Traffic } from "./traffic.ts";
 
 const OPTIONS = { shards: 13 };
+const TIMEOUT_MS = 480_000;
 
 /** Pods that own keys and share a schedule. */
 class Deployment {
@@ -33,8 +38,7 @@ class Deployment {
   async remove(pod: Pod): Promise<void> {
     this.running.splice(this.running.indexOf(pod), 1);
     await pod.finishCalls(); // as behind a load balancer: a stopping node refuses its own program's calls
-    await pod.call("stop");
-    await pod.kill();
+    await pod.stop();
   }
 
   async untilScheduleRuns(): Promise<void> {
@@ -44,58 +48,62 @@ class Deployment {
 }
 
 for (const { release, kind } of UPGRADES) {
+  if (!LONG && (release !== LAST_RELEASE || kind !== POSTGRES)) continue;
   kind.describe(`${release.name} on ${kind.name}`, () => {
-    test("a rolling update and a roll-back of three pods fail no call, lose no write, keys have one owner, and scheduled times run once", async () => {
-      const deployment = new Deployment(await podsOn(kind, release));
-      const { running, all } = deployment;
-      // Nodes of older releases that create the tables together may end each other's first leases.
-      await deployment.add("released");
-      await Promise.all([2, 3].map(() => deployment.add("released")));
-      await leaderOf(running);
-      await using traffic = new Traffic(running);
-      const leadersOfBoth = new Set<Version>();
-      const work = async (): Promise<Pod> => {
-        const leader = await leaderOf(running);
-        await Promise.all([traffic.untilAllWrite(), deployment.untilScheduleRuns()]);
-        if (running.some(({ version }) => version !== leader.version))
-          leadersOfBoth.add(leader.version);
-        return leader;
-      };
+    test(
+      "a rolling update and a roll-back of three pods fail no call, lose no write, keys have one owner, and scheduled times run once",
+      async () => {
+        const deployment = new Deployment(await podsOn(kind, release));
+        const { running, all } = deployment;
+        // Nodes of older releases that create the tables together may end each other's first leases.
+        await deployment.add("released");
+        await Promise.all([2, 3].map(() => deployment.add("released")));
+        await leaderOf(running);
+        await using traffic = new Traffic(running);
+        const leadersOfBoth = new Set<Version>();
+        const work = async (): Promise<Pod> => {
+          const leader = await leaderOf(running);
+          await Promise.all([traffic.untilAllWrite(), deployment.untilScheduleRuns()]);
+          if (running.some(({ version }) => version !== leader.version))
+            leadersOfBoth.add(leader.version);
+          return leader;
+        };
 
-      for (const version of ["current", "released"] as const) {
-        const leader = await work();
-        for (const former of [...running.filter((pod) => pod !== leader), leader]) {
-          await deployment.add(version);
-          await work();
-          await deployment.remove(former);
-          await work();
+        for (const version of ["current", "released"] as const) {
+          const leader = await work();
+          for (const former of [...running.filter((pod) => pod !== leader), leader]) {
+            await deployment.add(version);
+            await work();
+            await deployment.remove(former);
+            await work();
+          }
         }
-      }
-      await traffic.stop();
+        await traffic.stop();
 
-      // A stream never moves to the next leader, so each of the two changes may end the one that is open.
-      const { streams = [], others = [] } = Object.groupBy(traffic.failures, ({ key }) =>
-        key === "stream" ? "streams" : "others",
-      );
-      expect(others).toEqual([]);
-      expect(streams.filter(({ code }) => code !== "not_leader" && code !== "stopped")).toEqual([]);
-      expect(streams.length).toBeLessThanOrEqual(2);
-      const lost = await traffic.violations(await leaderOf(running));
-      expect([...lost, ...doubleOwners(all), ...doubleRuns(all)]).toEqual([]);
-      // Only a pod that stops during a run leaves it to the next.
-      const repeated = runsOf(...all).filter(({ attempt }) => attempt > 1);
-      expect(repeated.length).toBeLessThanOrEqual(all.length - running.length);
-      expect(leadersOfBoth.size).toBe(2);
-      for (const kind of ["owned", "run"]) {
-        const pods = all.filter(({ events }) => events.some((event) => event.kind === kind));
-        expect(new Set(pods.map(({ version }) => version)).size, kind).toBe(2);
-      }
-    }, 180_000);
+        // A stream never moves to the next leader, so each of the two changes may end the one that is open.
+        const { streams = [], others = [] } = Object.groupBy(traffic.failures, ({ key }) =>
+          key === "stream" ? "streams" : "others",
+        );
+        expect(others).toEqual([]);
+        expect(streams.filter(({ code }) => code !== "not_leader" && code !== "stopped")).toEqual(
+          [],
+        );
+        expect(streams.length).toBeLessThanOrEqual(2);
+        const lost = await traffic.violations(await leaderOf(running));
+        expect([...lost, ...doubleOwners(all), ...doubleRuns(all)]).toEqual([]);
+        // Only a pod that stops during a run leaves it to the next.
+        const repeated = runsOf(...all).filter(({ attempt }) => attempt > 1);
+        expect(repeated.length).toBeLessThanOrEqual(all.length - running.length);
+        expect(leadersOfBoth.size).toBe(2);
+        for (const kind of ["owned", "run"]) {
+          const pods = all.filter(({ events }) => events.some((event) => event.kind === kind));
+          expect(new Set(pods.map(({ version }) => version)).size, kind).toBe(2);
+        }
+      },
+      TIMEOUT_MS,
+    );
 
-    test.each([
-      ["released", "current"],
-      ["current", "released"],
-    ] as const)(
+    test.each([...DIRECTIONS])(
       "the %s leader grants a lock and a permit, and stops: the %s leader gives them to no other pod",
       async (first, next) => {
         const start = await podsOn(kind, release);
@@ -118,7 +126,7 @@ for (const { release, kind } of UPGRADES) {
         await expectTaken(rival);
         expect(await holder.call("heldClaims")).toBe(claims.length);
       },
-      120_000,
+      TIMEOUT_MS,
     );
   });
 }

@@ -9,15 +9,17 @@ import { DriverProcess } from "../../interop/client-trial/driver-process.ts";
 import { DRIVERS } from "../../interop/client-trial/drivers.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
-import { RELEASES_TO_RUN } from "../../kit/released.ts";
+import { LONG } from "../../kit/long.ts";
+import { LAST_RELEASE, RELEASES_TO_RUN } from "../../kit/released.ts";
 import { TcpProxy } from "../../kit/tcp-proxy.ts";
+import { until } from "../../kit/wait.ts";
+import { buildDrivers, type DriverCommand, releasedDrivers } from "./drivers.ts";
 
 const TIMEOUT_MS = 300_000;
+const PROGRAM = join(import.meta.dir, "../../../src/main.ts");
 const CALL_MS = 60_000;
 const TOKENS = { rw: "w".repeat(32), ro: "r".repeat(32) } as const;
 const CALLS = 8;
-/** A slow machine may start the calls so far apart that each one travels alone. */
-const MAX_BURSTS = 30;
 /** Calls that come while a response is on its way queue in the client. */
 const RESPONSE_DELAY_MS = 10;
 
@@ -52,13 +54,12 @@ const METHODS = {
 } as const;
 type Method = keyof typeof METHODS;
 
-const commands = new Map<string, readonly string[]>();
+let currentDrivers: DriverCommand[] = [];
 let builds = "";
 
 beforeAll(async () => {
   builds = await mkdtemp(join(tmpdir(), "hedgerow-drivers-"));
-  for (const [name, prepare] of Object.entries(DRIVERS))
-    commands.set(name, await prepare(await mkdtemp(join(builds, name))));
+  currentDrivers = await buildDrivers(DRIVERS, builds);
 }, TIMEOUT_MS);
 afterAll(() => rm(builds, { recursive: true, force: true }));
 
@@ -66,7 +67,7 @@ afterAll(() => rm(builds, { recursive: true, force: true }));
 async function serveWithTokens(folder: string, program: string): Promise<string> {
   const tokens = join(folder, "tokens");
   await writeFile(tokens, `rw ${TOKENS.rw}\nro ${TOKENS.ro}\n`, { mode: 0o600 });
-  const flags = ["--lease", "5s", "--client-token-file", tokens];
+  const flags = ["--client-token-file", tokens];
   const { url } = await serve(folder, flags, [process.execPath, program]);
   const { ok } = await fetch(`${url}/hedgerow.v1.HedgerowService/Put`, {
     method: "POST",
@@ -79,13 +80,13 @@ async function serveWithTokens(folder: string, program: string): Promise<string>
 
 /** Returns the distinct outcomes of each method's calls. The first is alone, and for the others the client tries a batch. */
 async function outcomesOf(
-  name: string,
+  [name, program]: DriverCommand,
   host: string,
   access: Access,
 ): Promise<Record<string, string>> {
   await using proxy = await TcpProxy.before(host);
   proxy.responseDelayMs = RESPONSE_DELAY_MS;
-  const command = ["env", `DRIVER_TOKEN=${TOKENS[access]}`, ...(commands.get(name) ?? [])];
+  const command = ["env", `DRIVER_TOKEN=${TOKENS[access]}`, ...program];
   await using driver = new DriverProcess(command, "a", [proxy]);
   const call = async (method: Method): Promise<string> => {
     const request = METHODS[method].requestOf(crypto.randomUUID());
@@ -100,20 +101,23 @@ async function outcomesOf(
   const outcomes: Record<string, string> = {};
   for (const method of Object.keys(METHODS) as Method[]) {
     const seen = new Set([await call(method)]);
-    let bursts = 0;
-    do {
-      if (bursts++ === MAX_BURSTS)
-        throw new Error(`${name} has sent no batch with ${method}: ${[...seen]}`);
+    // A slow machine may start the calls so far apart that each one travels alone.
+    await until(`${name} sends a batch with ${method}`, async () => {
       for (const outcome of await Promise.all(Array.from({ length: CALLS }, () => call(method))))
         seen.add(outcome);
-    } while (!tried.has(METHODS[method].kind));
+      return tried.has(METHODS[method].kind);
+    });
     outcomes[method] = [...seen].join();
   }
   return outcomes;
 }
 
 /** `lacks`: whether the node lacks a method of the client API. */
-async function expectOutcomes(host: string, lacks: (method: string) => boolean): Promise<void> {
+async function expectOutcomes(
+  host: string,
+  lacks: (method: string) => boolean,
+  drivers = currentDrivers,
+): Promise<void> {
   // 3ca1cb9 calls an unknown method `not_found`.
   const outcomeOf = (method: string): string =>
     lacks(method) ? expect.stringMatching(/^not_(supported|found)$/) : "ok";
@@ -133,13 +137,14 @@ async function expectOutcomes(host: string, lacks: (method: string) => boolean):
       Lock: "forbidden",
     },
   });
-  const check = async (name: string): Promise<void> => {
+  const check = async (driver: DriverCommand): Promise<void> => {
+    const [name] = driver;
     for (const access of ["rw", "ro"] as const)
-      expect(await outcomesOf(name, host, access), `${name}, ${access}`).toEqual(
+      expect(await outcomesOf(driver, host, access), `${name}, ${access}`).toEqual(
         expectedOf(name)[access],
       );
   };
-  await Promise.all([...commands.keys()].map(check));
+  await Promise.all(drivers.map(check));
 }
 
 test.each(RELEASES_TO_RUN)(
@@ -153,16 +158,27 @@ test.each(RELEASES_TO_RUN)(
   TIMEOUT_MS,
 );
 
-test.each([
-  ["passes batches", null],
+test(
+  `at a current node, concurrent calls of each client of ${LAST_RELEASE.name} succeed, and a read-only token only reads`,
+  async () => {
+    const folder = await temporaryFolder();
+    const drivers = await releasedDrivers(LAST_RELEASE, "client-trial", folder);
+    await expectOutcomes(await serveWithTokens(folder, PROGRAM), () => false, drivers);
+  },
+  TIMEOUT_MS,
+);
+
+const PROXIES: [string, number | null][] = [
   ["refuses batches with 404", 404],
   ["refuses batches with 413", 413],
-])(
+  ["passes batches", null],
+];
+
+test.each(LONG ? PROXIES : PROXIES.slice(0, 1))(
   "behind a proxy that %s, concurrent calls of each client end as single calls do, also with a read-only token",
   async (_, status) => {
-    const program = join(import.meta.dir, "../../../src/main.ts");
     await using proxy = await BatchProxy.before(
-      await serveWithTokens(await temporaryFolder(), program),
+      await serveWithTokens(await temporaryFolder(), PROGRAM),
     );
     proxy.refuse = ({ isBatch }) => (isBatch ? status : null);
     await expectOutcomes(proxy.host, () => false);

@@ -47,7 +47,7 @@ test.each(RUNTIMES)(
         .replace('{ Hedgerow } from "hedgerow"', '{ attach } from "hedgerow/client"')
         .replace(/Hedgerow\.start.*/, `attach("${url}");\n${CLOSE_AT_SIGTERM}`),
     );
-    await using cluster = connect(url);
+    await using cluster = connect(url, { timeoutMs: 60_000 });
     for (const order of ["1", "2"]) {
       const program = start();
       const { id } = await cluster.put("orders/acme", order);
@@ -67,7 +67,7 @@ test.each(RUNTIMES)(
       command,
       (url) => `import { attach } from "hedgerow/client";
         const node = await attach("${url}", {
-          onKey: (_, { key }) => node.sendToOwner(key, "", { timeoutMs: 1000 }).catch((error) => error.code),
+          onKey: (_, { key }) => node.sendToOwner(key, "", { timeoutMs: 60000 }).catch((error) => error.code),
         });
         ${CLOSE_AT_SIGTERM}`,
     );

@@ -5,7 +5,7 @@ import { CASES } from "../../kit/cluster-suite/cases.ts";
 import { NETWORK_CASES, type NetworkTargets } from "../../kit/cluster-suite/network-cases.ts";
 import { allOk } from "../../kit/cluster-suite/run-cases.ts";
 import { SuiteCluster } from "../../kit/cluster-suite/suite-cluster.ts";
-import { Project } from "./package-kit.ts";
+import { Project, TIMEOUT_MS } from "./package-kit.ts";
 
 // The suite of `connect` on Node and Deno, with the package's generated files.
 
@@ -48,18 +48,22 @@ for (const node of NODES) {
   ] as const)(
     `on Node ${version} as %s all cases pass, and the process ends by itself`,
     async (_, format) => expect(await runSuite(format, node)).toEqual(ALL_OK),
-    120_000,
+    TIMEOUT_MS,
   );
 }
 
 for (const deno of DENOS) {
-  test("on Deno all cases pass, except that the option tls is refused", async () => {
-    const flags = ["run", "--allow-all", "--node-modules-dir=manual"];
-    expect(await runSuite("esm", "env", "DENO_NO_UPDATE_CHECK=1", deno, ...flags)).toEqual({
-      ...ALL_OK,
-      "with TLS a client needs the authority and a token": expect.stringContaining(
-        "tls works only on Node and Bun",
-      ),
-    });
-  }, 120_000);
+  test(
+    "on Deno all cases pass, except that the option tls is refused",
+    async () => {
+      const flags = ["run", "--allow-all", "--node-modules-dir=manual"];
+      expect(await runSuite("esm", "env", "DENO_NO_UPDATE_CHECK=1", deno, ...flags)).toEqual({
+        ...ALL_OK,
+        "with TLS a client needs the authority and a token": expect.stringContaining(
+          "tls works only on Node and Bun",
+        ),
+      });
+    },
+    TIMEOUT_MS,
+  );
 }

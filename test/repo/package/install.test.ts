@@ -8,7 +8,7 @@ import { startDev, startProcess } from "../../kit/cli/serve-kit.ts";
 import { LONG } from "../../kit/long.ts";
 import { until } from "../../kit/wait.ts";
 import { serving } from "../../unit/client/client-kit.ts";
-import { commit, pack, Project } from "./package-kit.ts";
+import { commit, pack, Project, TIMEOUT_MS } from "./package-kit.ts";
 
 // Installs the package in an empty folder, as users do.
 
@@ -134,7 +134,7 @@ test.each(INSTALLS)(
       said: expect.stringContaining(`Error: ${NEEDS_BUN}`),
     });
   },
-  120_000,
+  TIMEOUT_MS,
 );
 
 test("the packed file has everything for the exports, and no test", async () => {

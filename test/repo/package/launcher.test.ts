@@ -9,7 +9,7 @@ import { testFolder } from "../../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
-const TIMEOUT_MS = 180_000;
+const TIMEOUT_MS = 600_000;
 const FETCHING = `hedgerow: fetching Bun ${PINNED_BUN.version} with npm, once, into `;
 
 /** The command is a link, as npm installs it. */

@@ -5,7 +5,10 @@ import { name, version } from "../../../package.json";
 import { atEnd } from "../../kit/at-end.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
-const TIMEOUT_MS = 100_000;
+/** Limit of a command, which may install or compile on a busy machine. */
+const COMMAND_MS = 300_000;
+/** Limit of a test that runs such commands. */
+export const TIMEOUT_MS = 2 * COMMAND_MS;
 
 /** Packs the package into a folder. Returns the path of the file. */
 export async function pack(folder: string): Promise<string> {
@@ -66,7 +69,7 @@ export class Project {
       stdin: "ignore",
       stdout: "pipe",
       stderr: "pipe",
-      timeout: TIMEOUT_MS,
+      timeout: COMMAND_MS,
     });
     const texts = [new Response(child.stdout).text(), new Response(child.stderr).text()];
     return { code: await child.exited, said: (await Promise.all(texts)).join("") };

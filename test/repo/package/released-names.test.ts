@@ -1,9 +1,9 @@
-// Names of former releases, which users have in their programs, commands and alerts.
+// Names of older releases, which users have in their programs, commands and alerts.
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { sourcesOf } from "../house/sources.ts";
-import { RELEASES } from "../../kit/released.ts";
+import { RELEASES, RELEASES_WITH_CLIENTS } from "../../kit/released.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
 /** Files that have another path today than in some releases. */
@@ -71,5 +71,40 @@ describe.each(RELEASES)("$name", (release) => {
     const breaking = [join(ROOT, "node_modules/.bin/buf"), "breaking"];
     const child = Bun.spawnSync([...breaking, "--against", join(folder, "proto")], { cwd: ROOT });
     expect([child.exitCode, `${child.stdout}${child.stderr}`]).toEqual([0, ""]);
+  });
+});
+
+/** Names in the `__all__` of a Python module, and its public functions and methods. */
+const pythonNamesOf = (text: string) => [
+  ...(/^__all__ = \[.*?\]/ms.exec(text)?.[0].match(/"\w+"/g) ?? []),
+  ...(text.match(/\bdef [a-z]\w*/g) ?? []),
+];
+
+/** Exported types, functions and errors of a Go file, and the exported methods of its exported types. */
+const goNamesOf = (text: string) =>
+  Array.from(
+    text.matchAll(/^(?:type |func (?:\(\w+ \*?([A-Z]\w*)\) )?|\t(?=Err\w+ +=))([A-Z]\w*)/gm),
+    ([, receiver = "", name]) => `${receiver}.${name}`,
+  );
+
+describe.each(RELEASES_WITH_CLIENTS)("$name", (release) => {
+  test.each([
+    [
+      "Python",
+      /^clients\/python\/src\/hedgerow\/(__init__|_?(async_)?cluster|_attach\/(async_)?cluster|testing)\.py$/,
+      pythonNamesOf,
+    ],
+    ["Go", /^clients\/go\/(hedgerowtest\/)?\w+(?<!_test)\.go$/, goNamesOf],
+  ] as const)("all public names of the client for %s still exist", async (_, paths, namesOf) => {
+    const isPublic = (path: string) => paths.test(path);
+    const released = release
+      .files("clients")
+      .filter(isPublic)
+      .flatMap((path) => namesOf(release.text(path)));
+    expect(released.length).toBeGreaterThan(50);
+    const files = [...new Bun.Glob("clients/{go,python/src}/**").scanSync(ROOT)].filter(isPublic);
+    const texts = await Promise.all(files.map((path) => Bun.file(join(ROOT, path)).text()));
+    const today = new Set(texts.flatMap(namesOf));
+    expect(released.filter((name) => !today.has(name))).toEqual([]);
   });
 });

@@ -1,11 +1,10 @@
-// Programs that users wrote for former releases. They must compile against today's declarations.
+// Programs that users wrote for older releases. They must compile against today's declarations.
 import { expect } from "bun:test";
 import {
   RELEASE_3CA1CB9,
   RELEASE_104A0BD9,
   RELEASE_57A2479A,
-  RELEASE_83E23D28,
-  RELEASE_C50DFAC6,
+  RELEASE_91C23CB3,
   type Release,
 } from "../../kit/released.ts";
 
@@ -28,14 +27,25 @@ declare const code: ReleasedCode;
 export const todaysCode: today.ErrorCode = code;
 `;
 
+/** The same for the functions of a release that has attached processes and test nodes. */
+const CLIENT_SUBSTITUTION = `
+import * as client from "hedgerow/client";
+import * as testing from "hedgerow/testing";
+import type * as releasedClient from "./client.js";
+import type * as releasedTesting from "./testing.js";
+
+export const connect: typeof releasedClient.connect = client.connect;
+export const attach: typeof releasedClient.attach = client.attach;
+export const testNodes: typeof releasedTesting = testing;
+`;
+
 /** Programs and the files that they import, by path. */
 export function releasedPrograms(): Record<string, string> {
   const examples = [
     ...examplesOf(RELEASE_3CA1CB9, ["README.md"], 4),
     ...examplesOf(RELEASE_104A0BD9, ["README.md", ...RELEASE_104A0BD9.files("docs")], 20),
     ...examplesOf(RELEASE_57A2479A, ["README.md", ...RELEASE_57A2479A.files("docs")], 28),
-    ...examplesOf(RELEASE_C50DFAC6, ["README.md", ...RELEASE_C50DFAC6.files("docs")], 18),
-    ...examplesOf(RELEASE_83E23D28, ["README.md", ...RELEASE_83E23D28.files("docs")], 18),
+    ...examplesOf(RELEASE_91C23CB3, ["README.md", ...RELEASE_91C23CB3.files("docs")], 15),
   ];
   return {
     ...Object.fromEntries(examples.map((text, i) => [`released/example-${i}.ts`, text])),
@@ -44,8 +54,9 @@ export function releasedPrograms(): Record<string, string> {
         'export { type ErrorCode as E, HedgerowError as H, type LeaderHint as L, type LostRecords as a } from "hedgerow";',
     }),
     ...clusterSubstitutionOf(RELEASE_57A2479A),
-    ...clusterSubstitutionOf(RELEASE_C50DFAC6),
-    ...clusterSubstitutionOf(RELEASE_83E23D28),
+    ...clusterSubstitutionOf(RELEASE_91C23CB3),
+    [`${RELEASE_91C23CB3.name}/testing.d.ts`]: declarationsOf(RELEASE_91C23CB3, "testing.d.ts"),
+    [`${RELEASE_91C23CB3.name}/client-substitution.ts`]: CLIENT_SUBSTITUTION,
   };
 }
 

@@ -9,13 +9,14 @@ import {
   RELEASE_3CA1CB9,
   RELEASE_104A0BD9,
   RELEASE_57A2479A,
-  RELEASE_83E23D28,
-  RELEASE_C50DFAC6,
+  RELEASE_91C23CB3,
+  RELEASES_TO_RUN,
   type Release,
 } from "../../kit/released.ts";
-import { Project } from "./package-kit.ts";
+import { Project, TIMEOUT_MS } from "./package-kit.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
+const LEASE = "60s";
 const STORE = 'store: "sqlite:./hedgerow.db",';
 
 /** Each release with the page that has its tour of the library, and a line that the tour prints. */
@@ -23,8 +24,7 @@ const TOURS: readonly (readonly [release: Release, page: string, line: string])[
   [RELEASE_3CA1CB9, "README.md", "permit of ADDRESS"],
   [RELEASE_104A0BD9, "docs/LIBRARY.md", "one of three permits: exports"],
   [RELEASE_57A2479A, "docs/LIBRARY.md", "one of three permits: exports"],
-  [RELEASE_C50DFAC6, "docs/reference/library.md", "one of three permits: exports"],
-  [RELEASE_83E23D28, "docs/reference/library.md", "one of three permits: exports"],
+  [RELEASE_91C23CB3, "docs/reference/library.md", "one of three permits: exports"],
 ];
 
 /** Output of a page's first example, with ADDRESS and TIME instead of addresses and times. */
@@ -34,8 +34,10 @@ async function runExample(project: Project, page: string, library: string): Prom
   const folder = `program-${Bun.randomUUIDv7()}`;
   await mkdir(join(project.folder, folder, "node_modules"), { recursive: true });
   await symlink(library, join(project.folder, folder, "node_modules/hedgerow"));
-  const anyPort = example.replace(STORE, `${STORE} address: "127.0.0.1:${freePort()}",`);
-  await project.write(`${folder}/program.ts`, anyPort);
+  const program = example
+    .replace(/lease: "\w+",/, "")
+    .replace(STORE, `${STORE} lease: "${LEASE}", address: "127.0.0.1:${freePort()}",`);
+  await project.write(`${folder}/program.ts`, program);
   const output = await project.run(process.execPath, `${folder}/program.ts`);
   return output
     .replace(/127\.0\.0\.1:\d+/g, "ADDRESS")
@@ -47,10 +49,11 @@ async function runExample(project: Project, page: string, library: string): Prom
 describe.each(TOURS.map((tour) => [tour[0].name, ...tour] as const))(
   "%s",
   (_, release, page, line) => {
-    test.each([
+    const cases = [
       ["today's library works beside a released node, on its data", "released"],
       ["the released library works beside today's node, on its data", "today's"],
-    ])(
+    ];
+    test.each(RELEASES_TO_RUN.includes(release) ? cases : cases.slice(0, 1))(
       "%s",
       async (_name, version) => {
         const project = await Project.create();
@@ -59,19 +62,19 @@ describe.each(TOURS.map((tour) => [tour[0].name, ...tour] as const))(
         const [program, other] = version === "released" ? [released, today] : [today, released];
         const [place] = freePlaces(1) as [FreePlace];
         const within = { ...place, within: [process.execPath] };
-        const node = new Node(project.folder, within, ["--lease", "10s"], program, {});
+        const node = new Node(project.folder, within, ["--lease", LEASE], program, {});
         atEnd(async () => {
           node.signal("SIGKILL");
           await node.exited();
         });
         node.start();
-        await until("it leads", async () => (await node.status())?.isLeader === true, 20_000);
+        await until("it leads", async () => (await node.status())?.isLeader === true);
         const libraryOf = (path: string) => dirname(dirname(path));
         const expected = await runExample(project, release.text(page), libraryOf(program));
         expect(expected).toContain(line);
         expect(await runExample(project, release.text(page), libraryOf(other))).toEqual(expected);
       },
-      60_000,
+      TIMEOUT_MS,
     );
   },
 );

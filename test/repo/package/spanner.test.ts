@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
-import { pack, Project } from "./package-kit.ts";
+import { pack, Project, TIMEOUT_MS } from "./package-kit.ts";
 
 const PROGRAM = `
 import { Hedgerow } from "hedgerow";
 async function main(store) {
-  await using node = await Hedgerow.start({ store, address: "127.0.0.1:0" });
+  await using node = await Hedgerow.start({ store, address: "127.0.0.1:0", lease: "60s" });
   await node.put("key", "value");
   console.log((await node.get("key"))[0].value);
 }
@@ -29,23 +29,31 @@ async function compile(project: Project, ...flags: string[]): Promise<string> {
   return "./program";
 }
 
-test("a compiled program includes Spanner's client", async () => {
-  const project = await projectWith();
-  const program = await compile(project, "--minify", "--bytecode");
-  expect(await project.run(program, "sqlite:a.db")).toBe("value\n");
-  expect((await project.try([program, SPANNER], NOBODY)).said).toContain("cannot be reached");
-}, 60_000);
+test(
+  "a compiled program includes Spanner's client",
+  async () => {
+    const project = await projectWith();
+    const program = await compile(project, "--minify", "--bytecode");
+    expect(await project.run(program, "sqlite:a.db")).toBe("value\n");
+    expect((await project.try([program, SPANNER], NOBODY)).said).toContain("cannot be reached");
+  },
+  TIMEOUT_MS,
+);
 
-test("without optional dependencies only Spanner fails, and the error has the command to add it", async () => {
-  const project = await projectWith("--omit=optional");
-  const source = [process.execPath, "program.ts"];
-  expect(await project.run(...source, "sqlite:a.db")).toBe("value\n");
-  const program = await compile(project);
-  expect(await project.run(program, "sqlite:b.db")).toBe("value\n");
-  expect((await project.try([program, SPANNER])).said).toMatch(ADD_CLIENT);
+test(
+  "without optional dependencies only Spanner fails, and the error has the command to add it",
+  async () => {
+    const project = await projectWith("--omit=optional");
+    const source = [process.execPath, "program.ts"];
+    expect(await project.run(...source, "sqlite:a.db")).toBe("value\n");
+    const program = await compile(project);
+    expect(await project.run(program, "sqlite:b.db")).toBe("value\n");
+    expect((await project.try([program, SPANNER])).said).toMatch(ADD_CLIENT);
 
-  const { said } = await project.try([...source, SPANNER]);
-  const [, , ...words] = ADD_CLIENT.exec(said)?.[1]?.split(" ") ?? [];
-  await project.run(process.execPath, "add", "--prefer-offline", ...words);
-  expect((await project.try([...source, SPANNER], NOBODY)).said).toContain("cannot be reached");
-}, 60_000);
+    const { said } = await project.try([...source, SPANNER]);
+    const [, , ...words] = ADD_CLIENT.exec(said)?.[1]?.split(" ") ?? [];
+    await project.run(process.execPath, "add", "--prefer-offline", ...words);
+    expect((await project.try([...source, SPANNER], NOBODY)).said).toContain("cannot be reached");
+  },
+  TIMEOUT_MS,
+);

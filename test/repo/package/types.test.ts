@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { LONG } from "../../kit/long.ts";
-import { type Outcome, pack, Project } from "./package-kit.ts";
+import { type Outcome, pack, Project, TIMEOUT_MS } from "./package-kit.ts";
 import { releasedPrograms } from "./released-programs.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
@@ -28,63 +28,71 @@ await createClient({ addresses: "" }).get({ kee: "k" });
 `;
 
 const NEWEST = join(ROOT, "node_modules/.bin/tsc");
-const FORMER = { "5.4": "5.4.5", "5.8": "5.8.3", "6.0": "6.0.3" };
+const FORMER = { "5.4": "5.4.5", ...(LONG && { "5.8": "5.8.3", "6.0": "6.0.3" }) };
 const compilerOf = (version: string) => `node_modules/typescript-${version}/bin/tsc`;
 const BOTH = ["library.ts", "client.ts", "common.cts"];
 
-test("strict programs pass the type check of old and new compilers", async () => {
-  const project = await Project.create();
-  const compilers = Object.entries(FORMER).map(
-    ([version, exact]) => `typescript-${version}@npm:typescript@${exact}`,
-  );
-  const file = await pack(project.folder);
-  const add = [process.execPath, "add", "--prefer-offline", "--omit=optional"];
-  await project.run(...add, file, ...compilers);
-  const page = await Bun.file(join(ROOT, "docs/reference/library.md")).text();
-  const [, example = ""] = /```ts\n(.*?)```/s.exec(page) ?? [];
-  await project.write("library.ts", example);
-  await project.write("client.ts", CLIENT);
-  await project.write("common.cts", COMMON_JS);
-  await project.write("wrong.ts", WRONG);
+test(
+  "strict programs pass the type check of old and new compilers, and so do the programs of each release",
+  async () => {
+    const project = await Project.create();
+    const compilers = Object.entries(FORMER).map(
+      ([version, exact]) => `typescript-${version}@npm:typescript@${exact}`,
+    );
+    const file = await pack(project.folder);
+    const add = [process.execPath, "add", "--prefer-offline", "--omit=optional"];
+    await project.run(...add, file, ...compilers);
+    const page = await Bun.file(join(ROOT, "docs/reference/library.md")).text();
+    const [, example = ""] = /```ts\n(.*?)```/s.exec(page) ?? [];
+    await project.write("library.ts", example);
+    await project.write("client.ts", CLIENT);
+    await project.write("common.cts", COMMON_JS);
+    await project.write("wrong.ts", WRONG);
 
-  let checks = 0;
-  const check = async (compiler: string, files: readonly string[], more = {}): Promise<Outcome> => {
-    const user = { strict: true, target: "es2022", module: "nodenext", types: [], noEmit: true };
-    // The compiler's own declarations are not part of the package, and take most of the time.
-    const compilerOptions = { ...user, skipDefaultLibCheck: true, ...more };
-    const path = `tsconfig.${++checks}.json`;
-    await project.write(path, JSON.stringify({ compilerOptions, files }));
-    return project.try([compiler, "--project", path]);
-  };
-  const fine = { code: 0, said: "" };
-  expect(await check(NEWEST, BOTH)).toEqual(fine);
-  // The client needs the declarations of @bufbuild/protobuf, which require 5.7.
-  expect(await check(compilerOf("5.4"), ["library.ts"])).toEqual(fine);
-  if (LONG) {
-    const node10 = { module: "esnext", moduleResolution: "node", skipLibCheck: true };
-    expect(await check(compilerOf("5.4"), BOTH, node10)).toEqual(fine);
-    expect(await check(compilerOf("5.8"), BOTH)).toEqual(fine);
-    expect(await check(compilerOf("6.0"), BOTH)).toEqual(fine);
-  }
+    let checks = 0;
+    const check = async (
+      compiler: string,
+      files: readonly string[],
+      more = {},
+    ): Promise<Outcome> => {
+      const user = { strict: true, target: "es2022", module: "nodenext", types: [], noEmit: true };
+      // The compiler's own declarations are not part of the package, and take most of the time.
+      const compilerOptions = { ...user, skipDefaultLibCheck: true, ...more };
+      const path = `tsconfig.${++checks}.json`;
+      await project.write(path, JSON.stringify({ compilerOptions, files }));
+      return project.try([compiler, "--project", path]);
+    };
+    const fine = { code: 0, said: "" };
+    expect(await check(NEWEST, BOTH)).toEqual(fine);
+    // The client needs the declarations of @bufbuild/protobuf, which require 5.7.
+    expect(await check(compilerOf("5.4"), ["library.ts"])).toEqual(fine);
+    if (LONG) {
+      const node10 = { module: "esnext", moduleResolution: "node", skipLibCheck: true };
+      expect(await check(compilerOf("5.4"), BOTH, node10)).toEqual(fine);
+      expect(await check(compilerOf("5.8"), BOTH)).toEqual(fine);
+      expect(await check(compilerOf("6.0"), BOTH)).toEqual(fine);
+    }
 
-  const released = Object.entries(releasedPrograms());
-  await Promise.all(released.map((file) => project.write(...file)));
-  // These programs also use the globals of Bun.
-  const onBun = {
-    lib: ["esnext"],
-    types: ["bun"],
-    typeRoots: [join(ROOT, "node_modules/@types")],
-    skipLibCheck: true,
-  };
-  expect(
-    await check(
-      NEWEST,
-      released.map(([name]) => name),
-      onBun,
-    ),
-  ).toEqual(fine);
+    const released = Object.entries(releasedPrograms());
+    await Promise.all(released.map((file) => project.write(...file)));
+    // These programs also use the globals of Bun.
+    const onBun = {
+      lib: ["esnext"],
+      types: ["bun"],
+      typeRoots: [join(ROOT, "node_modules/@types")],
+      skipLibCheck: true,
+    };
+    expect(
+      await check(
+        NEWEST,
+        released.map(([name]) => name),
+        onBun,
+      ),
+    ).toEqual(fine);
 
-  const { said } = await check(NEWEST, ["wrong.ts"]);
-  expect(said).toContain("'Hedgerow' is not assignable to type 'number'");
-  expect(said).toContain("'kee' does not exist");
-}, 120_000);
+    const { said } = await check(NEWEST, ["wrong.ts"]);
+    expect(said).toContain("'Hedgerow' is not assignable to type 'number'");
+    expect(said).toContain("'kee' does not exist");
+  },
+  TIMEOUT_MS,
+);

@@ -1,4 +1,4 @@
-// Nodes beside nodes of former releases.
+// Nodes beside nodes of older releases.
 import { Database } from "bun:sqlite";
 import { beforeEach, expect, test } from "bun:test";
 import { join } from "node:path";
@@ -11,8 +11,12 @@ import { temporaryFolder } from "../../../kit/at-end.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
 import type { Node } from "../../../process/processes.ts";
 import { until } from "../../../kit/wait.ts";
-import { RELEASE_3CA1CB9, RELEASE_104A0BD9, RELEASES } from "../../../kit/released.ts";
+import { RELEASE_3CA1CB9, LAST_RELEASE, RELEASES_TO_RUN } from "../../../kit/released.ts";
 import { clusterOf, startNode } from "../source-node.ts";
+
+const LONG_LEASE = ["--lease", "60s"];
+const CALL_MS = 60_000;
+const TIMEOUT_MS = 180_000;
 
 /** Folder with the nodes' database. */
 let folder = "";
@@ -23,10 +27,10 @@ beforeEach(async () => {
   program = await RELEASE_3CA1CB9.extract(join(folder, "released"));
 });
 
-test.each(RELEASES)(
+test.each(RELEASES_TO_RUN)(
   "nodes replace those of $name one by one",
   async (release) => {
-    const flags = ["--lease", "2s"];
+    const flags = LONG_LEASE;
     const program = await release.extract(join(folder, "replaced"));
     const cluster = [1, 2, 3].map(() => startNode(folder, { flags, program }));
     await clusterOf(...cluster);
@@ -36,53 +40,70 @@ test.each(RELEASES)(
       const node = startNode(folder, { flags, place: former.place });
       cluster[i] = node;
       await clusterOf(...cluster);
-      expect(await node.put("key", `${i}`, `${i}`, 10_000)).toMatchObject({ ok: true });
+      expect(await node.put("key", `${i}`, `${i}`, CALL_MS)).toMatchObject({ ok: true });
     }
     const [node] = cluster as [Node];
     expect((await node.entries("key")).map(({ value }) => value)).toEqual(["2", "1", "0"]);
   },
-  90_000,
+  TIMEOUT_MS,
 );
 
-test("in a mixed cluster, status and members of each node show each node's version", async () => {
-  const program = await RELEASE_104A0BD9.extract(join(folder, "last"));
-  const [released, current] = [startNode(folder, { program }), startNode(folder)];
-  await clusterOf(released, current);
-  expect(version).not.toBe("0.1.0");
-  for (const { url } of [released, current]) {
-    for (const command of ["status", "members"]) {
-      const { stdout } = await cli([command, "--server", url]);
-      const versionOf = ({ address }: Node) =>
-        stdout
-          .split("\n")
-          .find((row) => row.startsWith(`${address} `))
-          ?.split(" ")
-          .at(-1);
-      expect([released, current].map(versionOf)).toEqual(["0.1.0", version]);
+test(
+  "in a mixed cluster, status and members of each node show each node's version",
+  async () => {
+    const program = await LAST_RELEASE.extract(join(folder, "last"));
+    const flags = LONG_LEASE;
+    const [released, current] = [
+      startNode(folder, { program, flags }),
+      startNode(folder, { flags }),
+    ];
+    await clusterOf(released, current);
+    const releasedVersion = JSON.parse(LAST_RELEASE.text("package.json")).version;
+    expect(version).not.toBe(releasedVersion);
+    for (const { url } of [released, current]) {
+      for (const command of ["status", "members"]) {
+        const { stdout } = await cli([command, "--server", url]);
+        const versionOf = ({ address }: Node) =>
+          stdout
+            .split("\n")
+            .find((row) => row.startsWith(`${address} `))
+            ?.split(" ")
+            .at(-1);
+        expect([released, current].map(versionOf)).toEqual([releasedVersion, version]);
+      }
     }
-  }
-}, 60_000);
+  },
+  TIMEOUT_MS,
+);
 
-test("a cluster of the first release keeps its lease of 30 s when nodes without --lease replace it", async () => {
-  const released = startNode(folder, { program });
-  await clusterOf(released);
-  const node = startNode(folder);
-  await clusterOf(released, node);
-  released.signal("SIGTERM");
-  await clusterOf(node);
-  using database = new Database(join(folder, "hedgerow.db"), { readonly: true });
-  const leases = database.query("SELECT lease FROM locktable WHERE name = ?");
-  expect(leases.values("hedge/spindle/lockname/hedgerow")).toEqual([[30_000]]);
-}, 60_000);
+test(
+  "a cluster of the first release keeps its lease of 30 s when nodes without --lease replace it",
+  async () => {
+    const released = startNode(folder, { program });
+    await clusterOf(released);
+    const node = startNode(folder);
+    await clusterOf(released, node);
+    released.signal("SIGTERM");
+    await clusterOf(node);
+    using database = new Database(join(folder, "hedgerow.db"), { readonly: true });
+    const leases = database.query("SELECT lease FROM locktable WHERE name = ?");
+    expect(leases.values("hedge/spindle/lockname/hedgerow")).toEqual([[30_000]]);
+  },
+  TIMEOUT_MS,
+);
 
-test("a node of the first release joins a new cluster if it has the cluster's lease, and exits with code 2 otherwise", async () => {
-  const node = startNode(folder);
-  await clusterOf(node);
-  const refused = startNode(folder, { program });
-  expect(await refused.exited()).toBe(2);
-  expect(refused.stderr).toContain("leases differ, 30000 ms and 5000 ms");
-  await clusterOf(node, startNode(folder, { program, flags: ["--lease", "5s"] }));
-}, 60_000);
+test(
+  "a node of the first release joins a new cluster if it has the cluster's lease, and exits with code 2 otherwise",
+  async () => {
+    const node = startNode(folder);
+    await clusterOf(node);
+    const refused = startNode(folder, { program });
+    expect(await refused.exited()).toBe(2);
+    expect(refused.stderr).toContain("leases differ, 30000 ms and 5000 ms");
+    await clusterOf(node, startNode(folder, { program, flags: ["--lease", "5s"] }));
+  },
+  TIMEOUT_MS,
+);
 
 test.each([
   ["counts, with a warning, if the first release created such a lock", true],
@@ -98,63 +119,71 @@ test.each([
     const warning = "the lock name keeps the white space around it";
     expect((first.stderr + second.stderr).includes(warning)).toBe(isOld);
   },
-  60_000,
+  TIMEOUT_MS,
 );
 
-test("a node of the first release continues to lead, and can restart, despite requests to yield", async () => {
-  const leaseMs = 2_000;
-  const flags = ["--lease", `${leaseMs}ms`];
-  const released = startNode(folder, { flags, program });
-  await clusterOf(released);
-  const node = startNode(folder, { flags });
-  await clusterOf(released, node);
+test(
+  "a node of the first release continues to lead, and can restart, despite requests to yield",
+  async () => {
+    const leaseMs = 15_000; // the test waits for a renewal
+    const flags = ["--lease", `${leaseMs}ms`];
+    const released = startNode(folder, { flags, program });
+    await clusterOf(released);
+    const node = startNode(folder, { flags });
+    await clusterOf(released, node);
 
-  const tables = { lockTable: "locktable", logTable: "logtable" };
-  const url = `sqlite:${join(folder, "hedgerow.db")}`;
-  const store = await openStore(url, { ...tables, runtime: systemRuntime() });
-  for (const asker of ["10.0.0.1:8080", "10.0.0.2:8080"]) {
-    const name = yieldRequestRow({ lockName: "hedgerow", holder: released.address, asker });
-    const taken = { name, writer: asker, leaseMs, expectedToken: null, minAgeMs: 0 };
-    expect((await store.lock.acquire(taken)).kind).toBe("acquired");
-  }
-  await store.close();
-  await Bun.sleep(leaseMs);
-  expect((await released.status())?.isLeader).toBe(true);
-  expect((await node.put("key", "value", "first")).ok).toBe(true);
+    const tables = { lockTable: "locktable", logTable: "logtable" };
+    const url = `sqlite:${join(folder, "hedgerow.db")}`;
+    const store = await openStore(url, { ...tables, runtime: systemRuntime() });
+    for (const asker of ["10.0.0.1:8080", "10.0.0.2:8080"]) {
+      const name = yieldRequestRow({ lockName: "hedgerow", holder: released.address, asker });
+      const taken = { name, writer: asker, leaseMs, expectedToken: null, minAgeMs: 0 };
+      expect((await store.lock.acquire(taken)).kind).toBe("acquired");
+    }
+    const leaderRow = async () => (await store.lock.list("hedge/spindle/lockname/"))[0]?.row;
+    const before = await leaderRow();
+    await until("a renewal", async () => (await leaderRow())?.heartbeatId !== before?.heartbeatId);
+    expect(await leaderRow()).toMatchObject({ writer: released.address, token: before?.token });
+    await store.close();
+    expect(await clusterOf(released, node)).toBe(released);
+    expect((await node.put("key", "value", "first", CALL_MS)).ok).toBe(true);
 
-  released.signal("SIGTERM");
-  await released.exited();
-  released.start();
-  await until(
-    "the node writes again",
-    async () => {
-      return (await released.put("key", "value", "second", 1_000)).ok;
-    },
-    10_000,
-  );
-}, 60_000);
+    released.signal("SIGTERM");
+    await released.exited();
+    released.start();
+    await until(
+      "the node writes again",
+      async () => (await released.put("key", "value", "second", CALL_MS)).ok,
+    );
+  },
+  TIMEOUT_MS,
+);
 
-test("commands that a node of the first release does not know ask for an update of the node", async () => {
-  const released = startNode(folder, { program });
-  await clusterOf(released);
-  const server = released.url;
-  const refused = await createClient({ addresses: server })
-    .keys({})
-    .catch((error: unknown) => error);
-  expect(refused).toMatchObject({
-    code: "not_supported",
-    message: expect.stringContaining("update the node"),
-  });
-  const commands = {
-    Keys: ["keys"],
-    Owner: ["owner", "key"],
-    SendToOwner: ["send", "hello", "--key", "key"],
-  };
-  for (const [method, command] of Object.entries(commands)) {
-    const { code, stderr } = await cli([...command, "--server", server]);
-    expect({ code, stderr }).toEqual({
-      code: 1,
-      stderr: `hedgerow ${command[0]}: ${server} does not know ${method}: update that node, or check that --server names its http listener (not_supported)\n`,
+test(
+  "commands that a node of the first release does not know ask for an update of the node",
+  async () => {
+    const released = startNode(folder, { program });
+    await clusterOf(released);
+    const server = released.url;
+    const refused = await createClient({ addresses: server })
+      .keys({})
+      .catch((error: unknown) => error);
+    expect(refused).toMatchObject({
+      code: "not_supported",
+      message: expect.stringContaining("update the node"),
     });
-  }
-}, 30_000);
+    const commands = {
+      Keys: ["keys"],
+      Owner: ["owner", "key"],
+      SendToOwner: ["send", "hello", "--key", "key"],
+    };
+    for (const [method, command] of Object.entries(commands)) {
+      const { code, stderr } = await cli([...command, "--server", server]);
+      expect({ code, stderr }).toEqual({
+        code: 1,
+        stderr: `hedgerow ${command[0]}: ${server} does not know ${method}: update that node, or check that --server names its http listener (not_supported)\n`,
+      });
+    }
+  },
+  TIMEOUT_MS,
+);

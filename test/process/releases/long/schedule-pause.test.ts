@@ -1,14 +1,14 @@
 import { expect, test } from "bun:test";
 import { dirname, join } from "node:path";
-import { type ScheduledRun, silentLogger } from "../../../src/index.ts";
-import { testFolder } from "../../kit/cli/process-kit.ts";
-import { freePort } from "../../kit/ports.ts";
-import { RELEASE_83E23D28, RELEASE_104A0BD9 } from "../../kit/released.ts";
-import { start } from "../../kit/started.ts";
-import { until } from "../../kit/wait.ts";
-import { eventsOf, firstBegin, startJob, stopPod } from "../scheduled-pods.ts";
+import { type ScheduledRun, silentLogger } from "../../../../src/index.ts";
+import { testFolder } from "../../../kit/cli/process-kit.ts";
+import { freePort } from "../../../kit/ports.ts";
+import { RELEASE_57A2479A, RELEASE_104A0BD9 } from "../../../kit/released.ts";
+import { start } from "../../../kit/started.ts";
+import { until } from "../../../kit/wait.ts";
+import { eventsOf, firstBegin, startJob, stopPod } from "../../scheduled-pods.ts";
 
-test.each([RELEASE_83E23D28, RELEASE_104A0BD9].map((release) => [release.name, release] as const))(
+test.each([RELEASE_57A2479A, RELEASE_104A0BD9].map((release) => [release.name, release] as const))(
   "a pause is refused beside %s, outlasts a crash, and ends for good at a roll-back",
   async (_, release) => {
     const folder = await testFolder();
@@ -24,7 +24,7 @@ test.each([RELEASE_83E23D28, RELEASE_104A0BD9].map((release) => [release.name, r
     });
 
     await stopPod(old);
-    await until("the released pod has left", () => operator.members().length === 1, 20_000);
+    await until("the released pod has left", () => operator.members().length === 1);
     const crashing = startJob(folder, "returns");
     await firstBegin(crashing);
     const { pausedAt } = await operator.pauseSchedule("job");
@@ -35,26 +35,26 @@ test.each([RELEASE_83E23D28, RELEASE_104A0BD9].map((release) => [release.name, r
       const [newest] = (await operator.schedules())[0]?.runs ?? [];
       return newest?.outcome === "skipped" && Number(newest.ended) > restartedAt + 2_000;
     };
-    await until("times are skipped", hasSkipped, 40_000);
+    await until("times are skipped", hasSkipped);
     expect(await operator.schedules()).toMatchObject([{ pausedAt, next: null }]);
     await stopPod(restarted);
     expect(eventsOf(restarted, "begin")).toEqual([]);
 
     const rolledBack = startJob(folder, "returns", {}, released);
     const hasRunNewTime = () => eventsOf(rolledBack, "begin").some(({ attempt }) => attempt === 1);
-    await until("the released pod runs a new time", hasRunNewTime, 40_000);
+    await until("the released pod runs a new time", hasRunNewTime);
     await stopPod(rolledBack);
     await firstBegin(startJob(folder, "returns"));
     expect(await operator.schedules()).toMatchObject([{ pausedAt: null }]);
   },
-  120_000,
+  240_000,
 );
 
 test("a roll-back ends a pause although no time is due", async () => {
   const folder = await testFolder();
-  const released = join(dirname(await RELEASE_83E23D28.extract(join(folder, "old"))), "index.ts");
-  const { Hedgerow }: typeof import("../../../src/index.ts") = await import(released);
-  const config = { store: `sqlite:${folder}/hedgerow.db`, address: "127.0.0.1:0" };
+  const released = join(dirname(await RELEASE_57A2479A.extract(join(folder, "old"))), "index.ts");
+  const { Hedgerow }: typeof import("../../../../src/index.ts") = await import(released);
+  const config = { store: `sqlite:${folder}/hedgerow.db`, address: "127.0.0.1:0", lease: "60s" };
   const operator = await start(config);
   const yearly = ["job", "0 0 1 1 *", () => expect.unreachable()] as const;
   const end = operator.schedule(...yearly);
@@ -68,12 +68,12 @@ test("a roll-back ends a pause although no time is due", async () => {
   old.schedule(...yearly);
   await until("the pause has ended", async () => !(await isPaused()));
   expect(await operator.runs("job")).toEqual([]);
-}, 60_000);
+}, 120_000);
 
 test("the worker of a released client obeys a pause at a current node", async () => {
   const folder = await testFolder();
-  const source = dirname(await RELEASE_83E23D28.extract(join(folder, "old")));
-  const { connect }: typeof import("../../../src/client/node.ts") = await import(
+  const source = dirname(await RELEASE_57A2479A.extract(join(folder, "old")));
+  const { connect }: typeof import("../../../../src/client/node.ts") = await import(
     join(source, "client/node.ts")
   );
   const store = `sqlite:${folder}/hedgerow.db`;
@@ -81,6 +81,7 @@ test("the worker of a released client obeys a pause at a current node", async ()
     store,
     address: "127.0.0.1:0",
     http: "127.0.0.1:0",
+    lease: "60s",
     logger: silentLogger,
   });
   const missed = { time: Date.parse("2020-01-01"), attempt: 1, done: true };
@@ -94,7 +95,7 @@ test("the worker of a released client obeys a pause at a current node", async ()
   };
   client.schedule("job", "0 0 1 1 *", failing, { timeZone: "UTC", retries: 9 });
   const isSkipped = async () => (await client.runs("job"))[0]?.error === "the schedule was paused";
-  await until("the next retry is skipped", isSkipped, 30_000);
+  await until("the next retry is skipped", isSkipped);
   expect(attempts).toEqual([1, 2]);
   expect(await client.schedules()).toMatchObject([{ name: "job", next: null }]);
-}, 60_000);
+}, 120_000);

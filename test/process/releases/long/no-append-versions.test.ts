@@ -1,14 +1,14 @@
 // Nodes of 104a0bd9 give all values of a noAppend key the same id, and no version.
 import { expect, test } from "bun:test";
-import { createClient } from "../../../src/client/index.ts";
-import { connect } from "../../../src/client/node.ts";
-import { temporaryFolder } from "../../kit/at-end.ts";
-import { cli } from "../../kit/cli/cli-kit.ts";
-import { PROGRAM } from "../../kit/cli/process-kit.ts";
-import { serve } from "../../kit/cli/serve-kit.ts";
-import { expectCode } from "../../kit/errors.ts";
-import { RELEASE_104A0BD9 } from "../../kit/released.ts";
-import { until } from "../../kit/wait.ts";
+import { createClient } from "../../../../src/client/index.ts";
+import { connect } from "../../../../src/client/node.ts";
+import { temporaryFolder } from "../../../kit/at-end.ts";
+import { cli } from "../../../kit/cli/cli-kit.ts";
+import { PROGRAM } from "../../../kit/cli/process-kit.ts";
+import { serve } from "../../../kit/cli/serve-kit.ts";
+import { expectCode } from "../../../kit/errors.ts";
+import { RELEASE_104A0BD9 } from "../../../kit/released.ts";
+import { until } from "../../../kit/wait.ts";
 
 /** Starts a node of 104a0bd9 and a current node. Returns their URLs. */
 async function mixedCluster(leader: "older" | "current") {
@@ -19,7 +19,7 @@ async function mixedCluster(leader: "older" | "current") {
   };
   const urls = { older: "", current: "" };
   for (const name of [leader, leader === "older" ? "current" : "older"] as const) {
-    urls[name] = (await serve(folder, ["--lease", "30s"], programs[name])).url;
+    urls[name] = (await serve(folder, [], programs[name])).url;
     const client = createClient({ addresses: urls[name] });
     await until("a leader", async () => (await client.status({})).leader);
   }

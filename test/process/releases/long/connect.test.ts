@@ -2,15 +2,15 @@ import { expect, test } from "bun:test";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect } from "../../../src/client/node.ts";
-import { atEnd } from "../../kit/at-end.ts";
-import { serve } from "../../kit/cli/serve-kit.ts";
-import { CASES } from "../../kit/cluster-suite/cases.ts";
-import { clientsOf, runCase } from "../../kit/cluster-suite/run-cases.ts";
-import { expectCode } from "../../kit/errors.ts";
-import { RELEASE_104A0BD9 } from "../../kit/released.ts";
-import { RecordingLogger } from "../../kit/rpc/nodes.ts";
-import { until } from "../../kit/wait.ts";
+import { connect } from "../../../../src/client/node.ts";
+import { atEnd } from "../../../kit/at-end.ts";
+import { serve } from "../../../kit/cli/serve-kit.ts";
+import { CASES } from "../../../kit/cluster-suite/cases.ts";
+import { clientsOf, runCase } from "../../../kit/cluster-suite/run-cases.ts";
+import { expectCode } from "../../../kit/errors.ts";
+import { RELEASE_104A0BD9 } from "../../../kit/released.ts";
+import { RecordingLogger } from "../../../kit/rpc/nodes.ts";
+import { until } from "../../../kit/wait.ts";
 
 /** The cases that need only calls of that release. */
 const ITS_CASES =
@@ -20,13 +20,13 @@ test("at a node of 104a0bd9 a client of connect has that node's calls, and the o
   const folder = await mkdtemp(join(tmpdir(), "hedgerow-connect-"));
   atEnd(() => rm(folder, { recursive: true }));
   const program = [process.execPath, await RELEASE_104A0BD9.extract(folder)];
-  const { url, peer } = await serve(folder, ["--lease", "5s", "--shards", "7"], program);
+  const { url, peer } = await serve(folder, ["--shards", "7"], program);
   const cases = Object.entries(CASES).filter(([title]) => ITS_CASES.test(title));
   expect(cases).toHaveLength(9);
   for (const [, check] of cases) await runCase(connect, (tools) => check(clientsOf([url], tools)));
 
   const logger = new RecordingLogger();
-  await using cluster = connect(url, { logger });
+  await using cluster = connect(url, { logger, timeoutMs: 60_000 });
   await cluster.put("k", "stays");
   expect((await cluster.keys({ prefix: "k" })).keys).toContainEqual(
     expect.objectContaining({ key: "k" }),
@@ -56,4 +56,4 @@ test("at a node of 104a0bd9 a client of connect has that node's calls, and the o
   cluster.schedule("report", "30 2 * * *", () => {});
   await until("the warning", () => JSON.stringify(logger.lines).includes("not_supported"));
   expect(await cluster.get("k", { limit: -1 })).toMatchObject([{ value: "stays" }]);
-}, 90_000);
+}, 240_000);

@@ -2,9 +2,9 @@ import { expect, test } from "bun:test";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { atEnd } from "../../kit/at-end.ts";
-import { PYTHON_TOOL } from "../../kit/python.ts";
-import { RELEASE_104A0BD9, RELEASES_WITHOUT_BATCHES, type Release } from "../../kit/released.ts";
+import { atEnd } from "../../../kit/at-end.ts";
+import { PYTHON_TOOL } from "../../../kit/python.ts";
+import { RELEASE_104A0BD9, RELEASES_WITHOUT_BATCHES, type Release } from "../../../kit/released.ts";
 
 /** Runs the test of released_node.py whose name contains `part`. */
 async function expectPytestToPass(release: Release, part: string): Promise<void> {

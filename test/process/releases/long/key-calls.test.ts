@@ -2,12 +2,12 @@ import { expect, test } from "bun:test";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createClient } from "../../../src/client/index.ts";
-import { atEnd } from "../../kit/at-end.ts";
-import { cli } from "../../kit/cli/cli-kit.ts";
-import { serve } from "../../kit/cli/serve-kit.ts";
-import { expectCode } from "../../kit/errors.ts";
-import { RELEASES_WITHOUT_DELETES } from "../../kit/released.ts";
+import { createClient } from "../../../../src/client/index.ts";
+import { atEnd } from "../../../kit/at-end.ts";
+import { cli } from "../../../kit/cli/cli-kit.ts";
+import { serve } from "../../../kit/cli/serve-kit.ts";
+import { expectCode } from "../../../kit/errors.ts";
+import { RELEASES_WITHOUT_DELETES } from "../../../kit/released.ts";
 
 for (const release of RELEASES_WITHOUT_DELETES) {
   test(`at a node of ${release.name} the newer calls for keys fail with not_supported, and write nothing`, async () => {

@@ -1,15 +1,15 @@
 import { expect, test } from "bun:test";
 import { dirname, join } from "node:path";
-import { type Process, testFolder } from "../../kit/cli/process-kit.ts";
-import { RELEASE_104A0BD9 } from "../../kit/released.ts";
-import { start } from "../../kit/started.ts";
-import { until } from "../../kit/wait.ts";
-import { eventsOf, firstBegin, startJob, stopPod } from "../scheduled-pods.ts";
+import { type Process, testFolder } from "../../../kit/cli/process-kit.ts";
+import { RELEASE_104A0BD9 } from "../../../kit/released.ts";
+import { start } from "../../../kit/started.ts";
+import { until } from "../../../kit/wait.ts";
+import { eventsOf, firstBegin, startJob, stopPod } from "../../scheduled-pods.ts";
 
 function untilRuns(count: number, ...pods: Process[]): Promise<unknown> {
   const runs = () => pods.flatMap((pod) => eventsOf(pod, "end")).length;
   const before = runs();
-  return until(`${count} more runs`, () => runs() >= before + count, 40_000);
+  return until(`${count} more runs`, () => runs() >= before + count);
 }
 
 test("through an update and a roll-back each time begins once, and the list names a released holder", async () => {
@@ -48,4 +48,4 @@ test("through an update and a roll-back each time begins once, and the list name
   expect(begun.length - new Set(begun.map(({ time }) => time)).size).toBeLessThanOrEqual(1);
   const [entry] = await operator.get("schedule/job");
   expect(Object.keys(JSON.parse(entry?.value ?? ""))).toEqual(["time", "attempt", "done"]);
-}, 120_000);
+}, 240_000);

@@ -1,0 +1,178 @@
+// Attached processes and nodes of the last release, beside today's.
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect } from "../../../src/client/node.ts";
+import {
+  counterErrors,
+  deliveryErrors,
+  holderErrors,
+  KEYS,
+  type SentMessage,
+  type ServiceEvent,
+  serviceEventsOf,
+  TASKS,
+  tenuresOf,
+} from "../../interop/attach-trial/checks.ts";
+import { ATTACHED_DRIVERS } from "../../interop/attach-trial/drivers.ts";
+import { Driver } from "../../interop/client-trial/driver.ts";
+import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
+import { PROGRAM } from "../../kit/cli/process-kit.ts";
+import { serve, type ServedNode, startProcess } from "../../kit/cli/serve-kit.ts";
+import { LAST_RELEASE, RELEASE_57A2479A } from "../../kit/released.ts";
+import { TcpProxy } from "../../kit/tcp-proxy.ts";
+import { until } from "../../kit/wait.ts";
+import { buildDrivers, releasedDrivers } from "./drivers.ts";
+import { DIRECTIONS, type Version } from "./pod.ts";
+
+const TIMEOUT_MS = 300_000;
+/** No granted time runs out during a test. */
+const CLUSTER_FLAGS = ["--shards", "31", "--lease", "120s"];
+const FLAGS = ["--attach", ...CLUSTER_FLAGS];
+/** Several times as long as an idle machine needs to move released shards. */
+const HOLD_MS = 3_000;
+
+type Service = Driver<ServiceEvent>;
+
+let builds = "";
+let programs: Record<Version, readonly string[]>;
+let drivers: Record<Version, Map<string, readonly string[]>>;
+
+beforeAll(async () => {
+  builds = await mkdtemp(join(tmpdir(), "hedgerow-drivers-"));
+  const released = await LAST_RELEASE.extract(join(builds, "node"));
+  programs = { released: [process.execPath, released], current: PROGRAM };
+  drivers = {
+    released: new Map(await releasedDrivers(LAST_RELEASE, "attach-trial", builds)),
+    current: new Map(await buildDrivers(ATTACHED_DRIVERS, builds)),
+  };
+}, TIMEOUT_MS);
+afterAll(() => rm(builds, { recursive: true, force: true }));
+
+async function attachService(node: ServedNode, client: Version, language: string) {
+  const proxy = await TcpProxy.before(new URL(node.url).host);
+  atEnd(() => proxy[Symbol.asyncDispose]());
+  const name = `${client} client at ${node.peer}`;
+  const service: Service = new Driver(drivers[client].get(language) ?? [], name, [proxy]);
+  atEnd(() => service[Symbol.asyncDispose]());
+  await until(`the ${name} attaches`, () => {
+    if (!service.running) throw new Error(service.report);
+    return serviceEventsOf(service, "attached")[0];
+  });
+  return service;
+}
+
+function untilHasAllTasks(service: Service): Promise<unknown> {
+  return until(`the ${service.name} has all tasks`, () =>
+    TASKS.every((task) => tenuresOf([service], task).length > 0),
+  );
+}
+
+/** Messages of all services of a test. */
+class Messages {
+  readonly sent: SentMessage[] = [];
+
+  /** Sends new messages until each key's owner, the leader and all members have handled one. */
+  async sendAll(service: Service): Promise<void> {
+    for (const key of KEYS) await this.#sendUntilHandled(service, "SendToOwner", key);
+    await this.#sendUntilHandled(service, "Send");
+    await this.#sendUntilHandled(service, "Broadcast");
+  }
+
+  async #sendUntilHandled(service: Service, method: SentMessage["method"], key?: string) {
+    await until(`${method} of the ${service.name}`, async () => {
+      const request = { id: `${this.sent.length}`, key };
+      const sentAt = Date.now();
+      const answer = await service.call<Pick<SentMessage, "reply" | "failed">>(method, request);
+      const result = answer.ok ? { ...answer.value, outcome: "ok" } : { outcome: answer.code };
+      this.sent.push({ ...request, ...result, method, sender: service.name, sentAt });
+      return answer.ok && (answer.value.failed ?? []).length === 0;
+    });
+  }
+}
+
+test.each(Object.keys(ATTACHED_DRIVERS))(
+  "%s: with each client at the other version's node, an update and a roll-back keep one holder of each task, and lose no message",
+  async (language) => {
+    const folder = await temporaryFolder();
+    const messages = new Messages();
+    const startPod = async (version: Version, client: Version) => {
+      const node = await serve(folder, FLAGS, programs[version]);
+      return { node, service: await attachService(node, client, language) };
+    };
+    let pod = await startPod("released", "current");
+    const services = [pod.service];
+    await untilHasAllTasks(pod.service);
+
+    for (const [client, version] of DIRECTIONS) {
+      const former = pod;
+      pod = await startPod(version, client);
+      services.push(pod.service);
+      await messages.sendAll(former.service);
+      await messages.sendAll(pod.service);
+      former.service.signal("SIGTERM");
+      expect(await former.service.exited(), former.service.report).toBe(0);
+      former.node.process.child.kill("SIGTERM");
+      expect(await former.node.process.ended()).toBe(0);
+      await untilHasAllTasks(pod.service);
+      await messages.sendAll(pod.service);
+    }
+
+    const errors = holderErrors(services);
+    await using cluster = connect(pod.node.url, { timeoutMs: 60_000 });
+    for (const key of KEYS) {
+      const history = (await cluster.get(key, { limit: -1 })).map(({ value }) => value).reverse();
+      const increments = messages.sent.filter((message) => message.key === key);
+      errors.push(...counterErrors(increments, history));
+    }
+    const handled = services.flatMap((service) => serviceEventsOf(service, "handled"));
+    const sends = messages.sent.filter(({ method }) => method === "Send");
+    errors.push(
+      ...deliveryErrors(
+        sends,
+        handled.map(({ id }) => id),
+      ),
+    );
+    expect(errors).toEqual([]);
+  },
+  TIMEOUT_MS,
+);
+
+/**
+ * Kills a node whose process has all tasks, and starts `program` at its address. Returns a process at another node, which
+ * gets the shards that `program` releases.
+ */
+async function replaceKilledNode(killed: Version, program: readonly string[], flags: string[]) {
+  const folder = await temporaryFolder();
+  const node = await serve(folder, FLAGS, programs[killed]);
+  await untilHasAllTasks(await attachService(node, killed, "Node"));
+  const other = await serve(folder, FLAGS);
+  node.process.child.kill("SIGKILL");
+  await node.process.ended();
+  // The node does not get ready, since it knows no leader.
+  const addresses = ["--peer-addr", node.peer, "--http-addr", "127.0.0.1:0"];
+  const restarted = startProcess(["serve", ...addresses, ...flags], folder, {}, program);
+  await until("the node serves", () => restarted.stderr.includes("serving"));
+  return attachService(other, "current", "Node");
+}
+
+test.each([...DIRECTIONS])(
+  "a %s node is killed: a %s node at its address releases no shard that is granted to its process",
+  async (killed, next) => {
+    const rival = await replaceKilledNode(killed, programs[next], FLAGS);
+    await Bun.sleep(HOLD_MS);
+    expect(serviceEventsOf(rival, "working")).toEqual([]);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  "control: a node of 57a2479a, which knows no grants, releases these shards",
+  async () => {
+    const program = [process.execPath, await RELEASE_57A2479A.extract(await temporaryFolder())];
+    const rival = await replaceKilledNode("released", program, CLUSTER_FLAGS);
+    await until("the rival works", () => serviceEventsOf(rival, "working")[0]);
+  },
+  TIMEOUT_MS,
+);

@@ -1,0 +1,44 @@
+// The drivers of the clients' trials, as programs of today or of a release.
+import { mkdtemp } from "node:fs/promises";
+import { join } from "node:path";
+import type { PrepareDriver } from "../../interop/client-trial/drivers.ts";
+import { buildWithGoClient } from "../../interop/go-kit.ts";
+import { installPythonClient } from "../../kit/python.ts";
+import type { Release } from "../../kit/released.ts";
+
+export type DriverCommand = readonly [name: string, command: readonly string[]];
+
+/** Builds each driver in a subfolder of `folder`. */
+export async function buildDrivers(
+  drivers: Readonly<Record<string, PrepareDriver>>,
+  folder: string,
+): Promise<DriverCommand[]> {
+  const commands: DriverCommand[] = [];
+  for (const [name, prepare] of Object.entries(drivers))
+    commands.push([name, await prepare(await mkdtemp(join(folder, "driver-")))]);
+  return commands;
+}
+
+/** Builds the release's own drivers of a trial with the release's clients, in subfolders of `folder`. */
+export async function releasedDrivers(
+  release: Release,
+  trial: "client-trial" | "attach-trial",
+  folder: string,
+): Promise<DriverCommand[]> {
+  const root = join(folder, release.name);
+  await release.extract(root, `test/interop/${trial}`, "clients/go", "clients/python/src");
+  const source = (file: string) => join(root, "test/interop", trial, file);
+  const sources = `PYTHONPATH=${join(root, "clients/python/src")}`;
+  const python = ["env", sources, await installPythonClient()];
+  const goProgram = await Bun.file(source("driver.go")).text();
+  return buildDrivers(
+    {
+      // Node resolves "hedgerow/client" by the nearest package.json, which is the release's.
+      Node: async () => ["node", source("driver.mjs")],
+      "Python with threads": async () => [...python, source("driver_threads.py")],
+      "Python with asyncio": async () => [...python, source("driver_asyncio.py")],
+      Go: async (module) => [await buildWithGoClient(goProgram, module, join(root, "clients/go"))],
+    },
+    folder,
+  );
+}

@@ -6,8 +6,8 @@ import { serve, startProcess } from "../kit/cli/serve-kit.ts";
 import { installPythonClient } from "../kit/python.ts";
 import { describeUnless, missingTools } from "../kit/root.ts";
 import { until } from "../kit/wait.ts";
-import { callApi } from "../process/processes.ts";
-import { buildWithGoClient } from "./go-kit.ts";
+import { BINARY, callApi } from "../process/processes.ts";
+import { buildGoProgram } from "./go-kit.ts";
 
 const SRC = join(import.meta.dir, "../../src");
 const TOKYO = "/usr/share/zoneinfo/Asia/Tokyo";
@@ -31,19 +31,12 @@ const PYTHON = `import os, time, hedgerow
 with hedgerow.connect(os.environ["URL"]) as cluster:
     cluster.schedule(os.environ["NAME"], "@yearly", print)
     time.sleep(60)`;
-const GO = `package main
-import ("context"; "os"; "hedgerow")
-func main() {
-	cluster, err := hedgerow.Connect(hedgerow.Config{Addresses: []string{os.Getenv("URL")}})
-	if err != nil { panic(err) }
-	panic(cluster.Schedule(context.Background(), os.Getenv("NAME"), "@yearly", func(context.Context, hedgerow.Run) error { return nil }))
-}`;
 
 const PROGRAMS: Readonly<Record<string, () => Promise<string[]>>> = {
   "the library": async () => [process.execPath, "-e", LIBRARY],
   TypeScript: async () => [process.execPath, "-e", TYPESCRIPT],
   Python: async () => [await installPythonClient(), "-c", PYTHON],
-  Go: async () => [await buildWithGoClient(GO, await testFolder())],
+  Go: async () => [await buildGoProgram(join(import.meta.dir, "go/default-zone.go"))],
 };
 
 describeUnless(missingTools("unshare"), "a schedule without a zone", () => {
@@ -51,7 +44,7 @@ describeUnless(missingTools("unshare"), "a schedule without a zone", () => {
     "in %s has the zone of /etc/localtime however that was set, or a warning",
     async (_, build) => {
       const folder = await testFolder();
-      const [{ url }, program] = await Promise.all([serve(folder), build()]);
+      const [{ url }, program] = await Promise.all([serve(folder, [], [BINARY]), build()]);
       // Stands for the file of another release of the database. Its changed bytes are reserved.
       await Bun.write(join(folder, "other-tokyo"), (await Bun.file(TOKYO).bytes()).fill(1, 5, 6));
       for (const [name, [setup, zone]] of Object.entries(SETUPS)) {

@@ -12,7 +12,7 @@ test(
   "gofmt, go vet, staticcheck and go mod tidy find nothing",
   async () => {
     expect(
-      await $`gofmt -l ${GO_CLIENT} ${import.meta.dir}/attach-trial ${import.meta.dir}/client-trial ${import.meta.dir}/update-trial ${ROOT}/bench`.text(),
+      await $`gofmt -l ${GO_CLIENT} ${import.meta.dir}/attach-trial ${import.meta.dir}/client-trial ${import.meta.dir}/update-trial ${import.meta.dir}/go/default-zone.go ${ROOT}/bench`.text(),
     ).toBe("");
     for (const module of [GO_CLIENT, join(ROOT, "bench/contenders/on-go")]) {
       run(["go", "vet", "./..."], module);

@@ -1,9 +1,11 @@
+import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { installPythonClient } from "../../kit/python.ts";
 import { RELEASE_57A2479A } from "../../kit/released.ts";
-import { buildWithGoClient } from "../go-kit.ts";
+import { buildGoProgram, GO_OUTPUT } from "../go-kit.ts";
 
-/** Returns the command of a driver, after it has built what that needs in an empty folder. */
+/** Returns the command of a driver, after it has built what that needs. `folder` is empty, for temporary files. */
 export type PrepareDriver = (folder: string) => Promise<readonly string[]>;
 
 const here = (file: string) => join(import.meta.dir, file);
@@ -12,13 +14,26 @@ export const DRIVERS: Readonly<Record<string, PrepareDriver>> = {
   Node: async () => ["node", here("driver.mjs")],
   "Python with threads": async () => [await installPythonClient(), here("driver_threads.py")],
   "Python with asyncio": async () => [await installPythonClient(), here("driver_asyncio.py")],
-  Go: async (folder) => [await buildWithGoClient(await Bun.file(here("driver.go")).text(), folder)],
+  Go: async () => [await buildGoProgram(here("driver.go"))],
 };
 
 /** Extracts 57a2479a with one of its `clients`. Returns that client's folder. */
 async function extractReleased(path: string, folder: string): Promise<string> {
   await RELEASE_57A2479A.extract(join(folder, "release"), path);
   return join(folder, "release", path);
+}
+
+/** Returns the folder of 57a2479a's client for Go. Go's cache needs the same path in each run. */
+async function extractReleasedGo(): Promise<string> {
+  const client = join(GO_OUTPUT, RELEASE_57A2479A.name);
+  if (existsSync(client)) return client;
+  await mkdir(GO_OUTPUT, { recursive: true });
+  const folder = await mkdtemp(`${client}-`);
+  await rename(await extractReleased("clients/go", folder), client).catch((error: unknown) => {
+    if (!existsSync(client)) throw error; // else another test process was first
+  });
+  await rm(folder, { recursive: true });
+  return client;
 }
 
 const onReleasedPython =
@@ -32,9 +47,9 @@ const onReleasedPython =
 export const RELEASED_DRIVERS: Readonly<Record<string, PrepareDriver>> = {
   "Python with threads": onReleasedPython("driver_threads.py"),
   "Python with asyncio": onReleasedPython("driver_asyncio.py"),
-  async Go(folder) {
-    const client = await extractReleased("clients/go", folder);
-    return [await buildWithGoClient(await Bun.file(here("driver.go")).text(), folder, client)];
+  async Go() {
+    const client = { name: RELEASE_57A2479A.name, folder: await extractReleasedGo() };
+    return [await buildGoProgram(here("driver.go"), client)];
   },
 };
 

@@ -63,7 +63,7 @@ export const RUNNERS = {
       await $`go mod init example.com/app && go mod edit -replace hedgerow=${GO_CLIENT} && go mod tidy`
         .cwd(folder)
         .quiet();
-      return ["go", "test", "-count", "1", "-parallel", "4"];
+      return ["go", "test", "-vet", "off", "-ldflags=-w", "-count", "1", "-parallel", "4"];
     },
   },
   Vitest: javaScript("app.test.mjs", [

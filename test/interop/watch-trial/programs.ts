@@ -1,7 +1,9 @@
 import { join } from "node:path";
 import { installPythonClient } from "../../kit/python.ts";
+import { goBinaryOf } from "../../repo/docs/go-programs.ts";
 import { blocksOf } from "../../repo/docs/manual.ts";
-import { buildWithGoClient } from "../go-kit.ts";
+import type { PrepareDriver } from "../client-trial/drivers.ts";
+import { buildGoProgram } from "../go-kit.ts";
 
 export const LANGUAGES = ["Node", "Python", "Go"] as const;
 export type Language = (typeof LANGUAGES)[number];
@@ -12,21 +14,14 @@ export const ROOT = join(import.meta.dir, "../../..");
 
 const here = (file: string) => join(import.meta.dir, file);
 
-/** Returns the commands of the drivers, after it has built what they need in an empty folder. */
-export async function prepareDrivers(folder: string): Promise<Record<Language, Command>> {
-  return {
-    Node: ["node", here("driver.mjs")],
-    Python: [await installPythonClient(), here("driver.py")],
-    Go: [await buildWithGoClient(await Bun.file(here("driver.go")).text(), folder)],
-  };
-}
+export const WATCHING_DRIVERS: Readonly<Record<Language, PrepareDriver>> = {
+  Node: async () => ["node", here("driver.mjs")],
+  Python: async () => [await installPythonClient(), here("driver.py")],
+  Go: async () => [await buildGoProgram(here("driver.go"))],
+};
 
 /** Returns the command that runs the manual's mailer against a node. */
-export async function prepareMailer(
-  language: Language,
-  url: string,
-  folder: string,
-): Promise<Command> {
+export async function prepareMailer(language: Language, url: string): Promise<Command> {
   const fence = { Node: "js", Python: "python", Go: "go" }[language];
   const block = blocksOf("docs/reference/clients.md").find(
     (block) => block.name === "tour" && block.language === fence,
@@ -35,5 +30,5 @@ export async function prepareMailer(
   const program = block.source.replaceAll(/http:\/\/127\.0\.0\.1:\d+/g, url);
   if (language === "Node") return ["node", "--input-type=module", "-e", program];
   if (language === "Python") return [await installPythonClient(), "-uc", program];
-  return [await buildWithGoClient(program, folder)];
+  return ["env", `TEST_NODE_PORT=${new URL(url).port}`, await goBinaryOf(block)];
 }

@@ -1,0 +1,33 @@
+// Builds the Go programs of the gate's tests, and installs the Python client: `bun test/interop/prebuild.ts`. The tests
+// then find their binaries current, and no compiler runs beside them. Without it each test builds what it needs.
+import { join } from "node:path";
+import { $ } from "bun";
+import { inFolder } from "../kit/cli/process-kit.ts";
+import { ATTACHED_DRIVERS, COUNTING_FROM_RESPONSE } from "./attach-trial/drivers.ts";
+import { DRIVERS, RELEASED_DRIVERS } from "./client-trial/drivers.ts";
+import { buildGoProgram } from "./go-kit.ts";
+import { RUNNERS } from "./test-nodes/runners.ts";
+import { UPDATING_DRIVERS } from "./update-trial/drivers.ts";
+import { WATCHING_DRIVERS } from "./watch-trial/programs.ts";
+
+const here = (file: string) => join(import.meta.dir, file);
+
+const drivers = [
+  DRIVERS,
+  RELEASED_DRIVERS,
+  ATTACHED_DRIVERS,
+  COUNTING_FROM_RESPONSE,
+  UPDATING_DRIVERS,
+  WATCHING_DRIVERS,
+];
+for (const prepare of drivers.flatMap((each) => Object.values(each))) await inFolder(prepare);
+await buildGoProgram(here("go/default-zone.go"));
+const manualPrograms = here("../repo/docs/go-programs.ts");
+await $`flock ${manualPrograms} ${process.execPath} ${manualPrograms}`;
+
+// Fills Go's caches for test-nodes.test.ts, which runs `go test` in new modules.
+await inFolder(async (folder) => {
+  const runner = RUNNERS["go test"];
+  const cases = await Bun.file(here(`test-nodes/${runner.cases}`)).text();
+  await $`${await runner.prepare(folder, cases)} -c`.cwd(folder);
+});

@@ -1,7 +1,6 @@
 // Controls: the repetition of inconclusive runs hides no violation.
 import { describe, expect, mock, test } from "bun:test";
 import { atEnd } from "./at-end.ts";
-import { untilConclusive } from "../process/stores.ts";
 import {
   allConclusive,
   conclusively,
@@ -11,6 +10,7 @@ import {
   realTimeTests,
   Stopwatch,
   unlessStalled,
+  untilConclusive,
 } from "./real-time.ts";
 
 const violate = (): void => expect("two leaders").toBe("one leader");

@@ -128,6 +128,21 @@ export async function conclusively(
 }
 
 /**
+ * Calls `attempt` until it returns true. It returns false if its fault missed the moment, and only after its checks of
+ * safety. An attempt that throws is the last.
+ */
+export async function untilConclusive(
+  attempts: number,
+  attempt: () => Promise<boolean>,
+): Promise<void> {
+  for (let i = 0; i < attempts; i++) {
+    if (await attempt()) return;
+    reportInconclusive("the fault missed its moment");
+  }
+  throw new Error(`none of ${attempts} attempts was conclusive`);
+}
+
+/**
  * Returns a `test` whose inconclusive runs repeat themselves. Each run has `runMs`. `setUp` is called before each
  * test of the enclosing block and before each repetition, and closes what it opens by `atEnd`.
  */

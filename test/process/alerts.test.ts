@@ -1,9 +1,8 @@
-// A real Prometheus with the shipped rules, beside one real cluster for each fault: `bun run accept alerts`.
+// A real Prometheus with the shipped rules, beside one real cluster for each fault.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { type ServedNode, serve, startProcess } from "../kit/cli/serve-kit.ts";
-import { LONG } from "../kit/long.ts";
 import { freePort } from "../kit/ports.ts";
 import { until } from "../kit/wait.ts";
 import { callApi } from "./processes.ts";
@@ -81,7 +80,7 @@ async function startPrometheus(folder: string) {
   const prometheus = startProcess([...paths, `--web.listen-address=${address}`], folder, {}, [
     "prometheus",
   ]);
-  await until("Prometheus is ready", () => prometheus.stderr.includes("Server is ready"), 30_000);
+  await until("Prometheus is ready", () => prometheus.stderr.includes("Server is ready"));
   return async (query: string): Promise<Record<string, string>[]> => {
     const response = await fetch(
       `http://${address}/api/v1/query?${new URLSearchParams({ query })}`,
@@ -149,8 +148,8 @@ async function trial(): Promise<void> {
   expect(await query(succeeded)).toHaveLength(1);
 }
 
-if (LONG) {
-  const name =
-    "dead pods, a missed time and a hung run alert within 10 minutes; an update does not";
-  test(name, trial, 12 * MINUTE_MS);
-}
+test(
+  "dead pods, a missed time and a hung run alert within 10 minutes; an update does not",
+  trial,
+  12 * MINUTE_MS,
+);

@@ -1,71 +1,77 @@
 // Locks and permits of clients behind a load balancer, which sends each connection or request to another node.
 import { expect } from "bun:test";
 import { atEnd } from "../kit/at-end.ts";
-import { LONG } from "../kit/long.ts";
 import {
   allConclusive,
   expectWithin,
   realTimeTests,
   Stopwatch,
+  TIMED,
   timeUntil,
 } from "../kit/real-time.ts";
 import { Balancer } from "./balancer.ts";
 import { StreamFailure, serverStream } from "./faults/server-stream.ts";
-import { HoldCommand } from "./hold-command.ts";
+import { HOLD, HoldCommand } from "./hold-command.ts";
 import { type Answer, callApi, Cluster, type Node } from "./processes.ts";
 import { TcpBalancer } from "./tcp-balancer.ts";
 
-/** Lease of the nodes and of the locks. */
-const LEASE_MS = 2_000;
-const KEPT_MS = (LONG ? 30 : 4) * LEASE_MS;
+const NODE_LEASE_MS = TIMED ? 2_000 : 5_000;
+/** Lease of the permits, and of the locks. */
+const LEASE_MS = 2 * NODE_LEASE_MS + 2_000;
+const KEPT_MS = LEASE_MS + 2_000;
+const RELEASE_MS = 1_000;
+const POLL_EVERY_MS = 500;
 
 const LOCK = { method: "HoldLock", request: { leaseMs: LEASE_MS } } as const;
 const PERMIT = { method: "HoldSemaphore", request: { limit: 1 } } as const;
 
 type Claim = typeof LOCK | typeof PERMIT;
 
-/** Acquires a claim at a URL, calls `held`, keeps the claim for KEPT_MS, and releases it. */
-type Keep = (url: string, name: string, held: () => void) => Promise<void>;
+/** Acquires a claim at a URL, calls `held`, keeps the claim until `ended` aborts, and releases it. */
+type Keep = (url: string, name: string, held: () => void, ended: AbortSignal) => Promise<void>;
 
-/** Calls `renew` four times per lease. Throws if a renewal fails, or if a lease has expired. */
-async function keepRenewed(renew: () => Promise<Answer<{ lease: string }>>): Promise<void> {
-  const until = performance.now() + KEPT_MS;
+/** Calls `renew` until `ended` aborts. Throws if a renewal fails, or if a lease has expired. */
+async function keepRenewed(
+  ended: AbortSignal,
+  renew: () => Promise<Answer<{ lease: string }>>,
+): Promise<void> {
   let sinceRenewal = new Stopwatch();
   let leaseMs = Infinity;
-  while (performance.now() < until) {
+  while (!ended.aborted) {
     const sinceSent = new Stopwatch();
     const answer = await renew();
     expectWithin("the next renewal", sinceRenewal.read(), leaseMs);
     if (!answer.ok) throw new Error(answer.message);
     leaseMs = Number.parseFloat(answer.value.lease) * 1e3;
     sinceRenewal = sinceSent;
-    await Bun.sleep(leaseMs / 4);
+    await Bun.sleep(POLL_EVERY_MS);
   }
 }
 
 const byCommand =
   (words: (name: string) => string[]): Keep =>
-  async (url, name, held) => {
-    const command = new HoldCommand({ url }, words(name), `echo held; sleep ${KEPT_MS / 1e3}`);
-    await command.printed("held");
+  async (url, name, held, ended) => {
+    const command = new HoldCommand({ url }, [...words(name), "--wait", "60s"], HOLD);
+    await command.held();
+    ended.addEventListener("abort", () => command.signal("SIGTERM")); // passed to the script
     held();
-    expect([await command.ended(), command.stderr]).toEqual([0, ""]);
+    expect([await command.ended(), command.stderr]).toEqual([128 + 15, ""]);
   };
 
 const byStream =
   ({ method, request }: Claim): Keep =>
-  async (url, name, held) => {
+  async (url, name, held, ended) => {
     const hold = crypto.randomUUID();
     const { signal } = new AbortController();
     const stream = serverStream({ url }, method, { ...request, name, hold }, signal);
     expect((await stream.next()).done).toBe(false);
     held();
-    await keepRenewed(() => callApi(url, "KeepHold", { hold }));
+    await keepRenewed(ended, () => callApi(url, "KeepHold", { hold }));
     await stream.return(); // a stream without a later use might be collected as garbage, which ends it
   };
 
-const byUnaryCalls: Keep = async (url, name, held) => {
-  await keepRenewed(async () => {
+const byUnaryCalls: Keep = async (url, name, held, ended) => {
+  await keepRenewed(ended, async () => {
     const permit = { name, limit: 1, owner: "http" };
     const answer = await callApi<{ lease: string }>(url, "AcquireSemaphore", permit);
     held();
@@ -84,8 +90,8 @@ const CLIENTS: readonly (readonly [string, Claim, Keep])[] = [
 ];
 
 let cluster: Cluster;
-const testInRealTime = realTimeTests(60_000 + KEPT_MS, async () => {
-  cluster = await Cluster.start();
+const testInRealTime = realTimeTests(120_000, async () => {
+  cluster = await Cluster.start({ lease: `${NODE_LEASE_MS}ms` });
   atEnd(() => cluster[Symbol.asyncDispose]());
   await cluster.settled();
 });
@@ -114,22 +120,23 @@ for (const [unit, kind] of [
       await using balancer = await kind.start(cluster.nodes.map(({ url }) => new URL(url).host));
       const kept = CLIENTS.map(async ([name, claim, keep]) => {
         const held = Promise.withResolvers<void>();
-        const keeping = keep(balancer.url, name, held.resolve);
+        const ended = new AbortController();
+        const keeping = keep(balancer.url, name, held.resolve, ended.signal);
         await Promise.race([held.promise, keeping]);
-        const keptUntil = performance.now() + KEPT_MS - LEASE_MS;
+        const keptUntil = performance.now() + KEPT_MS;
         const seen = new Set<string | null>();
-        while (performance.now() < keptUntil) {
-          const code = await refusal(name, claim);
-          if (performance.now() < keptUntil) seen.add(code); // a late attempt may follow the release
-          await Bun.sleep(LEASE_MS / 4);
-        }
+        do {
+          await Promise.race([Bun.sleep(POLL_EVERY_MS), keeping]);
+          seen.add(await refusal(name, claim));
+        } while (performance.now() < keptUntil);
+        ended.abort();
         await keeping;
         expect([name, ...seen]).toEqual([name, "taken"]);
         const isFree = async () => (await refusal(name, claim)) === null;
         return timeUntil(`${name} is free`, isFree);
       });
       for (const release of await allConclusive(kept))
-        expectWithin("a release", release, LEASE_MS / 2);
+        expectWithin("a release", release, RELEASE_MS);
     },
   );
 }

@@ -1,19 +1,18 @@
 // Real nodes with --attach, and processes that make the raw calls and confirm only when the test says so.
 import { expect, test } from "bun:test";
 import { atEnd } from "../kit/at-end.ts";
-import { PROGRAM, testFolder } from "../kit/cli/process-kit.ts";
+import { testFolder } from "../kit/cli/process-kit.ts";
 import { serve, type ServedNode, startProcess } from "../kit/cli/serve-kit.ts";
 import { LONG } from "../kit/long.ts";
 import { until } from "../kit/wait.ts";
-import { callApi } from "./processes.ts";
+import { BINARY, callApi, UNPROTECTED_BINARY } from "./processes.ts";
 import { POSTGRES, SPANNER, SQLITE, type StoreKind } from "./stores.ts";
 
 const SHARDS = 31;
 /** No granted time runs out during a test. */
-const FLAGS = ["--attach", "--shards", `${SHARDS}`, "--lease", "60s"];
+const FLAGS = ["--attach", "--shards", `${SHARDS}`, "--lease", "120s"];
 /** Longer than a node waits for its own work, or for other nodes at a stop. */
 const HOLD_MS = 2_300;
-const UNPROTECTED = PROGRAM.toSpliced(1, 0, "--define", "HEDGEROW_UNPROTECTED=true");
 
 interface Attached {
   readonly attachment: string;
@@ -164,10 +163,10 @@ async function begin(store: StoreKind, program: readonly string[], path: Path) {
   return { first, next, tokens, begun };
 }
 
-for (const store of LONG ? [SQLITE, POSTGRES, SPANNER] : [SQLITE]) {
+for (const store of LONG ? [POSTGRES, SPANNER] : [SQLITE]) {
   store.describe(`grants on ${store.name}`, () => {
     test.each([...PATHS])("$name waits for the confirmation", async (path) => {
-      const { first, next, tokens, begun } = await begin(store, PROGRAM, path);
+      const { first, next, tokens, begun } = await begin(store, [BINARY], path);
       await Bun.sleep(HOLD_MS);
       const { lost } = first;
       expect([...next.held.keys()]).toEqual([]);
@@ -184,13 +183,13 @@ for (const store of LONG ? [SQLITE, POSTGRES, SPANNER] : [SQLITE]) {
     });
 
     test.each([...PATHS])("control: in $name an unprotected node does not wait", async (path) => {
-      const { first, next, begun } = await begin(store, UNPROTECTED, path);
+      const { first, next, begun } = await begin(store, [UNPROTECTED_BINARY], path);
       await until("two processes use one grant", () => first.lost.some((it) => next.held.has(it)));
       await begun;
     });
 
     test("a killed node that restarts at its address releases nothing of its process", async () => {
-      const { first, startNode, restartFirst } = await startFirst(store, PROGRAM);
+      const { first, startNode, restartFirst } = await startFirst(store, [BINARY]);
       const other = await startNode();
       first.node.process.child.kill("SIGKILL");
       await first.node.process.ended();

@@ -25,8 +25,8 @@ process.on("exit", () => {
   for (const container of running) container.kill();
 });
 
-const START_MS = 10_000;
-const STOP_MS = 20_000;
+const START_MS = 60_000;
+const STOP_MS = 60_000;
 
 /** Reason why no container can run; null if containers can. */
 export const MISSING_FOR_CONTAINERS = missingTools("unshare", "setpriv", "mount", "ldd");
@@ -40,14 +40,10 @@ export async function makeData(): Promise<string> {
 
 /** Waits until the node with this HTTP port is ready. */
 export async function ready(port: number): Promise<void> {
-  await until(
-    "the node is ready",
-    async () => {
-      const response = await fetch(`http://127.0.0.1:${port}/readyz`).catch(() => null);
-      return response?.status === 200;
-    },
-    15_000,
-  );
+  await until("the node is ready", async () => {
+    const response = await fetch(`http://127.0.0.1:${port}/readyz`).catch(() => null);
+    return response?.status === 200;
+  });
 }
 
 export interface ContainerOptions {

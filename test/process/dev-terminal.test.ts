@@ -7,7 +7,7 @@ import { temporaryFolder } from "../kit/at-end.ts";
 import { PROGRAM } from "../kit/cli/process-kit.ts";
 import { until } from "../kit/wait.ts";
 import { freePortRange } from "../kit/ports.ts";
-import { expectWithin, realTimeTests, Stopwatch } from "../kit/real-time.ts";
+import { describeTimed, expectWithin, realTimeTests, Stopwatch } from "../kit/real-time.ts";
 import { BINARY } from "./processes.ts";
 
 const ROOT = join(import.meta.dir, "../..");
@@ -38,7 +38,7 @@ class TerminalProgram implements AsyncDisposable {
   }
 
   /** Waits until the terminal shows this, after the text of the previous wait. */
-  async shows(pattern: RegExp, withinMs = 30_000): Promise<RegExpExecArray> {
+  async shows(pattern: RegExp, withinMs = 60_000): Promise<RegExpExecArray> {
     let found: RegExpExecArray | null = null;
     await until(
       `the terminal shows ${pattern}`,
@@ -72,28 +72,30 @@ function portFlags(): string[] {
   return ["--http-port", `${first}`, "--peer-port", `${first + 3}`];
 }
 
-testInRealTime(
-  "from a clean clone, dev replaces a killed leader and reports this within a minute",
-  async () => {
-    const folder = await temporaryFolder();
-    const stopwatch = new Stopwatch();
-    const clone = join(folder, "clone");
-    const cloned = Bun.spawnSync(["git", "clone", "--quiet", ROOT, clone]);
-    expect(cloned.stderr.toString()).toBe("");
-    const argv = [process.execPath, "run", "dev", ...portFlags()];
-    await using dev = new TerminalProgram(argv, clone);
-    await dev.shows(/q quit/, 60_000);
-    dev.press("k");
-    const [, killed] = await dev.shows(/node (\d) was killed/);
-    const [, successor] = await dev.shows(TOOK_OVER);
-    const took = stopwatch.read();
-    process.stderr.write(`clean clone to healed cluster: ${(took.ms / 1e3).toFixed(1)} s\n`);
-    expect(successor).not.toBe(killed);
-    expectWithin("the cluster heals", took, 60_000);
-    dev.press("q");
-    expect(await dev.exited()).toBe(0);
-  },
-);
+describeTimed("the first run", () => {
+  testInRealTime(
+    "from a clean clone, dev replaces a killed leader and reports this within a minute",
+    async () => {
+      const folder = await temporaryFolder();
+      const stopwatch = new Stopwatch();
+      const clone = join(folder, "clone");
+      const cloned = Bun.spawnSync(["git", "clone", "--quiet", ROOT, clone]);
+      expect(cloned.stderr.toString()).toBe("");
+      const argv = [process.execPath, "run", "dev", ...portFlags()];
+      await using dev = new TerminalProgram(argv, clone);
+      await dev.shows(/q quit/);
+      dev.press("k");
+      const [, killed] = await dev.shows(/node (\d) was killed/);
+      const [, successor] = await dev.shows(TOOK_OVER);
+      const took = stopwatch.read();
+      process.stderr.write(`clean clone to healed cluster: ${(took.ms / 1e3).toFixed(1)} s\n`);
+      expect(successor).not.toBe(killed);
+      expectWithin("the cluster heals", took, 60_000);
+      dev.press("q");
+      expect(await dev.exited()).toBe(0);
+    },
+  );
+});
 
 test("on the built binary, keys pause, cut off, restart and write; nothing is left, and NO_COLOR is honoured", async () => {
   const folder = await temporaryFolder();
@@ -123,7 +125,7 @@ test("on the built binary, keys pause, cut off, restart and write; nothing is le
   expect(await dev.exited()).toBe(0);
   expect(await readdir(folder)).toEqual([]);
   expect(dev.output).not.toContain("\u001b[2m"); // the table's head is dim
-}, 120_000);
+});
 
 test("dev writes no key of its own to a database that the user gives", async () => {
   const folder = await temporaryFolder();
@@ -141,4 +143,4 @@ test("dev writes no key of its own to a database that the user gives", async () 
     "SELECT DISTINCT key FROM logtable WHERE key NOT LIKE '\\_\\_%' ESCAPE '\\'",
   );
   expect(keys.values()).toEqual([["hello"]]);
-}, 60_000);
+});

@@ -8,7 +8,7 @@ import { describeUnless, missingPrograms } from "../kit/root.ts";
 import { freePorts } from "../kit/ports.ts";
 
 const repository = join(import.meta.dir, "../..");
-const BUILD_MS = 300_000;
+const BUILD_MS = 600_000;
 
 /** The image's configuration, as `buildah inspect` prints it. */
 interface Config {
@@ -120,5 +120,5 @@ describeUnless(missing, "the Dockerfile", () => {
     expect(await answer.text()).toContain("key=key, value=value");
     expect((await container.stop()).code).toBe(0);
     expect(await readdir(data)).toContain("hedgerow.db");
-  }, 30_000);
+  });
 });

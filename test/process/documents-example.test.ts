@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { temporaryFolder } from "../kit/at-end.ts";
 import type { Process } from "../kit/cli/process-kit.ts";
-import { serve, startProcess } from "../kit/cli/serve-kit.ts";
+import { SHORT_LEASE, serve, startProcess } from "../kit/cli/serve-kit.ts";
 import { freePort } from "../kit/ports.ts";
 import { installPythonClient } from "../kit/python.ts";
 import { until } from "../kit/wait.ts";
@@ -23,11 +23,11 @@ interface Pod {
 }
 
 /** Returns a function that starts one more pod of a cluster, with this source as its service. */
-async function podsOf(source: string): Promise<() => Promise<Pod>> {
+async function podsOf(source: string, flags: readonly string[] = []): Promise<() => Promise<Pod>> {
   const [folder, python] = await Promise.all([temporaryFolder(), installPythonClient()]);
   await Bun.write(join(folder, "server.py"), source);
   return async () => {
-    const node = await serve(folder, ["--attach", "--shards", "251", "--lease", "2s"]);
+    const node = await serve(folder, ["--attach", "--shards", "251", ...flags]);
     const port = freePort();
     const service = startProcess(["server.py", node.url, `${port}`], folder, {}, [python]);
     const url = `http://127.0.0.1:${port}`;
@@ -52,7 +52,7 @@ async function read(pod: Pod, document: string): Promise<{ fields: Record<string
  * joined. Returns the acknowledged edits that the documents lack.
  */
 async function findLostEdits(source: string): Promise<string[]> {
-  const startPod = await podsOf(source);
+  const startPod = await podsOf(source, SHORT_LEASE);
   const [first, second] = [await startPod(), await startPod()];
   const pods = new Set([first, second]);
   const acknowledged = new Map(DOCUMENTS.map((document) => [document, [] as string[]]));

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { DrillResult } from "../../src/cli/drill/run-drill.ts";
-import { LONG } from "../kit/long.ts";
+import { describeTimed } from "../kit/real-time.ts";
 import { BINARY } from "./processes.ts";
 
 async function drill(...flags: string[]): Promise<DrillResult> {
@@ -17,8 +17,8 @@ type Fault = "failed" | "lost" | "missing" | "repeated" | "needless" | "refused"
 const total = ({ steps }: DrillResult, what: Fault) =>
   steps.reduce((sum, step) => sum + step[what], 0);
 
-// Two minutes each.
-if (LONG) {
+// The drill gives its nodes a short lease, and counts each late edit as a failure.
+describeTimed("hedgerow drill", () => {
   test("five pods with a thousand documents: clients notice no join, stop, kill or rolling restart", async () => {
     const result = await drill();
     console.log(JSON.stringify(result));
@@ -33,4 +33,4 @@ if (LONG) {
     expect(total(result, "lost")).toBeGreaterThan(0);
     expect(result.unseen).toBeGreaterThan(0);
   }, 400_000);
-}
+});

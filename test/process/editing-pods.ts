@@ -34,7 +34,7 @@ export class EditingPods implements AsyncDisposable {
       return { ...place, within: ["env", `HEDGEROW_ROUTE=127.0.0.1:${route}`, to] };
     });
     const flags = ["--shards", "251", "--route-header", "document"];
-    const cluster = await Cluster.start({ places, flags });
+    const cluster = await Cluster.start({ places, flags, lease: "20s" });
     const pods = places.map(({ spare: [server, route] }, i) => ({
       node: cluster.nodes[i] as Node,
       ports: { server, route },
@@ -130,5 +130,5 @@ function isUp({ ports }: Pod): Promise<unknown> {
       ({ ok }) => ok,
       () => false,
     );
-  return until("the server answers through its node", answers, 15_000);
+  return until("the server answers through its node", answers);
 }

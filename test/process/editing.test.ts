@@ -59,11 +59,11 @@ describe.skipIf(Bun.which("node") === null)("documents in the memory of a server
     using editors = new Editors(pods);
     // They keep typing, so on a slow machine there is no moment at which all are saved.
     await Promise.all(
-      editors.all.map(({ editor }) => until("an editor is there", () => editor.isSaved, 15_000)),
+      editors.all.map(({ editor }) => until("an editor is there", () => editor.isSaved)),
     );
     for (const pod of pods.pods) await pods.replace(pod);
     editors.stopTyping();
-    await until("all see all", () => editors.incomplete.length === 0, 15_000);
+    await until("all see all", () => editors.incomplete.length === 0);
     for (const document of DOCUMENTS) {
       const texts = editors.all.filter((each) => each.document === document);
       expect(new Set(texts.map(({ editor }) => editor.text)).size).toBe(1);
@@ -78,9 +78,9 @@ describe.skipIf(Bun.which("node") === null)("documents in the memory of a server
   test("control: without the nodes between, people of one document do not see each other", async () => {
     await using pods = await EditingPods.start({ isRouted: false });
     using editors = new Editors(pods);
-    await until("all have typed", () => editors.lines.size === DOCUMENTS.length, 15_000);
+    await until("all have typed", () => editors.lines.size === DOCUMENTS.length);
     editors.stopTyping();
-    await until("all is saved", () => editors.all.every(({ editor }) => editor.isSaved), 15_000);
+    await until("all is saved", () => editors.all.every(({ editor }) => editor.isSaved));
     await Bun.sleep(3_000); // the servers store after 2 s
     expect(editors.incomplete).toEqual(DOCUMENTS);
   }, 180_000);

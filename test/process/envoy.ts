@@ -57,14 +57,11 @@ export class Envoy implements AsyncDisposable {
       folder,
       child,
     );
-    await until(
-      "Envoy answers",
-      () =>
-        fetch(envoy.url).then(
-          () => true,
-          () => false,
-        ),
-      15_000,
+    await until("Envoy answers", () =>
+      fetch(envoy.url).then(
+        () => true,
+        () => false,
+      ),
     );
     return envoy;
   }
@@ -72,15 +69,11 @@ export class Envoy implements AsyncDisposable {
   /** Resolves when Envoy has read the endpoints. */
   async setEndpoints(endpoints: readonly string[]): Promise<void> {
     await writeEndpoints(this.folder, endpoints);
-    await until(
-      "Envoy has read the endpoints",
-      async () => {
-        const clusters = await (await fetch(`${this.adminUrl}/clusters`)).text();
-        const listed = clusters.match(/[\d.]+:\d+(?=::health_flags)/g);
-        return Bun.deepEquals(new Set(listed), new Set(endpoints));
-      },
-      15_000,
-    );
+    await until("Envoy has read the endpoints", async () => {
+      const clusters = await (await fetch(`${this.adminUrl}/clusters`)).text();
+      const listed = clusters.match(/[\d.]+:\d+(?=::health_flags)/g);
+      return Bun.deepEquals(new Set(listed), new Set(endpoints));
+    });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

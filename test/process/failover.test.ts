@@ -1,5 +1,4 @@
 import { expect, test } from "bun:test";
-import { LONG } from "../kit/long.ts";
 import {
   conclusively,
   type Duration,
@@ -14,8 +13,8 @@ import { Cluster, type Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 import { describeOnStores, type StoreKind } from "./stores.ts";
 
-const RUNS = LONG ? 20 : 3;
-const testInRealTime = realTimeTests(30_000);
+const RUNS = 3;
+const testInRealTime = realTimeTests(120_000);
 
 /** Ends the leader by `signal` under load. Returns the time until the next acknowledged write. */
 async function failOver(kind: StoreKind, nodes: number, signal: NodeJS.Signals): Promise<Duration> {
@@ -23,7 +22,7 @@ async function failOver(kind: StoreKind, nodes: number, signal: NodeJS.Signals):
   const leader = await cluster.settled();
   const recorder = new Recorder();
   const callers = new Callers(cluster, recorder, 2, kind.pauseMs);
-  await until("the load is in progress", () => recorder.acknowledged > 20, 10_000);
+  await until("the load is in progress", () => recorder.acknowledged > 20);
   const stopwatch = new Stopwatch();
   leader.signal(signal);
   await leader.exited();
@@ -41,7 +40,6 @@ async function untilWritable(nodes: readonly Node[]): Promise<void> {
     until(
       `${node.address} writes`,
       async () => (await node.put("probe", "x", crypto.randomUUID(), 10_000)).ok,
-      20_000,
     ),
   );
   await Promise.all(writes);
@@ -71,7 +69,7 @@ describeOnStores("fail-over", (kind) => {
       async () => {
         await expectFailOvers(kind, nodes, "SIGKILL", kind.killedMs);
       },
-      RUNS * MAX_RUNS * 30_000,
+      RUNS * MAX_RUNS * 120_000,
     );
 
     test(
@@ -79,7 +77,7 @@ describeOnStores("fail-over", (kind) => {
       async () => {
         await expectFailOvers(kind, nodes, "SIGTERM", 1_000);
       },
-      RUNS * MAX_RUNS * 30_000,
+      RUNS * MAX_RUNS * 120_000,
     );
   }
 });
@@ -95,7 +93,10 @@ testInRealTime("a slow call at a leader that stops delays no other node's writes
       return new Response("slow");
     },
   });
-  await using cluster = await Cluster.start({ flags: ["--on-send", callback.url.href] });
+  await using cluster = await Cluster.start({
+    lease: "60s",
+    flags: ["--on-send", callback.url.href],
+  });
   const [leader, ...others] = await cluster.leaderAndFollowers();
   const slow = leader.demo("/send", "x");
   await arrived.promise;

@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
-import { LONG } from "../kit/long.ts";
 import { Envoy, ENDPOINT_HEADER } from "./envoy.ts";
 import { describeUnless, missingPrograms } from "../kit/root.ts";
 import { BINARY, type FreePlace, freePlaces, Node } from "./processes.ts";
@@ -13,7 +12,7 @@ import { until } from "../kit/wait.ts";
 
 const SHARDS = 251;
 /** Number of joins, and of stops. */
-const ROUNDS = LONG ? 30 : 2;
+const ROUNDS = 10;
 /** Milliseconds between the removal of an endpoint and the stop of its node, for requests in transit. */
 const PRE_STOP_MS = 300;
 
@@ -61,7 +60,7 @@ class Gateway implements AsyncDisposable {
     const endpoint = `127.0.0.1:${place.spare[0]}`;
     const service = await this.startService(endpoint);
     const flags = [
-      ...["--store", `sqlite:${this.folder}/test.db`, "--lease", "2s"],
+      ...["--store", `sqlite:${this.folder}/test.db`, "--lease", "20s"],
       ...["--shards", `${SHARDS}`, "--placement", "maglev"],
       ...["--route", endpoint, "--route-to", `127.0.0.1:${service.port}`, ...this.flags],
     ];
@@ -83,15 +82,11 @@ class Gateway implements AsyncDisposable {
   async settled(): Promise<void> {
     const nodes = this.living.map(({ node }) => node);
     const share = Math.floor(SHARDS / nodes.length) - 1;
-    await until(
-      `${nodes.length} nodes share the shards`,
-      async () => {
-        const held = await Promise.all(nodes.map(shardsHeld));
-        const all = held.reduce((sum, count) => sum + count, 0);
-        return all === SHARDS && held.every((count) => count >= share);
-      },
-      15_000,
-    );
+    await until(`${nodes.length} nodes share the shards`, async () => {
+      const held = await Promise.all(nodes.map(shardsHeld));
+      const all = held.reduce((sum, count) => sum + count, 0);
+      return all === SHARDS && held.every((count) => count >= share);
+    });
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -139,7 +134,7 @@ describeUnless(missingPrograms("envoy"), "behind an Envoy gateway", () => {
   beforeAll(async () => {
     gateway = await Gateway.start(startHttpService);
     ({ pods, envoy } = gateway);
-  }, 60_000);
+  });
 
   afterAll(() => gateway?.[Symbol.asyncDispose]());
 
@@ -233,7 +228,7 @@ describeUnless(missingPrograms("envoy"), "behind an Envoy gateway", () => {
     }
     expect(endpoints.size).toBe(3);
     expect(await forwards(own.pods)).toBe(0);
-  }, 60_000);
+  });
 
   test("with the hash policies of guide/routing.md, keys of all sources reach their owners without forwarding", async () => {
     const page = await Bun.file(join(import.meta.dir, "../../docs/guide/routing.md")).text();
@@ -260,7 +255,7 @@ describeUnless(missingPrograms("envoy"), "behind an Envoy gateway", () => {
     const counts = await Promise.all(own.pods.map(({ node }) => node.metric(keyed)));
     expect(counts.reduce((sum, count) => sum + count)).toBe(90);
     expect(await forwards(own.pods)).toBe(0);
-  }, 60_000);
+  });
 });
 
 /** 0 while the node does not answer. */

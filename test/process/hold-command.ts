@@ -6,6 +6,8 @@ import { expectWithin, Stopwatch } from "../kit/real-time.ts";
 import { BINARY, type Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 
+type ClaimKind = "lock" | "permit";
+
 /** Prints what `held` returns, and runs until it is killed. */
 export const HOLD = [
   'echo "claim $HEDGEROW_LOCK_TOKEN$HEDGEROW_SEMAPHORE_OWNER"',
@@ -29,7 +31,7 @@ export class HoldCommand extends Process {
   }
 
   /** Waits until the script has printed a line with this beginning. Returns the rest of the line. */
-  async printed(beginning: string, withinMs = 10_000): Promise<string> {
+  async printed(beginning: string, withinMs = 60_000): Promise<string> {
     const line = () => this.stdout.split("\n").find((each) => each.startsWith(beginning));
     await until(
       `the command prints ${beginning}`,
@@ -44,10 +46,10 @@ export class HoldCommand extends Process {
     return line()?.slice(beginning.length) ?? "";
   }
 
-  /** Like `printed`, for a line that must come within the bound. Throws like `expectWithin`. */
+  /** Like `printed`, for a line that must come within the bound in a timed run. */
   async printedWithin(beginning: string, boundMs: number): Promise<void> {
     const stopwatch = new Stopwatch();
-    await this.printed(beginning, boundMs + 20_000);
+    await this.printed(beginning);
     expectWithin(`the command prints ${beginning}`, stopwatch.read(), boundMs);
   }
 
@@ -58,20 +60,19 @@ export class HoldCommand extends Process {
   }
 }
 
+/** Number of callers that wait at these nodes. */
+export async function countWaiters(nodes: readonly Node[], kind: ClaimKind): Promise<number> {
+  const sample = `hedgerow_claims_awaited{kind="${kind}"}`;
+  const counts = await Promise.all(nodes.map((node) => node.metric(sample)));
+  return counts.reduce((sum, each) => sum + each, 0);
+}
+
 /** Waits until `count` callers wait, and the leader knows them. */
 export async function inLine(
   nodes: readonly Node[],
-  kind: "lock" | "permit",
+  kind: ClaimKind,
   count: number,
 ): Promise<void> {
-  const sample = `hedgerow_claims_awaited{kind="${kind}"}`;
-  await until(
-    `${count} wait`,
-    async () => {
-      const counts = await Promise.all(nodes.map((node) => node.metric(sample)));
-      return counts.reduce((sum, each) => sum + each, 0) >= count;
-    },
-    10_000,
-  );
+  await until(`${count} wait`, async () => (await countWaiters(nodes, kind)) >= count);
   await Bun.sleep(200);
 }

@@ -99,7 +99,7 @@ describeUnless(MISSING_FOR_CONTAINERS, "the image", () => {
     const complaints = stderr.split("\n").filter((line) => /ERROR|WARN/.test(line));
     expect(complaints).toEqual([expect.stringContaining("give --client-token-file")]);
     expect(await readdir(image.data)).toContain("hedgerow.db");
-  }, 30_000);
+  });
 
   test("writes only to its data directory, and names the file that it cannot write elsewhere", async () => {
     const { code, stdout, stderr } = await Container.run(image, "serve", "--store", "sqlite:/x.db");
@@ -162,17 +162,17 @@ describeUnless(MISSING_FOR_CONTAINERS, "the image", () => {
 
       const anonymous = await fetch(`http://127.0.0.1:${first.http}/put`, { method: "POST" });
       expect(anonymous.status).toBe(401);
-      await until("the first leads", async () => (await leads(first.http)) === true, 15_000);
+      await until("the first leads", async () => (await leads(first.http)) === true);
       expect(await demo(second.http, "/put", "key one")).toContain("value=one");
       expect(await demo(first.http, "/get", "key")).toContain("Value:one ");
       expect((await first.container.stop()).code).toBe(0);
-      await until("the second leads", async () => (await leads(second.http)) === true, 5_000);
+      await until("the second leads", async () => (await leads(second.http)) === true);
       expect(await demo(second.http, "/put", "key two")).toContain("value=two");
       expect(await demo(second.http, "/get", "key")).toContain("Value:two ");
       const { code, stderr } = await second.container.stop();
       expect(code).toBe(0);
       for (const line of stderr.trimEnd().split("\n")) expect(() => JSON.parse(line)).not.toThrow();
-    }, 60_000);
+    });
   });
 });
 

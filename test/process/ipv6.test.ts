@@ -45,6 +45,7 @@ describeUnless(missingTools("ip", "curl"), "pods with only IPv6", () => {
       const volumes = {
         HEDGEROW_STORE: `sqlite:${folder}/test.db`,
         HEDGEROW_SPILL_DIR: folder,
+        HEDGEROW_LEASE: "60s",
         HEDGEROW_CLIENT_TOKEN_FILE: tokenFile,
       };
       const program = ["ip", "netns", "exec", name, BINARY];
@@ -53,7 +54,7 @@ describeUnless(missingTools("ip", "curl"), "pods with only IPv6", () => {
         pod.child.kill("SIGKILL");
         await pod.ended();
       });
-      await until(`${ip} starts or ends`, () => /serving|^hedgerow/m.test(pod.stderr), 20_000);
+      await until(`${ip} starts or ends`, () => /serving|^hedgerow/m.test(pod.stderr));
       expect(pod.stderr).toContain('"serving"');
     }
 
@@ -63,16 +64,18 @@ describeUnless(missingTools("ip", "curl"), "pods with only IPv6", () => {
     ] as const) {
       const within = ["ip", "netns", "exec", from.name];
       const curl = (port: number, path: string, ...flags: string[]) =>
-        $`${within} curl -gisS --noproxy "*" --max-time 10 ${flags} ${`http://[${to.ip}]:${port}${path}`}`
+        $`${within} curl -gisS --noproxy "*" --max-time 60 ${flags} ${`http://[${to.ip}]:${port}${path}`}`
           .nothrow()
           .text();
       const isReady = async () => (await curl(9090, "/readyz")).startsWith("HTTP/1.1 200");
-      await until(`${to.ip} is ready`, isReady, 20_000);
+      await until(`${to.ip} is ready`, isReady);
       const put = await curl(9090, "/put", "-H", `authorization: Bearer ${TOKEN}`, "-d", "a b");
       expect(put).toStartWith("HTTP/1.1 200");
       expect(await curl(8081, "/", "--http2-prior-knowledge")).toStartWith("HTTP/2 ");
-      const members = await $`${within} ${BINARY} members --token-file ${tokenFile}`.text();
-      for (const { ip } of [a, b]) expect(members).toContain(`[${ip}]:8080`);
+      await until(`${from.ip} lists both pods`, async () => {
+        const members = await $`${within} ${BINARY} members --token-file ${tokenFile}`.text();
+        return [a, b].every(({ ip }) => members.includes(`[${ip}]:8080`));
+      });
     }
-  }, 90_000);
+  });
 });

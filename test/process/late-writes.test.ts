@@ -10,15 +10,17 @@ import { testFolder } from "../kit/cli/process-kit.ts";
 import { type ServedNode, serve } from "../kit/cli/serve-kit.ts";
 import { expectCode } from "../kit/errors.ts";
 import { LONG } from "../kit/long.ts";
-import { lookedAtLater, until } from "../kit/wait.ts";
+import { untilConclusive } from "../kit/real-time.ts";
+import { failureOf, lookedAtLater, until } from "../kit/wait.ts";
+import { BINARY } from "./processes.ts";
 
 /** Two nodes on one SQLite file. Their lease outlasts each suspension of the leader. */
 async function startNodes() {
   const folder = await testFolder();
   const path = join(folder, "cluster.db");
   const flags = ["--store", `sqlite:${path}`, "--lease", "120s"];
-  const leader = await serve(folder, flags);
-  const follower = await serve(folder, flags);
+  const leader = await serve(folder, flags, [BINARY]);
+  const follower = await serve(folder, flags, [BINARY]);
   const database = new Database(path);
   atEnd(() => database.close());
   database.run("PRAGMA busy_timeout = 20000");
@@ -35,20 +37,32 @@ function client(...nodes: ServedNode[]) {
 }
 
 describe("the leader is suspended with a copy of a write", () => {
-  test("a put finds the key that is deleted later: its outcome is unknown, also on the command line", async () => {
-    const { leader, follower, suspend } = await startNodes();
-    const cluster = client(follower);
-    for (const key of ["a", "b"]) await cluster.put(key, "first");
-    suspend(leader);
-    const put = cluster.put("a", "late", { ifVersion: "" });
-    const command = cli(["put", "b", "late", "--if-version", "none", "--server", follower.url]);
-    await expectCode(put, "outcome_unknown");
-    expect((await command).stderr).toEndWith("(outcome_unknown)\n");
+  test("a put finds the key that is deleted later: its outcome is unknown, also on the command line", () =>
+    untilConclusive(5, async () => {
+      const { leader, follower, suspend } = await startNodes();
+      const cluster = client(follower);
+      for (const key of ["a", "b"]) await cluster.put(key, "first");
+      suspend(leader);
+      const put = failureOf(cluster.put("a", "late", { ifVersion: "" }));
+      const command = cli(["put", "b", "late", "--if-version", "none", "--server", follower.url]);
+      const codes = {
+        a: HedgerowError.from(await put).code,
+        b: /\((\w+)\)\n$/.exec((await command).stderr)?.[1],
+      };
 
-    await cluster.delete("a");
-    leader.process.child.kill("SIGCONT");
-    await until("the put is written", async () => (await cluster.get("a"))[0]?.value === "late");
-  });
+      for (const key of ["a", "b"]) await cluster.delete(key);
+      leader.process.child.kill("SIGCONT");
+      await client(leader).put("resumed", "");
+      const isWritten = async (key: string) => (await cluster.get(key))[0]?.value === "late";
+      for (const [key, code] of Object.entries(codes)) {
+        // A follower that has already noticed the silence sends the leader no copy, and knows the outcome.
+        if (code === "conflict") expect(await isWritten(key)).toBe(false);
+        else expect(code).toBe("outcome_unknown");
+      }
+      if (Object.values(codes).includes("conflict")) return false;
+      await until("the put is written", () => isWritten("a"));
+      return true;
+    }));
 
   test("the signal of a put aborts with a lock's loss: its outcome is unknown", async () => {
     const { leader, suspend } = await startNodes();
@@ -92,17 +106,17 @@ test("a put lies at a suspended node until its value is purged and erased: the v
   });
   await cluster.put("other", "first");
   suspend(follower);
-  await cluster.put("k", "secret", { timeoutMs: 6_000 });
+  await cluster.put("k", "secret", { timeoutMs: 15_000 });
   await cluster.purge("k");
   const isStored = () => database.query("SELECT 1 FROM logtable WHERE value = 'secret'").get();
-  if (LONG) await until("the value is erased", () => !isStored(), 100_000);
+  if (LONG) await until("the value is erased", () => !isStored(), 180_000);
   else skipMinute(database);
 
   follower.process.child.kill("SIGCONT");
   const late = await (await responses.at(-1))?.text();
   expect([await cluster.get("k"), isStored()]).toEqual([[], null]);
   expect(late).toContain('"expired"');
-}, 150_000);
+}, 300_000);
 
 test("the log's time jumps ahead of a client's reading: its next put reads the time again, and is written", async () => {
   const { follower, database } = await startNodes();

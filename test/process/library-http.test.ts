@@ -33,7 +33,7 @@ function spawnPod(folder: string, options: HedgerowOptions): Process {
 
 async function startPod(folder: string, options: HedgerowOptions) {
   const pod = spawnPod(folder, options);
-  await until("the start", () => pod.stdout.endsWith("\n") || pod.child.exitCode !== null, 40_000);
+  await until("the start", () => pod.stdout.endsWith("\n") || pod.child.exitCode !== null);
   expect(pod.stderr).toBe("");
   return { pod, ...(JSON.parse(pod.stdout) as Started) };
 }
@@ -47,6 +47,7 @@ async function ask(url: string, headers: Record<string, string> = {}, body?: str
 const localOptions = async () => ({
   store: `sqlite:${join(await testFolder(), "hedgerow.db")}`,
   address: ANY_PORT,
+  lease: "60s",
 });
 
 test("a pod with http serves probes, metrics, the dashboard, clients and the command line", async () => {
@@ -148,17 +149,17 @@ test("at SIGTERM a pod releases its clients' locks, and no put of a client with 
   const folder = await testFolder();
   const { pod, url } = await startPod(folder, { http: ANY_PORT });
   const store = `sqlite:${join(folder, "hedgerow.db")}`;
-  const other = await start({ store, address: ANY_PORT, http: ANY_PORT });
+  const other = await start({ store, address: ANY_PORT, http: ANY_PORT, lease: "60s" });
   const held = createClient({ addresses: [url] }).holdLock({ name: "billing", leaseMs: 600_000 });
   const events = held[Symbol.asyncIterator]();
   await events.next();
   const heldEnd = Array.fromAsync({ [Symbol.asyncIterator]: () => events }).catch((error) => error);
-  const client = createClient({ addresses: [url, other.httpUrl ?? ""] });
+  const client = createClient({ addresses: [url, other.httpUrl ?? ""], timeoutMs: 60_000 });
   await client.put({ key: "k", value: "before" });
   pod.child.kill("SIGTERM");
   while (pod.child.signalCode === null) await client.put({ key: "k", value: "meanwhile" });
   await pod.ended();
   expect([pod.child.signalCode, pod.stderr]).toEqual(["SIGTERM", ""]);
   expect(await heldEnd).toMatchObject({ code: "stopped" });
-  await other.lock("billing").acquire({ timeoutMs: 20_000 });
+  await other.lock("billing").acquire({ timeoutMs: 60_000 });
 });

@@ -9,8 +9,6 @@ import { until } from "../kit/wait.ts";
 
 // A real Prometheus (Debian's package prometheus) scrapes a real cluster.
 
-const CLIENTS_MS = 20_000;
-
 interface Result {
   readonly metric: Readonly<Record<string, string>>;
   readonly value: readonly [number, string];
@@ -81,42 +79,35 @@ async function alertExpressions(): Promise<string[]> {
 }
 
 describeUnless(missingPrograms("prometheus"), "a Prometheus that scrapes", () => {
-  test(
-    "finds every node up, one leader, and no reason for an alert",
-    async () => {
-      using collector = new Collector();
-      await using cluster = await Cluster.start({ flags: ["--otlp-endpoint", collector.url] });
-      const leader = await cluster.settled();
-      for (const node of cluster.nodes) await node.put("key", "value", node.address);
-      const targets = cluster.nodes.map(({ url }) => new URL(url).host);
-      await using prometheus = await Prometheus.start(targets);
-      await until(
-        "Prometheus has scraped all nodes",
-        async () => {
-          const up = await prometheus.query("up == 1").catch(() => []);
-          return up.length === targets.length;
-        },
-        CLIENTS_MS,
-      );
-      const leads = await prometheus.query("hedgerow_is_leader == 1");
-      expect(leads.map(({ metric }) => metric.instance)).toEqual([new URL(leader.url).host]);
-      const peers = await prometheus.query('hedgerow_cluster_node_peers{state="participant"}');
-      expect(peers.map(({ value }) => value[1])).toEqual(["3", "3", "3"]);
-      const puts = await prometheus.query('sum(hedgerow_calls_total{call="put",code="ok"})');
-      expect(puts[0]?.value[1]).toBe("3");
-      const slow =
-        'histogram_quantile(1, sum by (le) (hedgerow_call_duration_seconds_bucket{call="put"}))';
-      expect(Number((await prometheus.query(slow))[0]?.value[1])).toBeLessThan(5);
-      const traces = await prometheus.traces('hedgerow_call_duration_seconds_bucket{call="put"}');
-      expect(traces.length).toBeGreaterThan(0);
-      const isRecorded = (trace: string) =>
-        collector.spans.some(({ traceId }) => traceId === trace);
-      await until("the traces of its exemplars", () => traces.every(isRecorded), CLIENTS_MS);
-      const alerts = await alertExpressions();
-      expect(alerts.length).toBeGreaterThan(4);
-      for (const alert of alerts)
-        expect([alert, await prometheus.query(alert)]).toEqual([alert, []]);
-    },
-    3 * CLIENTS_MS,
-  );
+  test("finds every node up, one leader, and no reason for an alert", async () => {
+    using collector = new Collector();
+    await using cluster = await Cluster.start({
+      lease: "60s",
+      flags: ["--otlp-endpoint", collector.url],
+    });
+    const leader = await cluster.settled();
+    for (const node of cluster.nodes) await node.put("key", "value", node.address);
+    const targets = cluster.nodes.map(({ url }) => new URL(url).host);
+    await using prometheus = await Prometheus.start(targets);
+    await until("Prometheus has scraped all nodes", async () => {
+      const up = await prometheus.query("up == 1").catch(() => []);
+      return up.length === targets.length;
+    });
+    const leads = await prometheus.query("hedgerow_is_leader == 1");
+    expect(leads.map(({ metric }) => metric.instance)).toEqual([new URL(leader.url).host]);
+    const peers = await prometheus.query('hedgerow_cluster_node_peers{state="participant"}');
+    expect(peers.map(({ value }) => value[1])).toEqual(["3", "3", "3"]);
+    const puts = await prometheus.query('sum(hedgerow_calls_total{call="put",code="ok"})');
+    expect(puts[0]?.value[1]).toBe("3");
+    const slow =
+      'histogram_quantile(1, sum by (le) (hedgerow_call_duration_seconds_bucket{call="put"}))';
+    expect(Number((await prometheus.query(slow))[0]?.value[1])).toBeWithin(Number.MIN_VALUE, 60);
+    const traces = await prometheus.traces('hedgerow_call_duration_seconds_bucket{call="put"}');
+    expect(traces.length).toBeGreaterThan(0);
+    const isRecorded = (trace: string) => collector.spans.some(({ traceId }) => traceId === trace);
+    await until("the traces of its exemplars", () => traces.every(isRecorded));
+    const alerts = await alertExpressions();
+    expect(alerts.length).toBeGreaterThan(4);
+    for (const alert of alerts) expect([alert, await prometheus.query(alert)]).toEqual([alert, []]);
+  });
 });

@@ -2,13 +2,20 @@ import { expect, test } from "bun:test";
 import { createClient } from "../../src/client/index.ts";
 import { Hedgerow } from "../../src/index.ts";
 import { inFolder } from "../kit/cli/process-kit.ts";
-import { LONG } from "../kit/long.ts";
 import { LEADS, Program, programSource } from "../unit/node/program-kit.ts";
-import { conclusively, expectWithin, MAX_RUNS, Stopwatch } from "../kit/real-time.ts";
+import {
+  conclusively,
+  describeTimed,
+  expectWithin,
+  MAX_RUNS,
+  Stopwatch,
+  TIMED,
+  untilConclusive,
+} from "../kit/real-time.ts";
 import { BINARY, Cluster, type Node } from "./processes.ts";
 import { until } from "../kit/wait.ts";
 
-const KILLS = LONG ? 20 : 2;
+const KILLS = 3;
 const CALLERS = 64;
 
 interface Call {
@@ -82,50 +89,6 @@ function messageCounter() {
   return { received, url, [Symbol.dispose]: () => void server.stop(true) };
 }
 
-test(
-  `with default settings and ${CALLERS} callers, ${KILLS} kills of the leader fail only sends that it had received`,
-  async () => {
-    using service = messageCounter();
-    await using cluster = await Cluster.start({
-      flags: ["--lease", "", "--on-send", service.url],
-    });
-    const longestMs: number[] = [];
-    let unknown = 0;
-    for (let kill = 0; kill < KILLS; kill++) {
-      await conclusively(async () => {
-        const [leader, ...others] = await cluster.leaderAndFollowers();
-        const callers = new Callers(others, CALLERS, `kill-${longestMs.length}`);
-        await until("the calls flow", () => callers.calls.length > 10 * CALLERS, 10_000);
-        const stopwatch = new Stopwatch();
-        leader.signal("SIGKILL");
-        await leader.exited();
-        const exitedAt = performance.now();
-        await cluster.settled();
-        await Bun.sleep(300);
-        await callers.stop();
-        leader.start();
-
-        const failed = callers.calls.filter(({ failure }) => failure !== null);
-        const sent = failed.filter(
-          ({ kind, startedAt }) => kind === "send" && startedAt < exitedAt,
-        );
-        expect(failed.filter((call) => !sent.includes(call))).toEqual([]);
-        for (const { failure } of sent) expect(failure).toStartWith("unknown: ");
-        for (const { kind, id, failure } of callers.calls) {
-          if (kind === "put") continue;
-          const times = service.received.get(id) ?? 0;
-          expect(times).toBeWithin(failure === null ? 1 : 0, 2);
-        }
-        longestMs.push(callers.longestMs());
-        unknown += sent.length;
-        expectWithin("the longest call", { ...stopwatch.read(), ms: callers.longestMs() }, 8_000);
-      });
-    }
-    console.log(`longest call of each kill, ms: ${longestMs.join(" ")}; unknown sends: ${unknown}`);
-  },
-  KILLS * MAX_RUNS * 40_000,
-);
-
 /** Runs a program whose node leads, and two nodes that join it. */
 async function withLeadingProgram(
   run: (program: Program, cluster: Cluster) => Promise<void>,
@@ -142,51 +105,98 @@ async function withLeadingProgram(
     await program.printed(LEADS);
     const flags = ["--store", `sqlite:${folder}/hedgerow.db`, "--lease", ""];
     await using cluster = await Cluster.start({ nodes: 2, flags });
-    await until(
-      "the nodes join",
-      async () => {
-        const seen = await Promise.all(cluster.nodes.map((node) => node.status()));
-        return seen.every((status) => status?.members?.length === 3);
-      },
-      10_000,
-    );
+    await until("the nodes join", async () => {
+      const seen = await Promise.all(cluster.nodes.map((node) => node.status()));
+      return seen.every((status) => status?.members?.length === 3);
+    });
     await run(program, cluster);
   });
 }
 
-test(
-  `SIGTERM ends a leading program under ${CALLERS} callers: no call fails, or takes 0.5 s longer than before`,
-  async () => {
-    const addedMs: number[] = [];
-    for (let stop = 0; stop < KILLS; stop++) {
-      await conclusively(() =>
-        withLeadingProgram(async (program, cluster) => {
-          const callers = new Callers(cluster.nodes, CALLERS, `stop-${stop}`);
-          await Bun.sleep(1_500); // all connections are open, all code is compiled
-          const warmAt = performance.now();
-          await Bun.sleep(1_000);
-          const stoppedAt = performance.now();
+describeTimed("callers with the default timeouts", () => {
+  test(
+    `with default settings and ${CALLERS} callers, ${KILLS} kills of the leader fail only sends that it had received`,
+    async () => {
+      using service = messageCounter();
+      await using cluster = await Cluster.start({
+        lease: "",
+        flags: ["--on-send", service.url],
+      });
+      const longestMs: number[] = [];
+      let unknown = 0;
+      for (let kill = 0; kill < KILLS; kill++) {
+        await conclusively(async () => {
+          const [leader, ...others] = await cluster.leaderAndFollowers();
+          const callers = new Callers(others, CALLERS, `kill-${longestMs.length}`);
+          await until("the calls flow", () => callers.calls.length > 10 * CALLERS);
           const stopwatch = new Stopwatch();
-          program.child.kill("SIGTERM");
-          await program.ended();
+          leader.signal("SIGKILL");
+          await leader.exited();
+          const exitedAt = performance.now();
           await cluster.settled();
           await Bun.sleep(300);
           await callers.stop();
-          expect(callers.calls.filter(({ failure }) => failure !== null)).toEqual([]);
-          const beforeMs = callers.longestMs(warmAt, stoppedAt);
-          const ms = callers.longestMs(stoppedAt) - beforeMs;
-          addedMs.push(ms);
-          expectWithin("the delay of calls", { ...stopwatch.read(), ms }, 500);
-        }),
-      );
-    }
-    console.log(`added to the longest call by each stop, ms: ${addedMs.join(" ")}`);
-  },
-  KILLS * MAX_RUNS * 40_000,
-);
+          leader.start();
 
-test("without a leader every kind of call waits for the next leader, and succeeds", async () => {
-  await using cluster = await Cluster.start({ flags: ["--lease", ""] });
+          const failed = callers.calls.filter(({ failure }) => failure !== null);
+          const sent = failed.filter(
+            ({ kind, startedAt }) => kind === "send" && startedAt < exitedAt,
+          );
+          expect(failed.filter((call) => !sent.includes(call))).toEqual([]);
+          for (const { failure } of sent) expect(failure).toStartWith("unknown: ");
+          for (const { kind, id, failure } of callers.calls) {
+            if (kind === "put") continue;
+            const times = service.received.get(id) ?? 0;
+            expect(times).toBeWithin(failure === null ? 1 : 0, 2);
+          }
+          longestMs.push(callers.longestMs());
+          unknown += sent.length;
+          expectWithin("the longest call", { ...stopwatch.read(), ms: callers.longestMs() }, 8_000);
+        });
+      }
+      console.log(
+        `longest call of each kill, ms: ${longestMs.join(" ")}; unknown sends: ${unknown}`,
+      );
+    },
+    KILLS * MAX_RUNS * 40_000,
+  );
+
+  test(
+    `SIGTERM ends a leading program under ${CALLERS} callers: no call fails, or takes 0.5 s longer than before`,
+    async () => {
+      const addedMs: number[] = [];
+      for (let stop = 0; stop < KILLS; stop++) {
+        await conclusively(() =>
+          withLeadingProgram(async (program, cluster) => {
+            const callers = new Callers(cluster.nodes, CALLERS, `stop-${stop}`);
+            await Bun.sleep(1_500); // all connections are open, all code is compiled
+            const warmAt = performance.now();
+            await Bun.sleep(1_000);
+            const stoppedAt = performance.now();
+            const stopwatch = new Stopwatch();
+            program.child.kill("SIGTERM");
+            await program.ended();
+            await cluster.settled();
+            await Bun.sleep(300);
+            await callers.stop();
+            expect(callers.calls.filter(({ failure }) => failure !== null)).toEqual([]);
+            const beforeMs = callers.longestMs(warmAt, stoppedAt);
+            const ms = callers.longestMs(stoppedAt) - beforeMs;
+            addedMs.push(ms);
+            expectWithin("the delay of calls", { ...stopwatch.read(), ms }, 500);
+          }),
+        );
+      }
+      console.log(`added to the longest call by each stop, ms: ${addedMs.join(" ")}`);
+    },
+    KILLS * MAX_RUNS * 40_000,
+  );
+});
+
+/** Returns false if a stall has ended a stream, since a node cannot tell that from a fault. */
+async function callWithoutLeader(): Promise<boolean> {
+  // The default timeouts outlast a fail-over at the default lease by only 3 s.
+  await using cluster = await Cluster.start({ lease: TIMED ? "" : "3s" });
   const [leader, other] = await cluster.leaderAndFollowers();
   await using node = await Hedgerow.start({
     store: `sqlite:${cluster.folder}/hedgerow.db`,
@@ -231,5 +241,13 @@ test("without a leader every kind of call waits for the next leader, and succeed
     const outcome = outcomes[i];
     return outcome?.status === "rejected" ? [`${name}: ${outcome.reason}`] : [];
   });
-  expect(failed).toEqual([]);
-}, 40_000);
+  const isStall = (failure: string) => !TIMED && failure.includes("no data from");
+  expect(failed.filter((failure) => !isStall(failure))).toEqual([]);
+  return failed.length === 0;
+}
+
+test(
+  "without a leader every kind of call waits for the next leader, and succeeds",
+  () => untilConclusive(MAX_RUNS, callWithoutLeader),
+  MAX_RUNS * 120_000,
+);

@@ -8,15 +8,21 @@ import { serve, startProcess } from "../kit/cli/serve-kit.ts";
 import { expectCode } from "../kit/errors.ts";
 import { start } from "../kit/started.ts";
 import { until } from "../kit/wait.ts";
+import { BINARY } from "./processes.ts";
+
+/** Outlasts a stall. Several tests wait for a poll of the lease, which comes three times per lease. */
+const LEASE = ["--lease", "15s"];
+/** A holder learns of a revocation at its next renewal. A permit then lasts 12 s. */
+const RENEWING_LEASE = ["--lease", "5s"];
 
 async function withNode(...flags: string[]) {
   const folder = await testFolder();
-  const node = await serve(folder, flags);
+  const node = await serve(folder, [...LEASE, ...flags], [BINARY]);
   const server = ["--server", node.url];
   const store = `sqlite:${folder}/hedgerow.db`;
   return {
     ...{ folder, node, server },
-    client: createClient({ addresses: node.url }),
+    client: createClient({ addresses: node.url, timeoutMs: 60_000 }),
     call: (...words: string[]) => cli([...words, ...server]),
     async startPod(options: HedgerowOptions = {}) {
       const pod = await start({ store, address: "127.0.0.1:0", ...options });
@@ -72,7 +78,9 @@ test("a passive node warns if its store has no cluster, and not beside a pod", a
   const warning = "this passive node has found no other node";
   expect(node.process.stderr).toContain(warning);
   await startPod();
-  expect((await serve(folder, ["--passive"])).process.stderr).not.toContain(warning);
+  expect((await serve(folder, [...LEASE, "--passive"], [BINARY])).process.stderr).not.toContain(
+    warning,
+  );
 });
 
 test("a passive node refuses handlers and tasks that would never run", async () => {
@@ -85,7 +93,7 @@ test("a passive node refuses handlers and tasks that would never run", async () 
 
 test("`locks` shows a stuck lock, and `locks revoke` ends its command and fences its writes", async () => {
   const { folder, node, server, call, client } = await withNode();
-  const times = ["--lease", "5s", "--wait", "50s"];
+  const times = ["--lease", "10s", "--wait", "100s"];
   const hold = (label: string, ...command: string[]) =>
     startProcess(
       ["lock", "billing", ...times, "--label", label, ...server, "--", ...command],
@@ -106,7 +114,7 @@ test("`locks` shows a stuck lock, and `locks revoke` ends its command and fences
   const stale = await call("locks", "revoke", "billing", "--token", "7");
   expect([stale.code, stale.stderr]).toEqual([1, expect.stringContaining("(conflict)")]);
   expect((await call("locks", "revoke", "billing", "--token", token)).stdout).toMatch(
-    /^revoked lock billing from night shift at \S+: the next holder can begin in 6\.0 s\n$/,
+    /^revoked lock billing from night shift at \S+: the next holder can begin in 1[12]\.\d s\n$/,
   );
   await expectCode(client.put({ key: "k", fence: { name: "billing", token } }), "fenced");
   expect((await client.releaseLock({ name: "billing", token })).released).toBe(false);
@@ -122,7 +130,7 @@ test("`locks` shows a stuck lock, and `locks revoke` ends its command and fences
 });
 
 test("a revoked permit counts until its lease ends, its hold stays refused, and its owner may wait", async () => {
-  const { call, client, startPod } = await withNode("--lease", "2s");
+  const { call, client, startPod } = await withNode(...RENEWING_LEASE);
   const pod = await startPod();
   const lease = { name: "exports", limit: 2, owner: "client", hold: "h1", wait: {} };
   await client.acquireSemaphore(lease);
@@ -139,14 +147,14 @@ test("a revoked permit counts until its lease ends, its hold stays refused, and 
   await until("the pod has lost its permit", () => permit.signal.aborted);
   await permit.release();
   await expectCode(exports.tryAcquire({ owner: "other" }), "taken");
-  await using _ = await exports.acquire({ owner: "pod" });
+  await using _ = await exports.acquire({ owner: "pod", timeoutMs: 60_000 });
   expect(Date.now()).toBeGreaterThan(freeAt - 1_000);
   await expectCode(client.acquireSemaphore(lease), "claim_lost");
   await client.acquireSemaphore({ ...lease, hold: "h2", wait: { seconds: 10n } });
 });
 
 test("`semaphore acquire` ends its command when the permit is revoked", async () => {
-  const { folder, server, call } = await withNode("--lease", "2s");
+  const { folder, server, call } = await withNode(...RENEWING_LEASE);
   const flags = ["--limit", "1", "--owner", "night", ...server];
   const command = ["sh", "-c", "echo begun; sleep 60"];
   const stuck = startProcess(

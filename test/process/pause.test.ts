@@ -1,14 +1,15 @@
 import { expect, test } from "bun:test";
 import { LONG } from "../kit/long.ts";
+import { untilConclusive } from "../kit/real-time.ts";
 import { Callers } from "./faults/callers.ts";
 import { type Put, type PutResult, Recorder } from "./faults/recorder.ts";
 import { BINARY, Cluster, type Entry, type Node, UNPROTECTED_BINARY } from "./processes.ts";
 import { until } from "../kit/wait.ts";
-import { describeOnStores, type StoreKind, untilConclusive } from "./stores.ts";
+import { describeOnStores, type StoreKind } from "./stores.ts";
 
 const LEASE_MS = 2_000;
 const REGISTERS = 16;
-const RUNS = LONG ? 5 : 1;
+const RUNS = LONG ? 2 : 1;
 /** Several runs, since the control finds something only if the pause begins during a write. */
 const CONTROL_RUNS = 10;
 
@@ -63,7 +64,7 @@ interface Findings {
   readonly log: string[];
 }
 
-/** Suspends the leader for twice its lease under load, and resumes it. Returns null if no other node took over. */
+/** Suspends the leader for at least twice its lease under load, and resumes it. Returns null if no other node took over. */
 async function pauseLeader(kind: StoreKind, binary: string): Promise<Findings | null> {
   await using cluster = await Cluster.start({ binary, store: await kind.make() });
   const [former, ...others] = await cluster.leaderAndFollowers();
@@ -71,7 +72,7 @@ async function pauseLeader(kind: StoreKind, binary: string): Promise<Findings | 
   const registers = new RegisterLoad(others);
   const recorder = new OwnPutsRecorder(former);
   const callers = new Callers(cluster, recorder, 2, 50);
-  await Bun.sleep(500);
+  await until("each register is written", () => registers.last.size === REGISTERS);
   former.signal("SIGSTOP");
   const stoppedAt = performance.now();
   // These puts wait at the suspended leader, which finds them first when it resumes.
@@ -79,12 +80,15 @@ async function pauseLeader(kind: StoreKind, binary: string): Promise<Findings | 
   for (let wave = 0; wave < 5; wave++) {
     for (let i = 0; i < REGISTERS; i++) {
       const request = { key: `register-${i}`, value: `patient ${wave}`, noAppend: true };
-      patient.push((others[i % 2] as Node).call("Put", request, 15_000));
+      patient.push((others[i % 2] as Node).call("Put", request));
     }
     await Bun.sleep(50);
   }
   let token = Infinity;
-  while (performance.now() - stoppedAt < 2 * LEASE_MS) {
+  while (
+    performance.now() - stoppedAt <
+    (token === Infinity ? kind.takeOverWaitMs : 2 * LEASE_MS)
+  ) {
     const status = await witness.status();
     if (status?.leader !== undefined && status.leader !== former.address)
       token = Number(status.token);
@@ -93,13 +97,18 @@ async function pauseLeader(kind: StoreKind, binary: string): Promise<Findings | 
   // From now on only the former leader can write.
   await registers.stop();
   former.signal("SIGCONT");
-  await until("the former leader answers", async () => (await former.status()) !== null, 5_000);
+  await until("the former leader answers", async () => (await former.status()) !== null);
   await callers.stop();
   await Promise.all(patient);
   // The control's former leader never steps down.
   if (binary === BINARY) await cluster.settled();
+  // After a stall the former leader may have begun a further term.
+  const nextOwnToken = tokensOf(former).find((own) => own > token) ?? Infinity;
   const isStale = ({ id, leader, timestamp }: Entry) =>
-    leader === former.address && micros(timestamp) > token && !recorder.ownIds.has(id);
+    leader === former.address &&
+    micros(timestamp) > token &&
+    micros(timestamp) < nextOwnToken &&
+    !recorder.ownIds.has(id);
   const findings: Findings = { stale: [], lost: [], log: await recorder.violations(witness) };
   for (const key of [...registers.last.keys(), ...recorder.keys]) {
     const entries = await witness.entries(key);
@@ -112,6 +121,11 @@ async function pauseLeader(kind: StoreKind, binary: string): Promise<Findings | 
   if (token !== Infinity) return findings;
   expect(findings.log).toEqual([]);
   return null;
+}
+
+/** The tokens of a node's terms, by its log. */
+function tokensOf({ stderr }: Node): number[] {
+  return [...stderr.matchAll(/INFO +leading +token=(\d+)/g)].map(([, token]) => Number(token));
 }
 
 /** Microseconds of an RFC 3339 time with up to nine digits of fraction. */
@@ -132,7 +146,7 @@ describeOnStores("a suspended leader", (kind) => {
         });
       }
     },
-    RUNS * kind.pauseAttempts * 30_000,
+    RUNS * kind.pauseAttempts * 120_000,
   );
 
   test(
@@ -143,6 +157,6 @@ describeOnStores("a suspended leader", (kind) => {
         console.log(`control: ${stale.length} stale writes, ${lost.length} lost updates`);
         return stale.length > 0 && lost.length > 0;
       }),
-    CONTROL_RUNS * kind.pauseAttempts * 30_000,
+    CONTROL_RUNS * kind.pauseAttempts * 120_000,
   );
 });

@@ -59,4 +59,4 @@ test("watches on a suspended node continue at the next address, with each versio
 
     for (const { all } of [...open, ...opening]) expect(await all).toEqual(VALUES);
   });
-}, 60_000);
+});

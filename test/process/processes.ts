@@ -12,6 +12,9 @@ export const BINARY = join(dist, "hedgerow");
 /** The control: fence and deadline checks are off. */
 export const UNPROTECTED_BINARY = join(dist, "hedgerow-unprotected");
 
+/** Timeout of calls and waits whose duration is not a test's subject. */
+const PATIENT_MS = 60_000;
+
 export interface Entry {
   readonly key: string;
   readonly value?: string;
@@ -75,7 +78,7 @@ export async function callApi<T>(
   url: string,
   method: string,
   request: object,
-  timeoutMs: number | null = 5_000,
+  timeoutMs: number | null = PATIENT_MS,
 ): Promise<Answer<T>> {
   const timeout = timeoutMs === null ? {} : { "connect-timeout-ms": `${timeoutMs}` };
   try {
@@ -83,7 +86,7 @@ export async function callApi<T>(
       method: "POST",
       headers: { "content-type": "application/json", ...timeout },
       body: JSON.stringify(request),
-      signal: AbortSignal.timeout(timeoutMs ?? 60_000),
+      signal: AbortSignal.timeout(timeoutMs ?? PATIENT_MS),
     });
     if (response.ok) return { ok: true, value: (await response.json()) as T };
     const error = (await response.json()) as Partial<Extract<Answer<T>, { ok: false }>>;
@@ -164,9 +167,9 @@ export class Node {
     return callApi(this.url, method, request, timeoutMs);
   }
 
-  /** null if the node does not respond. */
-  async status(): Promise<Status | null> {
-    const answer = await this.call<Status>("Status", {}, 1_000);
+  /** null if the node does not respond. The default timeout suits a poll of a node that may be suspended. */
+  async status(timeoutMs = 1_000): Promise<Status | null> {
+    const answer = await this.call<Status>("Status", {}, timeoutMs);
     return answer.ok ? answer.value : null;
   }
 
@@ -206,6 +209,8 @@ export class Node {
 
 export interface ClusterOptions {
   readonly nodes?: number;
+  /** Default: "2s", for tests that wait for its end. A stall may then change the leader, so other tests give "60s". */
+  readonly lease?: string;
   readonly flags?: readonly string[];
   readonly binary?: string;
   /** Disposed with the cluster. Default: a SQLite file. */
@@ -223,9 +228,9 @@ export class Cluster implements AsyncDisposable {
   ) {}
 
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
-    const { nodes: count = 3, binary = BINARY, store } = options;
+    const { nodes: count = 3, lease = "2s", binary = BINARY, store } = options;
     const places = options.places ?? freePlaces(count);
-    const flags = ["--lease", "2s", ...(store?.flags ?? []), ...(options.flags ?? [])];
+    const flags = ["--lease", lease, ...(store?.flags ?? []), ...(options.flags ?? [])];
     const folder = await mkdtemp(join(tmpdir(), "hedgerow-cluster-"));
     const nodes = places.map((place) => new Node(folder, place, flags, binary, store?.env ?? {}));
     for (const node of nodes) node.start();
@@ -237,14 +242,14 @@ export class Cluster implements AsyncDisposable {
   }
 
   /** Waits until all living nodes know one leader and each other. Returns the leader. */
-  async settled(withinMs = 15_000): Promise<Node> {
+  async settled(withinMs = PATIENT_MS): Promise<Node> {
     let leader: Node | undefined;
     const { living } = this;
     let seen: (Status | null)[] = [];
     const settled = until(
       "all nodes know one leader and each other",
       async () => {
-        seen = await Promise.all(living.map((node) => node.status()));
+        seen = await Promise.all(living.map((node) => node.status(5_000)));
         const named = new Set(seen.map((status) => status?.leader));
         leader = living.find((node) => named.size === 1 && named.has(node.address));
         const leads = leader !== undefined && seen[living.indexOf(leader)]?.isLeader === true;

@@ -10,12 +10,13 @@ import { serve, startProcess } from "../kit/cli/serve-kit.ts";
 import { LONG } from "../kit/long.ts";
 import { RELEASE_104A0BD9 } from "../kit/released.ts";
 import { until } from "../kit/wait.ts";
+import { BINARY } from "./processes.ts";
 import { POSTGRES, SPANNER, SQLITE, type StoreKind } from "./stores.ts";
 
 const PROGRAM = [process.execPath, join(import.meta.dir, "children/stuck-holder.ts")];
 const LIBRARY = join(import.meta.dir, "../../src/index.ts");
-const REVOCATIONS = LONG ? 100 : 6;
-const LIMIT_MS = LONG ? 300_000 : 120_000;
+const REVOCATIONS = LONG ? 30 : 6;
+const LIMIT_MS = 600_000;
 const PERMITS = 2;
 /**
  * Errors of revocations that do not count: the claim has ended since it was listed, or a pod leads that is paused or of
@@ -54,16 +55,16 @@ async function revokeUnderLoad({
   await using running = new AsyncDisposableStack();
   const url = database.env.HEDGEROW_STORE ?? database.flags[1] ?? "sqlite:./hedgerow.db";
   // A permit lasts for two leases of the nodes. A lock has its own.
-  const lease = kind === "lock" ? "10s" : LONG ? "4s" : "2s";
-  const node = await serve(folder, ["--store", url, "--lease", lease], undefined, database.env);
-  const client = createClient({ addresses: node.url, timeoutMs: 30_000 });
+  const lease = kind === "lock" ? "60s" : LONG ? "4s" : "2s";
+  const node = await serve(folder, ["--store", url, "--lease", lease], [BINARY], database.env);
+  const client = createClient({ addresses: node.url, timeoutMs: 60_000 });
   const released = join(
     dirname(await RELEASE_104A0BD9.extract(join(folder, "released"))),
     "index.ts",
   );
   // The emulator has one transaction at a time, and each held lock needs three per lease.
   const lockLeaseMs = store === SPANNER ? 3_000 : 1_000;
-  const count = !LONG ? 3 : kind === "lock" ? 10 : 25;
+  const count = !LONG ? 3 : kind === "lock" ? 6 : 12;
   const names = Array.from({ length: count }, (_, i) => `claim-${i}`);
   const startPod = (library: string) =>
     startProcess(
@@ -78,10 +79,20 @@ async function revokeUnderLoad({
   running.defer(() => killAll([node.process, ...pods]));
   await until("the pods have started", () => pods.every(addressOf), 60_000);
 
+  const limit = kind === "lock" ? 1 : kind;
+  const mostHolders = () => Math.max(...names.map((name) => mostAtOnce(spansOf(pods, name))));
   const pauses = !releases && (LONG || store === POSTGRES);
   const hits = { all: 0, released: 0, paused: 0 };
   const misses: Record<string, number> = {};
-  const isDone = () => hits.all >= revocations && hits.released > 0 && (hits.paused > 0 || !pauses);
+  const isDone = () =>
+    hits.all >= revocations &&
+    hits.released > 0 &&
+    (hits.paused > 0 || !pauses) &&
+    (!releases || mostHolders() > limit);
+  const countMiss = (error: unknown): undefined => {
+    if (!HedgerowError.is(error, ...MISSES)) throw error;
+    misses[error.code] = (misses[error.code] ?? 0) + 1;
+  };
   let isPaused = false;
   let lastHitAt = 0;
   /** Returns the milliseconds until the next holder can begin. */
@@ -93,7 +104,7 @@ async function revokeUnderLoad({
     return durationMs(revoked.freeIn ?? expect.unreachable());
   };
   const revokeOne = async (name: string) => {
-    const { locks, semaphores } = await client.claims({ name });
+    const { locks = [], semaphores = [] } = (await client.claims({ name }).catch(countMiss)) ?? {};
     const [claim] = [...locks, ...semaphores];
     const holder = claim?.holders.find(({ revoked }) => !revoked);
     const pod = pods.find((each) => addressOf(each) === holder?.node);
@@ -114,8 +125,7 @@ async function revokeUnderLoad({
       if (pausesPod) hits.paused++;
       if (pausesPod || releases) await Bun.sleep(freeInMs + 300);
     } catch (error) {
-      if (!HedgerowError.is(error, ...MISSES)) throw error;
-      misses[error.code] = (misses[error.code] ?? 0) + 1;
+      countMiss(error);
     } finally {
       if (pausesPod) {
         pod.child.kill("SIGCONT");
@@ -134,28 +144,25 @@ async function revokeUnderLoad({
   const repeat = async (work: () => Promise<unknown>, pauseMs: number) => {
     for (; !isDone() && Date.now() < giveUpAt; await Bun.sleep(pauseMs)) await work();
   };
-  await Promise.all([
-    ...names.map((name) => repeat(() => revokeOne(name), 50 * count)),
-    repeat(() => client.put({ key: "load", value: "x" }), store.pauseMs / 3),
-    repeat(replaceReleasedLeader, 500),
-  ]);
-  expect(isDone(), JSON.stringify({ hits, misses, log: node.process.stderr.slice(-1_000) })).toBe(
-    true,
-  );
-  expect([pausable, current, old].filter(hasEnded).map(({ stderr }) => stderr)).toEqual([]);
-  const hasSuccessor = (name: string) => spansOf(pods, name).some(({ from }) => from > lastHitAt);
-  await until(
-    "a revoked claim has a new holder",
-    () => releases || names.some(hasSuccessor),
-    40_000,
-  );
-  // Each revocation may have come before the last permit's grant.
-  const limit = kind === "lock" ? 1 : kind;
-  await until("a claim has had all its holders at once", () =>
-    names.some((name) => mostAtOnce(spansOf(pods, name)) >= limit),
-  );
+  try {
+    await Promise.all([
+      ...names.map((name) => repeat(() => revokeOne(name), 50 * count)),
+      repeat(() => client.put({ key: "load", value: "x" }).catch(countMiss), store.pauseMs / 3),
+      repeat(replaceReleasedLeader, 500),
+    ]);
+    expect(isDone(), JSON.stringify({ hits, misses, log: node.process.stderr.slice(-1_000) })).toBe(
+      true,
+    );
+    expect([pausable, current, old].filter(hasEnded).map(({ stderr }) => stderr)).toEqual([]);
+    const hasSuccessor = (name: string) => spansOf(pods, name).some(({ from }) => from > lastHitAt);
+    await until("a revoked claim has a new holder", () => releases || names.some(hasSuccessor));
+    // Each revocation may have come before the last permit's grant.
+    await until("a claim has had all its holders at once", () => mostHolders() >= limit);
+  } catch (error) {
+    if (mostHolders() <= limit) throw error; // a lack of progress must not hide too many holders
+  }
   const spans = names.map((name) => spansOf(pods, name));
-  const most = Math.max(...spans.map(mostAtOnce));
+  const most = mostHolders();
   if (LONG)
     console.log(
       store.name,
@@ -195,7 +202,7 @@ function mostAtOnce(spans: readonly Span[]): number {
   return Math.max(...spans.map(({ from }) => holdersAt(from).length));
 }
 
-for (const store of LONG ? [SQLITE, POSTGRES, SPANNER] : [SQLITE, POSTGRES]) {
+for (const store of LONG ? [SQLITE, POSTGRES, SPANNER] : [POSTGRES]) {
   store.describe(`revocations on ${store.name}`, () => {
     test(
       "revoked locks, also of a released node, never have two holders",

@@ -10,7 +10,7 @@ import { until } from "../kit/wait.ts";
 
 /** The file is read again every second. */
 const WITHIN_MS = 4_000;
-const testInRealTime = realTimeTests(60_000);
+const testInRealTime = realTimeTests(120_000);
 const PROTOCOLS = ["http", "grpc"] as const;
 type Protocol = (typeof PROTOCOLS)[number];
 
@@ -89,16 +89,17 @@ testInRealTime(
     };
     await list(`rw ${KEPT.token}`, `rw ${REMOVED.token}`, `rw ${READ_ONLY.token}`);
     const flags = ["--client-token-file", file];
-    await using cluster = await Cluster.start({ places: freePlaces(1, { grpc: true }), flags });
+    await using cluster = await Cluster.start({
+      places: freePlaces(1, { grpc: true }),
+      flags,
+      lease: "60s",
+    });
     const [node] = cluster.nodes as [Node];
-    await until(
-      "the node is ready",
-      () =>
-        fetch(`${node.url}/readyz`).then(
-          ({ ok }) => ok,
-          () => false,
-        ),
-      15_000,
+    await until("the node is ready", () =>
+      fetch(`${node.url}/readyz`).then(
+        ({ ok }) => ok,
+        () => false,
+      ),
     );
 
     const streams = PROTOCOLS.flatMap((protocol) =>
@@ -118,7 +119,7 @@ testInRealTime(
       }),
     );
     const answering = streams.filter(({ method }) => !SILENT.includes(method));
-    await until("the streams flow", () => answering.every(({ isAnswered }) => isAnswered), 10_000);
+    await until("the streams flow", () => answering.every(({ isAnswered }) => isAnswered));
     for (const protocol of PROTOCOLS) {
       const taken = { name: `${protocol}-${KEPT.token}`, leaseMs: 60_000 };
       streams.push(new Stream(node, protocol, REMOVED, "HoldLock", taken));

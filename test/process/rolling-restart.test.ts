@@ -18,8 +18,6 @@ class MixedLoad {
   readonly failures: string[] = [];
   /** Permits that were granted although they were taken. */
   doubleGrants = 0;
-  /** Longest time between two calls of one client. */
-  longestPauseMs = 0;
   #going = true;
   readonly #callers: Promise<void>[];
 
@@ -60,9 +58,7 @@ class MixedLoad {
           () => this.done++,
           (error: unknown) => this.failures.push(`${name}: ${error}`),
         );
-        const pausedAt = performance.now();
         await Bun.sleep(PAUSE_MS);
-        this.longestPauseMs = Math.max(this.longestPauseMs, performance.now() - pausedAt);
       }
     }
   }
@@ -85,10 +81,10 @@ function leaderlessMs(nodes: readonly Node[]): number {
 
 /** Restarts each node under load, and checks that no call fails and that a leader is missing for maximum 1 s. */
 async function checkRestarts(stop: (node: Node) => void | Promise<void>): Promise<void> {
-  await using cluster = await Cluster.start({ nodes: NODES, flags: ["--lease", "5s"] });
+  await using cluster = await Cluster.start({ nodes: NODES, lease: "5s" });
   await cluster.settled();
   const load = new MixedLoad(cluster.nodes);
-  await until("the load is in progress", () => load.done > 100, 10_000);
+  await until("the load is in progress", () => load.done > 100);
   const stopwatch = new Stopwatch();
   for (const node of cluster.nodes) {
     await stop(node);
@@ -101,9 +97,7 @@ async function checkRestarts(stop: (node: Node) => void | Promise<void>): Promis
   process.stderr.write(`${load.done} calls, without a leader for ${missingMs} ms in all\n`);
   expect(load.doubleGrants).toBe(0);
   const restarts = stopwatch.read();
-  unlessStalled({ ...restarts, stalledMs: load.longestPauseMs }, NOTICE_MS / 2, () =>
-    expect(load.failures).toEqual([]),
-  );
+  unlessStalled(restarts, NOTICE_MS / 2, () => expect(load.failures).toEqual([]));
   expect(missingMs).toBeGreaterThan(0); // otherwise the logs have another format
   expectWithin("the changes of leader", { ...restarts, ms: missingMs }, 1_000);
 }

@@ -5,19 +5,20 @@ import { cli } from "../kit/cli/cli-kit.ts";
 import { isAlive, testFolder } from "../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../kit/cli/serve-kit.ts";
 import { until } from "../kit/wait.ts";
+import { BINARY } from "./processes.ts";
 
 const YEARLY = "0 0 29 2 *";
 
 async function withNode() {
   const folder = await testFolder();
-  const node = await serve(folder);
+  const node = await serve(folder, [], [BINARY]);
   const server = ["--server", node.url];
   const call = (...words: string[]) => cli([...words, ...server]);
   const runs = async () => JSON.parse((await call("schedules", "runs", "job", "--json")).stdout);
   /** Starts `hedgerow schedule job` for a shell script, and waits until the schedule is listed. */
   const declare = async (script: string, ...flags: string[]) => {
     const words = ["schedule", "job", YEARLY, ...flags, ...server, "--", "sh", "-c", script];
-    const worker = startProcess(words, folder);
+    const worker = startProcess(words, folder, {}, [BINARY]);
     await until("the schedule is listed", async () =>
       (await call("schedules")).stdout.includes("job"),
     );
@@ -41,7 +42,7 @@ test("a pause names the running attempt, and the list shows the pause until its 
   expect((await call("schedules", "resume", "job")).stdout).toMatch(/runs next at 20\d\d-02-2/);
   expect((await call("schedules")).stdout).not.toContain("paused");
   expect(await runs()).toMatchObject([{ outcome: null }]);
-}, 60_000);
+});
 
 test("a command's exit code is the outcome, which the list, the history, the log and the metrics show", async () => {
   const { node, call, runs, declare } = await withNode();

@@ -20,8 +20,9 @@ export function startJob(
   job: string,
   options: ScheduleOptions = {},
   library = LIBRARY,
+  lease = "2s",
 ): Process {
-  return startProcess([library, job, JSON.stringify(options)], folder, {}, PROGRAM);
+  return startProcess([library, job, JSON.stringify(options), lease], folder, {}, PROGRAM);
 }
 
 export async function stopPod(pod: Process): Promise<void> {
@@ -39,5 +40,5 @@ export function eventsOf({ stdout }: Process, kind: "begin" | "end"): JobEvent[]
 }
 
 export function firstBegin(pod: Process): Promise<JobEvent> {
-  return until("the job begins", () => eventsOf(pod, "begin")[0], 40_000);
+  return until("the job begins", () => eventsOf(pod, "begin")[0]);
 }

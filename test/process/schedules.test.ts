@@ -21,13 +21,13 @@ test("after a job has ended its process as often as allowed, a later time runs",
   const next = startJob(folder, "returns", { attempts: 1 });
   expect((await firstBegin(next)).time).not.toBe(time);
   await until("the next pod says why", () => next.stderr.includes("scheduled job was given up"));
-}, 60_000);
+});
 
 test("after SIGTERM a job ends within graceMs as ok, no attempt begins beside it, and the pod prints nothing", async () => {
   const folder = await testFolder();
-  const stopped = startJob(folder, "slow", { graceMs: 30_000 });
+  const stopped = startJob(folder, "slow", { graceMs: 60_000 }, undefined, "60s");
   const { time } = await firstBegin(stopped);
-  const next = startJob(folder, "returns");
+  const next = startJob(folder, "returns", {}, undefined, "60s");
   stopped.child.kill("SIGTERM");
   await stopped.ended();
   const later = await firstBegin(next);

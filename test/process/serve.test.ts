@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { hostname } from "node:os";
+import { describeTimed } from "../kit/real-time.ts";
 import { Callers } from "./faults/callers.ts";
 import { Recorder } from "./faults/recorder.ts";
 import { Cluster, type Node } from "./processes.ts";
@@ -9,12 +10,15 @@ import { describeOnStores } from "./stores.ts";
 describeOnStores("serve", (kind) => {
   let cluster: Cluster;
   let leader: Node;
-  let follower: Node;
 
   beforeAll(async () => {
-    cluster = await Cluster.start({ store: await kind.make(), flags: ["--log-level", "debug"] });
-    [leader, follower] = await cluster.leaderAndFollowers();
-  }, 30_000);
+    cluster = await Cluster.start({
+      store: await kind.make(),
+      lease: "60s",
+      flags: ["--log-level", "debug"],
+    });
+    leader = await cluster.settled();
+  });
   afterAll(() => cluster[Symbol.asyncDispose]());
 
   test("all four demo endpoints respond on all three nodes", async () => {
@@ -43,33 +47,37 @@ describeOnStores("serve", (kind) => {
     }
   });
 
-  test("a flood of puts costs no leadership", async () => {
-    const before = (await follower.status())?.token;
-    const endAt = performance.now() + 4_000;
-    let written = 0;
-    const flood = Array.from({ length: 32 }, async (_, i) => {
-      const node = cluster.nodes[i % 3] as Node;
-      while (performance.now() < endAt || written <= 500) {
-        if ((await node.put(`key-${i}`, "value", crypto.randomUUID())).ok) written++;
-      }
+  describeTimed("with a lease of 2 s", () => {
+    test("a flood of puts costs no leadership", async () => {
+      await using flooded = await Cluster.start({ store: await kind.make() });
+      const [, follower] = await flooded.leaderAndFollowers();
+      const before = (await follower.status(60_000))?.token;
+      const endAt = performance.now() + 4_000;
+      let written = 0;
+      const flood = Array.from({ length: 32 }, async (_, i) => {
+        const node = flooded.nodes[i % 3] as Node;
+        while (performance.now() < endAt || written <= 500) {
+          if ((await node.put(`key-${i}`, "value", crypto.randomUUID())).ok) written++;
+        }
+      });
+      await Promise.all(flood);
+      expect((await follower.status(60_000))?.token).toBe(before);
     });
-    await Promise.all(flood);
-    expect((await follower.status())?.token).toBe(before);
-  }, 60_000);
+  });
 
   test("SIGTERM while traffic flows: exit code 0, each call ends, and everything is closed", async () => {
-    await using own = await Cluster.start({ nodes: 1, store: await kind.make() });
+    await using own = await Cluster.start({ nodes: 1, lease: "60s", store: await kind.make() });
     const only = await own.settled();
     const recorder = new Recorder();
     const callers = new Callers(own, recorder, 8, 10);
-    await until("puts are written", () => recorder.acknowledged > 10, 10_000);
+    await until("puts are written", () => recorder.acknowledged > 10);
     only.signal("SIGTERM");
     expect(await only.exited()).toBe(0);
     await callers.stop();
     only.start();
     await own.settled();
     expect(await recorder.violations(only)).toEqual([]);
-  }, 30_000);
+  });
 
   test("a peer without a certificate is rejected, by TLS and in plain text", async () => {
     const path = `${leader.address}/hedgerow.v1.PeerService/Append`;

@@ -16,14 +16,14 @@ let balancer: TcpBalancer;
 /** Servers of a command: both addresses, and the balancer before both nodes. */
 let servers: readonly string[];
 beforeEach(async () => {
-  cluster = await Cluster.start();
+  cluster = await Cluster.start({ lease: "60s" });
   atEnd(() => cluster[Symbol.asyncDispose]());
   await cluster.settled();
   [a, b, third] = cluster.nodes as [Node, Node, Node];
   balancer = await TcpBalancer.start([a, b].map(({ url }) => new URL(url).host));
   atEnd(() => balancer[Symbol.asyncDispose]());
   servers = [`${a.url},${b.url}`, balancer.url];
-}, 30_000);
+});
 
 async function stop(node: Node): Promise<void> {
   node.signal("SIGTERM");
@@ -49,15 +49,13 @@ test("watch prints each version once", async () => {
   const write = async (): Promise<void> => {
     const value = `${expected.length}`;
     const isWritten = async () => (await third.put("counter", value, `v${value}`)).ok;
-    await until(`${value} is written`, isWritten, 20_000);
+    await until(`${value} is written`, isWritten);
     expected.push(value);
   };
   const linesOf = ({ stdout }: Process) => stdout.split("\n").slice(0, -1);
   const untilPrinted = () =>
-    until(
-      "the watches print all",
-      () => watches.every((watch) => linesOf(watch).length >= expected.length),
-      20_000,
+    until("the watches print all", () =>
+      watches.every((watch) => linesOf(watch).length >= expected.length),
     );
   await write();
   await untilPrinted();
@@ -74,19 +72,19 @@ test("watch prints each version once", async () => {
     expect(await watch.ended()).toBe(0);
     expect(linesOf(watch).map((line) => JSON.parse(line).value)).toEqual(expected);
   }
-}, 60_000);
+});
 
 test("lock and semaphore continue to wait, and put writes once", async () => {
   const commands = [
-    ["lock", "jobs"],
+    ["lock", "jobs", "--lease", "60s"],
     ["semaphore", "acquire", "jobs", "--limit", "1"],
   ];
   const holders = commands.map(
-    (words) => new HoldCommand(third, words, "echo held; exec sleep 60"),
+    (words) => new HoldCommand(third, words, "echo held; exec sleep 600"),
   );
   await Promise.all(holders.map((holder) => holder.printed("held")));
   const waiters = commands.flatMap((words) =>
-    servers.map((url) => new HoldCommand({ url }, [...words, "--wait", "50s"], "echo mine")),
+    servers.map((url) => new HoldCommand({ url }, [...words, "--wait", "100s"], "echo mine")),
   );
   await disturb();
   for (const holder of holders) holder.signal("SIGTERM");
@@ -97,4 +95,4 @@ test("lock and semaphore continue to wait, and put writes once", async () => {
   expect(await put.exited).toBe(0);
   await down;
   expect(await third.entries("k")).toHaveLength(1);
-}, 90_000);
+});

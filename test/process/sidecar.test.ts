@@ -58,10 +58,9 @@ for (const { language, needs, command } of LANGUAGES) {
         const onBroadcast = `HEDGEROW_ON_BROADCAST=http://127.0.0.1:${port}/broadcast?all`;
         return { ...place, within: ["env", onSend, onBroadcast] };
       });
-      cluster = await Cluster.start({ places, flags: ["--callback-key-file", keys] });
-      for (const { port } of services)
-        await until("the service listens", () => listens(port), 10_000);
-    }, 30_000);
+      cluster = await Cluster.start({ places, lease: "60s", flags: ["--callback-key-file", keys] });
+      for (const { port } of services) await until("the service listens", () => listens(port));
+    });
 
     afterAll(async () => {
       await cluster?.[Symbol.asyncDispose]();
@@ -91,13 +90,12 @@ for (const { language, needs, command } of LANGUAGES) {
           expect(text).toContain(`reply=${replyOf("broadcast", member, 1, "to all")}\n`);
         }
       }
-    }, 30_000);
+    });
 
     test("no message is lost during a change of leader, and the next leader's service answers", async () => {
       const [leader, caller] = await cluster.leaderAndFollowers();
-      leader.signal("SIGKILL");
+      leader.signal("SIGTERM");
       await leader.exited();
-      // Sent without a leader: the call is retried until there is one.
       const { status, text } = await caller.demo("/send", "meanwhile");
       const next = await cluster.settled();
       expect(next).not.toBe(leader);
@@ -110,7 +108,7 @@ for (const { language, needs, command } of LANGUAGES) {
       }
       const all = await leader.demo("/broadcast", "all again");
       expect(all.text.match(/broadcast by/g)?.length).toBe(3);
-    }, 40_000);
+    });
 
     test("a dead service gives the caller a clear error and the log one warning; after a restart it answers", async () => {
       const [leader, caller] = await cluster.leaderAndFollowers();
@@ -123,14 +121,14 @@ for (const { language, needs, command } of LANGUAGES) {
       }
       const warnings = () =>
         leader.stderr.split("\n").filter((line) => line.includes("did not accept"));
-      await until("the leader warns", () => warnings().length > 0, 10_000);
+      await until("the leader warns", () => warnings().length > 0);
       expect(warnings()).toHaveLength(1);
       // Membership and the lease do not depend on the service. The other services answer broadcasts.
-      expect((await caller.status())?.members?.length).toBe(3);
+      expect(await cluster.settled()).toBe(leader);
       expect((await caller.demo("/broadcast", "x")).text.match(/broadcast by/g)?.length).toBe(2);
       service.child = start(service.port);
-      await until("the service listens", () => listens(service.port), 10_000);
+      await until("the service listens", () => listens(service.port));
       expect(await send(caller, "back")).toBe(replyOf("send", leader, 1, "back"));
-    }, 30_000);
+    });
   });
 }

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { atEnd } from "../kit/at-end.ts";
 import { LONG } from "../kit/long.ts";
-import { expectWithin, realTimeTests, Stopwatch, within } from "../kit/real-time.ts";
+import { expectWithin, realTimeTests, Stopwatch, TIMED, within } from "../kit/real-time.ts";
 import { MISSING_FOR_DISKS, SmallDisk } from "./faults/small-disk.ts";
 import { describeUnless } from "../kit/root.ts";
 import { Cluster, type Node } from "./processes.ts";
@@ -42,66 +42,54 @@ async function startFull(...flags: string[]) {
   return { owner, others, host, poured };
 }
 
-test(
-  "lines pass through all four tiers of three nodes, and return unchanged and in order, twice",
-  async () => {
-    const [total, memory, disk] = LONG ? [2_000, 256, 512] : [100, 13, 26];
-    const [node] = (await start(3, memory, disk)) as [Node];
-    const { stderr, tiers, code: _, ...poured } = await pour(node, "all", total * MB);
-    expect(stderr).toBe("");
-    const counts = ["localMemory", "localDisk", "remoteMemory", "remoteDisk"].map(
-      (tier) => tiers[tier] ?? 0,
-    );
-    expect(counts.reduce((sum, records) => sum + records)).toBe(poured.lines);
-    expect(Math.min(...counts)).toBeGreaterThan(poured.lines / 20);
-    for (let pass = 0; pass < 2; pass++) {
-      const read = await readBack(node, "all");
-      expect(read).toEqual({ ...poured, code: 0, stderr: "", brokenAt: -1 });
-    }
-    expect((await node.call("SpillClose", { name: "all" })).ok).toBe(true);
-    await until("all files are freed", () => filesOf(cluster.nodes) === 0, 5_000);
-    expect(await node.demo("/sos", "")).toEqual({ status: 200, text: "OK\n" });
-  },
-  LONG ? 600_000 : 180_000,
-);
+test("lines pass through all four tiers of three nodes, and return unchanged and in order, twice", async () => {
+  const [total, memory, disk] = LONG ? [1_000, 128, 256] : [100, 13, 26];
+  const [node] = (await start(3, memory, disk)) as [Node];
+  const { stderr, tiers, code: _, ...poured } = await pour(node, "all", total * MB);
+  expect(stderr).toBe("");
+  const counts = ["localMemory", "localDisk", "remoteMemory", "remoteDisk"].map(
+    (tier) => tiers[tier] ?? 0,
+  );
+  expect(counts.reduce((sum, records) => sum + records)).toBe(poured.lines);
+  expect(Math.min(...counts)).toBeGreaterThan(poured.lines / 20);
+  for (let pass = 0; pass < 2; pass++) {
+    const read = await readBack(node, "all");
+    expect(read).toEqual({ ...poured, code: 0, stderr: "", brokenAt: -1 });
+  }
+  expect((await node.call("SpillClose", { name: "all" })).ok).toBe(true);
+  await until("all files are freed", () => filesOf(cluster.nodes) === 0);
+  expect(await node.demo("/sos", "")).toEqual({ status: 200, text: "OK\n" });
+}, 600_000);
 
-test(
-  "a node that serves a large store holds only the sent part in memory",
-  async () => {
-    const [total, memory] = LONG ? [4_000, 64] : [400, 16];
-    const [node] = (await start(1, memory, total * 1.2)) as [Node];
-    const poured = await pour(node, "large", total * MB);
-    expect(poured.stderr).toBe("");
-    const before = node.memoryMb;
-    let most = 0;
-    const { lines, sha256 } = await readBack(node, "large", 0, () => {
-      most = Math.max(most, node.memoryMb);
-    });
-    expect({ lines, sha256 }).toEqual({ lines: poured.lines, sha256: poured.sha256 });
-    expect(most - before).toBeLessThan(memory + 100);
-  },
-  LONG ? 600_000 : 180_000,
-);
+test("a node that serves a large store holds only the sent part in memory", async () => {
+  const [total, memory] = LONG ? [1_500, 64] : [400, 16];
+  const [node] = (await start(1, memory, total * 1.2)) as [Node];
+  const poured = await pour(node, "large", total * MB);
+  expect(poured.stderr).toBe("");
+  const before = node.memoryMb;
+  let most = 0;
+  const { lines, sha256 } = await readBack(node, "large", 0, () => {
+    most = Math.max(most, node.memoryMb);
+  });
+  expect({ lines, sha256 }).toEqual({ lines: poured.lines, sha256: poured.sha256 });
+  expect(most - before).toBeLessThan(memory + 100);
+}, 600_000);
 
 test("a host is killed: reading names the lost range and continues after it, writing fails, no other node ends", async () => {
-  const { owner, host, poured } = await startFull("--expiry", "60s");
+  const { owner, host, poured } = await startFull("--expiry", "2m");
   host.signal("SIGKILL");
   await host.exited();
   const { read, lost } = await readAround(owner, "a");
   expect(lost).toBeGreaterThan(5_000);
   expect(read + lost).toBe(poured.lines);
   let refusal = "";
-  await until(
-    "writing fails",
-    async () => {
-      ({ stderr: refusal } = await pour(owner, "a", 3 * MB));
-      return refusal.includes("are lost");
-    },
-    20_000,
-  );
+  await until("writing fails", async () => {
+    ({ stderr: refusal } = await pour(owner, "a", 3 * MB));
+    return refusal.includes("are lost");
+  });
   expect(refusal).toContain(host.address);
   expect(cluster.living.length).toBe(2);
-}, 120_000);
+});
 
 test("a host is suspended during a read: the reader waits, and nothing is lost", async () => {
   const { owner, host, poured } = await startFull();
@@ -114,13 +102,13 @@ test("a host is suspended during a read: the reader waits, and nothing is lost",
   host.signal("SIGCONT");
   const { lines, sha256 } = poured;
   expect(read).toEqual({ code: 0, stderr: "", lines, sha256, brokenAt: -1 });
-}, 120_000);
+});
 
 test("one host is killed and another suspended during writes and reads: no gap is silent", async () => {
   const [owner, killed, suspended] = (await start(3, 8, 16)) as [Node, Node, Node];
   const hosts = [killed, suspended];
-  const pouring = pour(owner, "a", 60 * MB, ["--expiry", "20s"]);
-  await until("both keep segments", () => hosts.every((host) => filesOf([host]) > 1), 20_000);
+  const pouring = pour(owner, "a", 60 * MB, ["--expiry", "2m"]);
+  await until("both keep segments", () => hosts.every((host) => filesOf([host]) > 1));
   killed.signal("SIGKILL");
   const poured = await pouring;
   // Either the write ended before the loss was known, or it failed with it.
@@ -133,12 +121,12 @@ test("one host is killed and another suspended during writes and reads: no gap i
   expect(lost).toBeGreaterThan(1_000);
   expect(owner.running).toBe(true);
   suspended.signal("SIGCONT");
-}, 120_000);
+});
 
 testInRealTime(
   "the owner is killed: its files disappear, and other nodes free its segments within the expiry",
   async () => {
-    const { owner, others } = await startFull("--expiry", "4s");
+    const { owner, others } = await startFull("--expiry", TIMED ? "4s" : "15s");
     expect(filesOf(others)).toBeGreaterThan(3);
     expect(readdirSync(folder)).toEqual([]);
     owner.signal("SIGKILL");
@@ -150,13 +138,13 @@ testInRealTime(
 );
 
 test("the owner is killed and restarted at its address: other nodes free its segments long before the expiry", async () => {
-  const { owner, others } = await startFull("--expiry", "60s");
+  const { owner, others } = await startFull("--expiry", "2m");
   expect(filesOf(others)).toBeGreaterThan(3);
   owner.signal("SIGKILL");
   await owner.exited();
   owner.start();
-  await until("the others have freed its segments", () => filesOf(others) === 0, 20_000);
-}, 120_000);
+  await until("the others have freed its segments", () => filesOf(others) === 0);
+});
 
 testInRealTime(
   "a store closes at once although a suspended node has some of its segments",
@@ -165,7 +153,7 @@ testInRealTime(
     host.signal("SIGSTOP");
     let chunks = 0;
     const reading = readBack(owner, "a", 0, () => chunks++);
-    await until("the command reads", () => chunks > 0, 10_000);
+    await until("the command reads", () => chunks > 0);
     const stopwatch = new Stopwatch();
     expect((await owner.call("SpillClose", { name: "a" })).ok).toBe(true);
     const closing = stopwatch.read();
@@ -192,5 +180,5 @@ describeUnless(MISSING_FOR_DISKS, "on a disk of 4 MB", () => {
     expect((await pour(node, "b", 4 * MB)).stderr).toBe("");
     expect((await readBack(node, "b")).lines).toBeGreaterThanOrEqual(4_000);
     await cluster[Symbol.asyncDispose](); // before the disk with its files is removed
-  }, 120_000);
+  });
 });

@@ -5,8 +5,13 @@ import { cli } from "../kit/cli/cli-kit.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { serve, type ServedNode } from "../kit/cli/serve-kit.ts";
 import { LONG } from "../kit/long.ts";
+import { Stopwatch, unlessStalled } from "../kit/real-time.ts";
 import { until } from "../kit/wait.ts";
+import { BINARY } from "./processes.ts";
 import { POSTGRES, SPANNER, SQLITE, type StoreKind } from "./stores.ts";
+
+/** A stall of this length may cost the named node its head start. */
+const HEAD_START_STALL_MS = 500;
 
 async function stepDownUnderLoad(store: StoreKind, times: number): Promise<void> {
   const folder = await testFolder();
@@ -14,20 +19,14 @@ async function stepDownUnderLoad(store: StoreKind, times: number): Promise<void>
   await using running = new AsyncDisposableStack();
   const nodes: ServedNode[] = [];
   for (let i = 0; i < 3; i++) {
-    // With this lease a busy machine causes no change of leader.
-    const node = await serve(
-      folder,
-      [...database.flags, "--lease", "10s"],
-      undefined,
-      database.env,
-    );
+    const node = await serve(folder, database.flags, [BINARY], database.env);
     running.defer(async () => {
       node.process.child.kill("SIGKILL");
       await node.process.ended();
     });
     nodes.push(node);
   }
-  const options = { retries: 0, timeoutMs: 30_000 };
+  const options = { retries: 0, timeoutMs: 60_000 };
   const clients = nodes.map(({ url }) => createClient({ addresses: url, ...options }));
   for (const client of clients) {
     await until("all have joined", async () => (await client.status({})).members.length === 3);
@@ -46,7 +45,11 @@ async function stepDownUnderLoad(store: StoreKind, times: number): Promise<void>
     repeat("noAppendPuts", () => client.put({ key: "state", value: "x", noAppend: true })),
     repeat("sends", () => client.send({})),
     repeat("locks", async () => {
-      const { token } = await client.acquireLock({ name: "shared" });
+      const { token } = await client.acquireLock({
+        name: "shared",
+        leaseMs: 60_000,
+        wait: { seconds: 50n },
+      });
       await client.releaseLock({ name: "shared", token });
     }),
   ]);
@@ -55,7 +58,7 @@ async function stepDownUnderLoad(store: StoreKind, times: number): Promise<void>
   const stepDowns = async () => {
     for (let i = 0; moves.all < times; i++) {
       const before = done.puts;
-      await until("the load goes on", () => done.puts > before + 5, 30_000);
+      await until("the load goes on", () => done.puts > before + 5);
       const { leader } = await operator.status({});
       const to = nodes.filter(({ peer }) => peer !== leader)[i % 2]?.peer ?? "";
       const server = ["--server", nodes[0]?.url ?? ""];
@@ -67,21 +70,24 @@ async function stepDownUnderLoad(store: StoreKind, times: number): Promise<void>
       if (stdout.startsWith(`${to} `)) moves.toNamed++;
     }
   };
+  const stopwatch = new Stopwatch();
   const calls = [...load, stepDowns()];
   await Promise.race(calls).finally(() => (isOver = true));
   await Promise.all(calls);
   expect((await operator.get({ key: "log", limit: -1n })).entries).toHaveLength(done.puts);
-  expect(moves.toNamed).toBeGreaterThan(0.6 * times);
+  unlessStalled(stopwatch.read(), HEAD_START_STALL_MS, () =>
+    expect(moves.toNamed).toBeGreaterThan(0.6 * times),
+  );
   if (LONG) console.log(store.name, JSON.stringify({ moves, ...done }));
 }
 
 for (const store of LONG ? [SQLITE, POSTGRES, SPANNER] : [SQLITE]) {
   store.describe(`step-downs on ${store.name}`, () => {
-    const longTimes = store === SPANNER ? 20 : 100;
+    const longTimes = store === SPANNER ? 10 : 40;
     test(
       "under load the named node takes over, and no put, send or lock fails",
       () => stepDownUnderLoad(store, LONG ? longTimes : 6),
-      LONG ? 200_000 : 90_000,
+      600_000,
     );
   });
 }

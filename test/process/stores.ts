@@ -1,7 +1,7 @@
 // The stores that clusters of real processes are tested on.
 import { describe } from "bun:test";
 import { LONG } from "../kit/long.ts";
-import { reportInconclusive } from "../kit/real-time.ts";
+import { TIMED } from "../kit/real-time.ts";
 import { describeWithPostgres } from "../kit/postgres/rule.ts";
 import { type PostgresServer, sharedPostgres } from "../kit/postgres/server.ts";
 import { freshDatabase } from "../kit/spanner/database.ts";
@@ -43,6 +43,8 @@ export interface StoreKind {
    * keeps SQLite's file locked.
    */
   readonly pauseAttempts: number;
+  /** Milliseconds after which such an attempt ends without a take-over. */
+  readonly takeOverWaitMs: number;
 }
 
 export const SQLITE: StoreKind = {
@@ -59,6 +61,7 @@ export const SQLITE: StoreKind = {
   clusterSizes: [3],
   pauseMs: 60,
   pauseAttempts: 10,
+  takeOverWaitMs: 20_000,
 };
 
 /** The database in an emulator. */
@@ -83,6 +86,7 @@ export const SPANNER: StoreKind = {
   clusterSizes: [3, 4],
   pauseMs: 250,
   pauseAttempts: 1,
+  takeOverWaitMs: 60_000,
 };
 
 /** `hosts`: each `host:port`, with commas between them. */
@@ -115,26 +119,12 @@ export const POSTGRES: StoreKind = {
   clusterSizes: [3],
   pauseMs: 60,
   pauseAttempts: 1,
+  takeOverWaitMs: 60_000,
 };
 
-/** Runs the tests on each store. The short run has only PostgreSQL, the store of most users. */
+/** Runs the tests on each store. The gate has only PostgreSQL, the store of most users. */
 export function describeOnStores(what: string, tests: (store: StoreKind) => void): void {
-  for (const store of LONG ? [SQLITE, POSTGRES, SPANNER] : [POSTGRES]) {
+  for (const store of LONG || TIMED ? [SQLITE, POSTGRES, SPANNER] : [POSTGRES]) {
     store.describe(`${what} on ${store.name}`, () => tests(store));
   }
-}
-
-/**
- * Calls `attempt` until it returns true. It returns false if its fault missed the moment, and only after its checks of
- * safety. An attempt that throws is the last.
- */
-export async function untilConclusive(
-  attempts: number,
-  attempt: () => Promise<boolean>,
-): Promise<void> {
-  for (let i = 0; i < attempts; i++) {
-    if (await attempt()) return;
-    reportInconclusive("the fault missed its moment");
-  }
-  throw new Error(`none of ${attempts} attempts was conclusive`);
 }

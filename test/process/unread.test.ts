@@ -2,7 +2,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { LONG } from "../kit/long.ts";
 import { Cluster, freePlaces, type Node } from "./processes.ts";
 
 const VERSION_BYTES = 1_000_000;
@@ -18,13 +17,13 @@ let node: Node;
 const clients: Bun.Subprocess<"ignore", "pipe", "inherit">[] = [];
 
 beforeEach(async () => {
-  cluster = await Cluster.start({ places: freePlaces(1, { grpc: true }) });
+  cluster = await Cluster.start({ places: freePlaces(1, { grpc: true }), lease: "60s" });
   node = await cluster.settled();
   for (let i = 0; i < 6; i++) {
     const put = await node.put("bulk", "x".repeat(VERSION_BYTES), `version-${i}`);
     expect(put.ok).toBe(true);
   }
-}, 30_000);
+});
 
 afterEach(async () => {
   for (const client of clients) client.kill("SIGKILL");
@@ -65,14 +64,14 @@ describe.each(["grpc", "connect"] as const)("over %s", (protocol) => {
     // Less than the half minute after which the node disconnects the first client.
     const answer = await node.call("Get", { key: "bulk", limit: 6 }, 20_000);
     expect(answer).toHaveProperty("value.entries.length", 6);
-  }, 60_000);
+  });
 
   test("a caller that reads gets all of 120 concurrent replies of 1 MB", async () => {
     const client = ask(protocol, 120, 1, "read");
     const { bytes, statuses } = JSON.parse(await new Response(client.stdout).text());
     expect(statuses).toEqual({ [protocol === "grpc" ? "0" : "200"]: 120 });
     expect(bytes).toBeGreaterThan(120 * VERSION_BYTES);
-  }, 60_000);
+  });
 
   test("twelve clients that read nothing block no other client: they are disconnected while others wait", async () => {
     const before = node.memoryMb;
@@ -88,7 +87,7 @@ describe.each(["grpc", "connect"] as const)("over %s", (protocol) => {
     }
     expect(answered).toBe(true);
     expect(await most).toBeLessThan(MANY_CONNECTIONS_MB);
-  }, 120_000);
+  });
 });
 
 test("over HTTP/1.1, replies on many connections share one limit", async () => {
@@ -106,13 +105,10 @@ test("over HTTP/1.1, replies on many connections share one limit", async () => {
   });
   expect(await growth(3, before)).toBeLessThan(MANY_CONNECTIONS_MB);
   for (const socket of sockets) socket.destroy();
-}, 30_000);
+});
 
-if (LONG) {
-  test("a connection that reads nothing for half a minute is closed", async () => {
-    const client = ask("grpc", 400, 1, "unread");
-    const ended = await Promise.race([client.exited, Bun.sleep(60_000).then(() => "never")]);
-    expect(ended).toBe(0);
-    expect(node.memoryMb).toBeLessThan(300);
-  }, 90_000);
-}
+test("a connection that reads nothing for half a minute is closed", async () => {
+  const client = ask("grpc", 400, 1, "unread");
+  expect(await client.exited).toBe(0);
+  expect(node.memoryMb).toBeLessThan(300);
+});

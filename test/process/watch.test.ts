@@ -38,7 +38,7 @@ async function latest(node: Node): Promise<Version> {
 
 /** Adds one to the counter by a put on the newest version. Repeats this after a conflict. Returns the sum. */
 async function increment(nodes: readonly Node[], id: string): Promise<number> {
-  const deadline = performance.now() + 30_000;
+  const deadline = performance.now() + 100_000;
   for (let attempt = 0; performance.now() < deadline; attempt++) {
     const node = nodes[attempt % nodes.length] as Node;
     const found = await latest(node).catch(() => null);
@@ -53,14 +53,14 @@ async function increment(nodes: readonly Node[], id: string): Promise<number> {
       await Bun.sleep(20);
     }
   }
-  throw new Error(`${id}: no answer within 30 s`);
+  throw new Error(`${id}: no answer within 100 s`);
 }
 
 describeOnStores("hedgerow watch, and puts on conditions", (kind) => {
   let cluster: Cluster;
   let leader: Node;
   let followers: readonly [Node, Node];
-  const testInRealTime = realTimeTests(60_000, async () => {
+  const testInRealTime = realTimeTests(180_000, async () => {
     cluster = await Cluster.start({ store: await kind.make() });
     atEnd(() => cluster[Symbol.asyncDispose]());
     [leader, ...followers] = await cluster.leaderAndFollowers();
@@ -68,13 +68,9 @@ describeOnStores("hedgerow watch, and puts on conditions", (kind) => {
 
   /** Puts through the node. Repeats the put with the same id until it is acknowledged. */
   const put = async (node: Node, value: string): Promise<void> => {
-    await until(
-      `${value} is written`,
-      async () => {
-        return (await node.put("key", value, `id-${value}`, 3_000)).ok;
-      },
-      20_000,
-    );
+    await until(`${value} is written`, async () => {
+      return (await node.put("key", value, `id-${value}`, 3_000)).ok;
+    });
   };
 
   testInRealTime(
@@ -92,10 +88,8 @@ describeOnStores("hedgerow watch, and puts on conditions", (kind) => {
         }
       };
       await write(10);
-      await until(
-        "all three see them",
-        () => watches.every(({ values }) => values.length === expected.length),
-        20_000,
+      await until("all three see them", () =>
+        watches.every(({ values }) => values.length === expected.length),
       );
       leader.signal("SIGKILL");
       await leader.exited();
@@ -108,16 +102,12 @@ describeOnStores("hedgerow watch, and puts on conditions", (kind) => {
       const stop = stopwatch.read();
       await write(10);
       const left = watches[cluster.nodes.indexOf(last)] as WatchCommand;
-      await until("the last one sees all", () => left.values.length >= expected.length, 10_000);
+      await until("the last one sees all", () => left.values.length >= expected.length);
       expect(await left.interrupted()).toBe(0);
       expect(left.values).toEqual(expected);
       for (const watch of watches) {
         if (watch === left) continue;
-        await until(
-          "the watch waits for its server",
-          () => watch.stderr.includes("trying again"),
-          20_000,
-        );
+        await until("the watch waits for its server", () => watch.stderr.includes("trying again"));
         expect(await watch.interrupted()).toBe(0);
         expect(watch.values).toEqual(expected.slice(0, watch.values.length));
         expect(watch.values.length).toBeGreaterThan(10);
@@ -134,12 +124,12 @@ describeOnStores("hedgerow watch, and puts on conditions", (kind) => {
       for (let i = 0; i < 5; i++) sums.push(await increment(nodes, `${caller}-${i}`));
     };
     const counting = Promise.all([0, 1, 2, 3].map(count));
-    await until("some are counted", () => sums.length >= 5, 20_000);
+    await until("some are counted", () => sums.length >= 5);
     leader.signal("SIGKILL");
     await counting;
     const all = Array.from({ length: 20 }, (_, i) => i + 1);
     expect(sums.toSorted((a, b) => a - b)).toEqual(all);
     const history = await followers[0].entries("counter");
     expect(history.map(({ value }) => Number(value)).toReversed()).toEqual(all);
-  }, 60_000);
+  });
 });

@@ -4,7 +4,9 @@ import { type Browser, chromium, type Page } from "playwright-core";
 
 const NAMES = ["chromium", "chromium-browser", "google-chrome-stable", "google-chrome"];
 const executable = NAMES.map((name) => Bun.which(name)).find((path) => path !== null) ?? null;
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 300_000;
+/** Limit of each wait for a page. */
+export const WAIT_MS = 60_000;
 
 if (executable === null) {
   console.warn(
@@ -47,6 +49,7 @@ export function servePages(files: ReadonlyMap<string, string>): string {
 /** Opens a page, and prints the errors of its scripts. */
 export async function openPage(browser: Browser, url: string): Promise<Page> {
   const page = await browser.newPage();
+  page.setDefaultTimeout(WAIT_MS);
   page.on("pageerror", (error) => console.error(`page: ${error.message}`));
   await page.goto(url);
   return page;

@@ -32,12 +32,12 @@ beforeAll(async () => {
     files.set(`/${name}.js`, await bundle(join(import.meta.dir, `pages/${name}.ts`)));
     files.set(`/${name}`, `<!doctype html><script type="module" src="/${name}.js"></script>`);
   }
-  cluster = await Cluster.start({ nodes: 2, flags: ["--cors-origin", listed] });
+  cluster = await Cluster.start({ nodes: 2, lease: "60s", flags: ["--cors-origin", listed] });
   await cluster.settled();
   urls = cluster.nodes.map(({ url }) => url);
   addresses = cluster.nodes.map(({ address }) => address).sort();
   files.set("/documented", documented().replaceAll("http://127.0.0.1:9090", urls[0] ?? ""));
-}, 60_000);
+});
 
 afterAll(async () => {
   await browser?.close();
@@ -104,7 +104,7 @@ testInBrowser(
 
 testInBrowser("the page in docs/reference/protocol.md works", async () => {
   await using page = await openPage(browser, `${listed}/documented`);
-  await page.getByText("hello from a page").waitFor({ timeout: 10_000 });
+  await page.getByText("hello from a page").waitFor();
 });
 
 testInBrowser(

@@ -24,7 +24,7 @@ afterAll(() => browser?.close());
 testInBrowser(
   "the page shows the cluster, its locks, keys with their versions, and the next leader",
   async () => {
-    await using cluster = await Cluster.start({ nodes: 3 });
+    await using cluster = await Cluster.start({ nodes: 3, lease: "40s" });
     const leader = await cluster.settled();
     const [follower, other] = cluster.nodes.filter((node) => node !== leader);
     if (follower === undefined || other === undefined) throw new Error("no followers");
@@ -45,22 +45,22 @@ testInBrowser(
     expect(await page.locator("#keys li").count()).toBe(1);
 
     await page.getByRole("link", { name: "Locks" }).click();
-    const claim = { name: "report", leaseMs: 60_000, wait: "0s" };
+    const claim = { name: "report", leaseMs: 600_000, wait: "0s" };
     expect(await other.call("AcquireLock", claim)).toMatchObject({ ok: true });
     void follower.call("AcquireLock", { ...claim, wait: "60s" }, 60_000);
     await page.locator("#locks", { hasText: `1 waiting: ${follower.address}` }).waitFor();
     const text = await page.locator("#locks").textContent();
     expect(text).toContain(`Held by ${other.address}`);
     await page.getByRole("link", { name: "Cluster" }).click();
-    await page.locator("#lease", { hasText: /^\d\.\d s left of 2 s$/ }).waitFor();
+    await page.locator("#lease", { hasText: /^[\d.]+ s left of 40 s$/ }).waitFor();
     expect(await page.locator("#members tr").allTextContents()).toEqual(
       expect.arrayContaining([expect.stringContaining(version)]),
     );
     expect(await violations(page)).toEqual([]);
 
-    leader.signal("SIGKILL");
+    leader.signal("SIGTERM");
     await leader.exited();
-    const next = await cluster.settled(30_000);
+    const next = await cluster.settled();
     await page.locator("#leader", { hasText: next.address }).waitFor();
     await page.locator("#events", { hasText: `${next.address} leads` }).waitFor();
     const width = await page.evaluate(() => document.documentElement.scrollWidth);
@@ -125,7 +125,7 @@ async function openOwnNode() {
   await writeFile(`${folder}/tokens`, `rw ${token}\n`, { mode: 0o600 });
   const http = { listen: "127.0.0.1:0", tokenFile: `${folder}/tokens` };
   const store = `sqlite:${folder}/hedgerow.db`;
-  const node = await start({ store, address: "127.0.0.1:0", lease: "20s", http });
+  const node = await start({ store, address: "127.0.0.1:0", lease: "60s", http });
   await until("the node leads", () => node.isLeader);
   const { page } = await openDashboard(browser, node.httpUrl ?? "", 1440);
   atEnd(() => page.close());

@@ -66,7 +66,6 @@ testInBrowser(
     withDev(3, async (dev) => {
       for (const width of [390, 1440]) await killLeader(dev, width);
     }),
-  120_000,
 );
 
 testInBrowser(
@@ -90,5 +89,4 @@ testInBrowser(
       await page.locator("#dev-events", { hasText: `node ${next.node} was killed` }).waitFor();
       await page.close();
     }),
-  90_000,
 );

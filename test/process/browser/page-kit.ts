@@ -1,5 +1,6 @@
 import type { AxeResults } from "axe-core";
 import type { Browser, Page } from "playwright-core";
+import { WAIT_MS } from "./chromium.ts";
 
 export interface Opened {
   readonly page: Page;
@@ -15,6 +16,7 @@ export async function openDashboard(
   colorScheme: "light" | "dark" = "light",
 ): Promise<Opened> {
   const page = await browser.newPage({ viewport: { width, height: 800 }, colorScheme });
+  page.setDefaultTimeout(WAIT_MS);
   const problems: string[] = [];
   page.on("pageerror", ({ message }) => problems.push(message));
   page.on("console", (message) => {

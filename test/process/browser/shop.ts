@@ -17,6 +17,8 @@ export const CHECKOUT_FLAGS = [
 ] as const;
 
 const DAY_MS = 86_400_000;
+/** Outlasts a stall. The holder of a permit learns of a revocation within a third of it. */
+const LEASE = "20s";
 
 /** Daily schedules: hour and minute in UTC, and the outcomes of the last nights, newest first. */
 const NIGHTS: Readonly<Record<string, readonly [number, number, string]>> = {
@@ -57,16 +59,16 @@ export async function startShop({
   const store = `sqlite:${join(folder, "hedgerow.db")}`;
   const tokenFile = join(folder, "tokens");
   await Bun.write(tokenFile, `rw ${TOKENS.rw}\nro ${TOKENS.ro}\n`);
-  const flags = ["--store", store, "--shards", `${SHARDS}`, "--lease", "5s"];
+  const flags = ["--store", store, "--shards", `${SHARDS}`];
   if (hasTokens) flags.push("--client-token-file", tokenFile);
-  const cluster = opened.use(await Cluster.start({ nodes: 2, flags }));
+  const cluster = opened.use(await Cluster.start({ nodes: 2, flags, lease: LEASE }));
   const isReady = ({ url }: { url: string }) =>
     fetch(`${url}/readyz`).then(
       ({ ok }) => ok,
       () => false,
     );
-  for (const node of cluster.nodes) await until("the node is ready", () => isReady(node), 30_000);
-  const options = { store, address: "127.0.0.1:0", shards: SHARDS, lease: "5s" };
+  for (const node of cluster.nodes) await until("the node is ready", () => isReady(node));
+  const options = { store, address: "127.0.0.1:0", shards: SHARDS, lease: LEASE };
   const http = { listen: "127.0.0.1:0", ...(hasTokens && { tokenFile }) };
   const program = opened.use(
     await Hedgerow.start({ ...options, http, name: "shop-1", logger: silentLogger }),

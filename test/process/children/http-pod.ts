@@ -4,6 +4,7 @@ import { Hedgerow, type HedgerowOptions } from "../../../src/index.ts";
 const options = JSON.parse(process.argv[2] ?? "{}") as HedgerowOptions;
 const node = await Hedgerow.start({
   address: "127.0.0.1:0",
+  lease: "60s",
   onSend: () => "the program's reply",
   ...options,
 });

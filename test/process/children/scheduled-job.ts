@@ -1,4 +1,4 @@
-// A program with one schedule and no logger: `bun scheduled-job.ts LIBRARY JOB OPTIONS_AS_JSON`.
+// A program with one schedule and no logger: `bun scheduled-job.ts LIBRARY JOB OPTIONS_AS_JSON LEASE`.
 import type * as library from "../../../src/index.ts";
 
 const TICK_MS = 500;
@@ -15,11 +15,11 @@ const JOBS: Readonly<Record<string, (run: library.ScheduledRun) => unknown>> = {
 const parse = (_: string, after: number) => new Date((Math.floor(after / TICK_MS) + 1) * TICK_MS);
 Object.assign(Bun.cron, { parse });
 
-const [path = "", job = "", options = "{}"] = process.argv.slice(2);
+const [path = "", job = "", options = "{}", lease = "2s"] = process.argv.slice(2);
 const { Hedgerow }: typeof library = await import(path);
 const node = await Hedgerow.start({
   store: "sqlite:hedgerow.db",
-  lease: "2s",
+  lease,
   address: "127.0.0.1:0",
 });
 await node.semaphore("permits", 9).acquire();

@@ -14,9 +14,9 @@ let leader: Node;
 let follower: Node;
 
 beforeAll(async () => {
-  cluster = await Cluster.start({ places: freePlaces(2, { grpc: true }) });
+  cluster = await Cluster.start({ places: freePlaces(2, { grpc: true }), lease: "60s" });
   [leader, follower] = await cluster.leaderAndFollowers();
-}, 30_000);
+});
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
@@ -83,35 +83,31 @@ describe("buf curl, with reflection", () => {
   });
 });
 
-testWith("node")(
-  "@grpc/grpc-js under Node",
-  async () => {
-    const script = join(import.meta.dir, "grpc-js.mjs");
-    const seen = await output(["node", script, join(root, "proto"), follower.grpc]);
-    expect(JSON.parse(seen)).toEqual({
-      put: "one",
-      got: ["v"],
-      manyInOrder: true,
-      largeWhole: true,
-      sent: expect.stringContaining(`/${leader.address}] received the message [hi]`),
-      conflict: { code: 6, details: expect.stringContaining("another value"), detail: true },
-      tooLarge: { code: 8, details: expect.any(String), detail: true },
-      broadcast: cluster.nodes.map(({ address }) => address).sort(),
-      canceled: { members: 2, code: 1 },
-      deadline: 4,
-      turns: ["one", "two", "one", "two", "one", "two"],
-      spilled: { written: "500", read: 500, same: true, code: 0 },
-      health: { status: "SERVING" },
-      nothing: Array(20).fill({
-        code: 12,
-        details: "nothing is served at /hedgerow.v1.Nothing/Nothing",
-        detail: true,
-      }),
-      noSuchService: 5,
-    });
-  },
-  40_000,
-);
+testWith("node")("@grpc/grpc-js under Node", async () => {
+  const script = join(import.meta.dir, "grpc-js.mjs");
+  const seen = await output(["node", script, join(root, "proto"), follower.grpc]);
+  expect(JSON.parse(seen)).toEqual({
+    put: "one",
+    got: ["v"],
+    manyInOrder: true,
+    largeWhole: true,
+    sent: expect.stringContaining(`/${leader.address}] received the message [hi]`),
+    conflict: { code: 6, details: expect.stringContaining("another value"), detail: true },
+    tooLarge: { code: 8, details: expect.any(String), detail: true },
+    broadcast: cluster.nodes.map(({ address }) => address).sort(),
+    canceled: { members: 2, code: 1 },
+    deadline: 4,
+    turns: ["one", "two", "one", "two", "one", "two"],
+    spilled: { written: "500", read: 500, same: true, code: 0 },
+    health: { status: "SERVING" },
+    nothing: Array(20).fill({
+      code: 12,
+      details: "nothing is served at /hedgerow.v1.Nothing/Nothing",
+      detail: true,
+    }),
+    noSuchService: 5,
+  });
+});
 
 testWith("node")(
   "a caller that floods with calls that it leaves is cut off, and others are served",
@@ -124,7 +120,6 @@ testWith("node")(
     expect(JSON.parse(health)).toEqual({ status: "SERVING" });
     expect(follower.stderr).not.toContain("ERROR");
   },
-  40_000,
 );
 
 describe("docs/reference/protocol.md", () => {

@@ -4,7 +4,7 @@ import { connect, constants } from "node:http2";
 
 const session = connect(`http://${process.argv[2]}`);
 session.on("error", () => {}); // the loop checks for the end
-const giveUpAt = Date.now() + 20_000;
+const giveUpAt = Date.now() + 60_000;
 while (!session.destroyed && Date.now() < giveUpAt) {
   for (let i = 0; i < 200 && !session.destroyed; i++) {
     const stream = session.request({

@@ -11,7 +11,7 @@ const hedgerow = new loaded.hedgerow.v1.HedgerowService(address, credentials.cre
 const health = new loaded.grpc.health.v1.Health(address, credentials.createInsecure());
 
 /** Returns the response, or the error: code, text, and whether it has Hedgerow's detail. */
-function unary(client, method, request, deadlineMs = 5_000) {
+function unary(client, method, request, deadlineMs = 60_000) {
   const call = { deadline: Date.now() + deadlineMs };
   return new Promise((resolve) => {
     client[method](request, new Metadata(), call, (error, message) => {
@@ -37,7 +37,7 @@ function nothing() {
 }
 
 /** Reads a stream to its end, or cancels it after `enough` messages. Returns the messages and the code. */
-function stream(client, method, request, { deadlineMs = 5_000, enough = Infinity } = {}) {
+function stream(client, method, request, { deadlineMs = 60_000, enough = Infinity } = {}) {
   return new Promise((resolve) => {
     const messages = [];
     const call = client[method](request, { deadline: Date.now() + deadlineMs });
@@ -54,7 +54,7 @@ function stream(client, method, request, { deadlineMs = 5_000, enough = Infinity
 function turns(method, count) {
   return new Promise((resolve) => {
     const replies = [];
-    const call = hedgerow[method]({ deadline: Date.now() + 5_000 });
+    const call = hedgerow[method]({ deadline: Date.now() + 60_000 });
     const send = () => call.write({ data: Buffer.from(`turn ${replies.length / 2}`) });
     call.on("data", ({ data: reply }) => {
       replies.push(reply.toString());
@@ -70,7 +70,7 @@ function turns(method, count) {
 /** Writes records to a spill store, and reads them. */
 async function spill(name, count) {
   const written = await new Promise((resolve) => {
-    const call = hedgerow.SpillWrite({ deadline: Date.now() + 5_000 }, (error, reply) =>
+    const call = hedgerow.SpillWrite({ deadline: Date.now() + 60_000 }, (error, reply) =>
       resolve(error === null ? reply.records : failure(error)),
     );
     for (let i = 0; i < count; i++) {
@@ -93,7 +93,7 @@ const ids = (await Promise.all(many)).map(({ id }) => id);
 const large = "x".repeat(2_000_000);
 await unary(hedgerow, "Put", { key: "grpc-js-large", value: large, id: "large" });
 const larges = await Promise.all(
-  Array.from({ length: 30 }, () => unary(hedgerow, "Get", { key: "grpc-js-large" }, 20_000)),
+  Array.from({ length: 30 }, () => unary(hedgerow, "Get", { key: "grpc-js-large" })),
 );
 
 console.log(

@@ -1,4 +1,5 @@
 import { setTimeout } from "node:timers/promises";
+import { random } from "../../kit/seeds.ts";
 import { chance, pick } from "./random.ts";
 import type { Endpoint, Put, Recorder } from "./recorder.ts";
 
@@ -73,7 +74,7 @@ export class Callers<Node extends Endpoint = Endpoint> {
   async #call(node: Node, workload: Workload<Node>): Promise<void> {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
-      await this.#sleep(workload.pauseMs * 2 * Math.random());
+      await this.#sleep(workload.pauseMs * 2 * random());
       if (!node.running || this.#isPaused || signal.aborted) continue;
       const turn = workload.turn(node);
       this.#turns.add(turn);
@@ -89,7 +90,7 @@ export class Callers<Node extends Endpoint = Endpoint> {
 
   async #append(node: Node): Promise<void> {
     const key = this.#key();
-    const dice = Math.random();
+    const dice = random();
     if (dice < 0.4) return this.#put(node, { key });
     const limit = pick(LIMITS);
     const ids = await this.recorder.get(node, key, limit);
@@ -113,7 +114,7 @@ export class Callers<Node extends Endpoint = Endpoint> {
     const put = { key: keyAt(0), noAppend: true };
     await recorder.put(node, { ...put, directWrite: this.#writesDirectly() });
     await recorder.put(node, { ...put, directWrite: this.#writesDirectly() });
-    await recorder.get(node, keyAt(Math.floor(Math.random() ** 2 * NO_APPEND_KEYS)), 0);
+    await recorder.get(node, keyAt(Math.floor(random() ** 2 * NO_APPEND_KEYS)), 0);
   }
 
   #writesDirectly(): boolean {
@@ -121,7 +122,7 @@ export class Callers<Node extends Endpoint = Endpoint> {
   }
 
   #key(): string {
-    const i = Math.floor(Math.random() * KEYS);
+    const i = Math.floor(random() * KEYS);
     const key = this.#keys[i] as { name: string; generation: number };
     if (this.recorder.calls(key.name) >= CALLS_PER_KEY) {
       key.name = `key-${i}-${++key.generation}`;

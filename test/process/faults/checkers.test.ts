@@ -6,7 +6,6 @@ import { type Claim, overAdmissions } from "./claims.ts";
 import { NOTHING_DONE } from "./failure.ts";
 import { LeaderWatch } from "./leader-watch.ts";
 import { Recorder } from "./recorder.ts";
-import { TimeBounds } from "./time-bounds.ts";
 
 const claim = (from: number, until: number, name = "a", limit = 1): Claim => {
   return { name, limit, from, until };
@@ -88,19 +87,6 @@ test("the leader watch finds a node that leads after its successor", async () =>
     status: async () => ({ node: address, isLeader: true, token }),
   });
   await using watch = new LeaderWatch([leader("former", "9"), leader("next", "10")], 2_000);
-  await until("a violation is found", () => watch.violations.length > 0, 20_000);
+  await until("a violation is found", () => watch.violations.length > 0);
   expect(watch.violations[0]).toBe("former and next lead");
-});
-
-test("a missed time bound fails, unless the machine stalled for as long", async () => {
-  const work = async () => {};
-  const stalledFor = (stalledMs: number) =>
-    new TimeBounds(() => ({ read: () => ({ ms: 50, stalledMs }) }));
-  const quiet = stalledFor(0);
-  await quiet.check("quick work", 60_000, work);
-  await expect(quiet.check("slow work", 10, work)).rejects.toThrow("slow work: not within");
-  expect(quiet.isConclusive).toBe(true);
-  const stalled = stalledFor(45);
-  await stalled.check("stalled work", 10, work);
-  expect(stalled.isConclusive).toBe(false);
 });

@@ -1,18 +1,18 @@
 import { test } from "bun:test";
+import { untilConclusive } from "../../kit/real-time.ts";
 import { Cluster, UNPROTECTED_BINARY } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
-import { describeOnStores, type StoreKind, untilConclusive } from "../stores.ts";
+import { describeOnStores, type StoreKind } from "../stores.ts";
 import { Holders, LOCK } from "./holders.ts";
 import { Recorder } from "./recorder.ts";
 
-/** Time until a silent holder's permit is revoked: 7 s with a lease of 2 s. A lock needs less. */
-const GIVEN_ON_MS = 12_000;
+/** Limit of calls and of waits for progress. */
+const WAIT_MS = 60_000;
 /** Long enough that no client releases anything. */
-const USE_MS = 60_000;
+const USE_MS = Infinity;
 const PAUSE_MS = 20;
 /** Writes of all holders after the lock has two. */
 const WRITES = 100;
-const WRITES_MS = 20_000;
 const MAX_TRIES = 5;
 
 /**
@@ -25,7 +25,7 @@ async function stopHolder(kind: StoreKind): Promise<string[] | null> {
   await using cluster = await Cluster.start({ store: await kind.make(), binary });
   const [leader, victim, other] = await cluster.leaderAndFollowers();
   // Long enough for calls that are in progress at the stop.
-  const recorder = new Recorder(2 * GIVEN_ON_MS);
+  const recorder = new Recorder(WAIT_MS);
   const holders = new Holders(recorder, {
     usePermitMs: () => USE_MS,
     useLockMs: () => USE_MS,
@@ -33,20 +33,20 @@ async function stopHolder(kind: StoreKind): Promise<string[] | null> {
     fenced: false,
   });
   const all = [...holders.semaphores, LOCK];
-  const first = holders.given(all, GIVEN_ON_MS);
+  const first = holders.given(all, WAIT_MS);
   holders.begin([victim]);
   await first;
   holders.begin([leader, other]);
-  await until("they write", () => holders.guardedWrites > 10, WRITES_MS);
+  await until("they write", () => holders.guardedWrites > 10, WAIT_MS);
   victim.signal("SIGSTOP");
-  const givenOn = await holders.given(all, GIVEN_ON_MS).then(
+  const givenOn = await holders.given(all, kind.takeOverWaitMs).then(
     () => true,
     () => false,
   );
   victim.signal("SIGCONT");
   if (givenOn) {
     const before = holders.guardedWrites;
-    await until("two write", () => holders.guardedWrites > before + WRITES, WRITES_MS);
+    await until("two write", () => holders.guardedWrites > before + WRITES, WAIT_MS);
   }
   await holders.stop();
   const violations = [...holders.violations(), ...(await recorder.violations(leader))];
@@ -70,6 +70,6 @@ describeOnStores("without fence and deadline checks", (kind) => {
         // Two holders break a history only if their writes happen to interleave.
         return Object.values(counts).every((count) => count > 0);
       }),
-    MAX_TRIES * 60_000,
+    MAX_TRIES * 180_000,
   );
 });

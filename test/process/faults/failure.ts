@@ -23,6 +23,9 @@ export const DEFECTS: ReadonlySet<string> = new Set([
   "not_supported",
 ]);
 
+/** Timeout of a call under faults, after which its client continues with another. */
+export const CALL_TIMEOUT_MS = 5_000;
+
 export interface Failure {
   /** Hedgerow's own code. Without an error detail: Connect's code or "unreachable". */
   readonly code: string;

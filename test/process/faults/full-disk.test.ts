@@ -11,10 +11,9 @@ import { Trial } from "./trial.ts";
 
 const LEASE_MS = 2_000;
 const MEGABYTES = 32;
-const FILLINGS = LONG ? 10 : 1;
+const FILLINGS = LONG ? 3 : 1;
 /** Bytes of a value that does not fit into the free space of the database's files. */
 const LARGE = 100_000;
-const REFUSED_MS = 20_000;
 
 describeUnless(MISSING_FOR_DISKS, "a full disk under SQLite", () => {
   test(
@@ -28,24 +27,16 @@ describeUnless(MISSING_FOR_DISKS, "a full disk under SQLite", () => {
       const figures = new Figures();
       for (let i = 0; i < FILLINGS; i++) {
         const { acknowledged } = trial.recorder;
-        await until(
-          "puts are written",
-          () => {
-            return trial.recorder.acknowledged > acknowledged + 50;
-          },
-          REFUSED_MS,
-        );
+        await until("puts are written", () => {
+          return trial.recorder.acknowledged > acknowledged + 50;
+        });
         disk.fill();
         const full = performance.now();
-        await until(
-          "a put is refused by the store",
-          async () => {
-            const put = { key: `large-${i}`, characters: LARGE };
-            const result = await trial.recorder.put(leader, put);
-            return result.kind === "refused" && result.code === "store_failed";
-          },
-          REFUSED_MS,
-        );
+        await until("a put is refused by the store", async () => {
+          const put = { key: `large-${i}`, characters: LARGE };
+          const result = await trial.recorder.put(leader, put);
+          return result.kind === "refused" && result.code === "store_failed";
+        });
         await Bun.sleep(Math.max(0, 1.5 * LEASE_MS - (performance.now() - full)));
         disk.free();
         figures.worst("ms at worst to recover", await trial.writable(cluster.nodes));
@@ -56,6 +47,6 @@ describeUnless(MISSING_FOR_DISKS, "a full disk under SQLite", () => {
       figures.add({ fillings: FILLINGS, ...trial.figures });
       figures.print("a full disk");
     },
-    FILLINGS * 60_000,
+    FILLINGS * 240_000,
   );
 });

@@ -11,7 +11,7 @@ import { BANK, Transfers } from "./transfers.ts";
 
 const PAUSE_MS = 5;
 const CALLERS = 3;
-const RUN_MS = 45_000;
+const RUN_MS = 100_000;
 
 /** The fields of the requests that the controls change. */
 interface Request {
@@ -25,8 +25,7 @@ let cluster: Cluster;
 let real: Node;
 
 beforeEach(async () => {
-  // The lease outlasts a stall of the machine.
-  cluster = await Cluster.start({ nodes: 1, flags: ["--lease", "30s"] });
+  cluster = await Cluster.start({ nodes: 1, lease: "60s" });
   real = await cluster.settled();
 });
 afterEach(() => cluster[Symbol.asyncDispose]());
@@ -40,7 +39,7 @@ function withCalls(
     url: real.url,
     pid: real.pid,
     address: real.address,
-    status: () => real.status(),
+    status: () => real.status(60_000),
     exited: () => real.exited(),
     call: (called: string, request: Request) =>
       called === method
@@ -54,7 +53,7 @@ function expectFound(violations: readonly string[], ...expected: readonly RegExp
 }
 
 /** Transfers and reads through `node`, until there are enough of both to meet each fault many times. */
-async function runBank(node: Node, watch: OpenWatch = openWatch, catchUpMs = 20_000) {
+async function runBank(node: Node, watch: OpenWatch = openWatch, catchUpMs = 60_000) {
   const nodes = { living: [node] };
   const transfers = new Transfers(nodes);
   await using readers = new PrefixReaders(nodes, BANK, PAUSE_MS, watch);
@@ -77,7 +76,7 @@ async function runBank(node: Node, watch: OpenWatch = openWatch, catchUpMs = 20_
 async function writeSessions(
   node: Node,
   durationMs: number,
-  goneWithinMs = 20_000,
+  goneWithinMs = 60_000,
 ): Promise<Lifetimes> {
   const lifetimes = new Lifetimes({ durationsMs: [durationMs], overdueMs: 0, goneWithinMs });
   await Promise.all(Array.from({ length: 150 }, () => lifetimes.write(node)));

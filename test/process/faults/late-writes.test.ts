@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
+import { untilConclusive } from "../../kit/real-time.ts";
 import { Cluster, type Node } from "../processes.ts";
-import { untilConclusive } from "../stores.ts";
 import { failureOf } from "./failure.ts";
 import { CONDITIONAL_WRITES, changeConditionDuringPause, LONG_LEASE } from "./late-writes.ts";
 import { type Endpoint, Recorder } from "./recorder.ts";
@@ -28,10 +28,10 @@ test.concurrent(
   () => {
     const repeating = (node: Node): Endpoint => ({
       running: true,
-      async call<T>(method: string, request: object) {
-        const answer = await node.call<T>(method, request);
+      async call<T>(method: string, request: object, timeoutMs?: number | null) {
+        const answer = await node.call<T>(method, request, timeoutMs);
         const isUnknown = !answer.ok && failureOf(answer).code === "outcome_unknown";
-        return isUnknown ? node.call<T>(method, request) : answer;
+        return isUnknown ? node.call<T>(method, request, timeoutMs) : answer;
       },
     });
     return untilConclusive(CONTROL_ATTEMPTS, async () => {

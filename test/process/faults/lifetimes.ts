@@ -1,6 +1,7 @@
 // Keys with lifetimes through the client API, and their checker. Imports nothing of src.
+import { random } from "../../kit/seeds.ts";
 import type { Answer, Entry, Node } from "../processes.ts";
-import { DEFECTS, failureOf, NOTHING_DONE } from "./failure.ts";
+import { CALL_TIMEOUT_MS, DEFECTS, failureOf, NOTHING_DONE } from "./failure.ts";
 import { chance, pick } from "./random.ts";
 import { microsOf } from "./rows.ts";
 
@@ -22,7 +23,7 @@ export interface LifetimesOptions {
 const DEFAULTS: LifetimesOptions = {
   durationsMs: [1_000, 2_000, 6_000],
   overdueMs: 3_000,
-  goneWithinMs: 40_000,
+  goneWithinMs: 90_000,
 };
 
 /** A key that only one caller writes. Times are microseconds by the wall clock, which the databases share with the test. */
@@ -94,7 +95,7 @@ export class Lifetimes {
     if (first === null) return;
     session.staysUntil = first.timestamp + ttlMs * 1_000;
     if (chance(0.5)) return;
-    await Bun.sleep(SECOND_PUT_MS * Math.random());
+    await Bun.sleep(SECOND_PUT_MS * random());
     const isRenewal = chance(0.7);
     const conditions = [{ key, version: first.version }];
     const second = await this.#put(node, isRenewal ? mortal : { key, value: "stays" }, {
@@ -189,7 +190,7 @@ export class Lifetimes {
     request: object,
     onRefusal?: (code: string) => void,
   ): Promise<T | null> {
-    const answer: Answer<T> = await node.call(method, request);
+    const answer: Answer<T> = await node.call(method, request, CALL_TIMEOUT_MS);
     if (answer.ok) return answer.value;
     const { code } = failureOf(answer);
     if (DEFECTS.has(code)) this.#violations.push(`${method}: ${code}: ${answer.message}`);

@@ -1,4 +1,5 @@
 // Nodes in network namespaces, with silent partitions and packet loss. Needs root and iproute2. Imports nothing of src.
+import { randomInt } from "node:crypto";
 import { Cluster, type Place } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import type { ClusterStore } from "../stores.ts";
@@ -104,11 +105,11 @@ export class Network implements AsyncDisposable {
     for (const way of WAYS) this.#link("set", portOf(node, way), "master", way);
   }
 
-  /** Drops TCP packets in the switch while `work` runs, so their senders retransmit them. Returns their number. */
+  /** Drops TCP packets in the switch while `work` runs, so their senders retransmit them. `work` can count them. Returns their number. */
   async losePackets(
     nodes: readonly number[],
     loss: PacketLoss,
-    work: () => Promise<void>,
+    work: (countDropped: () => number) => Promise<void>,
   ): Promise<number> {
     const rules = nodes.flatMap((node) => this.#lossRules(node, loss));
     const nft = (command: string) => runIn(this.#switch, "nft", command);
@@ -119,9 +120,11 @@ export class Network implements AsyncDisposable {
         ${rules.map((rule) => `${rule} counter name dropped drop`).join("\n")}
       }
     }`);
+    const countDropped = () =>
+      Number(/packets (\d+)/.exec(nft("list counter bridge loss dropped"))?.[1]);
     try {
-      await work();
-      return Number(/packets (\d+)/.exec(nft("list counter bridge loss dropped"))?.[1]);
+      await work(countDropped);
+      return countDropped();
     } finally {
       nft("delete table bridge loss");
     }
@@ -227,9 +230,11 @@ function interfaceOf(number: number, way: Way): string {
 }
 
 function freeNumber(): number {
-  const numbers = Array.from({ length: NUMBERS }, (_, number) => number);
+  // Not from the seed: test files that run at the same time must try different numbers.
+  const first = randomInt(NUMBERS);
+  const numbers = Array.from({ length: NUMBERS }, (_, i) => (first + i) % NUMBERS);
   const isFree = (number: number) => tryIp("link", "show", interfaceOf(number, "peers")) !== "";
-  const free = numbers.sort(() => Math.random() - 0.5).find(isFree);
+  const free = numbers.find(isFree);
   if (free === undefined) throw new Error(`${NUMBERS} networks are there already`);
   return free;
 }

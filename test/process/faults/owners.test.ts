@@ -1,19 +1,21 @@
 import { expect, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
+import { MAX_RUNS } from "../../kit/real-time.ts";
 import { Cluster, type Node } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import { Figures } from "./figures.ts";
 import { MISSING_FOR_NETWORKS, Network } from "./network.ts";
 import { describeUnless } from "../../kit/root.ts";
 import { Tenures } from "./tenures.ts";
-import { MAX_RUNS, withTimeBounds } from "./time-bounds.ts";
+import { withTimeBounds } from "./time-bounds.ts";
 
 const LEASE_MS = 2_000;
 const KEYS = ["a", "b", "c", "d", "e", "f", "g", "h"];
 /** Maximum time from a cut until the peers own the node's keys. The node first reads in the store that it must yield. */
 const MOVED_MS = 6 * LEASE_MS;
-const RECOVERY_MS = 20_000;
-const ROUNDS = LONG ? 4 : 1;
+/** Limit of each wait. */
+const WAIT_MS = 90_000;
+const ROUNDS = LONG ? 2 : 1;
 
 /** Resolves when each node has delivered a message to each key. */
 async function reachAll(nodes: readonly Node[]): Promise<void> {
@@ -24,7 +26,7 @@ async function reachAll(nodes: readonly Node[]): Promise<void> {
         async () => {
           return (await node.call("SendToOwner", { key }, LEASE_MS)).ok;
         },
-        RECOVERY_MS,
+        WAIT_MS,
       ),
     ),
   );
@@ -39,29 +41,29 @@ describeUnless(MISSING_FOR_NETWORKS, "owners in partitions", () => {
         await using network = await Network.make(3);
         const flags = ["--shards", "31"];
         await using cluster = await Cluster.start({ flags, places: network.places });
-        await cluster.settled(RECOVERY_MS);
+        await cluster.settled(WAIT_MS);
         const { nodes } = cluster;
         const figures = new Figures();
         await using tenures = new Tenures(nodes, KEYS);
         for (let round = 0; round < ROUNDS; round++) {
           await reachAll(nodes);
-          await until("the poll sees an owner", () => tenures.owners().size > 0, RECOVERY_MS);
+          await until("the poll sees an owner", () => tenures.owners().size > 0, WAIT_MS);
           const victim = nodes.find(({ address }) => tenures.owners().has(address)) as Node;
           const others = nodes.filter((node) => node !== victim);
           network.cut(nodes.indexOf(victim), "peers");
-          const movedMs = await bounds.check("others own the keys", MOVED_MS, () =>
+          const movedMs = await bounds.measure("others own the keys", MOVED_MS, () =>
             reachAll(others),
           );
           figures.worst("ms at worst until others owned the keys", movedMs);
           const owns = () => tenures.owners().has(victim.address);
           const what = "the node that is cut off owns no key";
-          await bounds.check(what, LEASE_MS, () => until(what, () => !owns(), RECOVERY_MS));
+          await bounds.measure(what, LEASE_MS, () => until(what, () => !owns(), WAIT_MS));
           network.heal(nodes.indexOf(victim));
-          await until("the node owns keys again", owns, RECOVERY_MS);
+          await until("the node owns keys again", owns, WAIT_MS);
         }
         expect(await tenures.overlaps()).toEqual([]);
         figures.print("owners in partitions");
       }),
-    MAX_RUNS * ROUNDS * 60_000,
+    MAX_RUNS * ROUNDS * 120_000,
   );
 });

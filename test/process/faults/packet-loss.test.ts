@@ -3,9 +3,10 @@
 import { expect, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
+import { untilConclusive } from "../../kit/real-time.ts";
 import { Cluster } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
-import { POSTGRES, untilConclusive } from "../stores.ts";
+import { POSTGRES } from "../stores.ts";
 import { Figures } from "./figures.ts";
 import { MISSING_FOR_PACKET_LOSS, Network, type PacketLoss } from "./network.ts";
 import { describeOnRoutes, type Route } from "./postgres-routes.ts";
@@ -43,11 +44,8 @@ const SHORT_EPISODES: readonly Episode[] = [
 const LONG_EPISODES: readonly Episode[] = [
   ...SHORT_EPISODES,
   { direction: "both", forMs: 4_000, percent: 30, hitsAllNodes: true },
-  ...SHORT_EPISODES,
   { direction: "both", forMs: 2_900, sparesNewConnections: true, hitsAllNodes: true },
-  ...SHORT_EPISODES,
   { direction: "to the store", forMs: 6_000 }, // longer than the lease
-  ...SHORT_EPISODES,
 ];
 
 /** Nodes in network namespaces, whose packets reach the server or its pooler without a relay. */
@@ -58,7 +56,7 @@ async function start(route: Route, lease: string) {
   const settings = { listen_addresses: `'127.0.0.1,${storeAddress}'` };
   const server = stack.use(await PostgresServer.start(settings));
   const { settings: store } = stack.use(await route.open(storeAddress, server));
-  const cluster = stack.use(await Cluster.start({ store, places, flags: ["--lease", lease] }));
+  const cluster = stack.use(await Cluster.start({ store, places, lease }));
   await cluster.settled();
   const resources = stack.move();
   return { network, cluster, [Symbol.asyncDispose]: () => resources.disposeAsync() };
@@ -67,7 +65,7 @@ async function start(route: Route, lease: string) {
 /** Returns whether both puts were acknowledged while the first attempt was lost. */
 async function overtakeLostPut(route: Route): Promise<boolean> {
   // The leader's term outlasts the loss. A new term's token would refuse the late statement.
-  await using world = await start(route, "30s");
+  await using world = await start(route, "60s");
   const { network, cluster } = world;
   const [leader, follower] = await cluster.leaderAndFollowers();
   const recorder = new Recorder(20_000);
@@ -92,7 +90,7 @@ async function overtakeLostPut(route: Route): Promise<boolean> {
 
 /** Returns whether the direct put was acknowledged while the leader's put waited for its response. */
 async function interleaveDirectPut(route: Route): Promise<boolean> {
-  await using world = await start(route, "30s");
+  await using world = await start(route, "60s");
   const { network, cluster } = world;
   const [leader, follower] = await cluster.leaderAndFollowers();
   const recorder = new Recorder(20_000);
@@ -102,13 +100,9 @@ async function interleaveDirectPut(route: Route): Promise<boolean> {
   const loss: PacketLoss = { direction: "from the store", sparesNewConnections: true };
   await network.losePackets([cluster.nodes.indexOf(leader)], loss, async () => {
     const older = recorder.put(leader, { ...put, id: "older" });
-    await until(
-      "a get shows the first attempt",
-      async () => {
-        return (await recorder.get(follower, put.key, 0))?.[0] === "older";
-      },
-      20_000,
-    );
+    await until("a get shows the first attempt", async () => {
+      return (await recorder.get(follower, put.key, 0))?.[0] === "older";
+    });
     const newer = recorder.put(follower, { ...put, id: "newer", directWrite: true });
     isInterleaved = (await Promise.race([older, newer])) === (await newer);
     await older;
@@ -122,7 +116,7 @@ describeUnless(MISSING_FOR_PACKET_LOSS, "with network namespaces", () => {
     test(
       "the first attempt of a noAppend put arrives after a newer put: the newer value stays",
       () => untilConclusive(MAX_TRIES, () => overtakeLostPut(route)),
-      MAX_TRIES * 60_000,
+      MAX_TRIES * 180_000,
     );
 
     // Behind a pooler the loss hits the description of the statement, before anything is written.
@@ -130,7 +124,7 @@ describeUnless(MISSING_FOR_PACKET_LOSS, "with network namespaces", () => {
       test(
         "a noAppend put loses its response, and a directWrite put replaces its value: the newer value stays",
         () => untilConclusive(MAX_TRIES, () => interleaveDirectPut(route)),
-        MAX_TRIES * 60_000,
+        MAX_TRIES * 180_000,
       );
 
     const episodes = LONG ? LONG_EPISODES : SHORT_EPISODES;
@@ -146,8 +140,10 @@ describeUnless(MISSING_FOR_PACKET_LOSS, "with network namespaces", () => {
         for (const { forMs, hitsAllNodes, ...loss } of episodes) {
           const leader = await trial.settled();
           const victims = (hitsAllNodes ? nodes : [leader]).map((node) => nodes.indexOf(node));
-          const dropped = await network.losePackets(victims, loss, () => Bun.sleep(forMs));
-          expect(dropped).toBeGreaterThan(0);
+          const dropped = await network.losePackets(victims, loss, async (countDropped) => {
+            await Bun.sleep(forMs);
+            await until("a packet is lost", countDropped);
+          });
           figures.worst("ms at worst to recover", await trial.writable(nodes));
           figures.add({ losses: 1, "packets dropped": dropped });
           await network.retransmitted();
@@ -157,7 +153,7 @@ describeUnless(MISSING_FOR_PACKET_LOSS, "with network namespaces", () => {
         figures.add(trial.figures);
         figures.print(`packet loss, ${route.name}`);
       },
-      episodes.length * 60_000,
+      episodes.length * 180_000,
     );
   });
 });

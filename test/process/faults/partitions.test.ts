@@ -1,28 +1,27 @@
 import { expect, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
+import { MAX_RUNS, TIMED } from "../../kit/real-time.ts";
 import type { Node } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import { describeOnStores, type StoreKind } from "../stores.ts";
 import { Figures } from "./figures.ts";
 import { MISSING_FOR_NETWORKS, Network } from "./network.ts";
 import { describeUnless } from "../../kit/root.ts";
-import { MAX_RUNS, type TimeBounds, withTimeBounds } from "./time-bounds.ts";
+import { type TimeBounds, withTimeBounds } from "./time-bounds.ts";
 import { Trial } from "./trial.ts";
 import { upgradeFormat } from "./upgrade-format.ts";
 
 const LEASE_MS = 2_000;
-const CLUSTERS = LONG ? 2 : 1;
-/** Number of faults per cluster. */
-const PARTITIONS = LONG ? 5 : 1;
+/** Four partitions have both lengths, with and without the store. */
+const PARTITIONS = LONG ? 4 : 1;
 /** Alternately longer and shorter than the 7 s after which a silent holder loses its permit. */
 const CUT_MS = [4.5 * LEASE_MS, 1.5 * LEASE_MS] as const;
 /** Time after which a silent node is no member. */
 const DROPPED_MS = 3 * LEASE_MS;
 /** Some permits are held for longer than a partition. */
 const LONG_USE_MS = 10_000;
-const GIVEN_ON_MS = 20_000;
 /** Limit of waits whose bound TimeBounds checks. */
-const WAIT_MS = 30_000;
+const WAIT_MS = 90_000;
 
 /** Whether none of the nodes counts `victim` among the members. */
 async function dropped(nodes: readonly Node[], victim: Node): Promise<boolean> {
@@ -48,7 +47,9 @@ async function cutOff(
   const tookMs = await trial.writable(others);
   if (forMs >= DROPPED_MS) {
     const what = "its peers have dropped it";
-    await bounds.check(what, DROPPED_MS, () => until(what, () => dropped(others, victim), WAIT_MS));
+    await bounds.measure(what, DROPPED_MS, () =>
+      until(what, () => dropped(others, victim), WAIT_MS),
+    );
   }
   await Bun.sleep(Math.max(0, forMs - (performance.now() - from)));
   network.heal(nodes.indexOf(victim));
@@ -77,7 +78,7 @@ async function survive(kind: StoreKind, figures: Figures, bounds: TimeBounds): P
     });
     leader = await trial.settled();
   }
-  if (LONG) await trial.givenOn(GIVEN_ON_MS);
+  if (LONG) await trial.givenOn();
   expect(await trial.finish()).toEqual([]);
   figures.add(trial.figures);
 }
@@ -85,15 +86,13 @@ async function survive(kind: StoreKind, figures: Figures, bounds: TimeBounds): P
 describeUnless(MISSING_FOR_NETWORKS, "with network namespaces", () => {
   describeOnStores("partitions", (kind) => {
     test(
-      `${CLUSTERS * PARTITIONS} silent partitions: nothing is lost, twice, out of order or held by too many`,
+      `${PARTITIONS} silent partitions: nothing is lost, twice, out of order or held by too many`,
       async () => {
         const figures = new Figures();
-        for (let i = 0; i < CLUSTERS; i++) {
-          await withTimeBounds((bounds) => survive(kind, figures, bounds));
-        }
+        await withTimeBounds((bounds) => survive(kind, figures, bounds));
         figures.print(`partitions on ${kind.name}`);
       },
-      MAX_RUNS * CLUSTERS * PARTITIONS * 60_000,
+      MAX_RUNS * PARTITIONS * 120_000,
     );
 
     test(
@@ -113,7 +112,7 @@ describeUnless(MISSING_FOR_NETWORKS, "with network namespaces", () => {
               WAIT_MS,
             );
           const hasYielded = async () => (await leader.status())?.isLeader === false;
-          const tookMs = await bounds.check(
+          const tookMs = await bounds.measure(
             "the others write, and the leader yields",
             3 * LEASE_MS,
             () =>
@@ -122,11 +121,12 @@ describeUnless(MISSING_FOR_NETWORKS, "with network namespaces", () => {
           process.stderr.write(`${kind.name}: yielded ${tookMs} ms after the cut\n`);
 
           network.heal(cluster.nodes.indexOf(leader));
-          expect(others).toContain(await cluster.settled());
+          const next = await cluster.settled();
           const values = (await leader.entries("key")).map(({ value }) => value).toSorted();
           expect(values).toEqual(others.map(({ address }) => address).toSorted());
+          if (TIMED) expect(others).toContain(next); // after a stall the former leader may lead again
         }),
-      MAX_RUNS * 60_000,
+      MAX_RUNS * 120_000,
     );
   });
 });

@@ -2,6 +2,7 @@
 import { describe } from "bun:test";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
+import { LONG } from "../../kit/long.ts";
 import { hasPgBouncer, PgBouncer } from "../../kit/postgres/pooler.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import type { PostgresServer } from "../../kit/postgres/server.ts";
@@ -52,10 +53,13 @@ const POOLED: Route = {
   },
 };
 
-/** Runs the tests with direct connections, and through PgBouncer in transaction mode. */
+/** Runs the tests with direct connections. The long run also has PgBouncer in transaction mode. */
 export function describeOnRoutes(what: string, tests: (route: Route) => void): void {
   describeWithPostgres(`PostgreSQL, ${what}`, () => {
     describe(DIRECT.name, () => tests(DIRECT));
-    describeUnless(hasPgBouncer ? null : "there is no pgbouncer", POOLED.name, () => tests(POOLED));
+    if (LONG)
+      describeUnless(hasPgBouncer ? null : "there is no pgbouncer", POOLED.name, () =>
+        tests(POOLED),
+      );
   });
 }

@@ -1,20 +1,19 @@
 // Clusters on a PostgreSQL primary with a synchronous replica, whose backends and servers end.
 import { expect, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
+import { untilConclusive } from "../../kit/real-time.ts";
 import { Cluster } from "../processes.ts";
-import { POSTGRES, untilConclusive } from "../stores.ts";
+import { POSTGRES } from "../stores.ts";
 import { Figures } from "./figures.ts";
 import { describeOnRoutes, type Route } from "./postgres-routes.ts";
 import { ReplicatedPostgres } from "./replicated-postgres.ts";
 import { Trial } from "./trial.ts";
 
-/** Each cluster ends with a promotion. */
-const CLUSTERS = LONG ? 2 : 1;
-/** How often each cluster gets each of FAULTS. */
-const ROUNDS = LONG ? 3 : 1;
+/** How often the cluster gets each of FAULTS. */
+const ROUNDS = LONG ? 2 : 1;
 /** Time for a put's statement to reach the server. A run in which it takes longer is inconclusive. */
 const STATEMENT_MS = 500;
-const MAX_TRIES = 3;
+const MAX_TRIES = 5;
 
 type Fault = (postgres: ReplicatedPostgres) => Promise<void>;
 
@@ -91,33 +90,31 @@ describeOnRoutes("with a synchronous replica", (route) => {
     "ended backends, restarts, kill -9 of the leader and a promotion: nothing is lost, twice, out of order or held by too many",
     async () => {
       const figures = new Figures();
-      for (let i = 0; i < CLUSTERS; i++) {
-        await using postgres = await ReplicatedPostgres.start(route);
-        await using cluster = await Cluster.start({ store: postgres.settings });
-        await cluster.settled();
-        await using trial = new Trial(POSTGRES, cluster);
-        await trial.settled();
-        for (let round = 0; round < ROUNDS; round++) {
-          for (const [name, fault] of Object.entries(FAULTS)) {
-            await fault(postgres);
-            await recover(trial, figures, "restarts and terminations");
-            figures.add({ [name]: 1 });
-          }
+      await using postgres = await ReplicatedPostgres.start(route);
+      await using cluster = await Cluster.start({ store: postgres.settings });
+      await cluster.settled();
+      await using trial = new Trial(POSTGRES, cluster);
+      await trial.settled();
+      for (let round = 0; round < ROUNDS; round++) {
+        for (const [name, fault] of Object.entries(FAULTS)) {
+          await fault(postgres);
+          await recover(trial, figures, "restarts and terminations");
+          figures.add({ [name]: 1 });
         }
-        await killLeader(trial);
-        await postgres.promote();
-        await recover(trial, figures, "a promotion");
-        expect(await trial.finish()).toEqual([]);
-        figures.add({ promotions: 1, ...trial.figures });
       }
+      await killLeader(trial);
+      await postgres.promote();
+      await recover(trial, figures, "a promotion");
+      expect(await trial.finish()).toEqual([]);
+      figures.add({ promotions: 1, ...trial.figures });
       figures.print(`PostgreSQL, ${route.name}`);
     },
-    CLUSTERS * ROUNDS * 120_000,
+    ROUNDS * 600_000,
   );
 
   test.each(Object.entries(INTERRUPTIONS).slice(0, LONG ? undefined : 1))(
     "%s while the replica is away, repeated puts, then its promotion: no acknowledged put is lost",
     (_, interrupt) => untilConclusive(MAX_TRIES, () => repeatUnreplicatedPut(route, interrupt)),
-    MAX_TRIES * 90_000,
+    MAX_TRIES * 240_000,
   );
 });

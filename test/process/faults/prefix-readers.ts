@@ -2,8 +2,9 @@
 import type { LatePromotion } from "../../kit/histories/log-model.ts";
 import { type Batch, PrefixView } from "../../kit/histories/prefix-view.ts";
 import type { TableHistory } from "../../kit/histories/table-history.ts";
+import { random } from "../../kit/seeds.ts";
 import type { Cluster, Entry, Node } from "../processes.ts";
-import { DEFECTS, failureOf } from "./failure.ts";
+import { CALL_TIMEOUT_MS, DEFECTS, failureOf } from "./failure.ts";
 import { pick } from "./random.ts";
 import { rowOf } from "./rows.ts";
 import { serverStream, StreamFailure } from "./server-stream.ts";
@@ -125,7 +126,11 @@ export class PrefixReaders implements AsyncDisposable {
     for (let pageToken = ""; this.#continues(reading); await this.#pause()) {
       const node = pick(this.cluster.living);
       const request = { prefix: this.prefix, limit: PAGE_KEYS, pageToken };
-      const answer = await node.call<WatchResponse & { nextPageToken?: string }>("List", request);
+      const answer = await node.call<WatchResponse & { nextPageToken?: string }>(
+        "List",
+        request,
+        CALL_TIMEOUT_MS,
+      );
       if (!answer.ok) {
         onFailure(reading, failureOf(answer).code, answer.message);
         continue;
@@ -154,7 +159,7 @@ export class PrefixReaders implements AsyncDisposable {
       )) {
         if (last === reading.batches.at(-1)) {
           clearTimeout(timer);
-          timer = leaveIn(10 * this.pauseMs * Math.random());
+          timer = leaveIn(10 * this.pauseMs * random());
           const hasMoved = last !== undefined && last.node !== node.address;
           if (hasMoved) this.figures["watches resumed at another node"]++;
         }
@@ -175,7 +180,7 @@ export class PrefixReaders implements AsyncDisposable {
 
   async #pause(): Promise<void> {
     if (this.#stopped.signal.aborted) return;
-    await Bun.sleep(this.#staysOpen ? LOOK_EVERY_MS : 2 * this.pauseMs * Math.random());
+    await Bun.sleep(this.#staysOpen ? LOOK_EVERY_MS : 2 * this.pauseMs * random());
   }
 }
 

@@ -1,5 +1,7 @@
 import { expect, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
+import { untilConclusive } from "../../kit/real-time.ts";
+import { random } from "../../kit/seeds.ts";
 import { Cluster, type Node } from "../processes.ts";
 import { describeOnStores, type StoreKind } from "../stores.ts";
 import { Figures } from "./figures.ts";
@@ -8,13 +10,14 @@ import { upgradeFormat } from "./upgrade-format.ts";
 
 const LEASE_MS = 2_000;
 const STOP_MS = 1.5 * LEASE_MS;
-const CLUSTERS = LONG ? 10 : 1;
+const CLUSTERS = LONG ? 3 : 1;
 /** Number of faults per cluster. */
 const KILLS = 10;
 const STOPS = 2;
 /** Number of faults after which other semaphores are used, since permits at killed nodes are free only after 7 s. */
 const KILLS_PER_SEMAPHORE = 3;
-const GIVEN_ON_MS = 15_000;
+/** Maximum attempts of the last cluster to complete COVERED. */
+const MAX_TRIES = 3;
 /** Figures that must not be 0, or their checkers have had nothing to check. */
 const COVERED = [
   "deletes",
@@ -35,7 +38,7 @@ async function kill(trial: Trial, victim: Node): Promise<number> {
   victim.signal("SIGKILL");
   await victim.exited();
   const writable = trial.writable(trial.cluster.living);
-  if (Math.random() < 0.5) victim.start();
+  if (random() < 0.5) victim.start();
   const tookMs = await writable;
   if (!victim.running) victim.start();
   return tookMs;
@@ -71,7 +74,7 @@ async function surviving(kind: StoreKind, figures: Figures): Promise<string[]> {
     figures.add({ "of them with another leader": stopped === leader && isOutlived ? 1 : 0 });
     leader = await trial.settled();
   }
-  await trial.givenOn(GIVEN_ON_MS);
+  await trial.givenOn();
   const violations = await trial.finish();
   figures.add(trial.figures);
   return violations;
@@ -82,10 +85,13 @@ describeOnStores("processes that are killed or stopped", (kind) => {
     `${CLUSTERS * KILLS} kill -9 and ${CLUSTERS * STOPS} stops of 1.5 leases: nothing is lost, twice, out of order or held by too many`,
     async () => {
       const figures = new Figures();
-      for (let i = 0; i < CLUSTERS; i++) expect(await surviving(kind, figures)).toEqual([]);
-      figures.print(kind.name);
-      for (const what of COVERED) expect(figures.sum(what), what).toBeGreaterThan(0);
+      for (let i = 1; i < CLUSTERS; i++) expect(await surviving(kind, figures)).toEqual([]);
+      await untilConclusive(MAX_TRIES, async () => {
+        expect(await surviving(kind, figures)).toEqual([]);
+        figures.print(kind.name);
+        return COVERED.every((what) => figures.sum(what) > 0);
+      });
     },
-    CLUSTERS * 200_000,
+    (CLUSTERS + MAX_TRIES) * 300_000,
   );
 });

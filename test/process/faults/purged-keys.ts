@@ -1,3 +1,4 @@
+import { random } from "../../kit/seeds.ts";
 import { chance, pick } from "./random.ts";
 import type { Change, Endpoint, PutResult, Recorder } from "./recorder.ts";
 
@@ -18,7 +19,7 @@ export class PurgedKeys {
     const send = await this.#prepare(node, pair);
     const result = await send();
     if (result.kind === "unknown" && chance(0.5)) await send(result.id);
-    const recent = Math.max(0, pair - Math.floor(Math.random() ** 2 * READ_PAIRS));
+    const recent = Math.max(0, pair - Math.floor(random() ** 2 * READ_PAIRS));
     await this.recorder.get(node, pick(keysOf(recent)), -1);
   }
 

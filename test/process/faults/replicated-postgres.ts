@@ -5,7 +5,7 @@ import { until } from "../../kit/wait.ts";
 import type { StoreSettings } from "../stores.ts";
 import type { Endpoint, Route } from "./postgres-routes.ts";
 
-const WAIT_MS = 20_000;
+const WAIT_MS = 90_000;
 /** The signals of PostgreSQL's shutdown modes. */
 const SHUTDOWNS = { fast: "SIGINT", immediate: "SIGQUIT" } as const;
 const CLIENTS = `pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()`;

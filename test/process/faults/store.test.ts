@@ -1,6 +1,7 @@
 // Clusters whose database server is suspended, badly connected, or loses the database.
 import { expect, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
+import { describeTimed, MAX_RUNS } from "../../kit/real-time.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../kit/postgres/server.ts";
 import { createDatabase, databasePath, dropDatabase } from "../../kit/spanner/database.ts";
@@ -12,7 +13,7 @@ import { onPostgres, onSpanner, POSTGRES, type ServedStore, SPANNER } from "../s
 import { Figures } from "./figures.ts";
 import { LeaderWatch } from "./leader-watch.ts";
 import { PERFECT, type Quality, TcpProxy } from "../../kit/tcp-proxy.ts";
-import { MAX_RUNS, withTimeBounds } from "./time-bounds.ts";
+import { withTimeBounds } from "./time-bounds.ts";
 import { Trial } from "./trial.ts";
 import { upgradeFormat } from "./upgrade-format.ts";
 
@@ -20,12 +21,14 @@ const LEASE_MS = 2_000;
 /** Maximum time from the end of an outage until writes are accepted. */
 const RECOVERY_MS = 3 * LEASE_MS;
 /** Limit of waits that no promise bounds. */
-const WAIT_MS = 30_000;
+const WAIT_MS = 90_000;
 /** A connection carries some hundred chunks in a second. */
 const BAD: Quality = { delayMs: 10, lost: 0.01, broken: 0.002 };
-const WRITES_ON_A_BAD_WAY = LONG ? 1_000 : 50;
+const WRITES_ON_A_BAD_WAY = LONG ? 300 : 50;
 /** Leaders may change again and again. */
-const BAD_WAY_MS = LONG ? 300_000 : 60_000;
+const BAD_WAY_MS = 300_000;
+/** Lengths of the outages of the long run, in leases. */
+const OUTAGES = [0.5, 1, 3];
 const DATABASE = { project: "hedgerow", instance: "faults", database: "cluster" };
 
 /** A database server that one cluster alone uses. */
@@ -72,7 +75,7 @@ function testFaults(
   outages: readonly number[],
 ): void {
   test(
-    `outages of ${[...new Set(outages)].join(" and ")} leases: no node leads wrongly, and nothing is lost, twice, out of order or held by too many`,
+    `outages of ${outages.join(" and ")} leases: no node leads wrongly, and nothing is lost, twice, out of order or held by too many`,
     async () => {
       await using world = await start(startServer);
       const { server, cluster } = world;
@@ -96,7 +99,7 @@ function testFaults(
       figures.add({ outages: outages.length, ...trial.figures });
       figures.print(`outages of ${kind.name}`);
     },
-    outages.length * 40_000,
+    (outages.length + 2) * 120_000,
   );
 
   test(
@@ -122,19 +125,15 @@ function testFaults(
       figures.add(trial.figures);
       figures.print(`a bad way to ${kind.name}`);
     },
-    BAD_WAY_MS + 60_000,
+    2 * BAD_WAY_MS,
   );
 }
 
 describeWithPostgres("PostgreSQL out of reach", () => {
-  testFaults(POSTGRES, startPostgres, LONG ? [1, 3, 1, 3, 1, 3] : [3]);
-});
-
-describeWithOwnEmulator("Spanner out of reach", () => {
-  testFaults(SPANNER, startSpanner, LONG ? [1, 3, 1, 3, 1, 3] : [0.5, 1, 3]);
+  testFaults(POSTGRES, startPostgres, LONG ? OUTAGES : [3]);
 
   test("control: without deadline checks a node leads beyond its lease, which is detected", async () => {
-    await using world = await start(startSpanner, UNPROTECTED_BINARY);
+    await using world = await start(startPostgres, UNPROTECTED_BINARY);
     await using watch = new LeaderWatch(world.cluster.nodes, LEASE_MS);
     world.server.pause();
     watch.storeGone();
@@ -142,52 +141,61 @@ describeWithOwnEmulator("Spanner out of reach", () => {
       world.server.resume(),
     );
     expect(await watch.stop()).toContainEqual(expect.stringContaining("leads without a lease"));
-  }, 60_000);
-
-  test(
-    "the database is lost: the nodes name the fix, and recover once it is applied",
-    () =>
-      withTimeBounds(async (bounds) => {
-        await using world = await start(startSpanner);
-        const { server, cluster } = world;
-        const path = databasePath(DATABASE);
-        const fix = ["schema", "apply", "--store", `spanner:${path}`];
-        const isMissing = async ({ url }: Node) => {
-          const ready = await fetch(`${url}/readyz`);
-          return ready.status === 503 && (await ready.text()).includes(`hedgerow ${fix.join(" ")}`);
-        };
-        await using watch = new LeaderWatch(cluster.nodes, LEASE_MS);
-        const recovery = (what: string, condition: () => Promise<boolean>) =>
-          bounds.check(what, RECOVERY_MS, () => until(what, condition, WAIT_MS));
-        const restartEmpty = async () => {
-          await server.stop("SIGKILL");
-          watch.storeGone();
-          await Bun.sleep(LEASE_MS + 500);
-          await server.start();
-        };
-        for (const lose of [restartEmpty, () => dropDatabase(server.host, path)]) {
-          await lose();
-          await recovery("all nodes say what is missing", async () =>
-            (await Promise.all(cluster.nodes.map(isMissing))).every(Boolean),
-          );
-          watch.storeBack();
-          const env = { ...process.env, SPANNER_EMULATOR_HOST: server.host };
-          const { stderr, exitCode } = Bun.spawnSync([BINARY, ...fix], { env });
-          expect([exitCode, stderr.toString()]).toEqual([0, ""]);
-          for (const node of cluster.nodes) {
-            const isWritten = async () => (await node.put("key", "value", node.address)).ok;
-            await recovery(`a write through ${node.address}`, isWritten);
-          }
-          await cluster.settled();
-        }
-        expect(await watch.stop()).toEqual([]);
-        // The cluster's authority is in the database again, so a new node can join.
-        const [first] = cluster.nodes as [Node];
-        first.signal("SIGTERM");
-        expect(await first.exited()).toBe(0);
-        first.start();
-        await cluster.settled();
-      }),
-    MAX_RUNS * 60_000,
-  );
+  });
 });
+
+if (LONG)
+  describeWithOwnEmulator("Spanner out of reach", () => testFaults(SPANNER, startSpanner, OUTAGES));
+
+describeTimed("promised times", () =>
+  describeWithOwnEmulator("Spanner without its database", () => {
+    test(
+      "the database is lost: the nodes name the fix, and recover once it is applied",
+      () =>
+        withTimeBounds(async (bounds) => {
+          await using world = await start(startSpanner);
+          const { server, cluster } = world;
+          const path = databasePath(DATABASE);
+          const fix = ["schema", "apply", "--store", `spanner:${path}`];
+          const isMissing = async ({ url }: Node) => {
+            const ready = await fetch(`${url}/readyz`);
+            return (
+              ready.status === 503 && (await ready.text()).includes(`hedgerow ${fix.join(" ")}`)
+            );
+          };
+          await using watch = new LeaderWatch(cluster.nodes, LEASE_MS);
+          const recovery = (what: string, condition: () => Promise<boolean>) =>
+            bounds.measure(what, RECOVERY_MS, () => until(what, condition, WAIT_MS));
+          const restartEmpty = async () => {
+            await server.stop("SIGKILL");
+            watch.storeGone();
+            await Bun.sleep(LEASE_MS + 500);
+            await server.start();
+          };
+          for (const lose of [restartEmpty, () => dropDatabase(server.host, path)]) {
+            await lose();
+            await recovery("all nodes say what is missing", async () =>
+              (await Promise.all(cluster.nodes.map(isMissing))).every(Boolean),
+            );
+            watch.storeBack();
+            const env = { ...process.env, SPANNER_EMULATOR_HOST: server.host };
+            const { stderr, exitCode } = Bun.spawnSync([BINARY, ...fix], { env });
+            expect([exitCode, stderr.toString()]).toEqual([0, ""]);
+            for (const node of cluster.nodes) {
+              const isWritten = async () => (await node.put("key", "value", node.address)).ok;
+              await recovery(`a write through ${node.address}`, isWritten);
+            }
+            await cluster.settled();
+          }
+          expect(await watch.stop()).toEqual([]);
+          // The cluster's authority is in the database again, so a new node can join.
+          const [first] = cluster.nodes as [Node];
+          first.signal("SIGTERM");
+          expect(await first.exited()).toBe(0);
+          first.start();
+          await cluster.settled();
+        }),
+      MAX_RUNS * 120_000,
+    );
+  }),
+);

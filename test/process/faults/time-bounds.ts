@@ -1,38 +1,36 @@
-// Tells a missed time bound from a machine that had no CPU to spare. Imports nothing of src.
-import { expectWithin, Inconclusive, Stopwatch } from "../../kit/real-time.ts";
-import { untilConclusive } from "../stores.ts";
+// The promised durations of a run with faults. Imports nothing of src.
+import {
+  allConclusive,
+  conclusively,
+  type Duration,
+  expectWithin,
+  Stopwatch,
+} from "../../kit/real-time.ts";
 
-/** Maximum runs of a test that stalls make inconclusive. */
-export const MAX_RUNS = 3;
-
-/** Checks the promised durations of one run. An inconclusive run goes on to its checks of safety. */
+/** Measures durations during a run, and judges them after its checks of safety. */
 export class TimeBounds {
-  /** False once a bound was missed by no more than the machine stalled. The run must then be repeated. */
-  isConclusive = true;
+  readonly #measured: [what: string, duration: Duration, boundMs: number][] = [];
 
-  constructor(private readonly startStopwatch = (): Pick<Stopwatch, "read"> => new Stopwatch()) {}
-
-  /** Returns the milliseconds that `work` took. Throws if they exceed the bound and stalls do not explain the excess. */
-  async check(what: string, boundMs: number, work: () => Promise<unknown>): Promise<number> {
-    const stopwatch = this.startStopwatch();
+  /** Returns the milliseconds that `work` took. */
+  async measure(what: string, boundMs: number, work: () => Promise<unknown>): Promise<number> {
+    const stopwatch = new Stopwatch();
     await work();
     const duration = stopwatch.read();
-    try {
-      expectWithin(what, duration, boundMs);
-    } catch (error) {
-      if (!(error instanceof Inconclusive)) throw error;
-      process.stderr.write(`inconclusive: ${error.message}\n`);
-      this.isConclusive = false;
-    }
+    this.#measured.push([what, duration, boundMs]);
     return Math.round(duration.ms);
+  }
+
+  /** Throws like `expectWithin`. */
+  async judge(): Promise<void> {
+    await allConclusive(this.#measured.map(async (each) => expectWithin(...each)));
   }
 }
 
-/** Runs a test, and repeats it if it has passed but for a bound that stalls explain. */
+/** Runs a test and judges its durations. Repeats an inconclusive run. */
 export function withTimeBounds(run: (bounds: TimeBounds) => Promise<void>): Promise<void> {
-  return untilConclusive(MAX_RUNS, async () => {
+  return conclusively(async () => {
     const bounds = new TimeBounds();
     await run(bounds);
-    return bounds.isConclusive;
+    await bounds.judge();
   });
 }

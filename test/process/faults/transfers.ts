@@ -11,7 +11,7 @@ import {
 import { compareRows, type MarkedRow, TableHistory } from "../../kit/histories/table-history.ts";
 import { until } from "../../kit/wait.ts";
 import type { Cluster, Entry, Node } from "../processes.ts";
-import { DEFECTS, failureOf, NOTHING_DONE } from "./failure.ts";
+import { CALL_TIMEOUT_MS, DEFECTS, failureOf, NOTHING_DONE } from "./failure.ts";
 import { chance, pick } from "./random.ts";
 import { microsOf, rowOf } from "./rows.ts";
 
@@ -22,7 +22,7 @@ const DIRECT_SHARE = 0.2;
 /** Share of known outcomes after which a caller repeats its transfer, as if it had lost the response. */
 const REPEATED_SHARE = 0.2;
 const MAX_ATTEMPTS = 3;
-const CLOSE_MS = 30_000;
+const CLOSE_MS = 90_000;
 
 /**
  * Transfers between accounts, each a transaction that puts or deletes two keys on condition of their versions. No account
@@ -131,7 +131,7 @@ export class Transfers {
     const seen: Seen[] = [];
     for (const key of keys) {
       const startedAt = performance.now();
-      const answer = await node.call<{ entries?: Entry[] }>("Get", { key });
+      const answer = await node.call<{ entries?: Entry[] }>("Get", { key }, CALL_TIMEOUT_MS);
       if (!answer.ok) {
         const { code } = failureOf(answer);
         if (DEFECTS.has(code)) this.#defects.push(`get ${key}: ${code}: ${answer.message}`);
@@ -154,13 +154,14 @@ export class Transfers {
     const { id, changes, conditions = [] } = write;
     const attempt: Attempt = { startedAt: performance.now(), end: null };
     write.attempts.push(attempt);
-    const answer = await node.call<{ timestamp: string }>("Transact", {
+    const request = {
       id,
       conditions: conditions.map(({ key, entry }) => ({ key, version: entry?.version ?? "" })),
       puts: [...changes].flatMap(([key, value]) => (value === null ? [] : { key, value })),
       deletes: [...changes.keys()].filter((key) => changes.get(key) === null),
       directWrite,
-    });
+    };
+    const answer = await node.call<{ timestamp: string }>("Transact", request, CALL_TIMEOUT_MS);
     let outcome: Outcome;
     if (answer.ok) {
       outcome = { timestamp: microsOf(answer.value.timestamp) };

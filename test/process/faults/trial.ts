@@ -1,6 +1,7 @@
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { random } from "../../kit/seeds.ts";
 import type { Cluster, Node } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import type { StoreKind } from "../stores.ts";
@@ -13,14 +14,14 @@ import { chance, pick } from "./random.ts";
 import { Recorder } from "./recorder.ts";
 import { BANK, Transfers } from "./transfers.ts";
 
-/** Maximum time after a fault until writes are accepted, and until the cluster is whole. */
-const RECOVERY_MS = 15_000;
+/** Limit of each wait for progress. No promise is checked by it. */
+const WAIT_MS = 90_000;
 const CALLERS_PER_NODE = 2;
 const PUT_SHARES: PutShares = { noAppend: 0.3, directWrite: 0.25, delete: 0.2 };
 /** Pauses of the other clients, as multiples of the callers' pause. */
 const PAUSES = { transfers: 3, lifetimes: 12, purges: 4, readers: 4 };
 /** A watcher that missed a report reads at the sync interval of 30 s. */
-const CATCH_UP_MS = 40_000;
+const CATCH_UP_MS = 90_000;
 const LAST_LINES = 30;
 /** Share of faults that hit the leader. */
 const LEADERS = 0.7;
@@ -29,7 +30,7 @@ const LEADERS = 0.7;
 const LOCK_USE_MS = 3_000;
 
 function useMs(longMs: number): number {
-  return Math.random() < 0.1 ? longMs : 50 + 500 * Math.random();
+  return random() < 0.1 ? longMs : 50 + 500 * random();
 }
 
 /** A cluster under faults, whose clients write, read, purge, transfer, watch, let keys expire, and hold permits and a lock. */
@@ -81,7 +82,7 @@ export class Trial implements AsyncDisposable {
         async () => {
           return (await this.recorder.put(node, { key })).kind === "written";
         },
-        RECOVERY_MS,
+        WAIT_MS,
       ),
     );
     await this.#explained(Promise.all(written));
@@ -90,8 +91,8 @@ export class Trial implements AsyncDisposable {
 
   /** Waits until the cluster is whole and the lock has a new holder. Returns the leader. */
   async settled(): Promise<Node> {
-    const leader = await this.cluster.settled(RECOVERY_MS);
-    await this.#explained(this.holders.given([LOCK], RECOVERY_MS));
+    const leader = await this.cluster.settled(WAIT_MS);
+    await this.#explained(this.holders.given([LOCK], WAIT_MS));
     return leader;
   }
 
@@ -99,9 +100,9 @@ export class Trial implements AsyncDisposable {
    * Waits until permits of all current semaphores have new holders. Other clients pause, since the emulator aborts long
    * transactions first, and changes of permits are the longest.
    */
-  async givenOn(withinMs: number): Promise<void> {
+  async givenOn(): Promise<void> {
     this.holders.lockRests = true;
-    const given = this.holders.given(this.holders.semaphores, withinMs);
+    const given = this.holders.given(this.holders.semaphores, WAIT_MS);
     await this.#explained(Promise.all([this.callers.pause(), given]));
     this.callers.resume();
     this.holders.lockRests = false;

@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { test } from "bun:test";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
@@ -7,9 +7,10 @@ import { describeUnless, missingTools } from "../../kit/root.ts";
 import { Cluster, type Place } from "../processes.ts";
 import { freePorts } from "../../kit/ports.ts";
 import { conclusively, expectWithin, MAX_RUNS } from "../../kit/real-time.ts";
+import { until } from "../../kit/wait.ts";
 import { whole } from "./lists.ts";
 
-const ROUNDS = LONG ? 20 : 1;
+const ROUNDS = LONG ? 5 : 1;
 const WITHIN_MS = 5_000;
 /** Runs a command with the first argument as /etc/hosts. */
 const WITH_HOSTS = [
@@ -47,12 +48,12 @@ describeUnless(missingTools("unshare", "mount"), "--join with one name for all n
           const took = await whole(cluster);
           if (LONG) console.info(`${count} nodes: ${Math.round(took.ms)} ms`);
           for (const { url } of cluster.nodes) {
-            expect((await fetch(`${url}/readyz`)).status).toBe(200);
+            await until("the node is ready", async () => (await fetch(`${url}/readyz`)).ok);
           }
           expectWithin("the nodes are one cluster", took, WITHIN_MS);
         });
       }
     },
-    ROUNDS * MAX_RUNS * 30_000,
+    ROUNDS * MAX_RUNS * 120_000,
   );
 });

@@ -11,7 +11,7 @@ export interface Listed {
 }
 
 export async function listOf(node: Node): Promise<Listed[]> {
-  const status = await node.status();
+  const status = await node.status(60_000);
   if (status === null) throw new Error(`${node.address} does not answer`);
   return (status.members ?? []).map(({ address, incarnation, state }) => {
     return { address, incarnation, state };
@@ -49,7 +49,7 @@ export function whole(cluster: Cluster): Promise<Duration> {
 export type Metrics = (name: string, labels?: string) => number;
 
 export async function metricsOf(node: Node): Promise<Metrics> {
-  const response = await fetch(`${node.url}/metrics`, { signal: AbortSignal.timeout(5_000) });
+  const response = await fetch(`${node.url}/metrics`, { signal: AbortSignal.timeout(60_000) });
   const families = parseExposition(await response.text());
   return (name, labels) => sampleOf(families, `hedgerow_${name}`, labels);
 }

@@ -1,35 +1,36 @@
 import { afterAll, beforeAll, expect } from "bun:test";
 import { temporaryFolder } from "../../kit/at-end.ts";
-import { LONG } from "../../kit/long.ts";
 import {
   type Duration,
   expectWithin,
   realTimeTests,
+  Stopwatch,
   timeUntil,
   unlessStalled,
 } from "../../kit/real-time.ts";
 import { Figures } from "../faults/figures.ts";
 import { MISSING_FOR_NETWORKS, Network } from "../faults/network.ts";
 import { describeUnless } from "../../kit/root.ts";
+import { random } from "../../kit/seeds.ts";
 import { BINARY, Cluster, Node } from "../processes.ts";
 import { until } from "../../kit/wait.ts";
 import { changesOf, isWhole, knows, lateProbes, listOf, metricsOf, whole } from "./lists.ts";
 
 // Lost pings, restarts, foreign nodes and partitions, on real processes, each in its own network namespace.
 
-const NODES = LONG ? 9 : 5;
-const ROUNDS = LONG ? 5 : 1;
+const NODES = 9;
+const ROUNDS = 2;
 /** Maximum time until all nodes know of a crash, and until they know each other after a partition. */
 const KNOWN_MS = 5_000;
 const CONVERGED_MS = 10_000;
 /** A node that loses several members at once first suspects itself (Lifeguard), and declares them dead later. */
-const HALVES_MS = LONG ? 60_000 : 30_000;
+const HALVES_MS = 60_000;
 /** Shorter than the minimum time that a suspect has to refute. */
 const SILENT_MS = 700;
-/** A machine that ends a cut this late may also delay a refutation for too long. */
-const MAX_OVERRUN_MS = 200;
-const STORM_MS = LONG ? 30_000 : 6_000;
-const TEST_MS = ROUNDS * 60_000;
+/** A stall of this length may delay a refutation for too long. */
+const MAX_STALL_MS = 200;
+const STORM_MS = 12_000;
+const TEST_MS = ROUNDS * 120_000;
 
 const figures = new Figures();
 let network: Network;
@@ -59,7 +60,7 @@ function without(node: Node): Node[] {
 /** Restarts a killed node. Waits until the node responds. */
 async function restart(node: Node): Promise<void> {
   node.start();
-  await until("the node responds", async () => (await node.status()) !== null, 15_000);
+  await until("the node responds", async () => (await node.status()) !== null);
 }
 
 describeUnless(MISSING_FOR_NETWORKS, "membership in namespaces", () => {
@@ -72,18 +73,16 @@ describeUnless(MISSING_FOR_NETWORKS, "membership in namespaces", () => {
     figures.print("membership in namespaces");
     await cluster[Symbol.asyncDispose]();
     await network[Symbol.asyncDispose]();
-  }, 30_000);
+  });
 
   testInRealTime("lost pings remove no member: no list changes", async () => {
     const before = await changesOf(cluster.nodes);
     const lateBefore = await lateProbes(cluster.nodes);
-    let overrunMs = 0;
+    const stopwatch = new Stopwatch();
     const cutFor = async (node: number, ms: number): Promise<void> => {
-      const from = performance.now();
       network.cut(node, "peers");
       await Bun.sleep(ms);
       network.heal(node);
-      overrunMs = Math.max(overrunMs, performance.now() - from - ms);
     };
     for (let i = 0; i < 2 * ROUNDS; i++) {
       await cutFor(i % NODES, SILENT_MS);
@@ -92,13 +91,11 @@ describeUnless(MISSING_FOR_NETWORKS, "membership in namespaces", () => {
     const until = performance.now() + STORM_MS;
     let cuts = 0;
     for (; performance.now() < until; cuts++) {
-      await cutFor(Math.floor(Math.random() * NODES), 50 + 200 * Math.random());
-      await Bun.sleep(100 * Math.random());
+      await cutFor(Math.floor(random() * NODES), 50 + 200 * random());
+      await Bun.sleep(100 * random());
     }
     const after = await changesOf(cluster.nodes);
-    unlessStalled({ ms: SILENT_MS, stalledMs: overrunMs }, MAX_OVERRUN_MS, () =>
-      expect(after).toEqual(before),
-    );
+    unlessStalled(stopwatch.read(), MAX_STALL_MS, () => expect(after).toEqual(before));
     const late = (await lateProbes(cluster.nodes)) - lateBefore;
     expect(late).toBeGreaterThan(0);
     figures.add({ "short cuts": cuts + 2 * ROUNDS, "late probes": late });
@@ -162,13 +159,9 @@ describeUnless(MISSING_FOR_NETWORKS, "membership in namespaces", () => {
       const stranger = new Node(folder, place, all, BINARY);
       stranger.start();
       try {
-        await until(
-          "the stranger leads itself",
-          async () => {
-            return (await stranger.status())?.isLeader === true;
-          },
-          10_000,
-        );
+        await until("the stranger leads itself", async () => {
+          return (await stranger.status())?.isLeader === true;
+        });
         // The cluster calls its lost member, and the stranger calls its seeds.
         const refused = async () =>
           shares
@@ -177,13 +170,9 @@ describeUnless(MISSING_FOR_NETWORKS, "membership in namespaces", () => {
                 (sum, metrics) => sum + metrics("cluster_transport_tx_packets_failed_total"),
                 0,
               );
-        await until(
-          "the stranger is refused",
-          () => stranger.stderr.includes("not joined"),
-          15_000,
-        );
+        await until("the stranger is refused", () => stranger.stderr.includes("not joined"));
         const atFirst = await refused();
-        await until("the cluster has tried it", async () => (await refused()) > atFirst, 15_000);
+        await until("the cluster has tried it", async () => (await refused()) > atFirst);
         expect(await listOf(stranger)).toEqual([
           { address: node.address, incarnation: expect.any(String), state: "participant" },
         ]);

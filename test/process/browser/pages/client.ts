@@ -2,7 +2,7 @@
 import { createClient, HedgerowError } from "../../../../src/client/index.ts";
 
 async function run(addresses: string[]) {
-  const client = createClient({ addresses, timeoutMs: 5_000 });
+  const client = createClient({ addresses, timeoutMs: 60_000 });
   const key = "page, hedgerow/client";
   const { id } = await client.put({ key, value: "v" });
   const { entries } = await client.get({ key });

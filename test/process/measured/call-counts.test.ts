@@ -51,38 +51,34 @@ async function countingCost(): Promise<number> {
   );
 }
 
-test(
-  "counting takes at most 3 % of a call's processor time",
-  () =>
-    inFolder(async (folder) => {
-      const countingNs = await countingCost();
-      await using node = await Hedgerow.start({
-        store: `sqlite:${join(folder, "x.db")}`,
-        address: "127.0.0.1:0",
-        onSend: (data) => data,
-      });
-      await until("the node leads", () => node.isLeader);
-      const calls = {
-        put: (i: number) => node.put(`key-${i % 100}`, "value"),
-        get: (i: number) => node.get(`key-${i % 100}`),
-        send: () => node.send("message"),
+test("counting takes at most 3 % of a call's processor time", () =>
+  inFolder(async (folder) => {
+    const countingNs = await countingCost();
+    await using node = await Hedgerow.start({
+      store: `sqlite:${join(folder, "x.db")}`,
+      address: "127.0.0.1:0",
+      onSend: (data) => data,
+    });
+    await until("the node leads", () => node.isLeader);
+    const calls = {
+      put: (i: number) => node.put(`key-${i % 100}`, "value"),
+      get: (i: number) => node.get(`key-${i % 100}`),
+      send: () => node.send("message"),
+    };
+    for (const [name, call] of Object.entries(calls)) {
+      const before = await countedCalls(node);
+      const caller = async (first: number) => {
+        for (let i = first; i < CALLS; i += CONCURRENT) await call(i);
       };
-      for (const [name, call] of Object.entries(calls)) {
-        const before = await countedCalls(node);
-        const caller = async (first: number) => {
-          for (let i = first; i < CALLS; i += CONCURRENT) await call(i);
-        };
-        const callNs = await cost(3, () =>
-          Promise.all(Array.from({ length: CONCURRENT }, (_, i) => caller(i))),
-        );
-        const counted = ((await countedCalls(node)) - before) / (3 * CALLS);
-        const share = (counted * countingNs) / callNs;
-        console.log(
-          `${name}: ${(share * 100).toFixed(2)} % (${counted.toFixed(2)} x ${Math.round(countingNs)} of ${Math.round(callNs)} ns)`,
-        );
-        expect(counted).toBeGreaterThanOrEqual(1);
-        expect(share).toBeLessThan(MAX_SHARE);
-      }
-    }),
-  120_000,
-);
+      const callNs = await cost(3, () =>
+        Promise.all(Array.from({ length: CONCURRENT }, (_, i) => caller(i))),
+      );
+      const counted = ((await countedCalls(node)) - before) / (3 * CALLS);
+      const share = (counted * countingNs) / callNs;
+      console.log(
+        `${name}: ${(share * 100).toFixed(2)} % (${counted.toFixed(2)} x ${Math.round(countingNs)} of ${Math.round(callNs)} ns)`,
+      );
+      expect(counted).toBeGreaterThanOrEqual(1);
+      expect(share).toBeLessThan(MAX_SHARE);
+    }
+  }));

@@ -1,16 +1,13 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { inFolder } from "../../kit/cli/process-kit.ts";
-import { LONG } from "../../kit/long.ts";
 import { until } from "../../kit/wait.ts";
 import type { Claims, ClaimsOutcome } from "../../unit/node/children/many-claims.ts";
 import { LoadProcess } from "../../unit/node/load-process.ts";
 
 const SCRIPT = join(import.meta.dir, "../../unit/node/children/many-claims.ts");
-const KEEP_MS = LONG ? 8_000 : 1_000;
-const COUNTS = LONG
-  ? { permits: 8_000, locks: 10_000, waiters: 8_000 }
-  : { permits: 1_000, locks: 1_000, waiters: 1_000 };
+const KEEP_MS = 8_000;
+const COUNTS = { permits: 8_000, locks: 10_000, waiters: 8_000 };
 /** Maximum work in one turn of the event loop. */
 const MOST_BUSY_MS = 50;
 const MAX_GROWN_MB = 500;

@@ -2,11 +2,9 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 
 test("1,000 streams, each with 1,000 messages both ways: none mixed, memory grows little and falls back", async () => {
-  // The time of a garbage collection varies on a busy machine, so two of up to five runs must pass.
-  const grown: number[] = [];
-  const little = () => grown.filter((mb) => mb < 200).length;
-  while (little() < 2 && grown.length < 5) grown.push(await manyStreamsMb());
-  expect(little(), grown.join(" ")).toBe(2);
+  // The moments of garbage collections vary, so the bound is on the median of three runs.
+  const grown = [await manyStreamsMb(), await manyStreamsMb(), await manyStreamsMb()];
+  expect(grown.toSorted((a, b) => a - b)[1], grown.join(" ")).toBeLessThan(200);
 }, 300_000);
 
 /** Runs in its own process, since other tests' garbage would affect the result. */

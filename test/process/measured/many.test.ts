@@ -1,10 +1,14 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { join } from "node:path";
 import type { ManyNodes } from "../../../bench/contenders/many.ts";
+import { realTimeTests, Stopwatch, unlessStalled } from "../../kit/real-time.ts";
 
 const script = join(import.meta.dir, "../../../bench/contenders/many.ts");
 const MOST_BYTES = 50;
 const MOST_MB = 151 * 2;
+/** After such a stall the nodes are not idle: they send updates and create garbage. */
+const DISTURBING_STALL_MS = 500;
+const testInRealTime = realTimeTests(120_000);
 
 async function measure(): Promise<ManyNodes> {
   const child = Bun.spawn([process.execPath, script, "151", "5"], { stdout: "pipe" });
@@ -14,13 +18,15 @@ async function measure(): Promise<ManyNodes> {
 }
 
 /** Short version of `bun run bench many`. */
-test("151 idle nodes in one process send little, and take less than 2 MB each", async () => {
-  let measured = await measure();
-  // If the machine stalls, the nodes are not idle: they send updates and create garbage.
-  const isDisturbed = () => measured.besides > MOST_BYTES || measured.megabytes >= MOST_MB;
-  for (let times = 0; isDisturbed() && times < 2; times++) measured = await measure();
-  const { besides, probes, megabytes } = measured;
-  expect(probes).toBeGreaterThan(0); // otherwise the metrics are wrong
-  expect(besides).toBeLessThanOrEqual(MOST_BYTES);
-  expect(megabytes).toBeLessThan(MOST_MB);
-}, 300_000);
+testInRealTime(
+  "151 idle nodes in one process send little, and take less than 2 MB each",
+  async () => {
+    const stopwatch = new Stopwatch();
+    const { besides, probes, megabytes } = await measure();
+    expect(probes).toBeGreaterThan(0); // otherwise the metrics are wrong
+    unlessStalled(stopwatch.read(), DISTURBING_STALL_MS, () => {
+      expect(besides).toBeLessThanOrEqual(MOST_BYTES);
+      expect(megabytes).toBeLessThan(MOST_MB);
+    });
+  },
+);

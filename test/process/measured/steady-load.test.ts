@@ -4,13 +4,12 @@ import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { inFolder } from "../../kit/cli/process-kit.ts";
-import { LONG } from "../../kit/long.ts";
 import { until } from "../../kit/wait.ts";
 import { LoadProcess } from "../../unit/node/load-process.ts";
 import type { SteadyLoad, SteadyOutcome } from "./children/steady-load.ts";
 
 const SCRIPT = join(import.meta.dir, "children/steady-load.ts");
-const SECONDS = LONG ? { warmUp: 120, load: 600 } : { warmUp: 5, load: 5 };
+const SECONDS = { warmUp: 90, load: 180 };
 const CALLERS = 64;
 /** Maximum duration of 99 % of the event loop turns. */
 const MAX_TURN_MS = 50;
@@ -46,7 +45,7 @@ test(
         expect(outcome.turnP99Ms).toBeLessThan(MAX_TURN_MS);
         const most = MAX_GROWN_MB * Math.max(1, outcome.calls / 100_000);
         expect(outcome.heapMb - first.heapMb).toBeLessThan(most);
-        if (LONG) expect(outcome.residentMb - first.residentMb).toBeLessThan(most);
+        expect(outcome.residentMb - first.residentMb).toBeLessThan(most);
       }
     }),
   (SECONDS.warmUp + SECONDS.load) * 1e3 + 60_000,

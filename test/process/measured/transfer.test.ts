@@ -1,17 +1,16 @@
-// Moves many keys from a document in etcd's format to SQLite, and from there to PostgreSQL. The long run has a million.
+// Moves a million keys from a document in etcd's format to SQLite, and from there to PostgreSQL.
 import { expect, test } from "bun:test";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
-import { LONG } from "../../kit/long.ts";
 import { describeWithPostgres } from "../../kit/postgres/rule.ts";
 import { until } from "../../kit/wait.ts";
 import { managedPostgres } from "../../repo/docs/managed-postgres.ts";
 import { BINARY } from "../processes.ts";
 
-const KEYS = LONG ? 1_000_000 : 20_000;
-const TIMEOUT_MS = LONG ? 1_800_000 : 120_000;
+const KEYS = 1_000_000;
+const TIMEOUT_MS = 900_000;
 /** Bound of each command's resident memory, for any number of keys. */
 const MAX_MEMORY_MB = 200;
 
@@ -57,7 +56,7 @@ describeWithPostgres("moving keys", () => {
     async () => {
       const folder = await temporaryFolder();
       const startNode = async (store: string) =>
-        (await serve(folder, ["--store", store, "--lease", "10s"], [BINARY])).url;
+        (await serve(folder, ["--store", store], [BINARY])).url;
       const source = await startNode("sqlite:source.db");
       const target = await startNode(
         `postgres://admin@${(await managedPostgres()).host}/my_database`,

@@ -1,5 +1,5 @@
 // A process with a node, which makes many calls at once.
-import { Failures, type Load, loadOf, serveParent } from "../../unit/node/load-child.ts";
+import { Failures, type Load, loadOf, serveParent } from "../../../unit/node/load-child.ts";
 
 export interface Flood {
   readonly kind: "put" | "get" | "send";

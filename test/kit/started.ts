@@ -4,6 +4,9 @@ import type { HedgerowOptions } from "../../src/node/options/options.ts";
 import { memoryNetwork } from "../../src/peers/memory-network.ts";
 import { until } from "./wait.ts";
 
+/** Option of nodes whose test waits for no expiry. The lease outlasts any stall of the machine. */
+export const LONG_LEASE = { lease: "60s" } as const;
+
 /** Starts a node, which is stopped when the test is over. */
 export async function start(options: HedgerowOptions): Promise<Hedgerow> {
   const node = await Hedgerow.start(options);

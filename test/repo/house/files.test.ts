@@ -19,7 +19,7 @@ test("no file has open to-do notes", async () => {
 
 test("no file names a path of one machine", async () => {
   expect(machinePaths(await sourcesOf("src", "bench", "scripts"))).toEqual([]);
-  for (const path of ["/work/main", "/root", "/tmp/x", "/home/someone/x"]) {
+  for (const path of ["/work/someone", "/root", "/tmp/x", "/home/someone/x"]) {
     expect(machinePaths([file(`open("${path}");`)]), path).toHaveLength(1);
   }
   const fine = 'import "../work/a.ts"; route("/v1/root"); route("/workers"); dir + "/rooted";';

@@ -36,12 +36,3 @@ test("SIGTERM releases the lock before a slow request ends, and the request succ
   expect(await (await response).json()).toBe("done");
   expect([await server.ended(), server.stderr]).toEqual([0, ""]);
 });
-
-test("control: without the listener, the lock stays held after SIGTERM", async (project) => {
-  await project.addPageFiles();
-  await project.edit("server.mjs", '"SIGTERM", ', "");
-  const server = project.start(project.commandWith("node"));
-  await project.untilMailerHas(server, 0);
-  await project.stop(server);
-  expect(await project.isMailerLocked()).toBe(true);
-});

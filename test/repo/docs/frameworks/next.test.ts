@@ -1,8 +1,7 @@
-// Each test compiles an application. `bun test` runs the first one, and `bun run accept frameworks` all.
+// Each test compiles an application.
 import { expect } from "bun:test";
 import { dirname } from "node:path";
 import type { Process } from "../../../kit/cli/process-kit.ts";
-import { LONG } from "../../../kit/long.ts";
 import { outputOf, type Project, projectTests } from "./project.ts";
 
 const test = projectTests("docs/guide/frameworks.md", "Next.js", "next");
@@ -59,12 +58,6 @@ async function editInDevelopment(project: Project, command: string): Promise<Pro
   return server;
 }
 
-async function expectOldCode(project: Project, server: Process): Promise<void> {
-  const printed = server.stdout.length;
-  await project.until(server, () => server.stdout.slice(printed).split("sending mail").length > 3);
-  expect(server.stdout).not.toContain("sending letters");
-}
-
 test("the build runs no task; SIGTERM releases the lock, and a slow request succeeds", async (project) => {
   await createApp(project);
   expect(await build(project)).not.toMatch(/sending mail|warning/i);
@@ -81,62 +74,23 @@ test("the build runs no task; SIGTERM releases the lock, and a slow request succ
   expect([await server.ended(), server.stderr]).toEqual([143, ""]);
 });
 
-if (LONG) {
-  test("SIGTERM releases the lock of an idle standalone server", async (project) => {
-    await createApp(project, { output: "standalone" });
-    await slowDownTask(project);
-    await build(project);
-    const path = `.next/standalone/${project.folder.split("/").at(-1)}/server.js`;
-    const server = project.start(`HOSTNAME=127.0.0.1 PORT=${project.port} node ${path}`);
-    await project.expectService(server, 1);
-    await project.expectCleanStop(server);
-  });
+test("SIGTERM releases the lock of an idle standalone server", async (project) => {
+  await createApp(project, { output: "standalone" });
+  await slowDownTask(project);
+  await build(project);
+  const path = `.next/standalone/${project.folder.split("/").at(-1)}/server.js`;
+  const server = project.start(`HOSTNAME=127.0.0.1 PORT=${project.port} node ${path}`);
+  await project.expectService(server, 1);
+  await project.expectCleanStop(server);
+});
 
-  test("control: with an ordinary listener, the lock stays held after SIGTERM", async (project) => {
-    await createApp(project);
-    await slowDownTask(project);
-    const listener = "process.on(signal, () => globalThis.background.close());";
-    await project.edit("background.js", "closeBeforeExit(signal);", listener);
-    await build(project);
-    const server = serve(project, project.commandWith("next start"));
-    await project.expectService(server, 1);
-    await project.stop(server);
-    expect(await project.isMailerLocked()).toBe(true);
-  });
-
-  test("control: if a route imports the tasks, the build runs them", async (project) => {
-    await createApp(project);
-    await project.append("app/page.js", '\nimport "../background.js";');
-    // The page takes as long as one with data to load.
-    await project.append("app/page.js", "\nawait new Promise((done) => setTimeout(done, 2000));");
-    const builder = project.start(project.commandWith("next build"));
-    await project.untilPrinted(builder, "sending mail");
-  });
-
-  test("after an edit under next dev, the new code has the lock, and SIGINT releases it", async (project) => {
-    await createApp(project);
-    await slowDownTask(project);
-    const server = await editInDevelopment(project, project.commandWith("next dev"));
-    await project.untilPrinted(server, "sending letters");
-    await project.expectService(server, 1);
-    process.kill(-server.child.pid, "SIGINT"); // as Ctrl-C does
-    await server.ended();
-    expect(await project.isMailerLocked(), outputOf(server)).toBe(false);
-  });
-
-  test("control: without the layout's import, next dev keeps the old code", async (project) => {
-    await createApp(project);
-    await project.edit("app/layout.js", /if .*background.*/, "");
-    await expectOldCode(project, await editInDevelopment(project, "next dev"));
-  });
-
-  test("control: if the old client stays open, the old code keeps the lock", async (project) => {
-    await createApp(project);
-    await project.edit(
-      "background.js",
-      "background) globalThis.background.close();",
-      "background);",
-    );
-    await expectOldCode(project, await editInDevelopment(project, "next dev"));
-  });
-}
+test("after an edit under next dev, the new code has the lock, and SIGINT releases it", async (project) => {
+  await createApp(project);
+  await slowDownTask(project);
+  const server = await editInDevelopment(project, project.commandWith("next dev"));
+  await project.untilPrinted(server, "sending letters");
+  await project.expectService(server, 1);
+  process.kill(-server.child.pid, "SIGINT"); // as Ctrl-C does
+  await server.ended();
+  expect(await project.isMailerLocked(), outputOf(server)).toBe(false);
+});

@@ -7,7 +7,7 @@ import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import type { Process } from "../../../kit/cli/process-kit.ts";
 import { startProcess } from "../../../kit/cli/serve-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
-import { start } from "../../../kit/started.ts";
+import { LONG_LEASE, start } from "../../../kit/started.ts";
 import { until } from "../../../kit/wait.ts";
 import { blocksOf, type CodeBlock, ROOT } from "../manual.ts";
 import { installedPython, killGroup } from "../test-program.ts";
@@ -174,7 +174,7 @@ async function copyNodeClient(folder: string): Promise<void> {
 /** Starts a node with a store of its own. `http` is the address for clients. */
 export async function startNode(http: string): Promise<Hedgerow> {
   const store = `sqlite:${join(await temporaryFolder(), "hedgerow.db")}`;
-  return await start({ store, address: "127.0.0.1:0", http, logger: silentLogger });
+  return await start({ store, address: "127.0.0.1:0", http, logger: silentLogger, ...LONG_LEASE });
 }
 
 async function createProject(blocks: readonly CodeBlock[], set: PackageSet): Promise<Project> {
@@ -210,5 +210,9 @@ export function projectTests(
   const blocks = blocksOf(page).filter((block) => block.name === name);
   if (blocks.length === 0) throw new Error(`${page} has no program ${name}`);
   return (title, body) =>
-    test(`${name}: ${title}`, async () => body(await createProject(blocks, set)), TIMEOUT_MS);
+    test(
+      `${page}, "${name}": ${title}`,
+      async () => body(await createProject(blocks, set)),
+      TIMEOUT_MS,
+    );
 }

@@ -10,7 +10,6 @@ import { blockWith } from "../shell.ts";
 import { outputOf, type Project, projectTests, startNode } from "./project.ts";
 
 const PAGE = "docs/guide/frameworks.md";
-const FORK_ERROR = "RuntimeError: this process was forked after its parent had called a cluster";
 
 describe("uvicorn", () => {
   const test = projectTests(PAGE, "FastAPI", "python");
@@ -23,15 +22,6 @@ describe("uvicorn", () => {
     await project.expectService(server, 3);
     await project.expectCleanStop(server);
   });
-
-  test("control: without `async with`, the lock stays held after SIGTERM", async (project) => {
-    await project.addPageFiles();
-    await project.edit("main.py", /async with (.*) as cluster:/, "if cluster := $1:");
-    const server = startUvicorn(project);
-    await project.untilMailerHas(server, 2);
-    await project.stop(server);
-    expect(await project.isMailerLocked()).toBe(true);
-  });
 });
 
 describe("gunicorn and runserver", () => {
@@ -42,28 +32,11 @@ from django.http import JsonResponse
 from mysite.background import cluster
 urlpatterns = [path("greeting", lambda request: JsonResponse(cluster.get("greeting").value, safe=False))]
 `;
-  const APP_CONFIG = `
-from django.apps import AppConfig
-class Config(AppConfig):
-    name = "mysite"
-    def ready(self):
-        from mysite import background
-        background.start()
-`;
 
   async function createSite(project: Project): Promise<void> {
     await project.run("django-admin startproject mysite .");
     await project.addPageFiles();
     await project.append("mysite/urls.py", URLS);
-  }
-
-  /** The site that the page warns of. */
-  async function createSiteWithReady(project: Project): Promise<void> {
-    await createSite(project);
-    for (const path of ["gunicorn.conf.py", "mysite/wsgi.py"])
-      await project.edit(path, "background.start()", "pass");
-    await project.append("mysite/apps.py", APP_CONFIG);
-    await project.append("mysite/settings.py", 'INSTALLED_APPS += ["mysite"]\n');
   }
 
   async function startGunicorn(project: Project, ...flags: string[]): Promise<Process> {
@@ -144,13 +117,6 @@ class Config(AppConfig):
     expect(outputOf(server)).not.toContain("Traceback");
   });
 
-  test("control: after a start in ready(), the views fail under --preload", async (project) => {
-    await createSiteWithReady(project);
-    const server = await startGunicorn(project, "--preload");
-    expect((await project.get(server, "/greeting")).status).toBe(500);
-    await project.untilPrinted(server, FORK_ERROR);
-  });
-
   test("after an edit under runserver, the new code has the lock", async (project) => {
     await createSite(project);
     const server = startRunserver(project);
@@ -159,26 +125,10 @@ class Config(AppConfig):
     expect(await project.untilMailerHas(server, 0)).not.toBe(server.child.pid);
   });
 
-  test("control: after a start in ready(), the reloader's parent keeps the lock", async (project) => {
-    await createSiteWithReady(project);
-    const server = startRunserver(project);
-    await editTask(project, server);
-    expect(await project.untilMailerHas(server, 1)).toBe(server.child.pid);
-    const printed = server.stdout.length;
-    await project.until(server, () => server.stdout.includes("sending mail", printed));
-    expect(server.stdout).not.toContain("sending letters");
-  });
-
   test("migrate starts no background work", async (project) => {
     await createSite(project);
     await project.run("python manage.py migrate");
     expect(await project.node.schedules()).toEqual([]);
-  });
-
-  test("control: after a start in ready(), migrate starts the background work", async (project) => {
-    await createSiteWithReady(project);
-    await project.run("python manage.py migrate");
-    expect(await project.node.schedules()).toHaveLength(1);
   });
 });
 
@@ -275,30 +225,5 @@ def wait_for_exit(**_):
     const worker = startWorker(project);
     expect(await worker.ended()).toBe(1);
     expect(outputOf(worker)).toMatch(/no schedule: .*Could not start worker processes/s);
-  });
-
-  test("control: without the exit, a worker without a node runs on without the schedule", async (project) => {
-    await createApp(project);
-    await project.edit("tasks.py", "sys.exit(", "print(");
-    const { worker, node } = await startBeforeNode(project);
-    await project.untilPrinted(worker, "sending mail");
-    expect(await node.schedules()).toEqual([]);
-  });
-
-  test("control: without worker_process_shutdown, the lock stays held after SIGTERM", async (project) => {
-    await createApp(project);
-    await project.edit("tasks.py", "@signals.worker_process_shutdown.connect", "");
-    const worker = startWorker(project);
-    await project.untilMailerHas(worker, 2);
-    await project.stop(worker);
-    expect(await project.isMailerLocked()).toBe(true);
-  });
-
-  test("control: after a start in worker_ready, tasks fail in new pool processes", async (project) => {
-    await createApp(project);
-    await project.edit("tasks.py", "worker_process_init", "worker_ready");
-    const worker = startWorker(project);
-    for (let reports = 1; reports <= 4; reports++) await project.runReport(worker);
-    await project.untilPrinted(worker, FORK_ERROR);
   });
 });

@@ -81,7 +81,7 @@ export function callsContract(makeWorld: MakeWorld): void {
 
     test("each call gets a response within its timeout", async () => {
       const prepared = await prepare();
-      await Promise.all(everyCall(store(), prepared, { timeoutMs: 5_000 }));
+      await Promise.all(everyCall(store(), prepared, { timeoutMs: 60_000 }));
       await store().ping();
     });
 

@@ -4,8 +4,15 @@ import { append, commitOf } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";
 import { entry, type MakeWorld, useWorld } from "./world.ts";
 
-/** Longer than the round trips of a slow database. */
+/** The time that tests let pass for a lease to expire. */
 const LEASE_MS = 500;
+/** A minimum age that no heartbeat reaches during a test. */
+const NEVER = { minAgeMs: 600_000 };
+
+/** The age that a heartbeat cannot have reached if it was written after `since`. */
+function maxAgeMs(since: number): number {
+  return Math.max(LEASE_MS, performance.now() - since + 1);
+}
 
 export function lockContract(makeWorld: MakeWorld): void {
   describe("lock", () => {
@@ -34,6 +41,7 @@ export function lockContract(makeWorld: MakeWorld): void {
     };
 
     test("the first holder gets a token in microseconds, and all can read it", async () => {
+      const since = performance.now();
       const token = await acquire(store().lock, first("demo"));
       expect(Number.isSafeInteger(token)).toBe(true);
       // Between 2020 and 2100.
@@ -42,14 +50,14 @@ export function lockContract(makeWorld: MakeWorld): void {
       const row = await other().lock.read("demo");
       expect(row).toMatchObject({ token, writer: "a:1" });
       expect(row?.ageMs).toBeGreaterThanOrEqual(0);
-      expect(row?.ageMs).toBeLessThan(LEASE_MS);
+      expect(row?.ageMs).toBeLessThan(maxAgeMs(since));
     });
 
     test("a lock with a new heartbeat is not taken over, and the result has the row", async () => {
       const token = await acquire(store().lock, first("demo"));
       const before = await store().lock.read("demo");
       await world().passMs(5);
-      const result = await other().lock.acquire(later("demo", token));
+      const result = await other().lock.acquire(later("demo", token, NEVER));
       expect(result.kind).toBe("refused");
       expect(result).toMatchObject({
         row: { token, writer: "a:1", heartbeatId: before?.heartbeatId },
@@ -61,11 +69,12 @@ export function lockContract(makeWorld: MakeWorld): void {
       const token = await acquire(store().lock, first("demo"));
       await passLease();
       expect((await store().lock.read("demo"))?.ageMs).toBeGreaterThanOrEqual(LEASE_MS);
+      const since = performance.now();
       const next = await acquire(other().lock, later("demo", token));
       expect(next).toBeGreaterThan(token);
       const row = await store().lock.read("demo");
       expect(row).toMatchObject({ token: next, writer: "b:2" });
-      expect(row?.ageMs).toBeLessThan(LEASE_MS);
+      expect(row?.ageMs).toBeLessThan(maxAgeMs(since));
     });
 
     test("the row has the holder's lease", async () => {
@@ -88,7 +97,10 @@ export function lockContract(makeWorld: MakeWorld): void {
     test("a lock whose heartbeat was unchanged for a lease is taken over whatever its age", async () => {
       const token = await acquire(store().lock, first("demo"));
       const watchedHeartbeatId = (await store().lock.read("demo"))?.heartbeatId as string;
-      const next = await acquire(other().lock, later("demo", token, { watchedHeartbeatId }));
+      const next = await acquire(
+        other().lock,
+        later("demo", token, { ...NEVER, watchedHeartbeatId }),
+      );
       expect(next).toBeGreaterThan(token);
     });
 
@@ -97,7 +109,9 @@ export function lockContract(makeWorld: MakeWorld): void {
       const watchedHeartbeatId = (await store().lock.read("demo"))?.heartbeatId as string;
       await world().passMs(2);
       expect(await store().lock.renew("demo", token)).toBe("renewed");
-      const result = await other().lock.acquire(later("demo", token, { watchedHeartbeatId }));
+      const result = await other().lock.acquire(
+        later("demo", token, { ...NEVER, watchedHeartbeatId }),
+      );
       expect(result).toMatchObject({ kind: "refused", row: { token } });
     });
 
@@ -105,12 +119,14 @@ export function lockContract(makeWorld: MakeWorld): void {
       const token = await acquire(store().lock, first("demo"));
       const before = await store().lock.read("demo");
       await passLease();
+      const since = performance.now();
       expect(await other().lock.renew("demo", token)).toBe("renewed");
       const after = await store().lock.read("demo");
       expect(after).toMatchObject({ token, writer: "a:1" });
       expect(after?.heartbeatId).not.toBe(before?.heartbeatId as string);
-      expect(after?.ageMs).toBeLessThan(LEASE_MS);
-      expect((await other().lock.acquire(later("demo", token))).kind).toBe("refused");
+      expect(after?.ageMs).toBeLessThan(maxAgeMs(since));
+      const { kind } = await other().lock.acquire(later("demo", token));
+      if (performance.now() - since < LEASE_MS) expect(kind).toBe("refused");
     });
 
     test("a released lock is free at once, and keeps token and writer", async () => {

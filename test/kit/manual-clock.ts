@@ -1,4 +1,5 @@
 import type { Clock } from "../../src/runtime/runtime.ts";
+import { atEnd } from "./at-end.ts";
 
 /** A clock with timers. The test moves it. */
 export class ManualClock implements Clock {
@@ -37,6 +38,28 @@ export class ManualClock implements Clock {
     }
     this.#now = until;
   }
+}
+
+const TICK_MS = 5;
+
+/**
+ * A clock that follows real time, but stands still while the process is stalled. If all parties of a test use it, the
+ * test can have short leases, and check bounds. It stops when the test ends.
+ */
+export function stallFreeClock(): Clock {
+  const clock = new ManualClock();
+  const ticks = setInterval(() => clock.pass(TICK_MS), TICK_MS);
+  atEnd(() => clearInterval(ticks));
+  return {
+    bootId: clock.bootId,
+    now: () => clock.now(),
+    wallMicros: () => clock.wallMicros(),
+    schedule(ms, run) {
+      if (ms > 0) return clock.schedule(ms, run);
+      const immediate = setImmediate(run);
+      return { cancel: () => clearImmediate(immediate) };
+    },
+  };
 }
 
 /** The same clock, whose timers of `longMs` or more never fire. */

@@ -1,6 +1,8 @@
 // Ports for the programs that tests start. They lie below the kernel's ephemeral ports, which any outgoing connection
 // may take before the program listens. A process reserves a block of ports by listening at the block's first port.
 
+import { randomInt } from "node:crypto";
+
 const FIRST_PORT = 11_000;
 const BLOCKS = 90;
 const BLOCK_PORTS = 100;
@@ -35,7 +37,7 @@ function isFree(port: number): boolean {
 }
 
 function reserveBlock(): number[] {
-  const offset = Math.floor(Math.random() * BLOCKS);
+  const offset = randomInt(BLOCKS); // without a seed, since test processes must differ
   for (let i = 0; i < BLOCKS; i++) {
     const first = FIRST_PORT + ((offset + i) % BLOCKS) * BLOCK_PORTS;
     const reservation = tryListen(first);

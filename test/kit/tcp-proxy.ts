@@ -1,5 +1,6 @@
 // A TCP proxy with the faults of a network. Imports nothing of src.
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { random } from "./seeds.ts";
 
 /** Random faults of both directions. */
 export interface Quality {
@@ -198,14 +199,14 @@ export class TcpProxy implements AsyncDisposable {
 
   #carry(link: Link, line: DelayLine, chunk: Buffer, minDelayMs: number, pass: () => void): void {
     const { delayMs, lost, broken } = this.quality;
-    if (Math.random() < broken) {
+    if (broken > 0 && random() < broken) {
       this.broken++;
       link.destroy();
       return;
     }
-    const isLost = Math.random() < lost;
+    const isLost = lost > 0 && random() < lost;
     if (isLost) this.lost++;
-    const latencyMs = minDelayMs + Math.random() * delayMs + (isLost ? LOST_MS : 0);
+    const latencyMs = minDelayMs + (delayMs > 0 ? random() * delayMs : 0) + (isLost ? LOST_MS : 0);
     line.send(chunk.length / this.bytesPerMs, latencyMs, pass);
   }
 }

@@ -79,7 +79,7 @@ async function expectNoRows(store: Store, keysOfRows: () => Promise<string[]>): 
     writeInBackground: committer.writeInBackground.bind(committer),
   };
   new Expiry(options as ExpiryOptions);
-  await until("three keys remain", async () => new Set(await keysOfRows()).size === 3, 20_000);
+  await until("three keys remain", async () => new Set(await keysOfRows()).size === 3);
   expect(new Set(await keysOfRows())).toEqual(new Set([FLOOR_KEY, CHECKPOINT_KEY, "stays"]));
 }
 

@@ -29,7 +29,7 @@ export async function fails(call: () => unknown, codes: string, text = ""): Prom
 }
 
 export async function until(what: string, isTrue: () => unknown): Promise<void> {
-  const deadline = performance.now() + 25_000;
+  const deadline = performance.now() + 50_000;
   while (!(await isTrue())) {
     if (performance.now() > deadline) throw new Error(`waited in vain for ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 20));

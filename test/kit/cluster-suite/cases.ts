@@ -290,7 +290,7 @@ export const CASES: Record<string, (world: SuiteWorld) => Promise<void>> = {
     same(keysOf((await b.list({ prefix: `${name}/` })).entries), [`${name}/job`, `${name}/task`]);
     same((await b.runs(name))[0]?.outcome, "interrupted");
     await (await b.lock(name, { leaseMs: 60_000 }).tryAcquire()).release();
-    await (await b.semaphore(name, 1).acquire({ timeoutMs: 4_000 })).release();
+    await (await b.semaphore(name, 1).acquire({ timeoutMs: 50_000 })).release();
     await until("the end of the ephemeral key", async () => (await b.get(name)).length === 0);
     await other.release();
   },

@@ -1,7 +1,7 @@
 import type { ClusterClient, connect } from "../../../src/client/index.ts";
 import { aborted } from "./assertions.ts";
 
-const CASE_MS = 40_000;
+const CASE_MS = 100_000;
 
 const quiet = () => {};
 const logger = { debug: quiet, info: quiet, warn: quiet, error: quiet };
@@ -26,7 +26,10 @@ export async function runCase(
     return client;
   };
   try {
-    await check({ connect: opening, name: `${Math.random().toString(36).slice(2)}.` });
+    await check({
+      connect: opening,
+      name: `${crypto.getRandomValues(new BigUint64Array(1))[0]?.toString(36)}.`,
+    });
   } finally {
     await Promise.all(clients.map((client) => client.close()));
   }

@@ -5,6 +5,7 @@ import { Hedgerow } from "../../../src/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { until } from "../wait.ts";
+import { LONG_LEASE } from "../started.ts";
 
 const text = (data: Uint8Array) => new TextDecoder().decode(data);
 
@@ -36,6 +37,7 @@ export class SuiteCluster implements AsyncDisposable {
       http: "127.0.0.1:0",
       logger: silentLogger,
       shards: 7,
+      ...LONG_LEASE,
       onSend: (data) => `leader: ${text(data)}`,
       onKey: (data) => `owner: ${text(data)}`,
       onBroadcast: (data) => `member: ${text(data)}`,

@@ -6,6 +6,7 @@ import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { ClientListeners } from "../../unit/http/client-listeners.ts";
 import { until } from "../wait.ts";
+import { LONG_LEASE } from "../started.ts";
 
 /** A real node with its listeners for clients. */
 export interface ListeningNode {
@@ -27,7 +28,13 @@ export async function startServedCluster(options: HedgerowOptions = {}): Promise
   opened.defer(() => rm(folder, { recursive: true }));
   const store = `sqlite:${join(folder, "hedgerow.db")}`;
   const startOne = async (): Promise<ListeningNode> => {
-    const given = { store, address: "127.0.0.1:0", logger: silentLogger, ...options };
+    const given = {
+      store,
+      address: "127.0.0.1:0",
+      logger: silentLogger,
+      ...LONG_LEASE,
+      ...options,
+    };
     const node = opened.use(await Hedgerow.start(given));
     await until("the node knows a leader", () => node.leader !== null);
     const listeners = opened.use(await ClientListeners.open(node));

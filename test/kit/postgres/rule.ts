@@ -10,7 +10,7 @@ export function describeWithPostgres(name: string, tests: () => void): void {
   }
   describe(name, () => {
     // Starts the server before the tests, since its start would count towards a test's timeout.
-    beforeAll(async () => void (await sharedPostgres()), 60_000);
+    beforeAll(async () => void (await sharedPostgres()));
     tests();
   });
 }

@@ -369,7 +369,7 @@ test("a new password changes the pod's template, and equal flags do not", async 
   expect(await templateWith("second")).not.toEqual(template);
   const elsewhere = await templateWith("first", "--namespace", "other");
   expect(elsewhere.metadata.annotations).not.toEqual(template.metadata.annotations);
-}, 30_000);
+});
 
 test("--new-tokens prints the Secret that the pods wait for, with new tokens each time", async () => {
   expect(await manifest()).not.toHaveProperty("Secret");

@@ -132,7 +132,7 @@ if (hasTools) {
       edit: (source) => source.replace(":9090", `127.0.0.1:${port}`),
       env: await namespace.nodeEnv("orders"),
     });
-    await until("the pod is ready", async () => (await ask(port, "/readyz")) === "200 ok", 20_000);
+    await until("the pod is ready", async () => (await ask(port, "/readyz")) === "200 ok");
   });
 }
 
@@ -163,7 +163,7 @@ async function expectProbesPass(container: Container, ports: Record<number, numb
   for (const { httpGet } of [container.readinessProbe, container.livenessProbe]) {
     const { containerPort = 0 } = container.ports.find(({ name }) => name === httpGet.port) ?? {};
     const port = ports[containerPort] ?? 0;
-    await until(httpGet.path, async () => (await ask(port, httpGet.path)) === "200 ok", 20_000);
+    await until(httpGet.path, async () => (await ask(port, httpGet.path)) === "200 ok");
   }
 }
 

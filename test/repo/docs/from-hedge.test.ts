@@ -7,7 +7,7 @@ import { testProgram } from "./test-program.ts";
 const PAGE = "docs/operate/from-hedge.md";
 
 testProgram(PAGE, "attach", "leads, replies, and knows the members", async (page) => {
-  const { url } = await serve(page.folder, ["--attach", "--lease", "5s"]);
+  const { url } = await serve(page.folder, ["--attach"]);
   const program = await page.start({ url });
   for (const line of ["members: 1", "tenant-1 is here: true", "leader here: true"]) {
     await until(line, () => program.stdout.includes(`${line}\n`), 60_000);

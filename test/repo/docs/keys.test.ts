@@ -52,12 +52,13 @@ testProgram(PAGE, "idempotency", "one of two pods works, and the key has a ttl",
 });
 
 testProgram(PAGE, "registry", "an entry vanishes when its pod is killed or stops", async (page) => {
+  page.lease = "5s";
   const one = await page.start();
   await until("its own entry", () => one.stdout === "1 pods\n");
   const other = await page.start();
   await until("both entries", () => one.stdout.endsWith("2 pods\n"));
   other.child.kill("SIGKILL");
-  await until("one entry", () => one.stdout === "1 pods\n2 pods\n1 pods\n", 30_000);
+  await until("one entry", () => one.stdout === "1 pods\n2 pods\n1 pods\n");
   await page.stop(one);
   const node = await page.node();
   await until("no entry", async () => (await node.list({ prefix: "pods/" })).entries.length === 0);

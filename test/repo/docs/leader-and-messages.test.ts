@@ -14,7 +14,7 @@ const text = (data: Uint8Array): string => new TextDecoder().decode(data);
 const hasWorked = ({ stdout }: Process): boolean => stdout === "removing expired sessions\n";
 
 testProgram(PAGE, "service", "one of two leads and replies, and then the other", async (page) => {
-  const { url } = await serve(page.folder, [...serveFlags(PAGE, "node", {}), "--lease", "5s"]);
+  const { url } = await serve(page.folder, serveFlags(PAGE, "node", {}));
   await using cluster = connect(url);
   const both = await Promise.all([page.start({ url }), page.start({ url })]);
   const first = await until("one leads", () => both.find(hasWorked), START_MS);

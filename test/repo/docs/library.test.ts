@@ -39,9 +39,6 @@ testProgram(PAGE, "http", "serves the metrics at the address that it prints", as
   expect(await textAt(`${url}/metrics`)).toContain("hedgerow_is_leader");
 });
 
-/** Less than the lease of 5 s, after which another node would lead in any case. */
-const HANDED_OVER_MS = 4_000;
-
 for (const [name, signal] of [
   ["simple", "SIGTERM"],
   ["listener", null],
@@ -52,7 +49,7 @@ for (const [name, signal] of [
     const other = await page.node();
     expect(other.isLeader).toBe(false);
     program.child.kill("SIGTERM");
-    await until("the next leader", () => other.isLeader, HANDED_OVER_MS);
+    await until("the next leader", () => other.isLeader); // gives up before the lease ends
     await program.ended();
     expect([program.child.signalCode, program.stderr]).toEqual([signal, ""]);
   });

@@ -31,14 +31,10 @@ function callServer(
   method: string,
   body: string | Uint8Array<ArrayBuffer>,
 ): Promise<unknown> {
-  return until(
-    `${url} accepts a request`,
-    async () => {
-      const response = await fetch(url, { method, body }).catch(() => null);
-      return response?.ok === true && (await response.json());
-    },
-    30_000,
-  );
+  return until(`${url} accepts a request`, async () => {
+    const response = await fetch(url, { method, body }).catch(() => null);
+    return response?.ok === true && (await response.json());
+  });
 }
 
 test(

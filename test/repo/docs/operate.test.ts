@@ -8,11 +8,9 @@ import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
 import { freePort } from "../../kit/ports.ts";
 import { sharedEmulator } from "../../kit/spanner/emulator.ts";
 import { describeWithEmulator } from "../../kit/spanner/rule.ts";
-import { start } from "../../kit/started.ts";
+import { LONG_LEASE, start } from "../../kit/started.ts";
 import { until } from "../../kit/wait.ts";
 import { blockWith, runCommands } from "./shell.ts";
-
-const TIMEOUT_MS = 90_000;
 
 test.skipIf(Bun.which("openssl") === null)(
   "the node of operate/security.md serves its tokens over TLS, and refuses a call without one",
@@ -35,7 +33,6 @@ test.skipIf(Bun.which("openssl") === null)(
     await until(
       "the node leads",
       () => node.stderr.includes("leading") && node.stderr.includes("serving"),
-      30_000,
     );
 
     const trusted = { NODE_EXTRA_CA_CERTS: "tls.crt", CURL_CA_BUNDLE: "tls.crt" };
@@ -45,31 +42,26 @@ test.skipIf(Bun.which("openssl") === null)(
     const anonymous = `curl -so /dev/null -w '%{http_code}' https://127.0.0.1:${port}/get -d samplekey`;
     expect(await runCommands(anonymous, folder, trusted)).toBe("401");
   },
-  TIMEOUT_MS,
 );
 
-test(
-  "the commands of operate/sqlite.md restore the values that a running node had at the backup",
-  async () => {
-    const folder = await temporaryFolder();
-    const run = (text: string) =>
-      runCommands(blockWith("docs/operate/sqlite.md", text, { "/backups": folder }), folder);
-    const options = {
-      store: `sqlite:${join(folder, "hedgerow.db")}`,
-      address: "127.0.0.1:0",
-      lease: "2s",
-      logger: silentLogger,
-    };
-    const node = await start(options);
-    await node.put("day", "monday");
-    await run("hedgerow backup");
-    await node.put("day", "tuesday");
-    await node.stop();
-    await run("cp /backups");
-    expect(await (await start(options)).get("day")).toMatchObject([{ value: "monday" }]);
-  },
-  TIMEOUT_MS,
-);
+test("the commands of operate/sqlite.md restore the values that a running node had at the backup", async () => {
+  const folder = await temporaryFolder();
+  const run = (text: string) =>
+    runCommands(blockWith("docs/operate/sqlite.md", text, { "/backups": folder }), folder);
+  const options = {
+    store: `sqlite:${join(folder, "hedgerow.db")}`,
+    address: "127.0.0.1:0",
+    ...LONG_LEASE,
+    logger: silentLogger,
+  };
+  const node = await start(options);
+  await node.put("day", "monday");
+  await run("hedgerow backup");
+  await node.put("day", "tuesday");
+  await node.stop();
+  await run("cp /backups");
+  expect(await (await start(options)).get("day")).toMatchObject([{ value: "monday" }]);
+});
 
 test.skipIf(Bun.which("promtool") === null)(
   "Prometheus accepts the scrape configuration of operate/monitoring.md",
@@ -84,36 +76,31 @@ test.skipIf(Bun.which("promtool") === null)(
     );
     expect(await runCommands("promtool check config prometheus.yaml", folder)).toContain("SUCCESS");
   },
-  TIMEOUT_MS,
 );
 
 describeWithEmulator("operate/spanner.md, without its gcloud commands", () => {
-  test(
-    "the set-up creates a database on which a node leads, and the schema can be printed",
-    async () => {
-      const folder = await temporaryFolder();
-      const page = "docs/operate/spanner.md";
-      const database = `manual-${process.pid}`;
-      const commands = [
-        blockWith(page, "export HEDGEROW_STORE", { "my-database": database }),
-        blockWith(page, "--ddl-file"),
-      ];
-      const env = {
-        SPANNER_EMULATOR_HOST: await sharedEmulator(),
-        HEDGEROW_HTTP_ADDR: `127.0.0.1:${freePort()}`,
-        HEDGEROW_PEER_ADDR: `127.0.0.1:${freePort()}`,
-      };
-      const script = commands.join("").replace(/^(gcloud .*|hedgerow serve)$/gm, "");
-      const store =
-        (await runCommands(`${script}echo "$HEDGEROW_STORE"`, folder, env))
-          .trim()
-          .split("\n")
-          .at(-1) ?? "";
-      expect(await Bun.file(join(folder, "hedgerow.sql")).text()).toContain("CREATE TABLE");
-      const node = await serve(folder, [], PROGRAM, { ...env, HEDGEROW_STORE: store });
-      await until("the node leads", () => node.process.stderr.includes("leading"), 30_000);
-      expect(node.process.stderr).toContain(database);
-    },
-    TIMEOUT_MS,
-  );
+  test("the set-up creates a database on which a node leads, and the schema can be printed", async () => {
+    const folder = await temporaryFolder();
+    const page = "docs/operate/spanner.md";
+    const database = `manual-${process.pid}`;
+    const commands = [
+      blockWith(page, "export HEDGEROW_STORE", { "my-database": database }),
+      blockWith(page, "--ddl-file"),
+    ];
+    const env = {
+      SPANNER_EMULATOR_HOST: await sharedEmulator(),
+      HEDGEROW_HTTP_ADDR: `127.0.0.1:${freePort()}`,
+      HEDGEROW_PEER_ADDR: `127.0.0.1:${freePort()}`,
+    };
+    const script = commands.join("").replace(/^(gcloud .*|hedgerow serve)$/gm, "");
+    const store =
+      (await runCommands(`${script}echo "$HEDGEROW_STORE"`, folder, env))
+        .trim()
+        .split("\n")
+        .at(-1) ?? "";
+    expect(await Bun.file(join(folder, "hedgerow.sql")).text()).toContain("CREATE TABLE");
+    const node = await serve(folder, [], PROGRAM, { ...env, HEDGEROW_STORE: store });
+    await until("the node leads", () => node.process.stderr.includes("leading"));
+    expect(node.process.stderr).toContain(database);
+  });
 });

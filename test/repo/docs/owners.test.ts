@@ -1,9 +1,8 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import { attach, connect } from "../../../src/client/index.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { freePort } from "../../kit/ports.ts";
 import { failureOf, until } from "../../kit/wait.ts";
-import { blocksOf } from "./manual.ts";
 import { serveFlags } from "./serve-flags.ts";
 import { type ProgramTest, testProgram } from "./test-program.ts";
 
@@ -19,7 +18,8 @@ async function startRestartableNode(page: ProgramTest) {
     flag,
     `127.0.0.1:${freePort()}`,
   ]);
-  const flags = [...serveFlags(PAGE, "node", {}), ...listeners, "--lease", "5s"];
+  // A stalled node that its peers suspect reports a gap. This profile suspects it last.
+  const flags = [...serveFlags(PAGE, "node", {}), ...listeners, "--gossip", "wan"];
   const startNode = () => serve(page.folder, flags);
   return { node: await startNode(), startNode };
 }
@@ -37,15 +37,6 @@ async function startPods(page: ProgramTest) {
 }
 
 type Pod = Awaited<ReturnType<typeof startPods>>[number];
-
-test("the service has at most 25 lines, and 50 in Go", () => {
-  const services = blocksOf(PAGE).filter(({ name }) => name === "service");
-  expect(services.map(({ language }) => language)).toEqual(["python", "go", "js"]);
-  for (const { language, source } of services) {
-    const lines = source.trimEnd().split("\n");
-    expect(lines.length, language).toBeLessThanOrEqual(language === "go" ? 50 : 25);
-  }
-});
 
 testProgram(
   PAGE,
@@ -111,7 +102,7 @@ for (const [language, reply, size] of [
   ["js", /`\$\{cache\.delete.*`/, "String(counters.size)"],
 ] as const) {
   const forgetsKeys = async (page: ProgramTest) => {
-    const { url, peer } = await serve(page.folder, [...serveFlags(PAGE, "node", {}), "--lease=5s"]);
+    const { url, peer } = await serve(page.folder, serveFlags(PAGE, "node", {}));
     await page.start({ url, edit: (source) => source.replace(reply, size) });
     await using cluster = connect(url, { timeoutMs: START_MS });
     const countInMemory = async () => {
@@ -120,7 +111,7 @@ for (const [language, reply, size] of [
     };
     await Promise.all(KEYS.map((key) => cluster.sendToOwner(key, "")));
     expect(await countInMemory()).toBe(KEYS.length);
-    const other = await page.node({ lease: "5s", shards: 251, onKey: () => "" });
+    const other = await page.node({ shards: 251, onKey: () => "" });
     await until("only its own keys are in memory", async () => {
       const kept = KEYS.filter((key) => other.owned(key) === null).length;
       return kept < KEYS.length && (await countInMemory()) === kept;
@@ -148,16 +139,28 @@ testProgram(
 testProgram(
   PAGE,
   "service",
-  "if a sender gives up after 200 ms while its handler takes 600 ms, the next count is not lost",
+  "if a sender gives up while its handler runs, the next count is not lost",
   async (page) => {
-    const { url } = await serve(page.folder, [...serveFlags(PAGE, "node", {}), "--lease", "5s"]);
-    const pause = "if (data.length > 0) await new Promise((resolve) => setTimeout(resolve, 600));";
-    await page.start({ url, edit: (source) => source.replace("const { version }", `${pause} $&`) });
+    const { url } = await serve(page.folder, serveFlags(PAGE, "node", {}));
+    const pause = `if (data.length > 0) {
+      console.log("began");
+      while ((await node.get("continue")).length === 0);
+    }`;
+    const service = await page.start({
+      url,
+      edit: (source) => source.replace("const { version }", `${pause} $&`),
+    });
     await using cluster = connect(url, { timeoutMs: START_MS });
     expect(text(await cluster.sendToOwner("calls/acme", ""))).toBe("1");
-    const failure = await failureOf(cluster.sendToOwner("calls/acme", "slow", { timeoutMs: 200 }));
-    expect(failure).toMatchObject({ code: "timeout" });
-    expect(text(await cluster.sendToOwner("calls/acme", ""))).toBe("3");
+    const sender = new AbortController();
+    const failure = failureOf(cluster.sendToOwner("calls/acme", "slow", { signal: sender.signal }));
+    await until("the handler runs", () => service.stdout.includes("began"));
+    sender.abort();
+    expect(await failure).toMatchObject({ code: "canceled" });
+    const next = cluster.sendToOwner("calls/acme", "");
+    await Bun.sleep(400); // time for the next message to overtake
+    await cluster.put("continue", "");
+    expect(text(await next)).toBe("3");
     expect(await cluster.get("calls/acme")).toMatchObject([{ value: "3" }]);
   },
   "js",

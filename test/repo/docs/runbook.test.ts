@@ -11,7 +11,6 @@ import { until } from "../../kit/wait.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
 const PAGE = await Bun.file(join(ROOT, "docs/operate/runbook.md")).text();
-const TIMEOUT_MS = 90_000;
 
 /** Two nodes, and a shell that reaches the first. */
 async function startPods(store?: string) {
@@ -27,7 +26,7 @@ async function startPods(store?: string) {
   const node = await start(options);
   const other = await start(options);
   const isSettled = (each: Hedgerow) => each.leader !== null && each.members().length === 2;
-  await until("both know the cluster", () => [node, other].every(isSettled), 30_000);
+  await until("both know the cluster", () => [node, other].every(isSettled));
   const { host } = new URL(node.httpUrl ?? "");
   const env = {
     HEDGEROW_SERVER: `http://${host}`,
@@ -52,57 +51,49 @@ async function startPods(store?: string) {
 
 const printed = (text: string, code = 0) => ({ code, said: expect.stringContaining(text) });
 
-test(
-  "the commands of operate/runbook.md run a failed job again, free a lock and a permit, revert a value, and move the leader",
-  async () => {
-    const { node, other, run } = await startPods();
-    expect(await run("Reach a node")).toEqual(printed(other.address));
-    expect(await run("Find a fault")).toEqual(printed("2 nodes answer"));
+test("the commands of operate/runbook.md run a failed job again, free a lock and a permit, revert a value, and move the leader", async () => {
+  const { node, other, run } = await startPods();
+  expect(await run("Reach a node")).toEqual(printed(other.address));
+  expect(await run("Find a fault")).toEqual(printed("2 nodes answer"));
 
-    let runs = 0;
-    other.schedule("report", "0 0 29 2 *", () => {
-      if (++runs === 1) throw new Error("the disk is full");
-    });
-    await until("the schedule", async () => (await node.schedules()).length === 1, 30_000);
-    await node.runSchedule("report");
-    await until("its failure", async () => (await node.runs("report"))[0]?.outcome === "failed");
-    expect(await run("A job failed")).toEqual(printed("the disk is full"));
-    expect(runs).toBe(2);
+  let runs = 0;
+  other.schedule("report", "0 0 29 2 *", () => {
+    if (++runs === 1) throw new Error("the disk is full");
+  });
+  await until("the schedule", async () => (await node.schedules()).length === 1);
+  await node.runSchedule("report");
+  await until("its failure", async () => (await node.runs("report"))[0]?.outcome === "failed");
+  expect(await run("A job failed")).toEqual(printed("the disk is full"));
+  expect(runs).toBe(2);
 
-    const lock = await other.lock("billing").acquire();
-    const permit = await other.semaphore("exports", 2).acquire({ owner: "orders" });
-    const token = { "1735787045123456": lock.token };
-    expect(await run("A lock is stuck", token)).toEqual(printed("the next holder can begin in"));
-    await until("both are lost", () => lock.signal.aborted && permit.signal.aborted, 30_000);
+  const lock = await other.lock("billing").acquire();
+  const permit = await other.semaphore("exports", 2).acquire({ owner: "orders" });
+  const token = { "1735787045123456": lock.token };
+  expect(await run("A lock is stuck", token)).toEqual(printed("the next holder can begin in"));
+  await until("both are lost", () => lock.signal.aborted && permit.signal.aborted);
 
-    await node.put("flags/search", "on");
-    const { version } = await node.put("flags/search", "broken");
-    const bad = { "0b6f3c1e-7a52-4c1d-9e08-5d2f4a6b8c90": version };
-    expect(await run("A value is bad", bad)).toEqual(printed(version));
-    expect(await node.get("flags/search")).toMatchObject([{ value: "on" }]);
+  await node.put("flags/search", "on");
+  const { version } = await node.put("flags/search", "broken");
+  const bad = { "0b6f3c1e-7a52-4c1d-9e08-5d2f4a6b8c90": version };
+  expect(await run("A value is bad", bad)).toEqual(printed(version));
+  expect(await node.get("flags/search")).toMatchObject([{ value: "on" }]);
 
-    const follower = node.isLeader ? other : node;
-    expect(await run("The leader is sick")).toEqual(printed(`${follower.address} leads`));
-    expect(follower.isLeader).toBe(true);
-  },
-  TIMEOUT_MS,
-);
+  const follower = node.isLeader ? other : node;
+  expect(await run("The leader is sick")).toEqual(printed(`${follower.address} leads`));
+  expect(follower.isLeader).toBe(true);
+});
 
-test(
-  "a job hangs: the error names the lock to revoke, and the revoked run by hand is interrupted",
-  async () => {
-    const { node, other } = await startPods();
-    const signals: AbortSignal[] = [];
-    other.schedule("report", "0 0 29 2 *", ({ signal }) => new Promise(() => signals.push(signal)));
-    await other.runSchedule("report");
-    await expect(node.runSchedule("report")).rejects.toThrow('locks revoke "schedule/report"');
-    await node.revokeLock("schedule/report");
-    await until("the outcome", async () => (await node.runs("report"))[0]?.outcome, 60_000);
-    expect(await node.runs("report")).toMatchObject([{ outcome: "interrupted", manual: true }]);
-    expect(signals).toMatchObject([{ aborted: true }]);
-  },
-  TIMEOUT_MS,
-);
+test("a job hangs: the error names the lock to revoke, and the revoked run by hand is interrupted", async () => {
+  const { node, other } = await startPods();
+  const signals: AbortSignal[] = [];
+  other.schedule("report", "0 0 29 2 *", ({ signal }) => new Promise(() => signals.push(signal)));
+  await other.runSchedule("report");
+  await expect(node.runSchedule("report")).rejects.toThrow('locks revoke "schedule/report"');
+  await node.revokeLock("schedule/report");
+  await until("the outcome", async () => (await node.runs("report"))[0]?.outcome, 60_000);
+  expect(await node.runs("report")).toMatchObject([{ outcome: "interrupted", manual: true }]);
+  expect(signals).toMatchObject([{ aborted: true }]);
+});
 
 test.skipIf(findPostgres() === null)(
   "while the database is away the commands of operate/runbook.md say so, and afterwards the nodes serve again",
@@ -117,7 +108,6 @@ test.skipIf(findPostgres() === null)(
     await server.restart();
     await node.put("k", "v", { timeoutMs: 30_000 });
   },
-  TIMEOUT_MS,
 );
 
 test("the runbook of each alert is a section of operate/runbook.md that lists the alert", async () => {

@@ -19,7 +19,7 @@ const TIMEOUT_MS = 300_000;
 /** The library for `ts` programs. Each pod has its own address, but processes on one machine need different ports. */
 const LIBRARY = `import { Hedgerow as Library } from ${JSON.stringify(join(ROOT, "src/index.ts"))};
 export * from ${JSON.stringify(join(ROOT, "src/index.ts"))};
-export const Hedgerow = { start: (options) => Library.start({ ...(options?.network ? {} : { address: "127.0.0.1:0" }), ...options }) };`;
+export const Hedgerow = { start: (options) => Library.start({ lease: process.env.TEST_LEASE, ...(options?.network ? {} : { address: "127.0.0.1:0" }), ...options }) };`;
 
 export interface StartOptions {
   /** Another program of the page, in the test's language if the page has that. */
@@ -36,6 +36,8 @@ export interface StartOptions {
 
 /** One test's folder, node and programs. All end with the test. */
 export class ProgramTest {
+  /** The lease of `node()` and of programs with the library. A test that waits for an expiry shortens it first. */
+  lease = "60s";
   #node: Promise<Hedgerow> | null = null;
   #started = 0;
 
@@ -57,6 +59,7 @@ export class ProgramTest {
       address: "127.0.0.1:0",
       http: "127.0.0.1:0",
       logger: silentLogger,
+      lease: this.lease,
       ...options,
     }).then(async (node) => {
       await until("the node knows a leader", () => options.passive || node.leader !== null);
@@ -80,6 +83,7 @@ export class ProgramTest {
       ...(block.language === "sh" && { HEDGEROW_SERVER: `http://127.0.0.1:${nodePort}` }),
       TEST_NODE_PORT: nodePort,
       TEST_OWN_PORT: ownPort,
+      TEST_LEASE: this.lease,
       ...options.env,
     };
     const command = await this.#commandOf(block, source);
@@ -95,7 +99,7 @@ export class ProgramTest {
       .replace(/attach\(".*?", \{/, `Hedgerow.start({ ...${JSON.stringify(options)},`)
       .replace(/^.*(onGap|"SIGTERM").*\n/gm, "");
     const command = await this.#commandOf({ ...this.block, language: "ts" }, source);
-    return startProcess([], this.folder, {}, command);
+    return startProcess([], this.folder, { TEST_LEASE: this.lease }, command);
   }
 
   /** Runs the program to its end, and expects exit code 0 and nothing on stderr. Returns its stdout. */

@@ -75,7 +75,7 @@ test("a client with an rw token can write, one with an ro token can read, others
   expect(refused.stderr).toContain("asks for a token: give its --client-token-file");
   const checked = await cli(["doctor", ...address, "--client-token-file", tokens]);
   expect(checked.stdout).toContain("is served by the node");
-}, 90_000);
+});
 
 test("a reachable listener without tokens logs one warning, and accepts extra host names", async () => {
   const hosts = ["--http-hosts", "svc.example.com,b.example.com"];
@@ -91,32 +91,30 @@ test("a reachable listener without tokens logs one warning, and accepts extra ho
   expect(await statusFor("svc.example.com:80")).toBe(200);
   expect(await statusFor("SVC.example.com")).toBe(200);
   expect(await statusFor("other.example.com")).toBe(421);
-}, 90_000);
+});
 
 const openssl = Bun.which("openssl");
 if (openssl === null) console.log("skipped: --ca, which needs openssl for a certificate");
-test.skipIf(openssl === null)(
-  "a node and a client with its certificate use TLS",
-  async () => {
-    const folder = await testFolder();
-    const [cert, key] = [join(folder, "crt"), join(folder, "key")];
-    const made = Bun.spawnSync([
-      ...["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"],
-      ...["-nodes", "-keyout", key, "-out", cert, "-days", "1", "-subj", "/CN=x"],
-      ...["-addext", "subjectAltName=IP:127.0.0.1"],
-    ]);
-    expect(made.exitCode).toBe(0);
-    const { url } = await serve(folder, ["--client-tls-cert", cert, "--client-tls-key", key]);
-    const status = (...flags: string[]) => cli(["status", "--timeout", "1s", ...flags]);
-    expect(await status("--server", url, "--ca", cert)).toMatchObject({ code: 0 });
-    const distrusted = await status("--server", url);
-    expect(distrusted).toMatchObject({ code: 1, stderr: expect.stringContaining("--ca") });
-    expect(await status("--server", url.replace("https:", "http:"))).toMatchObject({ code: 1 });
-    const missing = await status("--server", url, "--ca", join(folder, "none"));
-    expect(missing).toMatchObject({ code: 2, stderr: expect.stringContaining("--ca ") });
-  },
-  90_000,
-);
+test.skipIf(openssl === null)("a node and a client with its certificate use TLS", async () => {
+  const folder = await testFolder();
+  const [cert, key] = [join(folder, "crt"), join(folder, "key")];
+  const made = Bun.spawnSync([
+    ...["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"],
+    ...["-nodes", "-keyout", key, "-out", cert, "-days", "1", "-subj", "/CN=x"],
+    ...["-addext", "subjectAltName=IP:127.0.0.1"],
+  ]);
+  expect(made.exitCode).toBe(0);
+  const { url } = await serve(folder, ["--client-tls-cert", cert, "--client-tls-key", key]);
+  const status = (...flags: string[]) => cli(["status", "--timeout", "3s", ...flags]);
+  expect(await status("--server", url, "--ca", cert, "--timeout", "60s")).toMatchObject({
+    code: 0,
+  });
+  const distrusted = await status("--server", url);
+  expect(distrusted).toMatchObject({ code: 1, stderr: expect.stringContaining("--ca") });
+  expect(await status("--server", url.replace("https:", "http:"))).toMatchObject({ code: 1 });
+  const missing = await status("--server", url, "--ca", join(folder, "none"));
+  expect(missing).toMatchObject({ code: 2, stderr: expect.stringContaining("--ca ") });
+});
 
 const NO_TOKEN = " holds no token: give one";
 const INVALID = " line 2: give one token of letters, digits and - . _ ~ + /";

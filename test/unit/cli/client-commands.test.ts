@@ -45,8 +45,8 @@ describe("put and get", () => {
       throw new HedgerowError("conflict", 'put: "new" is the newest version', { current: "new" });
     };
     const call = (...flags: string[]) => run({ put }, "put", "k", "v", ...flags);
-    await call("--timeout", "1500ms");
-    expect(seen[0]?.timeoutMs).toBeLessThanOrEqual(1_500);
+    await call("--timeout", "45s");
+    expect(seen[0]?.timeoutMs).toBeWithin(10_001, 45_001);
     const none = { noAppend: false, directWrite: false, ifVersion: undefined, fence: undefined };
     expect({ ...none, ...seen.pop() }).toMatchObject(none);
     await call("--no-append", "--direct-write");
@@ -219,7 +219,7 @@ describe("a failed call prints one line", () => {
   ] as const)("%s: %j", async (name, message, code, line) => {
     const put = () => Promise.reject(new HedgerowError(name, message));
     const stderr = `hedgerow put: ${line}\n`;
-    const failed = await run({ put }, "put", "k", "v", "--timeout", "200ms");
+    const failed = await run({ put }, "put", "k", "v", "--timeout", "2s");
     expect(failed).toEqual({ code, stdout: "", stderr });
   });
 
@@ -242,7 +242,7 @@ describe("a failed call prints one line", () => {
   test("without a server the line says how to start one", async () => {
     const closed = await withServer({}, async (url) => url);
     for (const argv of [["put", "k", "v"], ["broadcast", "m"], ["status"]]) {
-      expect(await cli([...argv, "--timeout", "200ms", "--server", closed])).toEqual({
+      expect(await cli([...argv, "--timeout", "2s", "--server", closed])).toEqual({
         code: 1,
         stdout: "",
         stderr: `hedgerow ${argv[0]}: no server answers at ${closed}: start one with "hedgerow dev", or name another with --server (unavailable)\n`,
@@ -260,7 +260,7 @@ describe("a failed call prints one line", () => {
   ])("with %s at the address the line says so", async (_, fetch, line) => {
     using other = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
     const server = `http://127.0.0.1:${other.port}`;
-    const { code, stderr } = await cli(["status", "--server", server, "--timeout", "200ms"]);
+    const { code, stderr } = await cli(["status", "--server", server, "--timeout", "2s"]);
     expect(code).toBe(1);
     expect(stderr).toMatch(/^hedgerow status: .*\n$/);
     expect(stderr.trimEnd()).toMatch(line);
@@ -280,8 +280,9 @@ describe("a failed call prints one line", () => {
         expect.stringMatching(/^hedgerow send: .*within \d+ ms.*\n$/),
       ]);
       const { context, stop, written } = cliKit(argv);
+      const before = calls;
       const running = runProgram(context);
-      await until("the second call waits", () => calls === 2);
+      await until("the second call waits", () => calls > before);
       stop.abort();
       expect(await running).toBe(1);
       expect(written.stderr).toMatch(/^hedgerow send: .+\n$/);
@@ -296,7 +297,7 @@ describe("several servers", () => {
       expect(asked).toMatchObject({ code: 0, stderr: "" });
     });
     const nobody = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
-    const none = await cli(["leader", "--timeout", "200ms", "--server", nobody.join(",")]);
+    const none = await cli(["leader", "--timeout", "2s", "--server", nobody.join(",")]);
     expect(none).toMatchObject({ code: 1, stdout: "" });
     // The timeout decides which server was called last.
     const named = /^.* at (\S+): .*; tried before it: (\S+) \(unavailable\)\n$/.exec(none.stderr);
@@ -307,7 +308,7 @@ describe("several servers", () => {
     using silent = Bun.serve({ port: 0, fetch: () => new Promise<never>(() => {}) });
     await withServer({ send: async () => Buffer.from("done") }, async (url) => {
       const servers = `http://127.0.0.1:${silent.port},${url}`;
-      const sent = await cli(["send", "m", "--timeout", "3s", "--server", servers]);
+      const sent = await cli(["send", "m", "--timeout", "60s", "--server", servers]);
       expect(sent).toEqual({ code: 0, stdout: "done\n", stderr: "" });
     });
   });

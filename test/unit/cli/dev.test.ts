@@ -9,22 +9,25 @@ import { startProcess } from "../../kit/cli/serve-kit.ts";
 test.each(["SIGINT", "SIGTERM", "SIGHUP", "SIGINT SIGINT"])(
   "%s ends dev with 0, and leaves no process and no file",
   async (signals) => {
-    await withDev(2, async ({ process, rows, folder }) => {
-      const pids = rows().map(({ pid }) => pid);
-      expect(rows().filter(({ role }) => role === "leader")).toHaveLength(1);
-      expect(await readdir(folder)).toHaveLength(1);
-      for (const signal of signals.split(" ")) {
-        process.child.kill(signal as NodeJS.Signals);
-        await Bun.sleep(1); // as far apart as a terminal and `bun run` deliver one Ctrl-C
-      }
-      expect(await process.ended()).toBe(0);
-      expect(rows().map(({ state }) => state)).toEqual(["stopped", "stopped"]);
-      expect(pids.filter(isAlive)).toEqual([]);
-      expect(await readdir(folder)).toEqual([]);
-      expect(process.stderr).toBe("");
-    });
+    await withDev(
+      2,
+      async ({ process, rows, folder }) => {
+        const pids = rows().map(({ pid }) => pid);
+        expect(rows().filter(({ role }) => role === "leader")).toHaveLength(1);
+        expect(await readdir(folder)).toHaveLength(1);
+        for (const signal of signals.split(" ")) {
+          process.child.kill(signal as NodeJS.Signals);
+          await Bun.sleep(1); // as far apart as a terminal and `bun run` deliver one Ctrl-C
+        }
+        expect(await process.ended()).toBe(0);
+        expect(rows().map(({ state }) => state)).toEqual(["stopped", "stopped"]);
+        expect(pids.filter(isAlive)).toEqual([]);
+        expect(await readdir(folder)).toEqual([]);
+        expect(process.stderr).toBe("");
+      },
+      ["--lease", "60s"],
+    );
   },
-  90_000,
 );
 
 test("a dead node is shown as dead, and the other takes over", async () => {
@@ -37,7 +40,7 @@ test("a dead node is shown as dead, and the other takes over", async () => {
     expect(row(leader.node)?.note).toBe("SIGKILL");
     await until("the other node leads", () => row(3 - leader.node)?.role === "leader");
   });
-}, 90_000);
+});
 
 test("after kill -9 of dev its nodes end by themselves", async () => {
   await withDev(2, async ({ process, rows }) => {
@@ -45,7 +48,7 @@ test("after kill -9 of dev its nodes end by themselves", async () => {
     process.child.kill("SIGKILL");
     await until("the nodes end", () => !pids.some(isAlive));
   });
-}, 90_000);
+});
 
 test("a second Ctrl-C does not wait for a hanging node", async () => {
   await withDev(2, async ({ process, rows, folder }) => {
@@ -61,7 +64,7 @@ test("a second Ctrl-C does not wait for a hanging node", async () => {
     await until("the hanging node ends", () => !isAlive(hanging));
     expect(await readdir(folder)).toEqual([]);
   });
-}, 90_000);
+});
 
 test("a hanging node is killed after the time limit", async () => {
   await withDev(1, async ({ process, rows }) => {
@@ -72,7 +75,7 @@ test("a hanging node is killed after the time limit", async () => {
     expect(isAlive(pid)).toBe(false);
     expect(rows()[0]?.note).toStartWith("SIGKILL");
   });
-}, 90_000);
+});
 
 /** Runs `dev` with two nodes until its start fails, and checks that no file is left. */
 async function failedStart(port: number, ...flags: string[]) {

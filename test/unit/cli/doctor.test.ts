@@ -88,21 +88,24 @@ describe("store", () => {
     const store = await createStore(path);
     stack.defer(() => store.close());
     const name = "hedge/spindle/lockname/hedgerow";
-    const claim = { name, writer, expectedToken: null, leaseMs: 2_000, minAgeMs: 0 };
+    const claim = { name, writer, expectedToken: null, leaseMs: 50_000, minAgeMs: 0 };
+    const takenAt = performance.now();
     const taken = await store.lock.acquire(claim);
     if (taken.kind !== "acquired") throw new Error("another holder has the lock");
 
-    const { findings, leader, writtenMs } = await check(path, { leaseMs: 2_000 });
+    const { findings, leader, writtenMs } = await check(path, { leaseMs: 50_000 });
     expect(findings.every(({ ok }) => ok)).toBe(true);
     const said = Object.fromEntries(findings.map((finding) => [finding.check, finding.says]));
     expect(said.store).toMatch(/x\.db answers in \d+ ms$/);
-    expect(said.lease).toMatch(/^2s, as \S+ has it; ends in 2\.[0-5] s unless renewed$/);
+    const [, left] =
+      /^50s, as \S+ has it; ends in (\d+\.\d) s unless renewed$/.exec(`${said.lease}`) ?? [];
+    expect(Number(left)).toBeWithin(50.9 - (performance.now() - takenAt) / 1e3, 51.1);
     expect(leader).toBe(writer);
     expect(writtenMs).toBeGreaterThan(Date.parse("2026-01-01"));
     expect((await check(path, { leaseMs: 30_000 })).findings).toContainEqual({
       check: "lease",
       ok: false,
-      says: `30s, but ${writer}, which leads, has 2s: give --lease 2s, the same on all nodes`,
+      says: `30s, but ${writer}, which leads, has 50s: give --lease 50s, the same on all nodes`,
     });
 
     await store.lock.release(name, taken.token);
@@ -225,7 +228,7 @@ describe("the command", () => {
     const found = await doctor("--http-addr", http);
     expect(found.nodes).toBeUndefined();
     expect(found.store).toStartWith(`${join(folder, "hedgerow.db")} answers in`);
-    expect(found.lease).toStartWith(`2s, as ${peer} has it; ends in`);
+    expect(found.lease).toStartWith(`1m, as ${peer} has it; ends in`);
     expect(found["peer port"]).toBe(`${peer} is served by ${peer}`);
     const swapped = await doctor("--http-addr", peer, "--peer-addr", http);
     expect(swapped["http port"]).toBe(`${peer} is served by a node`);

@@ -54,7 +54,7 @@ test("serve with the unit M in another flag warns in the format of its log", asy
   const { process } = await serve(await testFolder(), flags);
   const lines = process.stderr.split("\n").filter((line) => line.includes("M is read as minutes"));
   expect(lines.map((line) => JSON.parse(line))).toMatchObject([{ level: "warn" }]);
-}, 90_000);
+});
 
 test("the library refuses the unit M in keepAge and ttl, and warns of it in other options", async () => {
   const warnings: string[] = [];
@@ -65,4 +65,4 @@ test("the library refuses the unit M in keepAge and ttl, and warns of it in othe
   await using node = await Hedgerow.start({ ...options, syncInterval: "1M" });
   await expect(node.put("k", "v", { ttl: "1M" })).rejects.toMatchObject(refused);
   expect(warnings).toContain("syncInterval 1M: M is read as minutes: write m");
-}, 30_000);
+});

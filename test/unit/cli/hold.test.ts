@@ -90,14 +90,17 @@ test("a lost claim: the command gets SIGTERM, one line names the reason, exit co
 });
 
 test("a claim that is not renewed in time is lost; a renewed one continues", async () => {
-  const over = performance.now() + 500;
-  const expiring = fakeLock(() => Math.max(0, over - performance.now()));
-  const lost = hold(["sleep", "30"], expiring);
+  const path = join(folder, "started");
+  let over = Infinity;
+  const expiring = fakeLock(() => Math.max(0, Math.min(3_000, over - performance.now())));
+  const lost = hold(sh(`touch ${path}; exec sleep 600`), expiring);
+  await until("the command runs", () => Bun.file(path).exists());
+  over = performance.now() + 3_000;
   expect(await lost.code).toBe(125);
   expect(performance.now()).toBeGreaterThan(over - 50);
   expect(lost.kit.written.stderr).toContain("lost, SIGTERM to the command");
-  const renewed = fakeLock(() => 400);
-  expect(await hold(["sleep", "1"], renewed).code).toBe(0);
+  const renewed = fakeLock(() => 3_000);
+  expect(await hold(["sleep", "4"], renewed).code).toBe(0);
 });
 
 test("after SIGTERM the claim lasts until the command's child processes have ended", async () => {

@@ -36,14 +36,14 @@ test("serve --store none: a node waits for the nodes to join, and needs no file"
   ]);
   for (const node of [early, seed]) node.child.kill("SIGTERM");
   expect(await Promise.all([early.ended(), seed.ended()])).toEqual([0, 0]);
-}, 90_000);
+});
 
 test("dev --store none: all nodes are members, and none waits for a leader", async () => {
   await withDev(2, async ({ rows }) => expect(rows().map(({ role }) => role)).toEqual(["", ""]), [
     "--store",
     "none",
   ]);
-}, 90_000);
+});
 
 test("doctor --store none names the features that need no store", async () => {
   const { stdout } = await cli(["doctor", "--store", "none", ...ANY_PORTS]);

@@ -4,6 +4,7 @@ import { missingTools } from "../../kit/root.ts";
 import { fakeLock } from "../../kit/http/fake-lock.ts";
 import { PROGRAM, testFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
+import { conclusively, expectWithin, Stopwatch } from "../../kit/real-time.ts";
 import { withServer } from "./server-kit.ts";
 
 const missing = missingTools("unshare");
@@ -28,17 +29,18 @@ async function* linesOf(stream: ReadableStream<Uint8Array>): AsyncGenerator<stri
 
 test.skipIf(missing !== null)(
   "process 1 loses the lock while its command has a child: both end at once",
-  async () => {
-    const fake = fakeLock(() => 60_000);
-    await withServer({ lock: fake.lock }, async (url) => {
-      const { container, lines } = await lockAsProcessOne(url, "sleep 60 & echo runs; wait");
-      await lines.next();
-      const lostAt = performance.now();
-      fake.lost.abort(new HedgerowError("claim_lost", "gone"));
-      expect(await container.exited).toBe(125);
-      expect(performance.now() - lostAt).toBeLessThan(2_000);
-    });
-  },
+  () =>
+    conclusively(async () => {
+      const fake = fakeLock(() => 60_000);
+      await withServer({ lock: fake.lock }, async (url) => {
+        const { container, lines } = await lockAsProcessOne(url, "sleep 60 & echo runs; wait");
+        await lines.next();
+        const stopwatch = new Stopwatch();
+        fake.lost.abort(new HedgerowError("claim_lost", "gone"));
+        expect(await container.exited).toBe(125);
+        expectWithin("the end", stopwatch.read(), 2_000);
+      });
+    }),
 );
 
 test.skipIf(missing !== null)(

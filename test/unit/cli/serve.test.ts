@@ -7,6 +7,7 @@ import { testFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { freePort } from "../../kit/ports.ts";
 import { ANY_PORTS, serve, startProcess } from "../../kit/cli/serve-kit.ts";
+import { expectWithin, realTimeTests, Stopwatch } from "../../kit/real-time.ts";
 import { withServer } from "./server-kit.ts";
 
 test.each(["--http-addr", "--peer-addr"])(
@@ -40,15 +41,15 @@ test.each(["SIGTERM", "SIGINT", "SIGHUP"] as const)("%s ends serve with 0", asyn
   expect(process.stdout).toBe("");
 });
 
-test("a client command exits at once after its output", async () => {
+realTimeTests(60_000)("a client command exits at once after its output", async () => {
   const folder = await testFolder();
   await withServer({}, async (url) => {
     const command = startProcess(["leader", "--server", url], folder);
     await until("the output", () => command.stdout !== "");
-    const printedAt = performance.now();
+    const stopwatch = new Stopwatch();
     expect(await command.ended()).toBe(0);
     // main.ts ends a process with leaked handles after 3 s.
-    expect(performance.now() - printedAt).toBeLessThan(2_500);
+    expectWithin("the exit", stopwatch.read(), 2_500);
   });
 });
 

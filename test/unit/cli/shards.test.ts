@@ -4,10 +4,11 @@ import { cli } from "../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
+import { LONG_LEASE } from "../../kit/started.ts";
 
 test("shards are set while no node runs, and former owners cannot write afterwards", async () => {
   const store = `sqlite:${await testFolder()}/hedgerow.db`;
-  const options = { store, address: "127.0.0.1:0", tls: "none", lease: "2s" } as const;
+  const options = { store, address: "127.0.0.1:0", tls: "none", ...LONG_LEASE } as const;
   const set = (...argv: string[]) => cli(["shards", "set", ...argv, "--store", store]);
   expect((await set("31")).stderr).toContain("start its nodes with --shards");
 
@@ -55,4 +56,4 @@ test("a service behind --on-key gets messages with the key, its lock and its tok
   const { lock, token } = JSON.parse(await call("owner", "a b", "--json"));
   const told = ["kind", "key", "lock", "token"].map((name) => seen[0]?.get(`hedgerow-${name}`));
   expect(told).toEqual(["key", "a%20b", lock, token]);
-}, 30_000);
+});

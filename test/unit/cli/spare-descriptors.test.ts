@@ -30,7 +30,7 @@ test.each(["http", "grpc"])(
     atEnd(leave);
     await until("the port is closed", () => log().includes("no file descriptors left"));
     const store = `sqlite:${folder}/hedgerow.db`;
-    const peer = await Hedgerow.start({ store, address: ANY_PORT, lease: "2s" });
+    const peer = await Hedgerow.start({ store, address: ANY_PORT });
     await peer.put("key", "value");
     expect(peer.isLeader).toBe(false);
     await peer.stop();

@@ -9,6 +9,7 @@ import { testFolder } from "../../kit/cli/process-kit.ts";
 import { freePortRange } from "../../kit/ports.ts";
 import { ANY_PORTS, startProcess } from "../../kit/cli/serve-kit.ts";
 import { until } from "../../kit/wait.ts";
+import { conclusively, expectWithin, Stopwatch } from "../../kit/real-time.ts";
 
 const AT_ONCE_MS = 1_000;
 /** Linux's list of locked files. Nothing else shows that a command waits for a SQLite file. */
@@ -63,18 +64,19 @@ for (const [kind, open, commands] of [
 ] as const) {
   test.skipIf(open === lockedSqlite && !existsSync(LOCKS)).each(commands)(
     `SIGTERM while %s waits for ${kind} ends it at once with 0`,
-    async (...argv) => {
-      const folder = await testFolder();
-      const store = await open(folder);
-      const command = startProcess([...argv, "--store", store.url], folder, store.env);
-      await store.awaited();
-      const sentAt = performance.now();
-      command.child.kill("SIGTERM");
-      expect([await command.ended(), command.stderr]).toEqual([
-        0,
-        expect.not.stringContaining(": "),
-      ]);
-      expect(performance.now() - sentAt).toBeLessThan(AT_ONCE_MS);
-    },
+    (...argv) =>
+      conclusively(async () => {
+        const folder = await testFolder();
+        const store = await open(folder);
+        const command = startProcess([...argv, "--store", store.url], folder, store.env);
+        await store.awaited();
+        const stopwatch = new Stopwatch();
+        command.child.kill("SIGTERM");
+        expect([await command.ended(), command.stderr]).toEqual([
+          0,
+          expect.not.stringContaining(": "),
+        ]);
+        expectWithin("the end", stopwatch.read(), AT_ONCE_MS);
+      }),
   );
 }

@@ -47,4 +47,4 @@ test("a terminal gets control characters of keys, values and names as text; a pi
 
   expect(await piped(["spill", "read", "records"])).toBe(`${ESCAPES}\n`);
   expect(JSON.parse(await piped(["get", "key", "--json"]))).toMatchObject([{ value: ESCAPES }]);
-}, 60_000);
+});

@@ -22,7 +22,7 @@ test("serve --tls files shows the certificate of its files to peers", async () =
   expect(response.status).toBe(400);
   process.child.kill();
   expect(await process.ended()).toBe(0);
-}, 90_000);
+});
 
 test("ca rotate adds a new CA beside the current one, once", async () => {
   const folder = await testFolder();
@@ -38,7 +38,7 @@ test("ca rotate adds a new CA beside the current one, once", async () => {
     `authority 2 is in sqlite:${folder}/hedgerow.db: nodes trust it within 5 min`,
   );
   expect((await rotate()).stderr).toContain("authority 2 is not yet used by all nodes");
-}, 90_000);
+});
 
 test("ca rotate without --store names the file that it has changed, also in JSON", async () => {
   const folder = await testFolder();
@@ -46,4 +46,4 @@ test("ca rotate without --store names the file that it has changed, also in JSON
   const rotate = new Process(["ca", "rotate", "--json"], folder);
   expect(await rotate.ended()).toBe(0);
   expect(JSON.parse(rotate.stdout)).toEqual({ id: 2, store: "sqlite:./hedgerow.db" });
-}, 90_000);
+});

@@ -35,7 +35,7 @@ test("one trace of a forwarded put shows client, follower, leader and store", as
   expect(spans).toHaveLength(chain.length);
   for (const { startTimeUnixNano, endTimeUnixNano } of chain)
     expect(BigInt(endTimeUnixNano)).toBeGreaterThan(BigInt(startTimeUnixNano));
-}, 60_000);
+});
 
 test("a service beside the leader gets its client's trace state and sampling decision", async () => {
   using collector = new Collector();
@@ -56,4 +56,4 @@ test("a service beside the leader gets its client's trace state and sampling dec
       );
     }
   }
-}, 60_000);
+});

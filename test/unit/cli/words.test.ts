@@ -24,7 +24,7 @@ test("a key in Latin-1 is refused, and a key with U+FFFD in UTF-8 is written", a
   });
   expect(await putKey("b\\357\\277\\275r")).toEqual({ code: 0, stderr: "" });
   expect(keys).toEqual(["b\ufffdr"]);
-}, 60_000);
+});
 
 test("txn accepts a byte order mark and the version none, and broadcast a member's name", async () => {
   const { url, peer } = await serve(await testFolder(), ["--name", "first"]);
@@ -44,4 +44,4 @@ test("txn accepts a byte order mark and the version none, and broadcast a member
   expect((await run(["broadcast", "hello", "--only", "second"])).stderr).toContain(
     "no member second",
   );
-}, 90_000);
+});

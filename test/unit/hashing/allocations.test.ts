@@ -28,5 +28,4 @@ test.each(ALL.map(({ name }) => name))(
     expect(await bytesPerLookup({ subject })).toBeLessThan(0.1);
     expect(await bytesPerLookup({ subject, owners: 3 })).toBeLessThan(0.1);
   },
-  60_000,
 );

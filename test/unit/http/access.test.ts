@@ -133,7 +133,7 @@ async function outcome(
   const headers = token === null ? {} : { authorization: `Bearer ${token}` };
   const call = client[name] as (request: object, options: object) => object;
   try {
-    const reply = call(streams ? (async function* () {})() : {}, { headers, timeoutMs: 5_000 });
+    const reply = call(streams ? (async function* () {})() : {}, { headers, timeoutMs: 60_000 });
     if (!(Symbol.asyncIterator in reply)) await reply;
     else for await (const _ of reply as AsyncIterable<unknown>) break;
     return "served";

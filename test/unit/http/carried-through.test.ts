@@ -7,6 +7,7 @@ import type { MessageHandler } from "../../../src/api/messages.ts";
 import type { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { Hedgerow } from "../../../src/hedgerow.ts";
 import { until } from "../../kit/wait.ts";
+import { LONG_LEASE } from "../../kit/started.ts";
 import { ClientListeners, PROTOCOLS } from "./client-listeners.ts";
 
 /** Signals of the leader's handlers, by message. */
@@ -27,23 +28,23 @@ beforeAll(async () => {
     Hedgerow.start({
       store: `sqlite:${join(folder, "h.db")}`,
       address: "127.0.0.1:0",
-      lease: "5s",
+      ...LONG_LEASE,
       onSend: hang,
       onBroadcast: hang,
     });
   leader = await start();
-  await until("the first node leads", () => leader.isLeader, 10_000);
+  await until("the first node leads", () => leader.isLeader);
   follower = await start();
-  await until("the follower knows the leader", () => follower.leader === leader.address, 10_000);
+  await until("the follower knows the leader", () => follower.leader === leader.address);
   listeners = await ClientListeners.open(follower);
-}, 90_000);
+});
 
 afterAll(async () => {
   await listeners[Symbol.asyncDispose]();
   await follower.stop();
   await leader.stop();
   await rm(folder, { recursive: true, force: true });
-}, 90_000);
+});
 
 type Call = (
   client: Client<typeof HedgerowService>,

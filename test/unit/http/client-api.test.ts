@@ -241,9 +241,9 @@ describe.each([
       timeoutMs = options?.timeoutMs ?? 0;
       return { id: "x", version: "1", timestamp: 1 };
     };
-    await clientOver(appKit({ put }), protocol, binary).put({ key: "k" }, { timeoutMs: 4321 });
-    expect(timeoutMs).toBeGreaterThan(4000);
-    expect(timeoutMs).toBeLessThanOrEqual(4321);
+    await clientOver(appKit({ put }), protocol, binary).put({ key: "k" }, { timeoutMs: 543_210 });
+    expect(timeoutMs).toBeGreaterThan(480_000);
+    expect(timeoutMs).toBeLessThanOrEqual(543_210);
   });
 });
 

@@ -224,7 +224,7 @@ export function testKeyCalls(
     const keys = async () => (await client.list({ prefix: "ends/" })).entries.map(({ key }) => key);
     await until("two keys have ended", async () => (await keys()).length < 2);
     expect(await keys()).toEqual(["ends/node"]);
-  }, 30_000);
+  });
 }
 
 /** Opens a stream, which ends when the result is disposed. */

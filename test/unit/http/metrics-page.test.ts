@@ -9,6 +9,7 @@ import { serve } from "../../kit/cli/serve-kit.ts";
 import { Collector } from "../../kit/observe/collector.ts";
 import { type Exposed, parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
 import { until } from "../../kit/wait.ts";
+import { LONG_LEASE } from "../../kit/started.ts";
 
 const SECRET = "only-the-store-knows-this";
 
@@ -45,7 +46,7 @@ async function documented(): Promise<string[][]> {
 }
 
 test("docs/reference/metrics.md lists exactly the exposed metrics; the library's text lacks those of the process", async () => {
-  await using real = await RealNode.start();
+  await using real = await RealNode.start(undefined, LONG_LEASE);
   real.node.schedule("report", "30 2 * * *", () => {});
   await until("the schedule has metrics", async () => (await page(real)).includes("report"));
   const exposed = [...parseExposition(await page(real))];
@@ -59,7 +60,7 @@ test("docs/reference/metrics.md lists exactly the exposed metrics; the library's
 });
 
 test("calls are counted by outcome; users' keys, values and names never appear", async () => {
-  await using real = await RealNode.start();
+  await using real = await RealNode.start(undefined, LONG_LEASE);
   const { node } = real;
   await node.put(SECRET, SECRET);
   await node.get(SECRET);
@@ -109,18 +110,18 @@ test("calls are counted by outcome; users' keys, values and names never appear",
 });
 
 test("the leader reports that it leads, and for how long", async () => {
-  await using real = await RealNode.start();
+  const startedAt = Date.now() / 1e3;
+  await using real = await RealNode.start(undefined, LONG_LEASE);
   const metrics = parseExposition(await page(real));
   expect(sampleOf(metrics, "hedgerow_is_leader")).toBe(1);
   expect(sampleOf(metrics, "hedgerow_lease_transitions_total", '{to="gained"}')).toBe(1);
   const token = sampleOf(metrics, "hedgerow_leader_token_timestamp_seconds");
   expect(Math.round(1e6 * token)).toBe(Number(real.node.token));
-  expect(Math.abs(Date.now() / 1e3 - token)).toBeLessThan(60);
+  expect(token).toBeWithin(startedAt - 1, Date.now() / 1e3 + 1);
   const remaining = sampleOf(metrics, "hedgerow_lease_remaining_seconds");
-  expect(remaining).toBeGreaterThan(0);
-  expect(remaining).toBeLessThan(2);
+  expect(remaining).toBeWithin(53 - (Date.now() / 1e3 - startedAt), 60);
   const renewed = sampleOf(metrics, "hedgerow_lease_renewed_timestamp_seconds");
-  expect(Math.abs(renewed - token)).toBeLessThan(2);
+  expect(renewed).toBeWithin(startedAt - 1, Date.now() / 1e3 + 1);
   const started = sampleOf(metrics, "process_start_time_seconds");
   expect(started).toBeLessThanOrEqual(token);
   expect(sampleOf(metrics, "process_resident_memory_bytes")).toBeGreaterThan(1e7);
@@ -152,7 +153,7 @@ async function promtool(args: readonly string[], stdin: string) {
 }
 
 test.skipIf(missing !== null)("promtool reports no problem", async () => {
-  await using real = await RealNode.start();
+  await using real = await RealNode.start(undefined, LONG_LEASE);
   await real.node.put("key", "value");
   const checked = await promtool(["check", "metrics"], await page(real));
   expect(checked).toEqual({ said: "", warned: "", code: 0 });

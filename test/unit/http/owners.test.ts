@@ -11,6 +11,7 @@ import { cli } from "../../kit/cli/cli-kit.ts";
 import { parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
 import { failureOf, until } from "../../kit/wait.ts";
 import { appFor, serveApp } from "../../kit/http/serve-node.ts";
+import { LONG_LEASE } from "../../kit/started.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hedgerow-http-owners-"));
 const network = memoryNetwork();
@@ -24,7 +25,14 @@ const url = (node: number) => `http://${listeners[node]?.address}`;
 async function start(shards?: number, state?: "viewer"): Promise<Hedgerow> {
   const store = `sqlite:${join(folder, `${shards}.db`)}`;
   const onKey = (data: Uint8Array, { key, token }: OwnedKey) => `${key} ${token} ${text(data)}`;
-  const options = { store, network, shards, state, ...(shards !== undefined && { onKey }) };
+  const options = {
+    ...LONG_LEASE,
+    store,
+    network,
+    shards,
+    state,
+    ...(shards !== undefined && { onKey }),
+  };
   const node = await Hedgerow.start(options);
   const api = createClientApi(node, systemClock(), undefined, node.core);
   nodes.push(node);

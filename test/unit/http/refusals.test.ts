@@ -8,6 +8,9 @@ import { HttpListener } from "../../../src/http/listener.ts";
 import { END_OF_STREAM_FLAG, EnvelopeReader, envelope } from "../../../src/rpc/envelopes.ts";
 import { errorFromResponse, fromConnectError } from "../../../src/rpc/errors.ts";
 import { systemClock } from "../../../src/runtime/system.ts";
+import { ManualClock, withoutLong } from "../../kit/manual-clock.ts";
+import { until } from "../../kit/wait.ts";
+import type { Clock } from "../../../src/runtime/runtime.ts";
 import { type AppKit, appKit } from "./app-kit.ts";
 
 // Errors as curl and programs without a library of Hedgerow read them: docs/reference/protocol.md.
@@ -50,26 +53,40 @@ test("a GET of a stream is refused for its method, whatever it accepts", async (
   expect(status).toBe(405);
 });
 
+/** A listener before its node's start. Calls wait until the test moves the clock. */
+function startingListener() {
+  const clock = new ManualClock();
+  const system = systemClock();
+  const schedule: Clock["schedule"] = (ms, run) => (ms < 1_000 ? system : clock).schedule(ms, run);
+  const listener = new HttpListener({
+    address: "127.0.0.1:0",
+    clock: { ...withoutLong(clock), schedule },
+  });
+  const startPut = async () => {
+    const response = fetch(`${listener.url}${SERVICE}/Put`, POST);
+    await until("the call waits", () => clock.timers.size > 0);
+    return { response };
+  };
+  return { clock, listener, startPut };
+}
+
 test("a starting node responds after its start, or reports it in JSON", async () => {
-  const listener = new HttpListener({ address: "127.0.0.1:0", clock: systemClock() });
-  const put = () => fetch(`${listener.url}${SERVICE}/Put`, POST);
-  const late = await put();
+  const { clock, listener, startPut } = startingListener();
+  const first = await startPut();
+  clock.pass(1_000);
+  const late = await first.response;
   expect([late.status, await codeIn(late)]).toEqual([503, "unavailable"]);
-  const waiting = put();
-  await Bun.sleep(50);
+  const { response } = await startPut();
   listener.serve({ fetch: () => new Response("served"), stop() {} });
-  expect(await (await waiting).text()).toBe("served");
+  expect(await (await response).text()).toBe("served");
   await listener.stop();
 });
 
 test("if a node stops during its start, waiting calls end at once", async () => {
-  const listener = new HttpListener({ address: "127.0.0.1:0", clock: systemClock() });
-  const waiting = fetch(`${listener.url}${SERVICE}/Put`, POST);
-  await Bun.sleep(50);
-  const since = performance.now();
+  const { listener, startPut } = startingListener();
+  const { response } = await startPut();
   await listener.stop();
-  expect(await codeIn(await waiting)).toBe("stopped");
-  expect(performance.now() - since).toBeLessThan(500);
+  expect(await codeIn(await response)).toBe("stopped");
 });
 
 /** Sends a request to the app. Returns the error in the response, in the protocol of the content type. */

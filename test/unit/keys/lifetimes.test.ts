@@ -6,11 +6,17 @@ import { tmpdir } from "node:os";
 import { Hedgerow, memoryNetwork } from "../../../src/index.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { until } from "../../kit/wait.ts";
+import { LONG_LEASE } from "../../kit/started.ts";
 
 test("a key with a ttl expires, and `onEphemeralLost` brings a registry's entry back until its node stops", async () => {
   using folder = mkdtempDisposableSync(`${tmpdir()}/hedgerow-lifetimes-`);
   const path = `${folder.path}/hedgerow.db`;
-  const shared = { store: `sqlite:${path}`, network: memoryNetwork(), logger: silentLogger };
+  const shared = {
+    store: `sqlite:${path}`,
+    network: memoryNetwork(),
+    ...LONG_LEASE,
+    logger: silentLogger,
+  };
   await using observer = await Hedgerow.start({ ...shared, address: "observer:1" });
   const isGone = async (key: string) => (await observer.get(key)).length === 0;
   const registered: string[] = [];

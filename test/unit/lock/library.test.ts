@@ -3,13 +3,13 @@ import { join } from "node:path";
 import type { Hedgerow } from "../../../src/hedgerow.ts";
 import type { HeldLock } from "../../../src/index.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
-import { startPair } from "../../kit/started.ts";
+import { LONG_LEASE, startPair } from "../../kit/started.ts";
 import { expectCode } from "../../kit/errors.ts";
 import { until } from "../../kit/wait.ts";
 
 /** Starts two nodes on one database. */
 async function start(): Promise<[Hedgerow, Hedgerow]> {
-  const options = { store: `sqlite:${join(await temporaryFolder(), "h.db")}` };
+  const options = { store: `sqlite:${join(await temporaryFolder(), "h.db")}`, ...LONG_LEASE };
   const nodes = await startPair(options, options);
   await until("both know a leader", () => nodes.every((node) => node.leader !== null));
   return nodes;
@@ -20,11 +20,11 @@ test("await using holds a lock to the end of its block, and then the next waiter
   const order: string[] = [];
   let waiting: Promise<HeldLock>;
   {
-    await using held = await a.lock("jobs").acquire();
-    waiting = b.lock("jobs").acquire({ timeoutMs: 5_000 });
+    await using held = await a.lock("jobs", { leaseMs: 600_000 }).acquire();
+    waiting = b.lock("jobs").acquire({ timeoutMs: 60_000 });
     await expectCode(b.lock("jobs").tryAcquire(), "taken");
     expect(held.signal.aborted).toBe(false);
-    expect(held.heldForMs).toBeGreaterThan(5_000);
+    expect(held.heldForMs).toBeGreaterThan(300_000);
     await a.put("guarded", "by the first", { fence: held });
     order.push("released");
   }
@@ -45,11 +45,11 @@ test("a free lock is acquired without a wait time", async () => {
 
 test("a second acquire of the same object waits for the release, and names the holder", async () => {
   const [a] = await start();
-  const lock = a.lock("jobs");
+  const lock = a.lock("jobs", { leaseMs: 600_000 });
   const held = await lock.acquire();
   const { message } = await expectCode(lock.acquire({ timeoutMs: 100 }), "timeout");
   expect(message).toContain("this node holds the lock: release it first");
-  const next = lock.acquire({ timeoutMs: 5_000 });
+  const next = lock.acquire({ timeoutMs: 60_000 });
   await held.release();
   await (await next).release();
 });

@@ -86,7 +86,6 @@ test.each([
       expect(sweeps.size).toBeLessThan(9 * 60 * 1_000);
     }
   },
-  30_000,
 );
 
 test("an idle leader lists released locks every 5 minutes, and not at the start of its term", async () => {

@@ -103,7 +103,7 @@ test("a flood of suspicions and deaths with forged accusers removes no member", 
   expect(swarm.living.map(names)).toEqual(before);
   // No node has updates left to send.
   expect(swarm.living.map(({ gossip }) => gossip.gauges.queuedUpdates)).toEqual(Array(9).fill(0));
-}, 60_000);
+});
 
 test("repeating all earlier messages changes no list", () => {
   const swarm = runningSwarm(3, 9);

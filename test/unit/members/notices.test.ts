@@ -134,7 +134,7 @@ test("all of 151 nodes know a notice within a second, and then send nothing more
   const quiet = (swarm.transport.bytes.Ping ?? 0) - bytes;
   expect(quiet / 5 / 151).toBeLessThan(200); // only probes
   expect(swarm.transport.bytes.Sync ?? 0).toBeGreaterThan(0);
-}, 30_000);
+});
 
 test("notices change no list, and cause no comparison of lists", () => {
   const swarm = runningSwarm(2, 20, 5_000);

@@ -86,11 +86,11 @@ describe("joining", () => {
     expect(waiting.state).toBe("viewer");
     expect(waiting.sharder.size()).toBe(0);
     await start({ address });
-    await until("the node has joined", () => addresses(waiting).length === 2, 15_000);
+    await until("the node has joined", () => addresses(waiting).length === 2);
     await waiting.ready();
     expect(waiting.state).toBe("participant");
     await until("both own keys", () => waiting.sharder.size() === 2);
-  }, 90_000);
+  });
 
   test("more addresses can be added later", async () => {
     const nodes = await Promise.all([start(), start(), start()]);

@@ -14,7 +14,7 @@ function storedIn(folder: string): unknown[] {
 }
 
 async function putThrough(node: Node, value: string): Promise<void> {
-  expect(await node.put("key", value, value, 10_000)).toMatchObject({ ok: true });
+  expect(await node.put("key", value, value, 60_000)).toMatchObject({ ok: true });
 }
 
 test("a node on a copy of a running cluster's file forms its own cluster", async () => {
@@ -33,7 +33,7 @@ test("a node on a copy of a running cluster's file forms its own cluster", async
   for (const node of originals) await putThrough(node, node.address);
   expect(storedIn(copy)).toEqual([["copy"]]);
   expect(storedIn(original)).toEqual(originals.map(({ address }) => [address]).sort());
-}, 60_000);
+});
 
 test("a cluster stays separate from another one's node at its dead leader's address", async () => {
   const [ours, theirs] = [await temporaryFolder(), await temporaryFolder()];
@@ -44,14 +44,14 @@ test("a cluster stays separate from another one's node at its dead leader's addr
   await leader.exited();
   const stranger = startNode(theirs, { flags: FLAGS, place: leader.place });
   // Until the lease ends, the other nodes take the stranger for their leader.
-  await until("the stranger answers", async () => (await stranger.status()) !== null, 10_000);
+  await until("the stranger answers", async () => (await stranger.status()) !== null);
   await Promise.all(rest.map((node) => putThrough(node, node.address)));
   await clusterOf(...rest);
   await clusterOf(stranger);
   await putThrough(stranger, "stranger");
   expect(storedIn(theirs)).toEqual([["stranger"]]);
   expect(storedIn(ours)).toEqual(rest.map(({ address }) => [address]).sort());
-}, 60_000);
+});
 
 test("puts wait for the next leader while another server responds at the dead leader's address", async () => {
   const folder = await temporaryFolder();
@@ -65,4 +65,4 @@ test("puts wait for the next leader while another server responds at the dead le
   await putThrough(other, "value");
   expect(storedIn(folder)).toEqual([["value"]]);
   expect(server.port).toBe(port);
-}, 60_000);
+});

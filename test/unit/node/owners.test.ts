@@ -11,6 +11,7 @@ import {
 import { expectCode } from "../../kit/errors.ts";
 import { untilKeysSettle } from "../../kit/settled-keys.ts";
 import { until } from "../../kit/wait.ts";
+import { LONG_LEASE } from "../../kit/started.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hedgerow-owners-"));
 const store = `sqlite:${join(folder, "test.db")}`;
@@ -19,7 +20,14 @@ const keys = Array.from({ length: 30 }, (_, key) => `document ${key}`);
 const nodes: HedgerowNode[] = [];
 
 function start(options: HedgerowOptions = {}): Promise<HedgerowNode> {
-  return Hedgerow.start({ store, address: "127.0.0.1:0", tls: "none", shards: 251, ...options });
+  return Hedgerow.start({
+    store,
+    address: "127.0.0.1:0",
+    tls: "none",
+    shards: 251,
+    ...LONG_LEASE,
+    ...options,
+  });
 }
 
 beforeAll(async () => {

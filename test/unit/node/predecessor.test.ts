@@ -19,7 +19,7 @@ test.each([
   inFolder(async (folder) => {
     const store = `sqlite:${folder}/cluster.db`;
     const address = `127.0.0.1:${freePort()}`;
-    await using node = await Hedgerow.start({ store, address, tls: "none", lease: "30s" });
+    await using node = await Hedgerow.start({ store, address, tls: "none", lease: "60s" });
     await node.put("key", "value");
     const name = lockRowName("hedgerow");
     const LOCK = JSON.stringify({ store, name, token: Number(node.token) });
@@ -29,6 +29,7 @@ test.each([
       env: { LOCK, STORE: store },
     });
     await program.printed("settled");
+    if (isTaken) await program.printed(LEADS);
     expect(program.output.includes(LEADS)).toBe(isTaken);
   }),
 );

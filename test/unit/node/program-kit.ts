@@ -17,7 +17,7 @@ export function programSource(body: string): string {
       store: process.env.STORE ?? "sqlite:cluster.db",
       address: \`127.0.0.1:\${port}\`,
       tls: "none",
-      lease: "30s",
+      lease: "60s",
       onLeaderChange: (leads) => console.log(leads ? "${LEADS}" : "${RESIGNED}"),
     });
     ${body}

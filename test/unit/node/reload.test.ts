@@ -4,17 +4,15 @@ import { inFolder } from "../../kit/cli/process-kit.ts";
 import { LEADS, Program, programSource } from "./program-kit.ts";
 
 const SAVES = 3;
-/** Maximum time from the new program's first line to its lease, without the time in which Bun loads the program. */
-const LEADER_MS = 1_000;
 
-const WATCHED = `console.log("loaded", Date.now());
-  const node = await start();
-  await node.lock("jobs").acquire();
+/** All leases outlast the wait for "ready". */
+const WATCHED = `const node = await start();
+  await node.lock("jobs", { leaseMs: 60_000 }).acquire();
   await node.semaphore("permits", 1).acquire();
-  console.log("ready", Date.now(), node.isLeader);`;
+  console.log("ready", node.isLeader);`;
 
 test.each(["--watch", "--hot"])(
-  "bun %s reloads a leading program, then the new one leads and takes its locks at once",
+  "bun %s reloads a leading program, then the new one leads and takes its locks without waiting for a lease",
   (flag) =>
     inFolder(async (folder) => {
       const source = programSource(WATCHED);
@@ -25,10 +23,8 @@ test.each(["--watch", "--hot"])(
         await Bun.write(join(folder, "program.ts"), `${source}// ${save}\n`);
       }
       await program.printed("ready", SAVES + 1);
-      const loaded = [...program.output.matchAll(/loaded (\d+)/g)].map(([, at]) => Number(at));
-      const ready = [...program.output.matchAll(/ready (\d+) true/g)].map(([, at]) => Number(at));
+
       expect(program.output.split(LEADS)).toHaveLength(SAVES + 2);
-      for (const [i, at] of ready.entries()) expect(at - (loaded[i] ?? 0)).toBeLessThan(LEADER_MS);
-      expect(ready).toHaveLength(SAVES + 1);
+      expect(program.output.match(/ready true/g)).toHaveLength(SAVES + 1);
     }),
 );

@@ -25,44 +25,40 @@ function checkOf(port: number, path: string): () => Promise<void> {
 test.each([
   ["answers 503", () => new Response("", { status: 503 }), "/healthz returned 503"],
   ["hangs", hang, "/healthz"],
-])(
-  "a pod whose service %s has no keys until it recovers",
-  async (_, fail, problem) => {
-    let isFailing = false;
-    const store = await newStore();
-    const service = (name: string, fails: () => boolean) =>
-      startService(() => (fails() ? fail() : new Response(name)));
-    const options = { health: "/healthz" };
-    const failing = await startPod(
-      store,
-      service("a", () => isFailing),
-      options,
-    );
-    const healthy = await startPod(
-      store,
-      service("b", () => false),
-      options,
-    );
-    await keysShared([failing, healthy]);
-    const keys = Array.from({ length: 300 }, (_, key) => `${key}`);
-    const key = keys.find((each) => failing.node.owned(each) !== null) as string;
+])("a pod whose service %s has no keys until it recovers", async (_, fail, problem) => {
+  let isFailing = false;
+  const store = await newStore();
+  const service = (name: string, fails: () => boolean) =>
+    startService(() => (fails() ? fail() : new Response(name)));
+  const options = { health: "/healthz" };
+  const failing = await startPod(
+    store,
+    service("a", () => isFailing),
+    options,
+  );
+  const healthy = await startPod(
+    store,
+    service("b", () => false),
+    options,
+  );
+  await keysShared([failing, healthy]);
+  const keys = Array.from({ length: 300 }, (_, key) => `${key}`);
+  const key = keys.find((each) => failing.node.owned(each) !== null) as string;
 
-    isFailing = true;
-    await keysShared([healthy]);
-    const get = () => CLIENTS["HTTP/1.1"](failing.port, { headers: { "x-shard-key": key } });
-    expect(await get()).toBe("200 b");
-    expect(failing.warnings).toContainEqual(expect.stringContaining(problem));
-    await expect(failing.node.ready()).rejects.toThrow(problem);
-    expect(await metricOf(failing, "hedgerow_route_service_up")).toBe(0);
+  isFailing = true;
+  await keysShared([healthy]);
+  const get = () => CLIENTS["HTTP/1.1"](failing.port, { headers: { "x-shard-key": key } });
+  expect(await get()).toBe("200 b");
+  expect(failing.warnings).toContainEqual(expect.stringContaining(problem));
+  await expect(failing.node.ready()).rejects.toThrow(problem);
+  expect(await metricOf(failing, "hedgerow_route_service_up")).toBe(0);
 
-    isFailing = false;
-    await keysShared([failing, healthy]);
-    expect(await get()).toBe("200 a");
-    await failing.node.ready();
-    expect(await metricOf(failing, "hedgerow_route_service_up")).toBe(1);
-  },
-  60_000,
-);
+  isFailing = false;
+  await keysShared([failing, healthy]);
+  expect(await get()).toBe("200 a");
+  await failing.node.ready();
+  expect(await metricOf(failing, "hedgerow_route_service_up")).toBe(1);
+});
 
 test("one check that times out and one that fails do not move keys", async () => {
   const ok = () => new Response();
@@ -72,7 +68,7 @@ test("one check that times out and one that fails do not move keys", async () =>
   using _ = new ApplicationMonitor(clock, { host: HOST, port }, (isUp) => changes.push(isUp), "/");
   await until("all responses are used", () => responses.length === 0);
   expect(changes).toEqual([true]);
-}, 30_000);
+});
 
 test("a service that supports only HTTP/2 is checked by HTTP/2", async () => {
   let status = 204;

@@ -7,7 +7,7 @@ import { silentLogger } from "../../../src/observe/logger.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { freePort } from "../../kit/ports.ts";
 import { until } from "../../kit/wait.ts";
-import { start } from "../../kit/started.ts";
+import { LONG_LEASE, start } from "../../kit/started.ts";
 
 export type RouteOptions = Omit<NonNullable<HedgerowOptions["route"]>, "listen" | "to">;
 
@@ -30,6 +30,7 @@ export async function startPod(store: string, to: number, options: RouteOptions)
     address: "127.0.0.1:0",
     tls: "none",
     shards: SHARDS,
+    ...LONG_LEASE,
     route: { listen: `127.0.0.1:${port}`, to: `127.0.0.1:${to}`, ...options },
     logger: { ...silentLogger, warn: (message) => void warnings.push(message) },
   });
@@ -56,7 +57,7 @@ export async function keysShared(pods: readonly Pod[]): Promise<void> {
   const isAgreed = (key: string) =>
     pods.every(({ node }) => (node.ownerOf(key)?.address ?? null) === holderOf(key));
   const isShared = () => keys.every(isAgreed) && new Set(keys.map(holderOf)).size === pods.length;
-  await until("the pods share the keys", isShared, 20_000);
+  await until("the pods share the keys", isShared);
 }
 
 export interface RawRequest {

@@ -5,7 +5,7 @@ import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { freePort } from "../../kit/ports.ts";
 import { untilKeysSettle } from "../../kit/settled-keys.ts";
 import { until } from "../../kit/wait.ts";
-import { start } from "../../kit/started.ts";
+import { LONG_LEASE, start } from "../../kit/started.ts";
 
 /** A node with its application, and the address for clients. */
 interface Pod {
@@ -22,7 +22,14 @@ async function startPod(store: string, name: string): Promise<Pod> {
   atEnd(() => application.stop(true));
   const listen = `127.0.0.1:${freePort()}`;
   const route = { listen, to: application.url.href };
-  const node = await start({ store, address: "127.0.0.1:0", tls: "none", shards: 251, route });
+  const node = await start({
+    store,
+    address: "127.0.0.1:0",
+    tls: "none",
+    shards: 251,
+    ...LONG_LEASE,
+    route,
+  });
   return { node, url: `http://${listen}` };
 }
 
@@ -36,7 +43,7 @@ test("any node accepts a request, and the application of the key's owner handles
   };
   const keys = Array.from({ length: 30 }, (_, key) => `document ${key}`);
   const owners = () => new Set(keys.map((key) => pods[0]?.node.ownerOf(key)?.address));
-  await until("all nodes own keys", () => owners().size === 3, 5_000);
+  await until("all nodes own keys", () => owners().size === 3);
   await untilKeysSettle(
     pods.map(({ node }) => node),
     keys,
@@ -46,7 +53,7 @@ test("any node accepts a request, and the application of the key's owner handles
     const owner = pods.findIndex(({ node }) => node.owned(key) !== null);
     expect(new Set(replies)).toEqual(new Set([`200 ${"abc"[owner]} ${key}`]));
   }
-}, 30_000);
+});
 
 test("a node whose service does not answer for 5 s warns once, and refuses to share a port", async () => {
   const store = `sqlite:${await temporaryFolder()}/test.db`;
@@ -71,4 +78,4 @@ test("a node whose service does not answer for 5 s warns once, and refuses to sh
   expect(silent()).toEqual([
     `the service at ${service} does not answer: this node owns no keys until it does`,
   ]);
-}, 30_000);
+});

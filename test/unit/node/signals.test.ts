@@ -1,16 +1,24 @@
 import { expect, test } from "bun:test";
-import { LONG } from "../../kit/long.ts";
 import { describeUnless, missingTools } from "../../kit/root.ts";
 import { inFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { freePort, freePortRange } from "../../kit/ports.ts";
 import { Hedgerow } from "../../../src/index.ts";
+import {
+  conclusively,
+  describeTimed,
+  expectWithin,
+  realTimeTests,
+  Stopwatch,
+} from "../../kit/real-time.ts";
 import { LEADS, Program, programSource, RESIGNED } from "./program-kit.ts";
 
 const NEXT_LEADER_MS = 500;
 const AT_ONCE_MS = 1_000;
 /** The terminal and `bun run` may both send one Ctrl-C: a second signal counts after this time. */
 const SECOND_SIGNAL_MS = 600;
+
+const testInRealTime = realTimeTests(60_000);
 
 const SERVING = "await using node = await start(); await new Promise(() => {});";
 
@@ -23,23 +31,24 @@ async function endLeader(signal: NodeJS.Signals, body = SERVING, ready = LEADS) 
       store: `sqlite:${folder}/cluster.db`,
       address: `127.0.0.1:${freePort()}`,
       tls: "none",
-      lease: "30s",
+      lease: "60s",
     });
-    const sentAt = performance.now();
+    const stopwatch = new Stopwatch();
     program.child.kill(signal);
     await until("the next leader", () => next.isLeader);
-    const leaderlessMs = performance.now() - sentAt;
-    return { end: await program.end(), leaderlessMs, output: program.output };
+    const leaderless = stopwatch.read();
+    return { end: await program.end(), leaderless, output: program.output };
   });
 }
 
 test.each(["SIGTERM", "SIGINT", "SIGHUP"] as const)(
   "%s ends a leading program, then another node leads at once",
-  async (signal) => {
-    const { end, leaderlessMs, output } = await endLeader(signal);
-    expect([end, output]).toEqual([signal, `${LEADS}\n${RESIGNED}\n`]);
-    expect(leaderlessMs).toBeLessThan(NEXT_LEADER_MS);
-  },
+  (signal) =>
+    conclusively(async () => {
+      const { end, leaderless, output } = await endLeader(signal);
+      expect([end, output]).toEqual([signal, `${LEADS}\n${RESIGNED}\n`]);
+      expectWithin("the next leader", leaderless, NEXT_LEADER_MS);
+    }),
 );
 
 const WAITS_FOR_LOCK = `const node = await start();
@@ -50,11 +59,13 @@ const WAITS_FOR_LOCK = `const node = await start();
 test.each([
   ["no handler", `${WAITS_FOR_LOCK};`, "SIGTERM"],
   ["a handler that ends the process", `${WAITS_FOR_LOCK}.catch(() => process.exit(3));`, 3],
-])("a call that the stop fails has %s, then the lease is released", async (_, body, expected) => {
-  const { end, leaderlessMs, output } = await endLeader("SIGTERM", body, "waits");
-  expect([end, output]).toEqual([expected, `${LEADS}\nwaits\n${RESIGNED}\n`]);
-  expect(leaderlessMs).toBeLessThan(NEXT_LEADER_MS);
-});
+])("a call that the stop fails has %s, then the lease is released", (_, body, expected) =>
+  conclusively(async () => {
+    const { end, leaderless, output } = await endLeader("SIGTERM", body, "waits");
+    expect([end, output]).toEqual([expected, `${LEADS}\nwaits\n${RESIGNED}\n`]);
+    expectWithin("the next leader", leaderless, NEXT_LEADER_MS);
+  }),
+);
 
 test("with the package signal-exit, the node stops and its callback runs", async () => {
   const library = Bun.resolveSync("signal-exit", import.meta.dir);
@@ -98,30 +109,33 @@ test("SIGTERM for a program with two nodes stops both", () =>
 /** A stop that never ends. */
 const HANGS = "const node = await start(); node.stop = () => new Promise(() => {});";
 
-test("a second signal ends a program with a hanging stop at once", () =>
+testInRealTime("a second signal ends a program with a hanging stop at once", () =>
   inFolder(async (folder) => {
     await using program = await Program.run(folder, programSource(HANGS));
     await program.printed(LEADS);
     program.child.kill("SIGTERM");
     await Bun.sleep(SECOND_SIGNAL_MS);
     expect(program.child.exitCode).toBeNull();
-    const sentAt = performance.now();
+    const stopwatch = new Stopwatch();
     program.child.kill("SIGINT");
     expect(await program.end()).toBe("SIGINT");
-    expect(performance.now() - sentAt).toBeLessThan(AT_ONCE_MS);
-  }));
+    expectWithin("the end", stopwatch.read(), AT_ONCE_MS);
+  }),
+);
 
-if (LONG) {
-  test("with a hanging stop, the signal ends the program after 8 s", () =>
+describeTimed("the limit of a stop", () => {
+  testInRealTime("with a hanging stop, the signal ends the program after 8 s", () =>
     inFolder(async (folder) => {
       await using program = await Program.run(folder, programSource(HANGS));
       await program.printed(LEADS);
-      const sentAt = performance.now();
+      const stopwatch = new Stopwatch();
       program.child.kill("SIGTERM");
       expect(await program.end()).toBe("SIGTERM");
-      expect(Math.round((performance.now() - sentAt) / 1_000)).toBe(8);
-    }));
-}
+      expect(stopwatch.read().ms).toBeGreaterThan(7_500);
+      expectWithin("the end", stopwatch.read(), 8_500);
+    }),
+  );
+});
 
 test.each([
   ["ends the program at once", "await start();", "SIGTERM"],
@@ -136,24 +150,26 @@ test.each([
     0,
   ],
 ])("a program waits for its store: SIGTERM %s", (_, body, expected) =>
-  inFolder(async (folder) => {
-    const { promise: awaited, resolve } = Promise.withResolvers<void>();
-    const socket = { data: () => resolve() };
-    using store = Bun.listen({ hostname: "127.0.0.1", port: 0, socket });
-    const env = {
-      STORE: "spanner:projects/p/instances/inst/databases/data",
-      SPANNER_EMULATOR_HOST: `127.0.0.1:${store.port}`,
-    };
-    await using program = await Program.run(folder, programSource(body), { env });
-    await awaited;
-    const sentAt = performance.now();
-    program.child.kill("SIGTERM");
-    expect([await program.end(), program.output]).toEqual([
-      expected,
-      expected === 0 ? "canceled\n" : "",
-    ]);
-    expect(performance.now() - sentAt).toBeLessThan(AT_ONCE_MS);
-  }),
+  conclusively(() =>
+    inFolder(async (folder) => {
+      const { promise: awaited, resolve } = Promise.withResolvers<void>();
+      const socket = { data: () => resolve() };
+      using store = Bun.listen({ hostname: "127.0.0.1", port: 0, socket });
+      const env = {
+        STORE: "spanner:projects/p/instances/inst/databases/data",
+        SPANNER_EMULATOR_HOST: `127.0.0.1:${store.port}`,
+      };
+      await using program = await Program.run(folder, programSource(body), { env });
+      await awaited;
+      const stopwatch = new Stopwatch();
+      program.child.kill("SIGTERM");
+      expect([await program.end(), program.output]).toEqual([
+        expected,
+        expected === 0 ? "canceled\n" : "",
+      ]);
+      expectWithin("the end", stopwatch.read(), AT_ONCE_MS);
+    }),
+  ),
 );
 
 describeUnless(missingTools("unshare"), "a program as process 1", () => {

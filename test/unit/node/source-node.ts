@@ -30,19 +30,15 @@ export function startNode(folder: string, options: SourceNodeOptions = {}): Node
 export async function clusterOf(...expected: Node[]): Promise<Node> {
   const addresses = expected.map(({ address }) => address).sort();
   let leader: Node | undefined;
-  await until(
-    `a cluster of ${addresses}`,
-    async () => {
-      const seen = await Promise.all(expected.map((node) => node.status()));
-      leader = expected.find((_, i) => seen[i]?.isLeader);
-      return seen.every(
-        (status) =>
-          status?.leader === leader?.address &&
-          Bun.deepEquals(status?.members?.map(({ address }) => address).sort(), addresses),
-      );
-    },
-    20_000,
-  ).catch((error: Error) => {
+  await until(`a cluster of ${addresses}`, async () => {
+    const seen = await Promise.all(expected.map((node) => node.status()));
+    leader = expected.find((_, i) => seen[i]?.isLeader);
+    return seen.every(
+      (status) =>
+        status?.leader === leader?.address &&
+        Bun.deepEquals(status?.members?.map(({ address }) => address).sort(), addresses),
+    );
+  }).catch((error: Error) => {
     throw new Error([error.message, ...expected.map(({ stderr }) => stderr)].join("\n"));
   });
   return leader as Node;

@@ -7,6 +7,7 @@ import { atEnd } from "../../kit/at-end.ts";
 import { inFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { loneApi } from "../../kit/http/lone-api.ts";
+import { LONG_LEASE } from "../../kit/started.ts";
 
 /** Runs `use` with a node that leads its own cluster. */
 export function withNode(
@@ -15,7 +16,12 @@ export function withNode(
 ): Promise<void> {
   return inFolder(async (folder) => {
     const store = `sqlite:${join(folder, "hedgerow.db")}`;
-    await using node = await Hedgerow.start({ store, network: memoryNetwork(), ...options });
+    await using node = await Hedgerow.start({
+      store,
+      network: memoryNetwork(),
+      ...LONG_LEASE,
+      ...options,
+    });
     await until("the node leads", () => node.isLeader);
     await use(node);
   });

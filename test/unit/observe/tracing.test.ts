@@ -5,6 +5,7 @@ import { inFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { RecordingLogger } from "../../kit/rpc/nodes.ts";
 import { Collector, type Span } from "../../kit/observe/collector.ts";
+import { expectWithin, realTimeTests, Stopwatch } from "../../kit/real-time.ts";
 import { putOverHttp, withNode } from "./tracing-kit.ts";
 
 const named = (spans: readonly Span[], name: string) => spans.filter((span) => span.name === name);
@@ -66,20 +67,23 @@ test("a client's trace is continued, unless the client does not record it", asyn
   expect(puts.map((put) => put.traceId === traceId)).toEqual([true, false]);
 });
 
-test("a collector that does not answer delays no call, and a stop by two seconds at most", async () => {
-  using silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
-  const logger = new RecordingLogger();
-  let stoppedAt = 0;
-  await withNode({ otlpEndpoint: `http://127.0.0.1:${silent.port}`, logger }, async (node) => {
-    await node.put("key", "value");
-    await Bun.sleep(1_100); // an export is in progress
-    const startedAt = performance.now();
-    await node.put("key", "value");
-    expect(performance.now() - startedAt).toBeLessThan(1_000);
-    stoppedAt = performance.now();
-  });
-  expect(performance.now() - stoppedAt).toBeLessThan(4_000);
-});
+realTimeTests(60_000)(
+  "a collector that does not answer delays no call, and a stop by two seconds at most",
+  async () => {
+    using silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
+    const logger = new RecordingLogger();
+    let stopwatch = new Stopwatch();
+    await withNode({ otlpEndpoint: `http://127.0.0.1:${silent.port}`, logger }, async (node) => {
+      await node.put("key", "value");
+      await Bun.sleep(1_100); // an export is in progress
+      stopwatch = new Stopwatch();
+      await node.put("key", "value");
+      expectWithin("the put", stopwatch.read(), 1_000);
+      stopwatch = new Stopwatch();
+    });
+    expectWithin("the stop", stopwatch.read(), 4_000);
+  },
+);
 
 /** Names of spans, each with its children: `a(b, c)`. */
 function outline(spans: readonly Span[], parentId?: string): string {
@@ -138,4 +142,4 @@ test("a stream, its opening, and the calls of its input and handler are one trac
     `stream_to_leader(leader stream(${read}), open leader stream)`,
   ]);
   expect(spans.filter(({ status }) => status?.code === 2)).toEqual([]);
-}, 30_000);
+});

@@ -212,7 +212,6 @@ test.each(SECURE)(
     connection.close();
     await until("both ends close", () => server.open() === 0 && events.closes === 1);
   },
-  90_000,
 );
 
 test.each(SECURE)("a waiting write ends when either side closes (TLS %p)", async (secure) => {

@@ -52,12 +52,12 @@ test("at a stop, calls in progress finish, and later ones are not executed", asy
     await gate.promise;
     return { data };
   });
-  const { listener, clients, address } = pair({ secure: true, routes: [route], graceMs: 5_000 });
+  const { listener, clients, address } = pair({ secure: true, routes: [route], graceMs: 60_000 });
   const calls = [1, 2, 3].map(() => clients.unary(address, deliver, { data: bytes("x") }));
   await until("all calls run", () => running === 3);
   const stopped = listener.stop();
   expect(listener.stop()).toBe(stopped);
-  const late = failureOf(clients.unary(address, deliver, {}, { timeoutMs: 2_000 }));
+  const late = failureOf(clients.unary(address, deliver, {}, { timeoutMs: 30_000 }));
   expect(await late).toMatchObject({ code: "unavailable" });
   gate.resolve();
   expect(await Promise.all(calls)).toHaveLength(3);

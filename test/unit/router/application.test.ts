@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { Application } from "../../../src/router/application.ts";
-import { systemRuntime } from "../../../src/runtime/system.ts";
 import { expectCode } from "../../kit/errors.ts";
+import { stallFreeClock } from "../../kit/manual-clock.ts";
 
 const LISTENER = `
   const { port } = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
@@ -23,10 +23,11 @@ test("a stopped application with a full connection queue is unavailable in time"
   // Connections are refused silently once the queue of the listener is full.
   void fill().catch(() => {});
   for (let count = -1; count < sockets.length; await Bun.sleep(200)) count = sockets.length;
-  const application = new Application(systemRuntime().clock, { host: "127.0.0.1", port });
-  const begunAt = performance.now();
+  const clock = stallFreeClock();
+  const application = new Application(clock, { host: "127.0.0.1", port });
+  const begunAt = clock.now();
   await expectCode(application.connect(), "unavailable");
-  expect(performance.now() - begunAt).toBeLessThan(3_000);
+  expect(clock.now() - begunAt).toBeLessThan(3_000);
   for (const socket of sockets) socket.terminate();
   child.kill("SIGKILL");
 });

@@ -58,7 +58,7 @@ test.each(WAYS)(
       stream.pause();
       stream.send({ content: [[":scheme", "http"], ...head("/endless")], isLast: true });
     }
-    await until(() => stalled.some(({ isClosed }) => isClosed), 10_000);
+    await until(() => stalled.some(({ isClosed }) => isClosed));
     expect(warnings[0]).toStartWith("the route's buffers are full");
     other.sendData("hello");
     other.sendEnd();
@@ -102,7 +102,7 @@ test.each(
       pipe.pause();
       pipe.write(Buffer.from(`GET / HTTP/1.1\r\nhost: a\r\nx-shard-key: ${key}\r\n${upgrade}\r\n`));
     }
-    await until(() => senders.some(({ isClosed }) => isClosed), 10_000);
+    await until(() => senders.some(({ isClosed }) => isClosed));
     await untilStill(() => senders.filter(({ isClosed }) => isClosed).length);
     expect(warnings[0]).toStartWith("the route's buffers are full");
     idle.sendHead(

@@ -1,4 +1,3 @@
-import { expect } from "bun:test";
 import { createServer, type RequestListener } from "node:http";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
@@ -9,6 +8,7 @@ import { Router, type RouterOptions } from "../../../src/router/router.ts";
 import { MemoryDatabase } from "../../kit/memory-store/database.ts";
 import { atEnd, listen, peers, runtime } from "../../kit/rpc/nodes.ts";
 import { freePort } from "../../kit/ports.ts";
+import { until } from "../../kit/wait.ts";
 
 const SHARDS = 31;
 
@@ -38,7 +38,7 @@ export class RoutedCluster {
       peers: clients,
       store: this.#database.connect(),
       lockName: "app",
-      timing: leaseTiming(2_000),
+      timing: leaseTiming(60_000),
       address,
       endpoint: null,
       incarnation: this.nodes.length + 1,
@@ -79,7 +79,7 @@ export class RoutedCluster {
   /** Resolves once each node has its share of the keys. */
   async settled(): Promise<void> {
     const shards = Array.from({ length: SHARDS }, (_, shard) => shard);
-    for (let waits = 0; waits < 500; waits++) {
+    await until("each node has its shards", () => {
       const holders = shards.map((shard) =>
         this.nodes.find(({ owners: { shardHolder } }) => shardHolder.claim(shard) !== null),
       );
@@ -89,10 +89,8 @@ export class RoutedCluster {
           return owner !== undefined && owner === holders[shard]?.address;
         }),
       );
-      if (isAgreed && new Set(holders).size === this.nodes.length) return;
-      await Bun.sleep(10);
-    }
-    expect.unreachable("some node has no shards");
+      return isAgreed && new Set(holders).size === this.nodes.length;
+    });
   }
 
   /** A key that this node owns. */

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import * as grpc from "@grpc/grpc-js";
-import { atEnd } from "../../kit/rpc/nodes.ts";
+import { atEnd, runtime } from "../../kit/rpc/nodes.ts";
+import { stallFreeClock } from "../../kit/manual-clock.ts";
 import { type RoutedNode, twoNodes } from "./cluster.ts";
 
 const bytes = {
@@ -115,7 +116,8 @@ test("gRPC calls reach the owner of the key in their metadata, with trailers, er
 });
 
 test("a watch ends with UNAVAILABLE when its key moves, and the next one finds the new owner", async () => {
-  const { cluster, a, b } = await startTwo({ drainMs: 50 });
+  const clock = stallFreeClock();
+  const { cluster, a, b } = await startTwo({ drainMs: 50, runtime: { ...runtime, clock } });
   const key = cluster.keyOf(a);
   const watch = async (node: RoutedNode) => {
     const call = connect(node, key).watch("x");
@@ -125,11 +127,11 @@ test("a watch ends with UNAVAILABLE when its key moves, and the next one finds t
   };
   const before = await Promise.all([a, b].map(watch));
   expect(before.map(({ first }) => first)).toEqual(["a x", "a x"]);
-  const start = performance.now();
+  const start = clock.now();
   await a.owners.participate(false);
   for (const { ended } of before) expect((await ended).code).toBe(grpc.status.UNAVAILABLE);
   const after = await Promise.all([a, b].map(watch));
   expect(after.map(({ first }) => first)).toEqual(["b x", "b x"]);
-  expect(performance.now() - start).toBeLessThan(900);
+  expect(clock.now() - start).toBeLessThan(900);
   for (const { call } of after) call.cancel();
 });

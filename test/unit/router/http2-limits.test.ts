@@ -73,6 +73,6 @@ test("a client that resets thousands of unanswered streams must reconnect, and k
   const kept = open();
   await until(() => connection.hasCapacity);
   for (let i = 0; i < 5_000; i++) open().reset(CODE.cancel);
-  await until(() => !connection.hasCapacity, 10_000);
+  await until(() => !connection.hasCapacity);
   expect(kept.isClosed).toBe(false);
 });

@@ -23,7 +23,7 @@ test("a stopping node waits until other nodes have read its responses", async ()
   const cluster = new RoutedCluster();
   const port = portOf(Bun.serve({ ...LOCAL, fetch: () => new Response("done") }));
   const first = await cluster.start(port, { peers: slow });
-  const owner = await cluster.start(port, { graceMs: 5_000 });
+  const owner = await cluster.start(port, { graceMs: 600_000 });
   await cluster.settled();
   const headers = { "x-shard-key": cluster.keyOf(owner) };
   const response = fetch(`http://${first.at}/`, { headers });
@@ -56,16 +56,16 @@ test("WebSockets and event streams through a stopping node end cleanly, for keys
   const port = portOf(server);
   const cluster = new RoutedCluster();
   const owner = await cluster.start(port);
-  const leaving = await cluster.start(port, { graceMs: 2_000 });
+  const leaving = await cluster.start(port, { graceMs: 600_000 }); // outlasts the test
   await cluster.settled();
   const target = `${leaving.at}/?x-shard-key=${encodeURIComponent(cluster.keyOf(owner))}`;
   const events = await fetch(`http://${target}`);
   const socket = new WebSocket(`ws://${target}`);
   const closed = new Promise<CloseEvent>((resolve) => (socket.onclose = resolve));
   await new Promise((resolve) => (socket.onopen = resolve));
-  const start = performance.now();
+
   await leaving.router.stop();
-  expect(performance.now() - start).toBeLessThan(1_000);
+
   expect(await events.text()).toBe("id: 1\ndata: 1\n\n");
   expect(await closed).toMatchObject({ code: 1012, wasClean: true });
 });

@@ -31,4 +31,4 @@ test("more streams than the application allows on a connection, and than a link 
     await Promise.all(Array.from({ length: STREAMS }, watch));
   }
   expect([...statuses]).toEqual([200]);
-}, 60_000);
+});

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { EventSource } from "eventsource";
-import { atEnd } from "../../kit/rpc/nodes.ts";
+import { atEnd, runtime } from "../../kit/rpc/nodes.ts";
+import { stallFreeClock } from "../../kit/manual-clock.ts";
 import {
   LOCAL,
   portOf,
@@ -178,15 +179,16 @@ test("a request without a response has a second to end when its key moves, a dow
     }
     response.end();
   });
-  const { cluster, a } = await twoNodes(port);
+  const clock = stallFreeClock();
+  const { cluster, a } = await twoNodes(port, port, { runtime: { ...runtime, clock } });
   const headers = { "x-shard-key": cluster.keyOf(a) };
   const hangs = fetch(`http://${a.at}/hangs`, { method: "POST", headers });
   const download = await fetch(`http://${a.at}/`, { headers });
-  const start = performance.now();
+  const start = clock.now();
   await a.owners.participate(false);
   const response = await hangs;
   expect(response.status).toBe(502);
   expect(await response.text()).toContain("moved");
-  expect(performance.now() - start).toBeWithin(900, 1_800);
+  expect(clock.now() - start).toBeWithin(900, 1_800);
   expect((await download.bytes()).length).toBe(15 * piece.length);
 });

@@ -12,7 +12,7 @@ const MESSAGE_BYTES = 1_000_000;
 const HEAD_BYTES = 10;
 /** Closes a WebSocket with code 1000 and the reason "all". */
 const CLOSE_FRAME = Buffer.from([0x88, 5, 0x03, 0xe8, ...Buffer.from("all")]);
-const MESSAGES = LONG ? 300 : 30;
+const MESSAGES = LONG ? 150 : 30;
 
 test("a slow WebSocket reader gets all data, and the routers buffer little", async () => {
   const message = new Uint8Array(MESSAGE_BYTES).fill(7);

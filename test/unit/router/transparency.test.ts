@@ -5,6 +5,7 @@ import { END, type Stream } from "../../../src/router/http2/stream.ts";
 import type { Pipe } from "../../../src/router/pipe.ts";
 import { LONG } from "../../kit/long.ts";
 import { Prng } from "../../simulation/world/prng.ts";
+import { BASE_SEED } from "../../kit/seeds.ts";
 import { twoNodes } from "./cluster.ts";
 import {
   type Abort,
@@ -20,15 +21,13 @@ import {
 import { until } from "../../kit/wait.ts";
 
 // Random requests go to an application directly, through the owner's router, and through another node's. Client and
-// application must see the same each time. A request depends only on its seed: `SEED=17 bun test FILE` begins with it.
+// application must see the same each time. A request depends only on its seed: `TEST_SEED=17 bun test FILE` begins with it.
 
-const FIRST_SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 1e9));
 /** Among the requests from this seed on, an abort can be taken for an end. */
 const CONTROL_SEED = 1;
-const REQUESTS = LONG ? 3_000 : 120;
-const INTERRUPTED_REQUESTS = LONG ? 100 : 12;
-const TIMEOUT_MS = LONG ? 1_200_000 : 120_000;
-console.log(`SEED=${FIRST_SEED}`);
+const REQUESTS = LONG ? 750 : 120;
+const INTERRUPTED_REQUESTS = LONG ? 50 : 12;
+const TIMEOUT_MS = 600_000;
 
 interface Message {
   readonly head: Fields;
@@ -207,7 +206,7 @@ async function compare(
     const direct = await player.play(plan, player.port, key);
     for (const port of ports) {
       const routed = await player.play(plan, port, key).catch(String);
-      expect(routed, `SEED=${seed} differs`).toEqual(direct);
+      expect(routed, `TEST_SEED=${seed} differs`).toEqual(direct);
     }
   }
 }
@@ -249,7 +248,7 @@ describe.each([...VERSIONS])("%s", (version) => {
     async () => {
       const player = new Player(version);
       const { cluster, a, b } = await twoNodes(player.port);
-      await compare(version, player, [a.router.port, b.router.port], cluster.keyOf(a), FIRST_SEED);
+      await compare(version, player, [a.router.port, b.router.port], cluster.keyOf(a), BASE_SEED);
     },
     TIMEOUT_MS,
   );
@@ -260,7 +259,7 @@ describe.each([...VERSIONS])("%s", (version) => {
       const player = new Player(version);
       const { cluster, a, b } = await twoNodes(player.port, player.port, { drainMs: 50 });
       const key = cluster.keyOf(a);
-      const seeds = Array.from({ length: INTERRUPTED_REQUESTS }, (_, i) => FIRST_SEED + i);
+      const seeds = Array.from({ length: INTERRUPTED_REQUESTS }, (_, i) => BASE_SEED + i);
       const plans = seeds.map((seed) => randomPlan(seed, version, true));
       const breakConnection = (client: Side) => client.abort("reset");
       const direct = await Promise.all(

@@ -23,13 +23,13 @@ test("a called function may remove others", () => {
   expect(called).toEqual(["first"]);
 });
 
-test("the time for thousands of functions on one signal grows linearly", () => {
+test("the processor time for thousands of functions on one signal grows linearly", () => {
   const takes = (count: number) => {
     const { signal } = new AbortController();
-    const begun = performance.now();
+    const before = process.cpuUsage();
     const leave = Array.from({ length: count }, () => onAbort(signal, () => {}));
     for (const each of leave) each();
-    return performance.now() - begun;
+    return process.cpuUsage(before).user / 1e3;
   };
   takes(50_000);
   expect(takes(50_000)).toBeLessThan(1_000); // 10 s or more with one listener per function

@@ -36,8 +36,8 @@ test("the request's body has the bytes, its headers the metadata, and the respon
     "hedgerow-node": "10.0.0.1:8080",
     "hedgerow-token": "1735787045123456",
   });
-  expect(Number(timestamp)).toBeWithin(before, before + 6);
-  expect(Number(timeoutMs)).toBeWithin(4_000, 5_001);
+  expect(Number(timestamp)).toBeWithin(before, Date.now() / 1e3 + 1);
+  expect(Number(timeoutMs)).toBeWithin(60_000 - (Date.now() - before * 1e3) - 1, 60_001);
 });
 
 test("a message to the owner of a key has the key, its lock and its token, all signed", async () => {

@@ -105,7 +105,7 @@ test("loopback addresses bypass the environment's proxy", async () => {
       nodeHeaders: async () => ({ label: "l", node: "n", token: "" }),
     });
     const { signal } = new AbortController();
-    const reply = await callback.handle(new Uint8Array(), { signal, timeoutMs: 5000, id: "", attempt: 1, from: "" });
+    const reply = await callback.handle(new Uint8Array(), { signal, timeoutMs: 60000, id: "", attempt: 1, from: "" });
     console.log(new TextDecoder().decode(reply));
     process.exit(0);`;
   const url = service(() => new Response("direct"));

@@ -128,11 +128,13 @@ for (const { language, needs, command } of EXAMPLES) {
       );
       const children = await Bun.file(`/proc/${outer.pid}/task/${outer.pid}/children`).text();
       process.kill(Number(children), "SIGTERM");
-      const ended = await Promise.race([outer.exited, Bun.sleep(3_000).then(() => "runs on")]);
-      outer.kill("SIGKILL");
-      await outer.exited;
-      await rm(own, { recursive: true });
-      expect(ended).not.toBe("runs on");
+      try {
+        await until("it ends", () => outer.exitCode !== null || outer.signalCode !== null);
+      } finally {
+        outer.kill("SIGKILL");
+        await outer.exited;
+        await rm(own, { recursive: true });
+      }
     });
 
     test("handles several requests at once", async () => {
@@ -141,6 +143,6 @@ for (const { language, needs, command } of EXAMPLES) {
       );
       const texts = (await Promise.all(all)).map((reply) => Buffer.from(reply).toString());
       expect(texts.every((text, i) => text.endsWith(`: ${i}`))).toBe(true);
-    }, 20_000);
+    });
   });
 }

@@ -55,7 +55,7 @@ export function callback(url: URL, replaced: Partial<CallbackOptions> = {}) {
 /** The context that messaging gives a handler. */
 export function context(replaced: Partial<MessageContext> = {}): MessageContext {
   const { signal } = new AbortController();
-  return { signal, timeoutMs: 5_000, id: "ID", attempt: 1, from: "10.0.0.2:8080", ...replaced };
+  return { signal, timeoutMs: 60_000, id: "ID", attempt: 1, from: "10.0.0.2:8080", ...replaced };
 }
 
 export const bytes = (text: string) => new TextEncoder().encode(text);

@@ -14,7 +14,7 @@ async function sidecar(folder: string, url: URL, ...flags: string[]) {
   return { ...node, client: createClient({ addresses: node.url }) };
 }
 
-async function send(client: HedgerowClient, key: string, data: string, timeoutMs = 30_000) {
+async function send(client: HedgerowClient, key: string, data: string, timeoutMs = 60_000) {
   return text((await client.sendToOwner({ key, data: bytes(data) }, { timeoutMs })).data);
 }
 
@@ -43,7 +43,7 @@ test("after --callback-grace the node closes a hung request, and the key's next 
   );
   const { client } = await sidecar(await testFolder(), url, "--callback-grace", "300ms");
   await send(client, "k", "first");
-  expect(await failureOf(send(client, "k", "hang", 200))).toMatchObject({ code: "timeout" });
+  expect(await failureOf(send(client, "k", "hang", 2_000))).toMatchObject({ code: "timeout" });
   expect(await send(client, "k", "next")).toBe("ok");
 });
 
@@ -70,7 +70,7 @@ test("200 slow keys delay no other key, also if all are sent through another nod
   const [another = "", ...others] = keys;
   for (const key of keys) await send(client, key, "x"); // waits for the hand-over
   const slow = others.map((key) => send(client, key, "hang"));
-  await until("the service has all slow messages", () => hung === slow.length, 15_000);
+  await until("the service has all slow messages", () => hung === slow.length);
   expect(await send(client, another, "x")).toBe("ok");
   release.resolve();
   await Promise.all(slow);

@@ -10,7 +10,7 @@ test.skipIf(process.platform !== "linux")(
   () => {
     using folder = new Folder();
     const child = join(import.meta.dir, "children", "read-much.ts");
-    const totalMb = LONG ? 4_000 : 400;
+    const totalMb = LONG ? 2_000 : 400;
     const { stdout, stderr, exitCode } = Bun.spawnSync([
       process.execPath,
       child,
@@ -22,7 +22,7 @@ test.skipIf(process.platform !== "linux")(
     const { grownMb } = JSON.parse(stdout.toString()) as { grownMb: number };
     expect(grownMb).toBeLessThan(MEMORY_MB + 100);
   },
-  LONG ? 300_000 : 30_000,
+  300_000,
 );
 
 for (const compression of ["none", "zstd"]) {
@@ -37,6 +37,5 @@ for (const compression of ["none", "zstd"]) {
       expect(grownMb).toBeLessThan(80);
       expect(withSingleMb).toBeLessThan(80);
     },
-    90_000,
   );
 }

@@ -12,6 +12,7 @@ import { atEnd } from "../../kit/at-end.ts";
 import { freePort } from "../../kit/ports.ts";
 import { withoutLong } from "../../kit/manual-clock.ts";
 import { Folder } from "../../kit/spill.ts";
+import type { Clock } from "../../../src/runtime/runtime.ts";
 
 export const MB = 1 << 20;
 export const RECORD_BYTES = 1_000;
@@ -23,6 +24,8 @@ export interface NodeSettings {
   readonly compression?: Compression;
   /** Whether timers of a second or more never fire. Default: false. */
   readonly patient?: boolean;
+  /** Default: the system's. */
+  readonly clock?: Clock;
 }
 
 /** Nodes with spill stores in this process, each with its own listener. They stop after the test. */
@@ -118,11 +121,17 @@ export class SpillNode {
 
   constructor(
     { members, notices, folder }: SpillCluster,
-    { patient = false, memoryBytes = 4 * MB, diskBytes = 2 * MB, compression }: NodeSettings,
+    {
+      patient = false,
+      memoryBytes = 4 * MB,
+      diskBytes = 2 * MB,
+      compression,
+      clock: given,
+    }: NodeSettings,
     port = freePort(), // the stores need the address before the listener is open
   ) {
     const runtime = systemRuntime();
-    const clock = patient ? withoutLong(runtime.clock) : runtime.clock;
+    const clock = given ?? (patient ? withoutLong(runtime.clock) : runtime.clock);
     const shared = { clock, logger: silentLogger, cluster: new ClusterId("spill") };
     const address = `127.0.0.1:${port}`;
     this.address = address;

@@ -77,7 +77,7 @@ test("records are in the order of the calls, whatever segment is moved first; al
     ),
     { numRuns: 60 },
   );
-}, 90_000);
+});
 
 /** Fills a store with segments of 4 KiB until two are being sent, and the third is full. */
 async function storeWithTwoMoves(remote: FakeRemoteSegments) {

@@ -3,18 +3,21 @@ import { HedgerowError } from "../../../src/errors.ts";
 import { atEnd } from "../../kit/at-end.ts";
 import { checkAll, fill, outcomeOf, pour, record, untilRejected } from "../../kit/spill.ts";
 import { until } from "../../kit/wait.ts";
+import { stallFreeClock } from "../../kit/manual-clock.ts";
+import { sleep } from "../../../src/runtime/operation.ts";
 import { MB, RECORD_BYTES, SpillCluster, used } from "./nodes.ts";
 
 /** Two nodes, and a store of the first one with these records. The rest of them is on the second node. */
 async function storeOnTwoNodes(records: number, expiryMs?: number) {
-  const cluster = new SpillCluster(2);
+  const clock = stallFreeClock();
+  const cluster = new SpillCluster(2, { clock });
   const { owner, host } = cluster;
   const store = owner.spill.store("a", { expiryMs });
   const writer = store.writer(); // an open writer keeps the store from expiring
   atEnd(() => writer.close());
   await pour(store, 0, records, RECORD_BYTES);
   expect(used(host)).toBeGreaterThan(0);
-  return { cluster, owner, host, store };
+  return { cluster, clock, owner, host, store };
 }
 
 test("records go through all four tiers and come back in order, twice and by index; closing frees them everywhere", async () => {
@@ -87,7 +90,7 @@ test("a host dies: readers and the next write get the range of lost records, and
   // The renewal of the lease fails, so the next append does too.
   const error = await untilRejected(store, "data_lost");
   expect(error.lost?.from).toBe(lost[0]?.[0] as number);
-}, 90_000);
+});
 
 test("a host dies during transfers: segments go to other nodes, and only those stored there are lost", async () => {
   const cluster = new SpillCluster(3);
@@ -98,11 +101,13 @@ test("a host dies during transfers: segments go to other nodes, and only those s
 });
 
 test("the owner dies: its remote segments are freed within the expiry, but not while it lives", async () => {
-  const { owner, host, store } = await storeOnTwoNodes(8_000, 1_500);
-  await Bun.sleep(3_000); // two expiries
+  const { clock, owner, host, store } = await storeOnTwoNodes(8_000, 1_500);
+  await sleep(clock, 3_000); // two expiries
   expect(await checkAll(store, RECORD_BYTES)).toBe(8_000);
   await owner.kill();
-  await until(() => used(host) === 0, 8_000); // the default expiry is 30 s
+  const diedAt = clock.now();
+  await until(() => used(host) === 0);
+  expect(clock.now() - diedAt).toBeLessThan(8_000); // the default expiry is 30 s
   expect(host.spill.host.stores).toBe(0);
 });
 
@@ -138,11 +143,11 @@ test("without a response from the owner's address the lease decides", async () =
 });
 
 test("a host that is wrongly reported as gone keeps its segments and their lease", async () => {
-  const { owner, host, store } = await storeOnTwoNodes(7_000, 1_500);
+  const { clock, owner, host, store } = await storeOnTwoNodes(7_000, 1_500);
   const { asked } = host;
   owner.spill.addressVacated(host.address);
   await until(() => host.asked > asked);
-  await Bun.sleep(3_000); // two expiries
+  await sleep(clock, 3_000); // two expiries
   await pour(store, 7_000, 7_300, RECORD_BYTES); // an append reports lost segments
   expect(await checkAll(store, RECORD_BYTES)).toBe(7_300);
 });

@@ -136,4 +136,4 @@ test("SQLite and memory respond identically to every history of calls, to the mi
     // Shrinking could use up the test's time, and hide the failure.
     { numRuns: 40, interruptAfterTimeLimit: 50_000, markInterruptAsFailure: true },
   );
-}, 60_000);
+});

@@ -72,7 +72,7 @@ test("a key with 100,000 versions is read and written as fast as a small one", a
     expect(await fastestMs(call), what).toBeLessThan(scanMs / 5);
   }
   await store.close();
-}, 90_000);
+});
 
 test("among 100,000 keys, each read by prefix does bounded work", async () => {
   await using world = await sqliteWorld();
@@ -98,4 +98,4 @@ test("among 100,000 keys, each read by prefix does bounded work", async () => {
   expect(await log.changes("none", 0, all)).toEqual({ entries: [], position: 10_000, more: true });
   expect(await log.newest("", 0, null, all)).toEqual({ entries: [], next: "key/004000", at: 0 });
   await store.close();
-}, 90_000);
+});

@@ -20,7 +20,7 @@ function guarded(tls: TlsMaterial | null = cluster.member("server")) {
 
 function callAs(material: TlsMaterial | null, address: string) {
   const clients = peers({ tls: () => material });
-  return clients.unary(address, deliver, { data: bytes("x") }, { timeoutMs: 5_000 });
+  return clients.unary(address, deliver, { data: bytes("x") }, { timeoutMs: 60_000 });
 }
 
 test("outsiders are rejected at the handshake, and reach no handler", async () => {

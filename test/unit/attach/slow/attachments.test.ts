@@ -5,7 +5,7 @@ import { cli } from "../../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../../kit/cli/process-kit.ts";
 import { ANY_PORTS, serve } from "../../../kit/cli/serve-kit.ts";
 import { until } from "../../../kit/wait.ts";
-import { attachingNode, SHARDS, WITH_SHARDS, WITHOUT_STORE } from "./nodes.ts";
+import { attachingNode, EXPIRING, SHARDS, WITH_SHARDS, WITHOUT_STORE } from "./nodes.ts";
 import { apiAt, outcomeOf, RawProcess } from "./raw-process.ts";
 
 test("a node without --attach refuses an attachment, and names the flag", async () => {
@@ -26,10 +26,10 @@ test.each([
 });
 
 test("an attachment has the cluster's terms, and ends when its process stops renewing", async () => {
-  const node = await attachingNode(WITH_SHARDS);
+  const node = await attachingNode([...WITH_SHARDS, ...EXPIRING]);
   const process = await RawProcess.attach(node.url, {});
   const { terms } = process;
-  expect(terms).toMatchObject({ node: node.peer, shards: SHARDS, lease: { seconds: 2n } });
+  expect(terms).toMatchObject({ node: node.peer, shards: SHARDS, lease: { seconds: 6n } });
   const { lock, shard } = await node.api.owner({ key: "k" });
   expect(`${terms.shardLockPrefix}${shard}`).toBe(lock);
   // Heartbeats, for longer than the lease.
@@ -43,7 +43,7 @@ test("an attachment has the cluster's terms, and ends when its process stops ren
   expect(await process.streamEnd).toStartWith("claim_lost");
   expect(await outcomeOf(process.renew())).toStartWith("claim_lost");
   await process.detach(0n);
-}, 30_000);
+});
 
 test("without a store, a process follows the members, and another node refuses its calls", async () => {
   const first = await attachingNode(WITHOUT_STORE);
@@ -63,7 +63,7 @@ test("without a store, a process follows the members, and another node refuses i
 
   const elsewhere = second.api.renewAttachment({ attachment: process.attachment, sequence: 99n });
   expect(await outcomeOf(elsewhere)).toMatch(/^wrong_node: .*load balancer/);
-}, 30_000);
+});
 
 test.each([
   ["ring:3", () => ring(3)],
@@ -83,7 +83,6 @@ test.each([
       expect(found.members).toMatchObject([{ name: expected.owner(key).name }]);
     }
   },
-  30_000,
 );
 
 test("a later stream ends the previous one, and a late one is refused", async () => {
@@ -97,10 +96,10 @@ test("a later stream ends the previous one, and a late one is refused", async ()
   await open(5n);
   expect(await process.streamEnd).toStartWith("conflict");
   expect(await outcomeOf(open(4n))).toStartWith("conflict");
-}, 30_000);
+});
 
 test("a node limits its attachments, and a detach frees one", async () => {
-  const { api } = await attachingNode(["--lease", "1m"]);
+  const { api } = await attachingNode();
   expect(await outcomeOf(api.attach({ process: "x".repeat(257) }))).toStartWith("too_large");
   expect(await outcomeOf(api.detach({ attachment: "x" }))).toStartWith("invalid_argument");
   const { attachment } = await api.attach({});
@@ -108,4 +107,4 @@ test("a node limits its attachments, and a detach frees one", async () => {
   expect(await outcomeOf(api.attach({}))).toStartWith("overloaded");
   await api.detach({ attachment });
   expect(await outcomeOf(api.attach({}))).toBe("ok");
-}, 30_000);
+});

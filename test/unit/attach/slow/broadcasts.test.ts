@@ -7,7 +7,9 @@ import { type Api, bytes, LISTENER, outcomeOf, RawProcess, textOf } from "./raw-
 
 /** The reply or error of each node. */
 async function broadcast(api: Api, text = "", onlySendTo: string[] = []): Promise<string[]> {
-  const responses = await Array.fromAsync(api.broadcast({ data: bytes(text), onlySendTo }));
+  const responses = await Array.fromAsync(
+    api.broadcast({ data: bytes(text), onlySendTo }, { timeoutMs: 60_000 }),
+  );
   return responses.map(({ outcome }) =>
     outcome.case === "data" ? textOf(outcome.value) : `error: ${outcome.value}`,
   );
@@ -30,7 +32,7 @@ test("a broadcast reaches every process that handles broadcasts, and the node re
   await second.finish(await second.next(), { case: "failure", value: "no cache" });
   expect(await failed).toEqual(["error: no cache"]);
   expect([other.deliveries, first.gaps, second.gaps]).toEqual([[], 0, 0]);
-}, 30_000);
+});
 
 test("a process without a stream is not waited for, and its next stream reports a gap", async () => {
   const { api, url } = await attachingNode(WITHOUT_STORE);
@@ -42,14 +44,16 @@ test("a process without a stream is not waited for, and its next stream reports 
   expect(await replied).toEqual(["present"]);
   const { value } = await api.watchAttachment({ attachment })[Symbol.asyncIterator]().next();
   expect(value).toMatchObject({ gap: true, deliveries: [] });
-}, 30_000);
+});
 
 test("a process with too many unfinished broadcasts misses the next, and the others get it", async () => {
   const { api, url } = await attachingNode([...WITHOUT_STORE, "--max-message", "64MiB"]);
   const slow = await RawProcess.attach(url, LISTENER);
   const leave = new AbortController();
   const data = new Uint8Array(SERVICE_BOUNDS.waitingBytes);
-  void outcomeOf(Array.fromAsync(api.broadcast({ data }, { signal: leave.signal })));
+  void outcomeOf(
+    Array.fromAsync(api.broadcast({ data }, { signal: leave.signal, timeoutMs: 60_000 })),
+  );
   await slow.next();
   leave.abort();
   const quick = await RawProcess.attach(url, LISTENER);
@@ -58,7 +62,7 @@ test("a process with too many unfinished broadcasts misses the next, and the oth
   expect(await replied).toEqual([expect.stringContaining("1 unfinished broadcasts")]);
   await until(() => slow.gaps === 1);
   expect([slow.deliveries.length, quick.gaps]).toEqual([1, 0]);
-}, 30_000);
+});
 
 test("a broadcast that exceeds the node's limit is a gap for its processes", async () => {
   const node = await attachingNode([...WITHOUT_STORE, "--max-message", "1KiB"]);
@@ -68,7 +72,7 @@ test("a broadcast that exceeds the node's limit is a gap for its processes", asy
     expect.stringMatching(/^error: /),
   ]);
   await until(() => process.gaps > 0);
-}, 30_000);
+});
 
 test("a node that was cut off reports a gap when it is back", async () => {
   const other = await attachingNode(WITHOUT_STORE);
@@ -88,7 +92,7 @@ test("a node that was cut off reports a gap when it is back", async () => {
   expect(process.gaps).toBe(0);
   await command(NODE_COMMANDS.reconnect);
   await until(() => process.gaps > 0);
-}, 60_000);
+});
 
 test("the reply of a late process names the timeout, and no cancellation", async () => {
   const { api, url } = await attachingNode(WITHOUT_STORE);
@@ -96,4 +100,4 @@ test("the reply of a late process names the timeout, and no cancellation", async
   const headers = { "connect-timeout-ms": "500" }; // a deadline for the node alone
   const [reply] = await Array.fromAsync(api.broadcast({}, { headers }));
   expect(reply?.outcome.value).toMatch(/not done within \d+ ms/);
-}, 30_000);
+});

@@ -15,4 +15,4 @@ test("dev --attach names the addresses to attach to, and shows each node's proce
   expect(dev.stdout).toMatch(/^node 2 .* attached: none$/m);
   await RawProcess.attach(urls[1] ?? "", LEADER, "web/1");
   await until(() => /^node 2 .* attached: web\/1 \(leadership\)$/m.test(dev.stdout));
-}, 60_000);
+});

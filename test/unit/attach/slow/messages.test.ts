@@ -3,7 +3,7 @@ import { DeliveryKind } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { testFolder } from "../../../kit/cli/process-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
 import { LATE_REFUSAL, until } from "../../../kit/wait.ts";
-import { attachingNode, SHARDS, WITH_SHARDS } from "./nodes.ts";
+import { attachingNode, EXPIRING, SHARDS, WITH_SHARDS } from "./nodes.ts";
 import {
   type Api,
   apiAt,
@@ -48,7 +48,7 @@ test("a message from any node reaches the process that leads or owns, and its re
   expect(sent.timeoutMs).toBeWithin(1, 20_001);
   await process.finish(sent, { case: "failure", value: "x".repeat(600) });
   expect(await toLeader).toBe(`handler_failed: ${"x".repeat(500)}`);
-}, 60_000);
+});
 
 test("without a process, messages fail with unavailable, and streams get no built-in reply", async () => {
   const { api, url } = await attachingNode(WITH_SHARDS);
@@ -62,7 +62,7 @@ test("without a process, messages fail with unavailable, and streams get no buil
     501,
     expect.stringContaining("no stream handler"),
   ]);
-}, 30_000);
+});
 
 test("a message waits until its process has a stream, and goes out again after a refusal", async () => {
   const node = await attachingNode(WITH_SHARDS);
@@ -79,7 +79,7 @@ test("a message waits until its process has a stream, and goes out again after a
   expect([again.id, again.attempt]).toEqual([refused.id, refused.attempt + 1]);
   await process.reply(again, "done");
   expect(textOf((await reply).data)).toBe("done");
-}, 30_000);
+});
 
 test("a process gets no message under a grant that it has not listed", async () => {
   const { api, url } = await attachingNode();
@@ -93,14 +93,14 @@ test("a process gets no message under a grant that it has not listed", async () 
   process.appliesResponses = true;
   await process.reply(await process.next(), "");
   expect(await sent).toBe("ok");
-}, 30_000);
+});
 
 test("an active process without the handler gives no_handler", async () => {
   const { api, url } = await attachingNode(WITH_SHARDS);
   await RawProcess.attach(url, { leads: true, owns: true }, "worker");
   expect(await outcomeOf(api.send({}))).toMatch(/^no_handler: .*"worker".*onSend/);
   expect(await outcomeOf(ask(api, "k", ""))).toMatch(/^no_handler: .*"worker".*onKey/);
-}, 30_000);
+});
 
 test("a key keeps its turn until the result, even after its sender has left, and delays no other key", async () => {
   const { api, process } = await owningNode();
@@ -120,7 +120,7 @@ test("a key keeps its turn until the result, even after its sender has left, and
   await process.reply(first, "repeated");
   await process.reply(await process.next(), "second");
   expect(await second).toBe("second");
-}, 30_000);
+});
 
 test("a new stream repeats the cancellations, and only the deliveries after `received`", async () => {
   const { api, process } = await owningNode();
@@ -142,10 +142,10 @@ test("a new stream repeats the cancellations, and only the deliveries after `rec
   await process.reply(again, "2");
   expect(await Promise.all(replies)).toEqual(["1", "2"]);
   expect(process.deliveries).toHaveLength(4);
-}, 30_000);
+});
 
 test("a lost process gives outcome_unknown, and the next process gets only what the first never accepted", async () => {
-  const { api, url, process } = await owningNode();
+  const { api, url, process } = await owningNode(EXPIRING);
   const standby = await RawProcess.attach(url, OWNER);
   const accepted = outcomeOf(ask(api, "accepted", ""));
   const { number } = await process.next();
@@ -161,7 +161,7 @@ test("a lost process gives outcome_unknown, and the next process gets only what 
   standby.crash();
   expect(await inCrash).toStartWith("outcome_unknown");
   expect(standby.deliveries.map(({ key }) => key)).toEqual(["missed", "crash"]);
-}, 30_000);
+});
 
 test("a handler's message to its own key waits for the handler, and names the cycle if that never ends", async () => {
   const { api, process } = await owningNode();
@@ -174,7 +174,7 @@ test("a handler's message to its own key waits for the handler, and names the cy
   await process.reply(running, "1");
   await process.reply(await process.next(), "2");
   expect([await first, textOf((await notAwaited).data)]).toEqual(["1", "2"]);
-}, 30_000);
+});
 
 test("a process gets 256 messages at once, and the others when it has finished some", async () => {
   const grpc = `127.0.0.1:${freePort()}`;
@@ -189,7 +189,7 @@ test("a process gets 256 messages at once, and the others when it has finished s
     await process.reply(delivery, delivery.key);
   }
   expect(await Promise.all(replies)).toEqual(replies.map((_, i) => `k${i}`));
-}, 30_000);
+});
 
 test("a delivery carries the trace of its sender", async () => {
   using collector = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => Response.json({}) });
@@ -197,4 +197,4 @@ test("a delivery carries the trace of its sender", async () => {
   const trace = "4bf92f3577b34da6a3ce929d0e0e4736";
   void outcomeOf(ask(apiAt(url, { traceparent: `00-${trace}-00f067aa0ba902b7-01` }), "k", ""));
   expect((await process.next()).traceparent).toStartWith(`00-${trace}-`);
-}, 30_000);
+});

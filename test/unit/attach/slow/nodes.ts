@@ -4,6 +4,8 @@ import { type Api, apiAt } from "./raw-process.ts";
 
 export const SHARDS = 7;
 export const WITH_SHARDS = ["--shards", `${SHARDS}`];
+/** For a test that waits for an attachment to expire. Other attachments outlast a stall of 5 s. */
+export const EXPIRING = ["--lease", "6s"];
 export const WITHOUT_STORE = ["--store", "none", "--tls", "none"];
 
 export interface AttachingNode extends ServedNode {

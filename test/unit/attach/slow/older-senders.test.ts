@@ -7,6 +7,8 @@ import { until } from "../../../kit/wait.ts";
 import { attachingNode, WITH_SHARDS } from "./nodes.ts";
 import { apiAt, LEADER, LISTENER, OWNER, outcomeOf, RawProcess, textOf } from "./raw-process.ts";
 
+const PATIENT = { timeoutMs: 60_000 };
+
 /** A leading process, and a node of the release in its cluster. */
 async function besideRelease(release: Release, flags: readonly string[]) {
   const folder = await testFolder();
@@ -24,17 +26,16 @@ test.each([RELEASE_3CA1CB9, RELEASE_57A2479A])(
   async (release) => {
     const { node, attached, older } = await besideRelease(release, []);
     expect(await outcomeOf(older.attach({}))).toContain("nothing is served");
-    const sent = older.send({});
+    const sent = older.send({}, PATIENT);
     const delivery = await attached.next();
     expect(delivery).toMatchObject({ id: expect.stringMatching(/./), attempt: 1 });
     await attached.reply(delivery, "leader");
     expect(textOf((await sent).data)).toBe("leader");
 
-    const replies = Array.fromAsync(older.broadcast({ onlySendTo: [node.peer] }));
+    const replies = Array.fromAsync(older.broadcast({ onlySendTo: [node.peer] }, PATIENT));
     await attached.reply(await attached.next(), "");
     expect(await replies).toMatchObject([{ node: node.peer, outcome: { case: "data" } }]);
   },
-  60_000,
 );
 
 test("a message from a node of 57a2479a reaches the process that owns its key, also after a refusal", async () => {
@@ -45,8 +46,8 @@ test("a message from a node of 57a2479a reaches the process that owns its key, a
     const candidate = `k${tried++}`;
     return (await older.owner({ key: candidate })).owner === node.peer ? candidate : null;
   });
-  const sent = older.sendToOwner({ key });
+  const sent = older.sendToOwner({ key }, PATIENT);
   await attached.finish(await attached.next(), { case: "refused", value: true });
   await attached.reply(await attached.next(), "owner");
   expect(textOf((await sent).data)).toBe("owner");
-}, 60_000);
+});

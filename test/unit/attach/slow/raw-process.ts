@@ -67,6 +67,7 @@ export class RawProcess {
   #streams = 0n;
   #stream = new AbortController();
   #taken = 0;
+  #renewal: Promise<unknown> | null = null;
   #renewing: ReturnType<typeof setInterval> | undefined;
 
   private constructor(
@@ -84,7 +85,9 @@ export class RawProcess {
     atEnd(() => process.crash());
     await process.renew();
     // Tests that end the attachment or the node make renewals fail.
-    process.#renewing = setInterval(() => void outcomeOf(process.renew()), RENEW_EVERY_MS);
+    process.#renewing = setInterval(() => {
+      if (process.#renewal === null) void outcomeOf(process.renew());
+    }, RENEW_EVERY_MS);
     await process.watch(0n);
     return process;
   }
@@ -101,12 +104,20 @@ export class RawProcess {
     return this.responses.filter(({ gap }) => gap).length;
   }
 
+  /** Renews after the renewal in progress, since the node refuses one that a later one has overtaken. */
   async renew(): Promise<void> {
+    while (this.#renewal !== null) await this.#renewal;
+    const renewal = this.#sendRenewal();
+    this.#renewal = outcomeOf(renewal).finally(() => (this.#renewal = null));
+    await renewal;
+  }
+
+  async #sendRenewal(): Promise<void> {
     const sequence = ++this.#sequence;
     const { attachment, roles, inUse = this.held } = this;
     const request = { attachment, sequence, applied: this.#applied, roles };
     const { held } = await this.api.renewAttachment({ ...request, ...(inUse && { inUse }) });
-    if (sequence < this.#applied || !this.appliesResponses) return;
+    if (!this.appliesResponses) return;
     this.#applied = sequence;
     this.held = held;
   }

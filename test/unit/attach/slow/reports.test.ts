@@ -8,12 +8,19 @@ import { serve } from "../../../kit/cli/serve-kit.ts";
 import { parseExposition, sampleOf } from "../../../kit/observe/exposition.ts";
 import { RELEASE_3CA1CB9, RELEASE_57A2479A } from "../../../kit/released.ts";
 import { until } from "../../../kit/wait.ts";
-import { attachingNode, SHARDS, WITH_SHARDS, WITHOUT_STORE } from "./nodes.ts";
+import { attachingNode, EXPIRING, SHARDS, WITH_SHARDS, WITHOUT_STORE } from "./nodes.ts";
 import { apiAt, LEADER, LISTENER, OWNER, RawProcess } from "./raw-process.ts";
 
 const status = async (url: string, ...flags: string[]) =>
   (await cli(["status", "--server", url, ...flags])).stdout;
 const reportAt = async (url: string) => JSON.parse(await status(url, "--json")).attach;
+/** The reported nodes, once all have responded. A node has only a second for that. */
+const nodesAt = (url: string) =>
+  until("all nodes respond", async () => {
+    const nodes: object[] | undefined = (await reportAt(url))?.nodes;
+    return nodes?.every((node) => !("error" in node)) ? nodes : null;
+  });
+
 const untilMembers = (url: string, count: number) =>
   until(`${count} members`, async () => (await apiAt(url).status({})).members.length === count);
 
@@ -45,8 +52,11 @@ test("status at any member lists the processes of each node with --attach, and t
     { address: busy.peer, processes },
     { address: empty.peer, processes: [] },
   ].toSorted((a, b) => (a.address < b.address ? -1 : 1));
-  expect((await reportAt(plain.url)).nodes).toEqual(nodes);
-  const text = (await status(plain.url)).replace(/ {2,}/g, "|");
+  expect(await nodesAt(plain.url)).toEqual(nodes);
+  const text = await until("all nodes respond", async () => {
+    const printed = (await status(plain.url)).replace(/ {2,}/g, "|");
+    return printed.includes("|web/1|") && printed.includes("|none|") ? printed : null;
+  });
   expect(text).toContain("\nNODE|PROCESS|ACTIVE FOR|STANDBY FOR\n");
   expect(text).toContain(`\n${busy.peer}|web/1|leadership, broadcasts|-\n`);
   expect(text).toContain(`\n${busy.peer}|web/2\\n|keys|leadership\n`);
@@ -54,13 +64,13 @@ test("status at any member lists the processes of each node with --attach, and t
 
   // Opens the link between both nodes. A call that was never sent may fail with `unavailable` instead.
   await untilMembers(busy.url, 3);
-  expect((await reportAt(busy.url)).nodes).toEqual(nodes);
+  expect(await nodesAt(busy.url)).toEqual(nodes);
   empty.process.child.kill("SIGSTOP");
   expect((await reportAt(busy.url)).nodes).toContainEqual({
     address: empty.peer,
     error: "timeout",
   });
-}, 60_000);
+});
 
 test.each([RELEASE_3CA1CB9, RELEASE_57A2479A])(
   "a member of $name counts as one without --attach",
@@ -70,10 +80,9 @@ test.each([RELEASE_3CA1CB9, RELEASE_57A2479A])(
     const node = await attachingNode([], folder);
     const older = await serve(folder, [], [process.execPath, main]);
     await untilMembers(node.url, 2);
-    expect((await reportAt(node.url)).nodes).toEqual([{ address: node.peer, processes: [] }]);
+    expect(await nodesAt(node.url)).toEqual([{ address: node.peer, processes: [] }]);
     expect(await reportAt(older.url)).toBeUndefined();
   },
-  60_000,
 );
 
 test("doctor names the fix for a node without a process, and for keys without an owner", async () => {
@@ -114,7 +123,7 @@ test("doctor compares the onSend of an attached process with the callback of ano
 });
 
 test("the metrics count a crashed process and its grants, but not a detached one", async () => {
-  const { url } = await attachingNode(WITH_SHARDS);
+  const { url } = await attachingNode([...WITH_SHARDS, ...EXPIRING]);
   const measure = async () => {
     const page = parseExposition(await (await fetch(`${url}/metrics`)).text());
     const each = (name: string, label: string, ...values: string[]) =>

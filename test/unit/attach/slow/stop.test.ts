@@ -35,5 +35,4 @@ test.each(["http", "grpc"])(
     expect(await node.process.ended()).toBe(0);
     expect(await process.streamEnd).toStartWith("stopped");
   },
-  60_000,
 );

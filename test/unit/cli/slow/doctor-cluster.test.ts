@@ -13,7 +13,7 @@ import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { until } from "../../../kit/wait.ts";
-import { serve } from "../../../kit/cli/serve-kit.ts";
+import { serve, SHORT_LEASE } from "../../../kit/cli/serve-kit.ts";
 
 const MAIN = PROGRAM.at(-1) as string;
 const FAST_CLOCK = join(import.meta.dir, "../children/fast-clock.ts");
@@ -58,9 +58,9 @@ test("nodes with other settings, clocks and releases are named", async () => {
 
 test("a node with a mistyped lock name: its log and doctor name the other cluster, until that has stopped", async () => {
   const folder = await testFolder();
-  const right = await serve(folder, ["--lock-name", "orders", "--lease", "20s"]);
+  const right = await serve(folder, ["--lock-name", "orders"]);
   await until("the first node leads", async () => (await fetch(`${right.url}/readyz`)).ok);
-  const wrong = await serve(folder, ["--lock-name", "ordres", "--lease", "20s"]);
+  const wrong = await serve(folder, ["--lock-name", "ordres"]);
   await until("the second node leads", async () => (await fetch(`${wrong.url}/readyz`)).ok);
   const other = `the lock table also has the cluster "orders" (leader ${right.peer}), while this one is "ordres": `;
   expect(wrong.process.stderr).toContain(other);
@@ -83,7 +83,8 @@ test("a node with a mistyped lock name: its log and doctor name the other cluste
 
 test("a lease that has not expired is reported with its holder and its end", async () => {
   const folder = await testFolder();
-  const { process } = await serve(folder, ["--lease", "20s"]);
+  const startedAt = performance.now();
+  const { process } = await serve(folder);
   process.child.kill("SIGKILL");
   await process.ended();
   const { stdout, code } = await cli(["doctor", "--store", `sqlite:${folder}/hedgerow.db`]);
@@ -92,12 +93,12 @@ test("a lease that has not expired is reported with its holder and its end", asy
     /FAIL +lease +\S+ held it, no longer renews it, and accepts no connections: wait: another node may take over in (\d+)\.\d s/.exec(
       stdout,
     ) ?? [];
-  expect(Number(seconds)).toBeWithin(5, 15);
+  expect(Number(seconds)).toBeWithin(59 - (performance.now() - startedAt) / 1e3, 61);
 });
 
 test("a stopped node, and a leader that is cut off, are reported with the nodes that reach them", async () => {
   const folder = await testFolder();
-  const flags = ["--stop-with-stdin"];
+  const flags = ["--stop-with-stdin", ...SHORT_LEASE];
   const { process: leader, url, peer: first } = await serve(folder, flags);
   await serve(folder, flags);
   const { process: last, peer: third } = await serve(folder, flags);
@@ -138,7 +139,7 @@ describeWithPostgres("on PostgreSQL", () => {
   test("while the database is away, status gives the reason", async () => {
     await using server = await PostgresServer.start();
     await using proxy = await TcpProxy.before(server.host);
-    const flags = ["--store", server.url.replace(server.host, proxy.host)];
+    const flags = ["--store", server.url.replace(server.host, proxy.host), ...SHORT_LEASE];
     const { url } = await serve(await testFolder(), flags);
     const status = (...more: string[]) => cli(["status", "--server", url, ...more]);
     await until("the node is ready", async () => !(await status()).stdout.includes("not ready"));
@@ -155,7 +156,7 @@ describeWithPostgres("on PostgreSQL", () => {
     await using server = await PostgresServer.start();
     await using proxy = await TcpProxy.before(server.host);
     const folder = await testFolder();
-    const flags = ["--store", server.url.replace(server.host, proxy.host)];
+    const flags = ["--store", server.url.replace(server.host, proxy.host), ...SHORT_LEASE];
     const { url } = await serve(folder, flags);
     await serve(folder, flags);
     await untilMembers(url, 2);

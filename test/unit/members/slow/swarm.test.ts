@@ -24,11 +24,11 @@ test.each([
 
 test("at 1% message loss no member is declared dead", () => {
   expect(falseDeaths({ seed: 2, nodes: 151, timing }, 0.01, 120_000)).toEqual([]);
-}, 60_000);
+});
 
 test("at 10% message loss no member of a small cluster is declared dead", () => {
   expect(falseDeaths({ seed: 2, nodes: 7, timing }, 0.1, 600_000)).toEqual([]);
-}, 60_000);
+});
 
 test("short partitions of one node after another remove no member of five", () => {
   const removals: string[] = [];
@@ -46,7 +46,7 @@ test("short partitions of one node after another remove no member of five", () =
     swarm.pass(6_000);
   }
   expect(removals).toEqual([]);
-}, 120_000);
+});
 
 test("a suspicion whose first messages were all lost is sent again, and refuted", () => {
   for (let seed = 1; seed <= 20; seed++) {
@@ -79,7 +79,7 @@ test("an idle cluster of 151 sends at most 50 B/s per node besides its probes", 
   const traffic = idle({ seed: 4, nodes: 151, timing }, 60_000);
   expect(traffic.besides).toBeLessThanOrEqual(50);
   expect(traffic.probes).toBeLessThan(200);
-}, 60_000);
+});
 
 test("one of three nodes that is cut off is dropped within 6 s, even just after another partition", () => {
   for (let seed = 1; seed <= 20; seed++) {
@@ -96,7 +96,7 @@ test("one of three nodes that is cut off is dropped within 6 s, even just after 
       swarm.pass(1_000 * swarm.prng.next());
     }
   }
-}, 60_000);
+});
 
 test("a restarted node replaces its former incarnation, even if its clock is an hour behind", () => {
   const swarm = runningSwarm(5, 20);

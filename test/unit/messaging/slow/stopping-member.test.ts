@@ -13,4 +13,4 @@ test("a member whose stop interrupts its handler of a broadcast has an error as 
   await began.promise;
   await member.stop();
   expect(await replies).toMatchObject([{ node: member.address, error: { code: "stopped" } }]);
-}, 30_000);
+});

@@ -6,9 +6,12 @@ import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
 import { countBackends, createUser } from "../../../kit/postgres/services.ts";
 import { until, untilStill } from "../../../kit/wait.ts";
-import { startLeader, startNode, untilOneCluster, urlOf } from "./kit.ts";
+import { SHORT_LEASE, startLeader, startNode, untilOneCluster, urlOf } from "./kit.ts";
 import type { Hedgerow } from "../../../../src/hedgerow.ts";
 import { lockRowName } from "../../../../src/lease/row-name.ts";
+
+/** The lease of tests that need renewals. It outlasts a stall of 6 s. */
+const LEASE_MS = 12_000;
 
 /** Creates a user in the shared server, and returns the options for tables of its own. */
 async function ownTables(user: string) {
@@ -16,7 +19,7 @@ async function ownTables(user: string) {
   await createUser(server, user);
   // Other files count the roles that can read their tables.
   atEnd(() => server.sql(`REVOKE pg_read_all_data, pg_write_all_data FROM ${user}`));
-  return { server, options: { lockTable: `${user}_locks`, logTable: `${user}_log`, lease: "5s" } };
+  return { server, options: { lockTable: `${user}_locks`, logTable: `${user}_log` } };
 }
 
 /** Makes many calls at once, which would use all connections. */
@@ -37,9 +40,9 @@ describeWithPostgres("connections to PostgreSQL that end while they are idle", (
     test(`when a NAT forgets all connections (${how}), no call fails and no claim is lost`, async () => {
       const { server, options } = await ownTables(`nat_${how}`);
       await using nat = await PostgresProxy.listen(server);
-      const { node } = await startLeader(urlOf(nat, `nat_${how}`), options);
+      const { node } = await startLeader(urlOf(nat, `nat_${how}`), { ...options, lease: LEASE_MS });
       const { token } = node;
-      const held = await node.lock("job").acquire();
+      const held = await node.lock("job", { leaseMs: LEASE_MS }).acquire();
       const calls = [
         () => node.get("k"),
         () => node.put("k", "v", { fence: held }),
@@ -70,7 +73,7 @@ describeWithPostgres("connections to PostgreSQL that end while they are idle", (
       await untilRenewed("job", 2);
       expect([held.heldForMs > 0, node.isLeader, node.token]).toEqual([true, true, token]);
       expect(await countBackends(server, `nat_${how}`)).toBeLessThanOrEqual(10);
-    }, 60_000);
+    });
   }
 
   test.skipIf(!hasPgBouncer)(
@@ -94,7 +97,7 @@ describeWithPostgres("connections to PostgreSQL that end while they are idle", (
     const { server, options } = await ownTables("blind");
     await server.sql("ALTER ROLE blind SET track_activities = off");
     await using nat = await PostgresProxy.listen(server);
-    const { node, log } = await startLeader(urlOf(nat, "blind"), { ...options, lease: "30s" });
+    const { node, log } = await startLeader(urlOf(nat, "blind"), options);
     await node.put("k", "v");
     nat.forget();
     expect(await node.get("k")).toMatchObject([{ value: "v" }]);
@@ -132,7 +135,7 @@ describeWithPostgres("the number of connections to PostgreSQL", () => {
   test("a busy connection is not checked before its next write", async () => {
     const { server, options } = await ownTables("busy");
     await using proxy = await PostgresProxy.listen(server, "drop"); // behind a pooler, each statement's text is sent
-    const { node } = await startLeader(urlOf(proxy, "busy"), { ...options, lease: "30s" });
+    const { node } = await startLeader(urlOf(proxy, "busy"), options);
     for (let i = 0; i < 50; i++) await node.put("k", "v");
     expect(proxy.sent.filter((chunk) => chunk.includes("END) AS timeline\0")).length).toBeLessThan(
       10,
@@ -163,7 +166,7 @@ describeWithPostgres("the number of connections to PostgreSQL", () => {
     async (query, size) => {
       await using server = await PostgresServer.start();
       await createUser(server, "waiting");
-      const { node } = await startLeader(urlOf(server, "waiting") + query);
+      const { node } = await startLeader(urlOf(server, "waiting") + query, SHORT_LEASE);
       const setReplicas = async (names: string) => {
         await server.sql(`ALTER SYSTEM SET synchronous_standby_names = '${names}'`);
         await server.sql("SELECT pg_reload_conf()");
@@ -188,8 +191,11 @@ describeWithPostgres("the number of connections to PostgreSQL", () => {
 
   test("with pool_size=2, reads that wait for a table's lock delay no renewal, and end with their callers", async () => {
     const { server, options } = await ownTables("small");
-    const { node } = await startLeader(`${urlOf(server, "small")}?pool_size=2`, options);
-    const held = await node.lock("job").acquire();
+    const { node } = await startLeader(`${urlOf(server, "small")}?pool_size=2`, {
+      ...options,
+      lease: LEASE_MS,
+    });
+    const held = await node.lock("job", { leaseMs: LEASE_MS }).acquire();
     const blocker = server
       .sql("DO $$BEGIN LOCK small_log; PERFORM pg_sleep(60); END$$")
       .catch(() => {});
@@ -198,7 +204,7 @@ describeWithPostgres("the number of connections to PostgreSQL", () => {
       "the table is locked",
       async () => (await server.sql(`SELECT ${sleeper}`)).length > 0,
     );
-    const reads = ["a", "b", "c"].map((key) => node.get(key, { limit: 2, timeoutMs: 5_000 }));
+    const reads = ["a", "b", "c"].map((key) => node.get(key, { limit: 2, timeoutMs: LEASE_MS }));
     expect((await Promise.allSettled(reads)).map(({ status }) => status)).not.toContain(
       "fulfilled",
     );

@@ -6,6 +6,7 @@ import { appFor } from "../../../kit/http/serve-node.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
 import { until } from "../../../kit/wait.ts";
+import { LONG_LEASE } from "../../../kit/started.ts";
 
 describeWithPostgres("a node whose PostgreSQL server is gone", () => {
   test("warns once, however many of its leases end", async () => {
@@ -18,13 +19,13 @@ describeWithPostgres("a node whose PostgreSQL server is gone", () => {
       logTable: "outage_log",
       address: "127.0.0.1:0",
       tls: "none",
-      lease: "2s",
+      lease: "5s",
       logger: { ...silentLogger, warn: (message) => void warnings.push(message) },
     });
     await until("the node leads", () => node.isLeader);
     const names = Array.from({ length: 5 }, (_, n) => `job ${n}`);
     const held = await Promise.all(
-      names.map((name) => node.lock(name, { leaseMs: 1_000 }).acquire()),
+      names.map((name) => node.lock(name, { leaseMs: 5_000 }).acquire()),
     );
     warnings.splice(0);
     await relay[Symbol.asyncDispose]();
@@ -32,7 +33,7 @@ describeWithPostgres("a node whose PostgreSQL server is gone", () => {
     await until("all leases have ended", hasEnded);
     await Bun.sleep(1_000);
     expect(warnings).toEqual([expect.stringContaining("the database does not answer")]);
-  }, 30_000);
+  });
 
   test("/readyz names the database if it is silent", async () => {
     const { port } = await sharedPostgres();
@@ -43,6 +44,7 @@ describeWithPostgres("a node whose PostgreSQL server is gone", () => {
       logTable: "",
       address: "127.0.0.1:0",
       tls: "none",
+      ...LONG_LEASE,
     });
     await until("the node leads", () => node.isLeader);
     const passOn = relay.holdBack();
@@ -50,7 +52,7 @@ describeWithPostgres("a node whose PostgreSQL server is gone", () => {
     const text = await response.text();
     passOn();
     expect([response.status, text]).toEqual([503, expect.stringContaining(relay.host)]);
-  }, 30_000);
+  });
 
   test("names the cause if the database turns read-only, and a start is refused", async () => {
     await using server = await PostgresServer.start();
@@ -75,5 +77,5 @@ describeWithPostgres("a node whose PostgreSQL server is gone", () => {
       warnings.some((line) => line.includes("read-only transaction")),
     );
     await expect(start()).rejects.toThrow("the database is read-only");
-  }, 30_000);
+  });
 });

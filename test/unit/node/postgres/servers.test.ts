@@ -8,7 +8,7 @@ import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { restoreDump } from "../../../kit/postgres/services.ts";
 import { until } from "../../../kit/wait.ts";
-import { startLeader, startNode, untilOneCluster, urlOf } from "./kit.ts";
+import { SHORT_LEASE, startLeader, startNode, untilOneCluster, urlOf } from "./kit.ts";
 
 const testWithPgBouncer = test.skipIf(!hasPgBouncer);
 
@@ -22,18 +22,15 @@ describeWithPostgres("nodes whose PostgreSQL servers have the same identity", ()
     async (unknown) => {
       await using original = await PostgresServer.start();
       await using before = await PostgresProxy.listen(original, unknown);
-      const { node } = await startLeader(urlOf(before));
+      const { node } = await startLeader(urlOf(before), SHORT_LEASE);
       await using copy = await PostgresServer.copy(original);
       await using beforeCopy = await PostgresProxy.listen(copy, unknown);
-      const { node: onCopy, log } = await startNode(urlOf(beforeCopy));
+      const { node: onCopy, log } = await startNode(urlOf(beforeCopy), SHORT_LEASE);
       const ids = [(await onCopy.put("k", "copy")).id, (await node.put("k", "original")).id];
       expect(await Promise.all(ids.map((id) => hasVersion(copy, id)))).toEqual([true, false]);
       expect(await Promise.all(ids.map((id) => hasVersion(original, id)))).toEqual([false, true]);
-      await until("the node on the copy leads", () => onCopy.isLeader); // its put needed no leader
-      expect([node, onCopy].map((each) => [each.isLeader, each.members().length])).toEqual([
-        [true, 1],
-        [true, 1],
-      ]);
+      await until("both nodes lead", () => node.isLeader && onCopy.isLeader); // the puts needed no leader
+      expect([node, onCopy].map((each) => each.members().length)).toEqual([1, 1]);
       expect(log()).toContain("as in a copied database");
     },
   );
@@ -43,8 +40,8 @@ describeWithPostgres("nodes whose PostgreSQL servers have the same identity", ()
     async () => {
       await using original = await PostgresServer.start();
       await using pooler = await PgBouncer.start(original);
-      const { node: leader } = await startLeader(urlOf(pooler));
-      const { node: other } = await startNode(urlOf(original));
+      const { node: leader } = await startLeader(urlOf(pooler), SHORT_LEASE);
+      const { node: other } = await startNode(urlOf(original), SHORT_LEASE);
       await untilOneCluster(leader, other);
       await using copy = await PostgresServer.copy(original);
       pooler.switchTo(copy);
@@ -64,15 +61,15 @@ describeWithPostgres("nodes whose PostgreSQL servers have the same identity", ()
       await using pooler = await PgBouncer.start(primary, {
         settings: { server_login_retry: "0.1" },
       });
-      const { node: first } = await startLeader(urlOf(pooler));
+      const { node: first } = await startLeader(urlOf(pooler), SHORT_LEASE);
       await primary.stop();
       await primary.restart();
-      const { node: second } = await startNode(urlOf(pooler));
+      const { node: second } = await startNode(urlOf(pooler), SHORT_LEASE);
       await untilOneCluster(first, second);
       await using replica = await PostgresServer.replica(primary);
       await replica.promote();
       pooler.switchTo(replica);
-      const { node: third } = await startNode(urlOf(replica));
+      const { node: third } = await startNode(urlOf(replica), SHORT_LEASE);
       await untilOneCluster(first, second, third);
       for (const node of [first, second, third]) {
         expect(await hasVersion(replica, (await node.put("k", "v")).id)).toBe(true);
@@ -84,8 +81,14 @@ describeWithPostgres("nodes whose PostgreSQL servers have the same identity", ()
     await using primary = await PostgresServer.start();
     await using replica = await PostgresServer.replica(primary);
     const relay = await TcpProxy.before(primary.host);
-    const { node: leader } = await startLeader(urlOf([primary, replica]), { tls: "none" });
-    const { node: other } = await startNode(urlOf([relay, replica]), { tls: "none" });
+    const { node: leader } = await startLeader(urlOf([primary, replica]), {
+      ...SHORT_LEASE,
+      tls: "none",
+    });
+    const { node: other } = await startNode(urlOf([relay, replica]), {
+      ...SHORT_LEASE,
+      tls: "none",
+    });
     await untilOneCluster(leader, other);
     await replica.promote();
     await relay[Symbol.asyncDispose](); // the other node alone cannot reach the former primary
@@ -101,7 +104,7 @@ describeWithPostgres("another PostgreSQL database at the same address", () => {
     await using promoted = await PostgresServer.replica(primary);
     await promoted.promote();
     await using address = await PostgresProxy.listen(promoted);
-    const { node, fatal } = await startLeader(urlOf(address));
+    const { node, fatal } = await startLeader(urlOf(address), SHORT_LEASE);
     await node.put("k", "v");
     await using restored = await PostgresServer.start();
     await restoreDump(promoted, restored);
@@ -109,7 +112,7 @@ describeWithPostgres("another PostgreSQL database at the same address", () => {
     await until("the node ends", () => fatal.length > 0);
     expect(fatal[0]?.message).toMatch(/is another database than before.*: restart this node/);
     expect(node.running).toBe(false);
-    const { node: next } = await startLeader(urlOf(address));
+    const { node: next } = await startLeader(urlOf(address), SHORT_LEASE);
     expect(await next.get("k")).toMatchObject([{ value: "v" }]);
   });
 
@@ -118,7 +121,7 @@ describeWithPostgres("another PostgreSQL database at the same address", () => {
     async () => {
       await using blue = await PostgresServer.start();
       await using pooler = await PgBouncer.start(blue);
-      const { node, fatal } = await startLeader(urlOf(pooler), { lease: "30s" });
+      const { node, fatal } = await startLeader(urlOf(pooler));
       const fence = await node.lock("job").acquire();
       await using green = await PostgresServer.start();
       await restoreDump(blue, green);
@@ -131,7 +134,7 @@ describeWithPostgres("another PostgreSQL database at the same address", () => {
       await until("a put fails", putFails);
       await until("the node ends", () => fatal.length > 0);
       expect(fatal[0]?.message).toContain("is another database than before");
-      const { node: next, log } = await startNode(urlOf(pooler), { lease: "30s" });
+      const { node: next, log } = await startNode(urlOf(pooler));
       expect(log()).toContain("the tables come from another database");
       const late = next.put("k", "v", { fence, directWrite: true });
       await expect(late).rejects.toMatchObject({ code: "fenced" });

@@ -12,15 +12,15 @@ import {
   WAL_FUNCTIONS,
 } from "../../../kit/postgres/services.ts";
 import { until } from "../../../kit/wait.ts";
-import { startLeader, startNode, untilOneCluster, urlOf } from "./kit.ts";
+import { SHORT_LEASE, startLeader, startNode, untilOneCluster, urlOf } from "./kit.ts";
 
 /** Expects that a lock, a put with its fence, a get and a permit work at each node. */
 async function expectWorking(...nodes: readonly Hedgerow[]): Promise<void> {
   for (const node of nodes) {
-    await using held = await node.lock("job").acquire({ timeoutMs: 20_000 });
+    await using held = await node.lock("job").acquire({ timeoutMs: 60_000 });
     await node.put("k", node.address, { fence: held });
     expect(await node.get("k")).toMatchObject([{ value: node.address }]);
-    await using permit = await node.semaphore("s", 1).acquire({ timeoutMs: 20_000 });
+    await using permit = await node.semaphore("s", 1).acquire({ timeoutMs: 60_000 });
     expect(permit.heldForMs > 0).toBe(true);
   }
 }
@@ -44,12 +44,12 @@ describeWithPostgres("PostgreSQL that refuses functions", () => {
     await createUser(primary, "poor", [...WAL_FUNCTIONS, CONTROL_FUNCTION]);
     await using server = await PostgresServer.replica(primary);
     await server.promote();
-    const { node: poor, log } = await startLeader(urlOf(server, "poor"));
+    const { node: poor, log } = await startLeader(urlOf(server, "poor"), SHORT_LEASE);
     expect(log()).toMatch(/a fail-over ends no lease.*: grant it EXECUTE on pg_walfile_name/);
     const { stdout } = await cli(["doctor", "--store", urlOf(server, "poor")]);
     expect(stdout).toMatch(/functions.*warning: this user cannot read the timeline/);
     expect(log()).toMatch(/a restored dump may pass.*: grant it EXECUTE on pg_control_system/);
-    const { node: rich } = await startNode(urlOf(server));
+    const { node: rich } = await startNode(urlOf(server), SHORT_LEASE);
     const stale = "SELECT FROM locktable WHERE token > 0 AND timeline <> '00000002'";
     await until(
       "the leader has the true timeline",
@@ -58,7 +58,7 @@ describeWithPostgres("PostgreSQL that refuses functions", () => {
     await untilOneCluster(poor, rich);
     await expectWorking(poor, rich);
     await using copy = await PostgresServer.copy(server);
-    const { node: onCopy } = await startLeader(urlOf(copy, "poor"));
+    const { node: onCopy } = await startLeader(urlOf(copy, "poor"), SHORT_LEASE);
     expect([poor, rich, onCopy].map((node) => node.members().length)).toEqual([2, 2, 1]);
   });
 

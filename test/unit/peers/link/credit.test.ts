@@ -157,7 +157,7 @@ test("the credit is unchanged after long transfers of messages and chunks of any
     ),
     { numRuns: 40 },
   );
-}, 90_000);
+});
 
 test.each(NAMES)(
   "waiting small messages use credit: a slow reader gets no more (%s)",

@@ -194,9 +194,9 @@ test("received parts of a message are not copied again with each chunk", () => {
   const sent = written([messageOf(1, 64 * MB)]);
   const told = new Told();
   const reader = new LinkReader("a peer", told);
-  const began = performance.now();
+  const before = process.cpuUsage();
   reader.push(sent.subarray(0, 10)); // the first piece ends within the header
   for (let at = 10; at < sent.length; at += 16 * KB) reader.push(sent.subarray(at, at + 16 * KB));
-  expect(performance.now() - began).toBeLessThan(4_000); // otherwise 128 GB would be copied
+  expect(process.cpuUsage(before).user / 1e3).toBeLessThan(4_000); // otherwise 128 GB would be copied
   expect(told.messages[0]?.data.length).toBe(64 * MB);
 });

@@ -8,6 +8,7 @@ import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { freePort } from "../../../kit/ports.ts";
 import { echoStream, KIND, streamRoute, texts, textsOf } from "../../../kit/rpc/streams.ts";
 import { failureOf, until, untilStill } from "../../../kit/wait.ts";
+import { stallFreeClock } from "../../../kit/manual-clock.ts";
 
 const SECURE = [false, true];
 const CHUNK = new Uint8Array(64 * 1024);
@@ -180,18 +181,22 @@ test("leaving the replies, aborting, and a failing input end the handler", async
 
 test("a silent connection ends its streams on both sides within 2 s", async () => {
   const { ends, route } = recording();
-  const { listener, clients } = wayTo(route);
+  const clock = stallFreeClock();
+  const { listener, clients } = pair(
+    { secure: true, streamRoutes: [route], runtime: { ...runtime, clock } },
+    { clock },
+  );
   await using proxy = await TcpProxy.before(`127.0.0.1:${listener.port}`);
   const streams = await Promise.all(
     Array.from({ length: 100 }, () => clients.stream(proxy.host, KIND, {}, ticking())),
   );
   for (const replies of streams) await replies.next();
   proxy.silence();
-  const silentAt = performance.now();
+  const silentAt = clock.now();
   const codes = await Promise.all(streams.map((replies) => codeOf(textsOf(replies))));
   expect(new Set(codes)).toEqual(new Set(["outcome_unknown"]));
   await until("the handlers end", () => ends.length === 100);
-  expect(performance.now() - silentAt).toBeLessThan(8_000); // 1.75 s, plus time for a busy machine
+  expect(clock.now() - silentAt).toBeLessThan(2_000);
   expect(new Set(ends)).toEqual(new Set(["outcome_unknown"]));
 });
 

@@ -155,7 +155,6 @@ describe.each([...VERSIONS])("%s", (version) => {
       await until(() => client.end);
       expect(client.field(":status")).toBe("204");
     },
-    90_000,
   );
 
   test("when the owner is killed, clients and application see an abort, also of a response that ends with its connection", async () => {
@@ -171,7 +170,7 @@ describe.each([...VERSIONS])("%s", (version) => {
     owner.node.kill("SIGKILL");
     await until(() => sides.every(({ end }) => end));
     expect(sides.map(({ end }) => end)).toEqual(Array(4).fill("aborted"));
-  }, 90_000);
+  });
 });
 
 /** A program with a node of the library, which takes the flags of `serve`. */
@@ -200,4 +199,4 @@ test("with a long drain, a response finishes after SIGTERM, beyond the usual lim
     return client.end;
   };
   expect(await Promise.all(pods.map(stop))).toEqual(["ended", "ended"]);
-}, 90_000);
+});

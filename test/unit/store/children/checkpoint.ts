@@ -9,7 +9,7 @@ const value = "v".repeat(1_000_000);
 for (let n = 0; n < Number(entries); n++) {
   await append(store.log, [{ key: "k", id: `${n}`, value, leader: "l:1" }]);
 }
-const deadline = performance.now() + 5_000;
+const deadline = performance.now() + 50_000;
 while (statSync(path).size < Number(bytes) && performance.now() < deadline) await Bun.sleep(5);
 console.log(statSync(path).size);
 await store.close();

@@ -7,9 +7,10 @@ import { until } from "../../../kit/wait.ts";
 import { append } from "../../../kit/append.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { entry } from "../../../contract/world.ts";
-import { start } from "../../../kit/started.ts";
+import { LONG_LEASE, start } from "../../../kit/started.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { sharedPostgres } from "../../../kit/postgres/server.ts";
+import { random } from "../../../kit/seeds.ts";
 import { openTables } from "./kit.ts";
 
 const KEYS = 20;
@@ -25,13 +26,13 @@ describeWithPostgres("PostgreSQL on a slow network", () => {
     relay.quality = { delayMs: 10, lost: 0, broken: 0 };
     const check = async ({ key, id }: (typeof entries)[number]) => {
       const own = [expect.objectContaining({ key, id })];
-      await Bun.sleep(10 * Math.random());
+      await Bun.sleep(10 * random());
       const found = [log.read(key, 0), log.read(key, -1), log.readAfter(key, null, 5)];
       expect(await Promise.all(found)).toEqual([own, own, own]);
       expect((await log.lookUp({ keys: [key], ids: [], locks: [] })).newest).toEqual(own);
     };
     for (let round = 0; round < ROUNDS; round++) await Promise.all(entries.map(check));
-  }, 30_000);
+  });
 
   test("if a connection's start was slow, a fast statement shortens its wait for an inspection", async () => {
     await using relay = await TcpProxy.before((await sharedPostgres()).host);
@@ -58,15 +59,16 @@ describeWithPostgres("PostgreSQL on a slow network", () => {
     const { log } = await openTables("narrow", relay);
     await append(log, [entry("large", "1", LARGE)]);
     relay.bytesPerMs = 1_000;
-    const [found] = await log.read("large", 0, { timeoutMs: 20_000 });
+    const [found] = await log.read("large", 0, { timeoutMs: 60_000 });
     expect(found?.value.length).toBe(LARGE.length);
     expect(relay.responseBytes).toBeLessThan(2 * LARGE.length);
-  }, 30_000);
+  });
 
   test("a put that takes seconds to send is written, and so is the next one", async () => {
     await using relay = await TcpProxy.before((await sharedPostgres()).host);
     await using node = await start({
       store: `postgres://postgres@${relay.host}/postgres`,
+      ...LONG_LEASE,
       lockTable: "upload_locks",
       logTable: "upload_log",
       network: memoryNetwork(),
@@ -74,8 +76,8 @@ describeWithPostgres("PostgreSQL on a slow network", () => {
     });
     await node.put("small", "first");
     relay.bytesPerMs = 700;
-    await node.put("large", LARGE, { timeoutMs: 15_000 });
+    await node.put("large", LARGE, { timeoutMs: 60_000 });
     await node.put("small", "second");
     expect(await node.get("small")).toMatchObject([{ value: "second" }]);
-  }, 30_000);
+  });
 });

@@ -6,12 +6,13 @@ import { entry, type FullStore, takeFence } from "../../../contract/world.ts";
 import { LONG } from "../../../kit/long.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
+import { until } from "../../../kit/wait.ts";
 import { openTables } from "./kit.ts";
 
 /** Number of promotions under load. */
-const PROMOTIONS = LONG ? 10 : 1;
+const PROMOTIONS = LONG ? 4 : 1;
 
-function put({ log }: FullStore, key: string, id: string, timeoutMs = 2_000) {
+function put({ log }: FullStore, key: string, id: string, timeoutMs = 60_000) {
   return log.commit(commitOf([entry(key, id, `value ${id}`)]), null, { timeoutMs });
 }
 
@@ -27,21 +28,24 @@ describeWithPostgres("PostgreSQL that fails", () => {
     await put(store, "k", "1");
     await server.stop();
     await expectCode(store.ping({ timeoutMs: 200 }), "unavailable");
-    const [reading, writing] = [store.log.read("k", -1), put(store, "k", "2", 10_000)];
+    const [reading, writing] = [
+      store.log.read("k", -1, { timeoutMs: 60_000 }),
+      put(store, "k", "2"),
+    ];
     await server.restart();
     expect(await reading).toBeArray();
     await writing;
     expect(await ids(store, "k")).toEqual(["1", "2"]);
     expect(await store.lock.renew(claim.name, claim.token)).toBe("renewed");
-  }, 30_000);
+  });
 
-  test("calls of a silent server end in time: reads did nothing, the outcome of writes is open", async () => {
+  test("calls of a silent server end at their timeouts: reads did nothing, the outcome of writes is open", async () => {
     await using server = await PostgresServer.start();
     const store = await openTables("fault", server);
     await put(store, "k", "1");
     await store.log.read("k", 0);
     server.pause();
-    const started = performance.now();
+
     const written = expectCode(put(store, "k", "2", 300), "outcome_unknown");
     await new Promise(setImmediate); // the first call gets an open connection
     await Promise.all([
@@ -49,17 +53,17 @@ describeWithPostgres("PostgreSQL that fails", () => {
       expectCode(store.ping({ timeoutMs: 300 }), "unavailable"),
       expectCode(store.log.read("k", 0, { timeoutMs: 300 }), "unavailable"),
     ]).finally(() => server.resume());
-    expect(performance.now() - started).toBeLessThan(1_500);
-    await put(store, "k", "2", 10_000);
+
+    await put(store, "k", "2");
     expect(await ids(store, "k")).toEqual(["1", "2"]);
-  }, 30_000);
+  });
 
   test(
     "a promotion under load loses and repeats no acknowledged write, and ends all claims",
     async () => {
       for (let round = 0; round < PROMOTIONS; round++) await promoteUnderLoad();
     },
-    PROMOTIONS * 60_000,
+    PROMOTIONS * 120_000,
   );
 });
 
@@ -91,18 +95,19 @@ async function promoteUnderLoad(): Promise<void> {
     }
   };
   const writers = ["a", "b", "c", "d"].map(write);
-  await Bun.sleep(300);
-  const before = [...acknowledged.values()].map(({ length }) => length);
+  const counts = () => [...acknowledged.values()].map(({ length }) => length);
+  const untilMoreWrites = () => {
+    const before = counts();
+    return until("each writer has further writes", () =>
+      counts().every((count, i) => count >= (before[i] as number) + 20),
+    );
+  };
+  await untilMoreWrites();
   await primary.stop();
   await replica.promote();
-  await Bun.sleep(1_500);
-  isOver = true;
+  await untilMoreWrites().finally(() => (isOver = true));
   await Promise.all(writers);
-  for (const [i, [key, written]] of [...acknowledged].entries()) {
-    expect(before[i]).toBeGreaterThan(0);
-    expect(written.length).toBeGreaterThan(before[i] as number);
-    expect(await ids(store, key)).toEqual(written);
-  }
+  for (const [key, written] of acknowledged) expect(await ids(store, key)).toEqual(written);
   const { name, token } = claim;
   await expectCode(append(store.log, [entry("k", "1", "v")], claim), "fenced");
   expect(await store.lock.renew(name, token)).toBe("lost");

@@ -206,6 +206,5 @@ describeWithPostgres("a commit that no synchronous replica has confirmed", () =>
       await replica.promote();
       expect(await replica.sql("SELECT FROM w3_log WHERE id = '3'")).toHaveLength(1);
     },
-    60_000,
   );
 });

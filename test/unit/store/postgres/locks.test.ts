@@ -137,7 +137,9 @@ describeWithPostgres("locks on PostgreSQL", () => {
     });
     let renewals = 0;
     for (; !isTaken; renewals++) {
-      expect(await store.lock.renew(lease.name, lease.token, { timeoutMs: 1_000 })).toBe("renewed");
+      expect(await store.lock.renew(lease.name, lease.token, { timeoutMs: 60_000 })).toBe(
+        "renewed",
+      );
     }
     expect(renewals).toBeGreaterThan(1);
     const locks = await taking;
@@ -153,5 +155,5 @@ describeWithPostgres("locks on PostgreSQL", () => {
     }
     expect(await takeFree(store, ...names)).not.toContain(null);
     expect((await countWrites()) - before).toBeLessThan(20);
-  }, 30_000);
+  });
 });

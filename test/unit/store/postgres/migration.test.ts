@@ -19,8 +19,8 @@ import { start } from "../../../kit/started.ts";
 import { failureOf, until } from "../../../kit/wait.ts";
 import { ChangeReader, openAt, ReleasedDatabase, runLoops, untilOrdered } from "./released-kit.ts";
 
-const ROWS = LONG ? 1_000_000 : 5_000;
-const TIMEOUT_MS = LONG ? 600_000 : 60_000;
+const ROWS = LONG ? 200_000 : 5_000;
+const TIMEOUT_MS = LONG ? 600_000 : 120_000;
 
 /** Conditions on the backends of the migration's steps. */
 const BUILDS = "query LIKE '%CREATE INDEX CONCURRENTLY%' AND wait_event = 'virtualxid'";

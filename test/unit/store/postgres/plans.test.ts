@@ -92,7 +92,7 @@ describeWithPostgres("a page of released locks on PostgreSQL", () => {
     expect(await lock.remove(await lock.listReleased(null, PAGE))).toBe(PAGE);
     await store.close();
     expect(await countRowsRead(server, "q5_locks")).toBeWithin(PAGE, 10 * PAGE);
-  }, 30_000);
+  });
 
   test("is taken without reading the other rows, by a plan for the empty table", async () => {
     await using server = await PostgresServer.start({ autovacuum: "off" });
@@ -107,7 +107,7 @@ describeWithPostgres("a page of released locks on PostgreSQL", () => {
     expect(await Promise.all(names.map(take))).not.toContain(null);
     await store.close();
     expect(await countRowsRead(server, "q5_locks")).toBeWithin(PAGE / 2, 10 * PAGE);
-  }, 30_000);
+  });
 });
 
 /** Makes each kind of call for the free locks. Each lock needs about 10 rows. */
@@ -138,24 +138,20 @@ describeWithPostgres("concurrent calls for locks on PostgreSQL", () => {
         ["no statistics", [addLocks]],
         ["statistics of the empty table", ["ANALYZE", addLocks]],
         ["current statistics", [addLocks, "ANALYZE"]],
-      ])(
-        "read only the rows that they need, with %s",
-        async (_, steps) => {
-          await using server = await PostgresServer.start({ autovacuum: "off" });
-          const names = Array.from({ length: PAGE }, (_, n) => String(KEYS - PAGE / 2 + n));
-          {
-            await using pooler = isPooled ? await PgBouncer.start(server) : null;
-            const store = await openTables("q5", pooler ?? server);
-            await useLocks(store, ["early"]);
-            for (const step of steps) await server.sql(step);
-            await useLocks(store, names);
-            await store.close();
-          }
-          for (const table of ["q5_locks", "q5_locks_last"])
-            expect(await countRowsRead(server, table)).toBeWithin(PAGE, 30 * PAGE);
-        },
-        30_000,
-      );
+      ])("read only the rows that they need, with %s", async (_, steps) => {
+        await using server = await PostgresServer.start({ autovacuum: "off" });
+        const names = Array.from({ length: PAGE }, (_, n) => String(KEYS - PAGE / 2 + n));
+        {
+          await using pooler = isPooled ? await PgBouncer.start(server) : null;
+          const store = await openTables("q5", pooler ?? server);
+          await useLocks(store, ["early"]);
+          for (const step of steps) await server.sql(step);
+          await useLocks(store, names);
+          await store.close();
+        }
+        for (const table of ["q5_locks", "q5_locks_last"])
+          expect(await countRowsRead(server, table)).toBeWithin(PAGE, 30 * PAGE);
+      });
     });
   }
 });

@@ -100,5 +100,5 @@ describeWithPostgres("a URL beside psql", () => {
       if (ofNode !== ofPsql) differences.push(`${url}: ${ofNode}, but psql: ${ofPsql}`);
     }
     expect(differences).toEqual([]);
-  }, 60_000);
+  });
 });

@@ -42,7 +42,7 @@ describeWithPostgres("which PostgreSQL server nodes use", () => {
     const started = await connect(original);
     expect(await compare(first, started)).toEqual([false, false]);
     expect(await compare(second, first)).toEqual([false, false]);
-  }, 30_000);
+  });
 
   test("once a peer has left a primary for its promoted replica, the node leaves it, too", async () => {
     await using primary = await PostgresServer.start();
@@ -59,9 +59,9 @@ describeWithPostgres("which PostgreSQL server nodes use", () => {
     for (const store of [node, lone]) expect(await isOther(store, peer)).toBe(false);
     await append(node.log, [entry("k", "new", "v")]);
     expect(await peer.log.read("k", -1)).toMatchObject([{ id: "new" }]);
-    const refused = await expectCode(lone.ping({ timeoutMs: 500 }), "unavailable");
+    const refused = await expectCode(lone.ping({ timeoutMs: 3_000 }), "unavailable");
     expect(refused.message).toContain("was the primary before a replica was promoted");
-  }, 30_000);
+  });
 
   test("a node whose address changes to a copy, and a node that stays, both see two databases", async () => {
     await using original = await PostgresServer.start();
@@ -71,7 +71,7 @@ describeWithPostgres("which PostgreSQL server nodes use", () => {
     address.switchTo(copy);
     await moves.ping();
     expect(await compare(stays, moves)).toEqual([true, true]);
-  }, 30_000);
+  });
 
   test("a node that finds the tables later on its search_path ends no lock of the others", async () => {
     await using server = await PostgresServer.start();
@@ -96,5 +96,5 @@ describeWithPostgres("which PostgreSQL server nodes use", () => {
     await joining.identity();
     expect(await holder.lock.renew("lock", token)).toBe("renewed");
     expect(joining.servers?.basicIdentity).toBe(holder.servers?.basicIdentity);
-  }, 30_000);
+  });
 });

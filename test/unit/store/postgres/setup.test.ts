@@ -14,11 +14,10 @@ import { expectCode } from "../../../kit/errors.ts";
 import { hasPgBouncer, PgBouncer } from "../../../kit/postgres/pooler.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
+import { withoutLong } from "../../../kit/manual-clock.ts";
 
 const TABLES = "locktable, locktable_last, logtable, logtable_keys";
 const RIGHTS = ["SELECT", "INSERT", "UPDATE", "DELETE"];
-/** Shorter than the 10 s for which a call retries. */
-const AT_ONCE_MS = 7_000;
 
 let databases = 0;
 
@@ -56,13 +55,13 @@ async function grantedDatabase(on?: PostgresServer) {
 let puts = 0;
 
 /** Opens the store, takes a lock, and puts a value. Returns the warnings. */
-async function put(url: string, value = "v"): Promise<string[]> {
+async function put(url: string, value = "v", runtime = systemRuntime()): Promise<string[]> {
   const warnings: string[] = [];
   const logger = { ...silentLogger, warn: (line: string) => void warnings.push(line) };
   const store = await openStore(url, {
     lockTable: "locktable",
     logTable: "logtable",
-    runtime: systemRuntime(),
+    runtime,
     logger,
   });
   try {
@@ -84,9 +83,10 @@ async function put(url: string, value = "v"): Promise<string[]> {
 
 /** The message of the error with which `put` fails without retrying. */
 async function refusal(url: string, value?: string): Promise<string> {
-  const started = performance.now();
-  const { message } = await expectCode(put(url, value), "store_failed");
-  expect(performance.now() - started).toBeLessThan(AT_ONCE_MS);
+  const runtime = systemRuntime();
+  // By this clock no deadline passes, so retries would never end.
+  const clock = { ...withoutLong(runtime.clock, 5_000), now: () => 0 };
+  const { message } = await expectCode(put(url, value, { ...runtime, clock }), "store_failed");
   return message;
 }
 
@@ -257,7 +257,7 @@ describeWithPostgres("a database on which a node cannot work", () => {
     await readOnly.sql(`CREATE DATABASE ${name}`);
     await readOnly.sql(`ALTER DATABASE ${name} SET default_transaction_read_only = on`);
     await put(url().replace(server.host, `${readOnly.host},${server.host}`));
-  }, 30_000);
+  });
 
   test("each missing right is named by the node and by doctor", async () => {
     const { url, sql, app } = await grantedDatabase();
@@ -333,22 +333,18 @@ describeWithPostgres("a database on which a node cannot work", () => {
   test.each([
     ["one key's row", "SELECT FROM logtable_keys FOR UPDATE", "logtable_keys"],
     ["a table", "LOCK logtable", "logtable"],
-  ])(
-    "while a stranger locks %s, doctor fails and names the backend",
-    async (_, lock, table) => {
-      const { url, app } = await grantedDatabase();
-      await using stranger = new SQL(url(), { max: 1 });
-      const [{ pid }] = await stranger.unsafe("SELECT pg_backend_pid() AS pid");
-      await stranger.unsafe(`BEGIN; ${lock}`);
-      expect((await doctor(url(app))).failures).toContain(
-        `backend ${pid} has held locks on ${table} `,
-      );
-      // A long reader, such as pg_dump, blocks nothing.
-      await stranger.unsafe("ROLLBACK; BEGIN; SELECT FROM logtable");
-      expect((await doctor(url(app))).failures).toBe("");
-    },
-    30_000,
-  );
+  ])("while a stranger locks %s, doctor fails and names the backend", async (_, lock, table) => {
+    const { url, app } = await grantedDatabase();
+    await using stranger = new SQL(url(), { max: 1 });
+    const [{ pid }] = await stranger.unsafe("SELECT pg_backend_pid() AS pid");
+    await stranger.unsafe(`BEGIN; ${lock}`);
+    expect((await doctor(url(app))).failures).toContain(
+      `backend ${pid} has held locks on ${table} `,
+    );
+    // A long reader, such as pg_dump, blocks nothing.
+    await stranger.unsafe("ROLLBACK; BEGIN; SELECT FROM logtable");
+    expect((await doctor(url(app))).failures).toBe("");
+  });
 
   test("without the synchronous replica doctor fails, and leaves no row, table or waiting backend", async () => {
     await using server = await PostgresServer.start();
@@ -370,7 +366,7 @@ describeWithPostgres("a database on which a node cannot work", () => {
     expect(await sql("SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'")).toHaveLength(0);
     expect(await rows()).toEqual(before);
     expect(await schemas()).toEqual(["public"]);
-  }, 30_000);
+  });
 
   test.skipIf(!hasPgBouncer)(
     "behind a pooler, a wrong password, user or database is reported at once in its words",

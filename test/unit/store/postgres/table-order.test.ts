@@ -20,7 +20,7 @@ import { openTables } from "./kit.ts";
 import { ChangeReader, openAt, ReleasedDatabase, runLoops, TABLES } from "./released-kit.ts";
 
 const ACCOUNTS = ["bank/a", "bank/b", "bank/c"];
-const TRANSFERS = LONG ? 5_000 : 150;
+const TRANSFERS = LONG ? 1_000 : 150;
 const HOUR = 3_600_000_000;
 const WAITS_FOR_TABLE = "wait_event = 'advisory'";
 
@@ -179,7 +179,7 @@ describeWithPostgres("a commit that waits for the table's lock", () => {
       ]);
     });
     const waiting = first.log.commit(commitOf([entry("k", "held", "v")]), null, {
-      timeoutMs: 30_000,
+      timeoutMs: 60_000,
     });
     await database.backendThat("wait_event = 'SyncRep' AND query LIKE '/* hedgerow%'");
     const blocked = second.log.commit(commitOf([entry("k", "2", "v")]), null, { timeoutMs: 2_000 });

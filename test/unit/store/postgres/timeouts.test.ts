@@ -14,36 +14,27 @@ describeWithPostgres("a migration locks the log for longer than a timeout of the
   test.each([
     ["statement_timeout", "raise statement_timeout"],
     ["lock_timeout", "find it in pg_locks"],
-  ])(
-    "%s: calls wait until their own deadlines, and then name the fix",
-    async (setting, fix) => {
-      const server = await sharedPostgres();
-      const tables = { lockTable: `${setting}_locks`, logTable: `${setting}_log` };
-      const url = `postgres://postgres@${server.host}/postgres?options=-c%20${setting}=${TIMEOUT_MS}`;
-      const store = (await openPostgres({ ...tables, url, runtime: systemRuntime() })) as FullStore;
-      atEnd(() => store.close());
-      const { log } = store;
-      await append(log, [entry("old", "1", "v")]);
-      const migration = new SQL(server.url, { max: 1, tls: false });
-      atEnd(() => migration.close());
-      await migration.unsafe(`BEGIN; LOCK ${tables.logTable}`).simple();
-      const patient = { timeoutMs: 20_000 };
-      const calls = Promise.allSettled([
-        log.read("old", 0, patient),
-        log.commit(commitOf([entry("new", "2", "v")]), null, patient),
-      ]);
-      const startedAt = performance.now();
-      const hasty = await log
-        .readAfter("old", null, 1, { timeoutMs: 2_500 })
-        .catch((error) => error);
-      expect(performance.now() - startedAt).toBeGreaterThan(2_000);
-      await migration.unsafe("COMMIT").simple();
-      expect(await calls).toMatchObject([
-        { value: [{ id: "1" }] },
-        { value: { kind: "committed" } },
-      ]);
-      expect(hasty).toMatchObject({ code: "unavailable", message: expect.stringContaining(fix) });
-    },
-    30_000,
-  );
+  ])("%s: calls wait until their own deadlines, and then name the fix", async (setting, fix) => {
+    const server = await sharedPostgres();
+    const tables = { lockTable: `${setting}_locks`, logTable: `${setting}_log` };
+    const url = `postgres://postgres@${server.host}/postgres?options=-c%20${setting}=${TIMEOUT_MS}`;
+    const store = (await openPostgres({ ...tables, url, runtime: systemRuntime() })) as FullStore;
+    atEnd(() => store.close());
+    const { log } = store;
+    await append(log, [entry("old", "1", "v")]);
+    const migration = new SQL(server.url, { max: 1, tls: false });
+    atEnd(() => migration.close());
+    await migration.unsafe(`BEGIN; LOCK ${tables.logTable}`).simple();
+    const patient = { timeoutMs: 20_000 };
+    const calls = Promise.allSettled([
+      log.read("old", 0, patient),
+      log.commit(commitOf([entry("new", "2", "v")]), null, patient),
+    ]);
+    const startedAt = performance.now();
+    const hasty = await log.readAfter("old", null, 1, { timeoutMs: 2_500 }).catch((error) => error);
+    expect(performance.now() - startedAt).toBeGreaterThan(2_000);
+    await migration.unsafe("COMMIT").simple();
+    expect(await calls).toMatchObject([{ value: [{ id: "1" }] }, { value: { kind: "committed" } }]);
+    expect(hasty).toMatchObject({ code: "unavailable", message: expect.stringContaining(fix) });
+  });
 });

@@ -15,6 +15,7 @@ import {
   text,
   whole,
 } from "../../../../kit/spanner/fake-google.ts";
+import { expectWithin, realTimeTests, Stopwatch } from "../../../../kit/real-time.ts";
 
 const DATABASE = "projects/p/instances/ii/databases/dd";
 const RESET = { code: 13, says: "Received RST_STREAM with code 2 (Internal server error)" };
@@ -90,12 +91,12 @@ test("a canceled large read ends at Spanner, and its session is free", async () 
   }
 });
 
-test("an error of a large read arrives at once", async () => {
+realTimeTests(60_000)("an error of a large read arrives at once", async () => {
   await using spanner = await connected({ [METHODS.executeStreamingSql]: () => ({ code: 9 }) });
-  const started = performance.now();
+  const stopwatch = new Stopwatch();
   const reading = spanner.connection.query("read", {}, QUERY, "large");
   expect(await reading.catch((error) => error)).toMatchObject({ code: "store_failed" });
-  expect(performance.now() - started).toBeLessThan(2_000);
+  expectWithin("the error", stopwatch.read(), 2_000);
 });
 
 test("permits are read as streams, since plain responses end at 10 MiB", async () => {
@@ -123,19 +124,24 @@ test("a session is created with the field that Spanner requires", async () => {
   expect(requests.length).toBeGreaterThan(0);
 });
 
-test("an aborted commit is retried when Spanner says, and is sent to the leader of its rows", async () => {
-  const sent: number[] = [];
-  await using spanner = await connected({
-    [METHODS.commit]: (call) => {
-      sent.push(performance.now());
-      return call === 0 ? { code: 10, retryAfter: 1 } : COMMITTED;
-    },
-  });
-  await spanner.connection.write("write", {}, WRITE);
-  const [first = 0, second = 0] = sent;
-  expect(second - first).toBeWithin(990, 3_000);
-  const header = "x-goog-spanner-route-to-leader";
-  for (const method of [METHODS.commit, METHODS.createSession]) {
-    expect(spanner.google.headers.get(method)?.get(header)).toEqual(["true"]);
-  }
-});
+realTimeTests(60_000)(
+  "an aborted commit is retried when Spanner says, and is sent to the leader of its rows",
+  async () => {
+    const sent: number[] = [];
+    const stopwatch = new Stopwatch();
+    await using spanner = await connected({
+      [METHODS.commit]: (call) => {
+        sent.push(performance.now());
+        return call === 0 ? { code: 10, retryAfter: 1 } : COMMITTED;
+      },
+    });
+    await spanner.connection.write("write", {}, WRITE);
+    const [first = 0, second = 0] = sent;
+    expect(second - first).toBeGreaterThanOrEqual(990);
+    expectWithin("the retry", { ...stopwatch.read(), ms: second - first }, 3_000);
+    const header = "x-goog-spanner-route-to-leader";
+    for (const method of [METHODS.commit, METHODS.createSession]) {
+      expect(spanner.google.headers.get(method)?.get(header)).toEqual(["true"]);
+    }
+  },
+);

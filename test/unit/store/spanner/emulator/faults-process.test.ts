@@ -13,7 +13,6 @@ import { describeWithEmulator } from "../../../../kit/spanner/rule.ts";
 
 const LEASE_MS = 2_000;
 const { takeOverAgeMs } = leaseTiming(LEASE_MS);
-const TEST_MS = 90_000;
 /** Maximum duration of a stop. Kubernetes kills a process after 30 s by default. */
 const STOP_MS = 25_000;
 
@@ -97,76 +96,64 @@ async function dieUnknowing(world: FaultyWorld, node: Served): Promise<number> {
 }
 
 describeWithEmulator("a node that is killed before it gets the response to its take-over", () => {
-  test(
-    "the next contender takes the lock over",
-    () =>
-      inFolder(async (folder) => {
-        await using world = await faultyWorld();
-        const { path, emulatorHost: host } = world;
-        await using node = new Served(folder, path);
-        const stranded = await dieUnknowing(world, node);
-        const options = { path, host, writer: "10.0.0.2:8080", leaseMs: LEASE_MS };
-        await using next = await startContender(options);
-        await until("the next one leads", () => next.lease.heldLease(), takeOverAgeMs + 20_000);
-        const [token = 0] = next.tokens;
-        expect((token - stranded) / 1_000).toBeGreaterThanOrEqual(takeOverAgeMs);
-      }),
-    TEST_MS,
-  );
+  test("the next contender takes the lock over", () =>
+    inFolder(async (folder) => {
+      await using world = await faultyWorld();
+      const { path, emulatorHost: host } = world;
+      await using node = new Served(folder, path);
+      const stranded = await dieUnknowing(world, node);
+      const options = { path, host, writer: "10.0.0.2:8080", leaseMs: LEASE_MS };
+      await using next = await startContender(options);
+      await until("the next one leads", () => next.lease.heldLease());
+      const [token = 0] = next.tokens;
+      expect((token - stranded) / 1_000).toBeGreaterThanOrEqual(takeOverAgeMs);
+    }));
 
-  test(
-    "after a restart at the same address the node does not lead until it has a new token",
-    () =>
-      inFolder(async (folder) => {
-        await using world = await faultyWorld();
-        await using node = new Served(folder, world.path);
-        const stranded = await dieUnknowing(world, node);
-        node.start(world.emulatorHost);
-        let followed = 0;
-        const status = await until("it leads", async () => {
-          const seen = await node.status();
-          if (seen === null) return null;
-          if (seen.isLeader === true) return seen;
-          expect(seen.token ?? "").toBe("");
-          followed++;
-          return null;
-        });
-        expect(followed).toBeGreaterThan(0);
-        expect((Number(status?.token) - stranded) / 1_000).toBeGreaterThanOrEqual(takeOverAgeMs);
-      }),
-    TEST_MS,
-  );
+  test("after a restart at the same address the node does not lead until it has a new token", () =>
+    inFolder(async (folder) => {
+      await using world = await faultyWorld();
+      await using node = new Served(folder, world.path);
+      const stranded = await dieUnknowing(world, node);
+      node.start(world.emulatorHost);
+      let followed = 0;
+      const status = await until("it leads", async () => {
+        const seen = await node.status();
+        if (seen === null) return null;
+        if (seen.isLeader === true) return seen;
+        expect(seen.token ?? "").toBe("");
+        followed++;
+        return null;
+      });
+      expect(followed).toBeGreaterThan(0);
+      expect((Number(status?.token) - stranded) / 1_000).toBeGreaterThanOrEqual(takeOverAgeMs);
+    }));
 });
 
 describeWithEmulator("a node without responses from Spanner", () => {
-  test(
-    "SIGTERM ends the node, its callers get responses, and the log has no values",
-    () =>
-      inFolder(async (folder) => {
-        await using world = await faultyWorld();
-        await using node = new Served(folder, world.path);
-        node.start(world.proxy.host);
-        await until("it leads", async () => (await node.status())?.isLeader === true);
-        const secret = "s3cret-4f1c-value";
-        const put = (id: string) => node.call("Put", { key: "k", value: `${secret}-${id}`, id });
-        expect((await put("1")).status).toBe(200);
-        const commit = world.proxy.loseReplyTo(secret);
-        const under = put("2");
-        await commit.passed;
-        // Without an id, since the node would try to commit any other put by itself once it has no leader.
-        const queued = node.call("Put", { key: "k", value: secret, noAppend: true });
-        world.proxy.blackHole();
-        const get = node.call("Get", { key: "k" });
-        await until("all calls have come", async () => (await node.callsInFlight()) === 3);
-        const started = performance.now();
-        expect(await node.end("SIGTERM")).toBe(0);
-        expect(performance.now() - started).toBeLessThan(STOP_MS);
-        // The commit may have been executed.
-        expect((await (await under).json()).code).toBe("unknown");
-        for (const { status } of await Promise.all([queued, get])) expect(status).toBe(503);
-        expect(node.stderr).toContain("http request");
-        expect(node.stderr).not.toContain(secret);
-      }),
-    TEST_MS,
-  );
+  test("SIGTERM ends the node, its callers get responses, and the log has no values", () =>
+    inFolder(async (folder) => {
+      await using world = await faultyWorld();
+      await using node = new Served(folder, world.path);
+      node.start(world.proxy.host);
+      await until("it leads", async () => (await node.status())?.isLeader === true);
+      const secret = "s3cret-4f1c-value";
+      const put = (id: string) => node.call("Put", { key: "k", value: `${secret}-${id}`, id });
+      expect((await put("1")).status).toBe(200);
+      const commit = world.proxy.loseReplyTo(secret);
+      const under = put("2");
+      await commit.passed;
+      // Without an id, since the node would try to commit any other put by itself once it has no leader.
+      const queued = node.call("Put", { key: "k", value: secret, noAppend: true });
+      world.proxy.blackHole();
+      const get = node.call("Get", { key: "k" });
+      await until("all calls have come", async () => (await node.callsInFlight()) === 3);
+      const started = performance.now();
+      expect(await node.end("SIGTERM")).toBe(0);
+      expect(performance.now() - started).toBeLessThan(STOP_MS);
+      // The commit may have been executed.
+      expect((await (await under).json()).code).toBe("unknown");
+      for (const { status } of await Promise.all([queued, get])) expect(status).toBe(503);
+      expect(node.stderr).toContain("http request");
+      expect(node.stderr).not.toContain(secret);
+    }));
 });

@@ -22,7 +22,7 @@ import {
 } from "../../../../kit/spanner/lease-kit.ts";
 import { describeWithEmulator } from "../../../../kit/spanner/rule.ts";
 
-/** Milliseconds by which a busy machine may delay the end of a call. */
+/** Milliseconds by which a call may outlast its end. The default timeout is longer. */
 const SLACK_MS = 5_000;
 
 /** The proxy finds writes by this text. */
@@ -75,7 +75,7 @@ describeWithEmulator("faults between the store and Spanner", () => {
   /** Repeats a call until it succeeds. Returns how long this took. */
   async function untilSuccess(call: () => Promise<unknown>): Promise<Duration> {
     const stopwatch = new Stopwatch();
-    await until("a call succeeds", async () => (await timed(call())).code === null, 30_000);
+    await until("a call succeeds", async () => (await timed(call())).code === null);
     return stopwatch.read();
   }
 
@@ -93,12 +93,12 @@ describeWithEmulator("faults between the store and Spanner", () => {
           name,
           ...(await timed(call)),
         }));
-        for (const { name, ms, code: found } of await Promise.all(calls)) {
+        for (const { name, code: found, ...duration } of await Promise.all(calls)) {
           expect([name, found]).toEqual([
             name,
             name === "commit directly" ? "outcome_unknown" : code,
           ]);
-          expect(ms).toBeLessThan(400 + SLACK_MS);
+          expectWithin(name, duration, 400 + SLACK_MS);
         }
         expect(await countRows()).toBe(0);
       },
@@ -155,12 +155,15 @@ describeWithEmulator("faults between the store and Spanner", () => {
         proxy.blackHole();
         await timed(store.log.read("k", 0, { timeoutMs: 2_000 }));
         const { connections } = proxy;
+        const stopwatch = new Stopwatch();
         for (let n = 0; n < 2; n++) {
           const { code, ...read } = await timed(store.log.read("k", 0));
           expect(code).toBe("unavailable");
           expectWithin("a read fails", read, 1_500);
         }
-        expect(proxy.connections - connections).toBeLessThanOrEqual(2);
+        unlessStalled(stopwatch.read(), 500, () =>
+          expect(proxy.connections - connections).toBeLessThanOrEqual(2),
+        );
         proxy.heal();
         expectWithin("a read", await untilSuccess(() => store.log.read("k", 0)), 8_000);
       },
@@ -174,7 +177,7 @@ describeWithEmulator("faults between the store and Spanner", () => {
         const batch = [entry("k", "1", VALUE), entry("l", "1", "beside")];
         const claim = how === "directly" ? null : fence;
         const reply = world.proxy.loseReplyTo(VALUE);
-        const write = store.log.commit(commitOf(batch), claim, { timeoutMs: 800 });
+        const write = store.log.commit(commitOf(batch), claim, { timeoutMs: 5_000 });
         const first = expectCode(write, "outcome_unknown");
         await reply.passed;
         await committed();

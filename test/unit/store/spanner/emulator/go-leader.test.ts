@@ -85,5 +85,5 @@ describeWithEmulator("nodes beside a Go leader", () => {
       expect(stdout + stderr).toContain(named);
       expect(stdout + stderr).not.toMatch(/not joined|asking it to yield/);
     }
-  }, 90_000);
+  });
 });

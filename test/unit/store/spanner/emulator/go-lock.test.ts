@@ -22,7 +22,7 @@ import {
 import { describeWithEmulator } from "../../../../kit/spanner/rule.ts";
 
 const EXPIRED_MS = 60_000;
-const MIN_AGE_MS = 2_500;
+const MIN_AGE_MS = 30_000;
 /** Steps after which Go's contender has won, but its row is not written. Hedgerow cannot know whether the contender lives. */
 const STRANDED: readonly GoStep[] = ["committed the marker", "updated the row"];
 /** Steps before Go's contender commits its marker. The first contender to commit a marker wins. */

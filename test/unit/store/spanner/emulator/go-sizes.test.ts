@@ -50,5 +50,5 @@ describeWithEmulator("keys and values beyond the limits of other stores", () => 
       expectCode(cluster.put("longer", "v".repeat(VALUE.length + 1)), "too_large"),
       cluster.put(`${KEY}2`, "beside them"),
     ]);
-  }, 120_000);
+  });
 });

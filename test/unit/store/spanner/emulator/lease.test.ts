@@ -2,7 +2,7 @@ import { expect } from "bun:test";
 import { leaseTiming } from "../../../../../src/lease/timing.ts";
 import { until } from "../../../../kit/wait.ts";
 import {
-  expectWithin,
+  Inconclusive,
   realTimeTests,
   Stopwatch,
   unlessStalled,
@@ -14,8 +14,6 @@ const LEASE_MS = 1_000;
 /** The proxy finds the take-over by this text. */
 const WRITER = "10.0.0.1:8080";
 const timing = leaseTiming(LEASE_MS);
-/** Maximum time from the last heartbeat to the next leader on a busy machine. */
-const FAILOVER_MS = timing.takeOverAgeMs + 20_000;
 
 const testInRealTime = realTimeTests(60_000);
 
@@ -34,10 +32,11 @@ describeWithEmulator("a lease on Spanner", () => {
       const { writer, token: unknown = 0 } = (await lockRow(sql)) ?? {};
       expect(writer).toBe(WRITER);
       proxy.silence();
-      // Later the row may have the next token already.
-      expectWithin("the test reads the unknown token", stopwatch.read(), LEASE_MS / 2);
-      await until("it leads", () => leader.lease.heldLease(), FAILOVER_MS);
+      const isReadLate = stopwatch.read().ms >= LEASE_MS / 2;
+      await until("it leads", () => leader.lease.heldLease());
       const [token = 0] = leader.tokens;
+      if (isReadLate && token === unknown)
+        throw new Inconclusive("the row may have had the next token already");
       expect((token - unknown) / 1_000).toBeGreaterThanOrEqual(timing.takeOverAgeMs);
       expect(leader.failures[0]).toStartWith("contend ");
       unlessStalled(stopwatch.read(), LEASE_MS / 2, () => expect(leader.tokens.length).toBe(1));

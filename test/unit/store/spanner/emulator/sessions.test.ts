@@ -67,5 +67,5 @@ describeWithEmulator("sessions", () => {
       expect((await sessions()).length).toBeLessThanOrEqual(MAX_SESSIONS);
       unlessStalled(renewal, 50, () => expect(doneBefore).toBeLessThanOrEqual(400));
     });
-  }, 90_000);
+  });
 });

@@ -1,10 +1,13 @@
 // Violations that no control produces.
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { STEPPED_TEST_TIMEOUT_MS } from "./timeout.ts";
 import { checkLog } from "./world/checkers.ts";
 import { Holders } from "./world/holders.ts";
 import { Machine } from "./world/machine.ts";
 import { Scheduler } from "./world/scheduler.ts";
 import type { PutRecord } from "./world/workload.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 test("a duplicate entry is found", () => {
   const put: PutRecord = {
@@ -38,4 +41,11 @@ test("a permit above the limit is found", () => {
   expect(holders.violations).toEqual([]);
   hold("c:1", 2);
   expect(holders.violations).toEqual(["0.0: a:1 and b:1 and c:1 hold s at once, of 2"]);
+});
+
+test("a run whose events let no time pass ends with an error", () => {
+  const scheduler = new Scheduler();
+  const spin = () => void scheduler.after(0, spin);
+  spin();
+  expect(() => scheduler.runUntil(1)).toThrow("events in one simulated second");
 });

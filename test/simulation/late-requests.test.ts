@@ -1,9 +1,14 @@
 // Clients whose requests wait at paused nodes. Controls remove a rule, and the checker of writes must notice.
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../src/errors.ts";
 import { VALID_UNTIL } from "../../src/keys/commit/log-clock.ts";
+import { expectFound } from "./control.ts";
 import { Story } from "./scenarios/world.ts";
+import { testSeeds } from "./seeds.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "./timeout.ts";
 import { type ClientChanges, ClientWorkload } from "./world/client-workload.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const SEEDS = [1, 2, 3];
 /** The leader keeps its lease during short pauses. */
@@ -35,9 +40,8 @@ function run(seed: number, changes?: ClientChanges) {
   return { violations: [...story.wrong, ...clients.check()], codes };
 }
 
-function expectFound(changes: ClientChanges, what: RegExp): void {
-  const shows = (seed: number) => run(seed, changes).violations.some((each) => what.test(each));
-  expect(SEEDS.some(shows)).toBe(true);
+function expectFoundWith(changes: ClientChanges, knownSeeds: number[], violation: RegExp): void {
+  expectFound(knownSeeds, (seed) => run(seed, changes).violations, violation);
 }
 
 /** Reports the last attempt's conflict, whatever earlier attempts may do. */
@@ -52,11 +56,22 @@ test.each(SEEDS)("seed %d: no refused write is in the table, and none is written
   expect(codes).toEqual(expect.arrayContaining(["ok", "conflict", "outcome_unknown"]));
 });
 
+testSeeds(
+  "late requests break no promise",
+  "lateRequests",
+  { short: 0, long: 30 },
+  (seed) => run(seed).violations,
+);
+
 test("control: a node reports a conflict while the leader has a copy, which is written", () =>
-  expectFound({ nodeError: lastConflict }, WRITTEN_AFTER_CONFLICT));
+  expectFoundWith({ nodeError: lastConflict }, [1], WRITTEN_AFTER_CONFLICT));
 
 test("control: a client reports a conflict while a node has a copy, which is written", () =>
-  expectFound({ clientError: lastConflict }, WRITTEN_AFTER_CONFLICT));
+  expectFoundWith({ clientError: lastConflict }, [2], WRITTEN_AFTER_CONFLICT));
 
 test("control: a node ignores the client's last valid time, and a purged value returns", () =>
-  expectFound({ options: (sent) => ({ ...sent, [VALID_UNTIL]: Infinity }) }, /is written twice/));
+  expectFoundWith(
+    { options: (sent) => ({ ...sent, [VALID_UNTIL]: Infinity }) },
+    [1],
+    /is written twice/,
+  ));

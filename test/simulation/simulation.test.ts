@@ -1,6 +1,10 @@
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { cleanRun } from "./seeds.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "./timeout.ts";
 import { FAULT_KINDS } from "./world/faults.ts";
 import { runSeed } from "./world/run-seed.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 test("equal seeds give equal histories, and different seeds different ones", () => {
   const first = runSeed(7);
@@ -8,9 +12,8 @@ test("equal seeds give equal histories, and different seeds different ones", () 
   expect(runSeed(8).traceHash).not.toBe(first.traceHash);
 });
 
-test("ten runs break no promise, and cover changes of leader, acknowledged, rejected and watched puts, and held locks", () => {
-  const runs = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map((seed) => runSeed(seed));
-  expect(runs.flatMap((run) => run.violations)).toEqual([]);
+test("ten runs break no promise, and cover changes of leader, acknowledged, rejected and watched puts, held locks, transfers, repetitions, expiries and readers by prefix", () => {
+  const runs = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map((seed) => cleanRun("cluster", runSeed(seed)));
   expect(Math.min(...runs.map((run) => run.acknowledged))).toBeGreaterThan(50);
   expect(Math.min(...runs.map((run) => run.replaced))).toBeGreaterThan(10);
   expect(Math.min(...runs.map((run) => run.watched))).toBeGreaterThan(50);
@@ -22,4 +25,14 @@ test("ten runs break no promise, and cover changes of leader, acknowledged, reje
   expect(runs.reduce((sum, run) => sum + run.takeOvers, 0)).toBeGreaterThan(20);
   const seen = new Set(runs.flatMap((run) => [...run.faults.keys()]));
   expect(FAULT_KINDS.filter((kind) => !seen.has(kind))).toEqual([]);
-}, 60_000);
+  const keyCounts = Map.groupBy(
+    runs.flatMap(({ keys }) => Object.entries(keys ?? {})),
+    ([name]) => name,
+  );
+  expect(keyCounts.size).toBeGreaterThan(0);
+  for (const [name, counts] of keyCounts)
+    expect(
+      counts.reduce((sum, [, count]) => sum + count, 0),
+      name,
+    ).toBeGreaterThan(4);
+});

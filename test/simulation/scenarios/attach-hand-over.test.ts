@@ -1,11 +1,14 @@
 // Each way in which a node's leadership or shards become available before their lease has run out.
-import { describe, expect, spyOn, test } from "bun:test";
+import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { lockRowName } from "../../../src/lease/row-name.ts";
 import { ShardHolder } from "../../../src/owners/shard-holder.ts";
 import { ShardRowNames } from "../../../src/store/shard-rows.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { AttachedProcess, Granted } from "../world/attached-process.ts";
 import { AttachStory } from "./attach-kit.ts";
 import { LEASE_MS } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 interface Path {
   readonly name: string;

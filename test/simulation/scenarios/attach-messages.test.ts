@@ -1,9 +1,12 @@
 // Messages to attached processes while shards move and members return.
-import { expect, spyOn, test } from "bun:test";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import type { AttachServer } from "../../../src/attach/attach-server.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { AttachStory } from "./attach-kit.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const relayOf = ({ core }: SimulatedNode) => (core.attachServer as AttachServer).relay;
 

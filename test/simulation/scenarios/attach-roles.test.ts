@@ -1,14 +1,18 @@
 // Which process of which node leads and owns keys.
-import { expect, spyOn, test } from "bun:test";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { Attachments } from "../../../src/attach/attachments.ts";
 import { TermPacer } from "../../../src/attach/term-pacer.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { NodeSession } from "../../../src/owners/node-session.ts";
 import { sleep } from "../../../src/runtime/operation.ts";
 import type { LogStore } from "../../../src/store/ports.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { AttachedProcess } from "../world/attached-process.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { AttachStory, SHARDING, SHARDS } from "./attach-kit.ts";
 import { LEASE_MS } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 function terms(story: AttachStory): number {
   return story.cluster.nodes.reduce(
@@ -110,16 +114,31 @@ test("a standby with other handlers causes one warning", () => {
   expect(warnings).toEqual([expect.stringContaining("other handlers for keys")]);
 });
 
+function expectTakeOver(leaseMs: number): void {
+  const story = new AttachStory({ leaseMs });
+  const process = story.attachAll();
+  process.machine.kill();
+  const servedAfterMs = story.untilServed(story.except(process), 10 * leaseMs);
+  if (servedAfterMs > 2 * leaseMs) throw new Error(`served only after ${servedAfterMs} ms`);
+  expect(process.node.core.owners.shardHolder.stats.held).toBe(0);
+}
+
 test.each([2_000, 5_000])(
   "after a kill of a process, others serve within two leases of %d ms",
-  (leaseMs) => {
-    const story = new AttachStory({ leaseMs });
-    const process = story.attachAll();
-    process.machine.kill();
-    story.untilServed(story.except(process), 2 * leaseMs);
-    expect(process.node.core.owners.shardHolder.stats.held).toBe(0);
-  },
+  (leaseMs) => expectTakeOver(leaseMs),
 );
+
+test("control: if an attachment expires only after three leases, others serve too late", () => {
+  const { add } = Attachments.prototype;
+  using _ = spyOn(Attachments.prototype, "add").mockImplementation(function (
+    this: Attachments,
+    process,
+  ) {
+    Object.assign(Reflect.get(this, "options"), { leaseMs: 3 * this.leaseMs });
+    return add.call(this, process);
+  });
+  expect(() => expectTakeOver(LEASE_MS)).toThrow("served only after");
+});
 
 test("without any process, one node leads in one term, and no node owns keys", () => {
   const story = new AttachStory();

@@ -1,8 +1,11 @@
 // Broadcasts that are on their way while a member ends.
-import { expect, mock, test } from "bun:test";
+import { expect, mock, setDefaultTimeout, test } from "bun:test";
 import type { BroadcastReply } from "../../../src/api/messages.ts";
 import { HedgerowError } from "../../../src/errors.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const SEEDS = Array.from({ length: 20 }, (_, i) => i + 1);
 

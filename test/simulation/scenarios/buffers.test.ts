@@ -1,8 +1,11 @@
 // Callers that reuse buffers, and input that cannot be read.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { Reader, type Served, streamStory, ticking } from "./stream-kit.ts";
 import { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: Story;
 afterEach(() => expect(story.wrong).toEqual([]));

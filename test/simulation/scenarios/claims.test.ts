@@ -1,8 +1,11 @@
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { REFRESH_MS } from "../../../src/lock/lock-queue-server.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { LOCK_LEASE_MS, LockStory } from "./lock-kit.ts";
 import { LEASE_MS } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 test("every node lists the leader's lease, and locks and semaphores with holders and waiters", () => {
   const story = new LockStory();

@@ -1,8 +1,11 @@
 // Puts with `ifVersion` or `fence`.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import type { PutOptions } from "../../../src/api/keys.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { LEASE_MS, Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: Story;
 afterEach(() => expect(story.wrong).toEqual([]));

@@ -1,8 +1,11 @@
 // Pages of `list` and `keys` among many deleted keys.
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import type { KeysOptions } from "../../../src/api/keys.ts";
 import type { LogReader } from "../../../src/keys/read/log-reader.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const READS = {
   keys: (reader: LogReader, options: KeysOptions) => reader.keys(options),

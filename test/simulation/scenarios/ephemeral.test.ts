@@ -1,15 +1,18 @@
 // Keys that live as long as a lock's token.
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { lockRowName } from "../../../src/lease/row-name.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import type { HeldLock } from "../../../src/lock/held-lock.ts";
 import { revokeLock } from "../../../src/lock/revoke-lock.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
 import { DUE_PREFIX } from "../../../src/store/reserved-names.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { ClusterOptions } from "../world/cluster.ts";
 import { ERASURE_LATE_MS, LifetimeStory, MINUTE_MS, statsOf } from "./lifetime-kit.ts";
 import { EXPIRY_MS, lockOf } from "./lock-kit.ts";
 import { LEASE_MS } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const ephemeral = { ephemeral: true };
 const { takeOverAgeMs } = leaseTiming(LEASE_MS);

@@ -1,7 +1,8 @@
 // The erasure of purged and deleted keys.
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import type { Retention } from "../../../src/keys/options.ts";
 import type { Commit, StoredEntry } from "../../../src/store/ports.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import {
   ERASURE_LATE_MS,
@@ -12,6 +13,8 @@ import {
   statsOf,
   twoClusters,
 } from "./lifetime-kit.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: LifetimeStory;
 

@@ -1,11 +1,14 @@
 // Callers that find a lock free, and waiters beside them.
-import { afterEach, describe, expect, test } from "bun:test";
+import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import { ClaimService } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
 import { type PeerRoute, serve } from "../../../src/rpc/port.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changedStore } from "../world/changed-store.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { HAND_OVER_MS, LOCK_LEASE_MS, lockOf, LockStory } from "./lock-kit.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const { findLockQueues, locksReleased } = ClaimService.method;
 

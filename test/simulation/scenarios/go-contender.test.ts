@@ -1,9 +1,12 @@
 // Contenders of the Go system on the leader lock. The simulation pauses and crashes them at random.
-import { afterEach, beforeEach, expect, test } from "bun:test";
+import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
 import { leaseTiming } from "../../../src/lease/timing.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { goStatements } from "../world/go-contender.ts";
 import type { GoStatements } from "../world/go-statements.ts";
 import { LEASE_MS, Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const { renewEveryMs, takeOverAgeMs } = leaseTiming(LEASE_MS);
 /** Time for a few calls to the database. */

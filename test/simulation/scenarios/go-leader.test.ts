@@ -1,14 +1,17 @@
 // Hedgerow nodes while a process of the Go system leads.
-import { afterEach, describe, expect, spyOn, test } from "bun:test";
+import { afterEach, describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import { lockRowName } from "../../../src/lease/row-name.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import { failureOf } from "../../kit/wait.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changed } from "../world/changed-store.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { goStatements } from "../world/go-contender.ts";
 import { Network } from "../world/network.ts";
 import { LEASE_MS, Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const GO = "10.0.1.1:8080";
 const ROW = lockRowName("simulated");

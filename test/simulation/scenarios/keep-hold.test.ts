@@ -1,5 +1,5 @@
 // Clients that hold a lock by a stream to one node, and send heartbeats through any node.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { create } from "@bufbuild/protobuf";
 import { durationFromMs, durationMs } from "@bufbuild/protobuf/wkt";
 import type { HandlerContext } from "@connectrpc/connect";
@@ -10,10 +10,13 @@ import {
 import { HoldLockRequestSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { holdLock } from "../../../src/http/api/older-holds.ts";
 import { fakeNode } from "../../kit/http/fake-node.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Machine, MAX_DRIFT } from "../world/machine.ts";
 import { Prng } from "../world/prng.ts";
 import { LEASE_MS, Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: Story;
 afterEach(() => expect(story.wrong).toEqual([]));

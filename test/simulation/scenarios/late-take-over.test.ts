@@ -1,8 +1,11 @@
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { PeerService } from "../../../src/gen/hedgerow/v1/peer_pb.ts";
 import { hintToWire } from "../../../src/rpc/leader-hint.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { LifetimeStory } from "./lifetime-kit.ts";
 import { LEASE_MS } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 test("a node hears of its take-over from another before the database responds: it still expires keys", () => {
   const story = new LifetimeStory();

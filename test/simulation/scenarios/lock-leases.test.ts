@@ -1,8 +1,11 @@
 // Callers without a stream, behind a balancer that sends each call to another node.
-import { afterEach, beforeEach, expect, test } from "bun:test";
+import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
 import { leaseTiming } from "../../../src/lease/timing.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { LEASE_MS, Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const { holdMs, takeOverAgeMs } = leaseTiming(LEASE_MS);
 

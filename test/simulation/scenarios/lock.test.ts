@@ -1,8 +1,11 @@
 // The leader lock.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { leaseTiming } from "../../../src/lease/timing.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { LEASE_MS, Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const timing = leaseTiming(LEASE_MS);
 /** Maximum time from a leader's last heartbeat to the next leader: expiry, and one retry. */

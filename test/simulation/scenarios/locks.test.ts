@@ -1,9 +1,12 @@
 // Locks of users.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { HANDOVER_MS } from "../../../src/lock/lock-queue-server.ts";
 import { leaseTiming } from "../../../src/lease/timing.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { EXPIRY_MS, LOCK_LEASE_MS, lockOf, LockStory, timing } from "./lock-kit.ts";
 import { LEASE_MS } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: LockStory;
 afterEach(() => expect(story.wrong).toEqual([]));

@@ -1,12 +1,15 @@
 // The upgrade of the log's format. Real nodes of former releases are in test/process/releases.
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { LogService } from "../../../src/gen/hedgerow/v1/log_pb.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { LOG_FORMAT_SETTING, raiseFormatSetting } from "../../../src/store/format-setting.ts";
 import { settingRow } from "../../../src/store/reserved-names.ts";
 import type { Store } from "../../../src/store/ports.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const MINUTE_MS = 60_000;
 

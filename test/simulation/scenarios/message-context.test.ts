@@ -1,6 +1,9 @@
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import type { MessageContext } from "../../../src/api/messages.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: Story;
 afterEach(() => expect(story.wrong).toEqual([]));

@@ -1,10 +1,13 @@
 // Writes while the leader is gone or silent.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { Commit, Fence } from "../../../src/store/ports.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changedStore } from "../world/changed-store.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 /** Longer than every silence in these tests, so no other node takes over. */
 const LEASE_MS = 30_000;

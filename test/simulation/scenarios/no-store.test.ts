@@ -1,9 +1,12 @@
 // Nodes without a store.
-import { expect, spyOn, test } from "bun:test";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import type { MembersChange } from "../../../src/api/members.ts";
 import { FAST_PROFILE } from "../../../src/members/timing.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const addressOf = (number: number) => `10.0.0.${number}:8080`;
 const FIRST = addressOf(1);

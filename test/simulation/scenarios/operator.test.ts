@@ -1,13 +1,16 @@
 // Revocations and step-downs, with changes of leader between their steps.
-import { afterEach, beforeEach, expect, test } from "bun:test";
+import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
 import { create } from "@bufbuild/protobuf";
 import {
   AcquirePermitRequestSchema,
   AcquirePermitResponse_Outcome as Outcome,
 } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { EXPIRY_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
 import { LEASE_MS } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: SemaphoreStory;
 let nodes: ReturnType<SemaphoreStory["leaderFirst"]>;

@@ -1,7 +1,10 @@
 // Callers without a stream, behind a balancer that sends each call to another node.
-import { afterEach, beforeEach, expect, test } from "bun:test";
+import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { EXPIRY_MS, HAND_OVER_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: SemaphoreStory;
 let nodes: ReturnType<SemaphoreStory["leaderFirst"]>;

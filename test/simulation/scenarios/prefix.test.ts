@@ -1,14 +1,17 @@
 // Lists, watches and mirrors of a prefix, where time or faults matter. test/contract/reader.ts has the rest.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import type { MirrorChange } from "../../../src/api/watches.ts";
 import type { HedgerowError } from "../../../src/errors.ts";
 import { FLOOR_KEY } from "../../../src/keys/expiry/floor.ts";
 import type { LogStore } from "../../../src/store/ports.ts";
 import { append } from "../../kit/append.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { ChangeReads, PrefixWatcher } from "./prefix-watcher.ts";
 import { Watcher } from "./watcher.ts";
 import { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const RETENTION = { configure: () => ({ retention: { keepVersions: 1, keepAgeMs: null } }) };
 

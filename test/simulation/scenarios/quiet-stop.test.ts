@@ -1,6 +1,9 @@
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { ScheduleStory, untilAborted } from "./schedule-story.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 /** A cluster whose nodes hold and wait for all that a program can. */
 function busyStory(seed: number) {

@@ -1,7 +1,10 @@
 // A refused fence ends the claim. locks.test.ts covers named locks.
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { lockRowName } from "../../../src/lease/row-name.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { LEASE_MS, Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const direct = (fence: { name: string; token: string }) => ({ fence, directWrite: true });
 

@@ -1,8 +1,11 @@
 // Reads of changes on a store where each one scans all versions under its prefix, as Spanner does.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { LifetimeStory } from "./lifetime-kit.ts";
 import { PrefixWatcher } from "./prefix-watcher.ts";
 import { Watcher } from "./watcher.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const ABILITIES = { hasTableOrder: true, versionsPerKey: "any", scansForChanges: true } as const;
 let story: LifetimeStory;

@@ -1,6 +1,9 @@
 // The leader's metrics of schedules, which must not depend on a living worker.
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { MINUTE_MS, ScheduleStory, untilAborted } from "./schedule-story.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 /** A gauge of the schedule at the second of two scrapes. */
 async function gauge(story: ScheduleStory, name: string): Promise<unknown> {

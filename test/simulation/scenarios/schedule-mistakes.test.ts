@@ -1,10 +1,13 @@
 // Schedules beside users' keys, names that are declared twice, requests at awkward moments, and deletion.
-import { describe, expect, test } from "bun:test";
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import { defineSchedule } from "../../../src/schedules/schedule-definition.ts";
 import { SCHEDULE_LEASE_MS } from "../../../src/schedules/schedule-worker.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { MINUTE_MS, ScheduleStory, takes, untilAborted } from "./schedule-story.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const NIGHTLY = { cron: "30 2 * * *" };
 const fail = () => Promise.reject(new Error("no paper"));

@@ -1,6 +1,7 @@
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import type { ScheduleInfo } from "../../../src/api/schedules.ts";
 import { defineSchedule } from "../../../src/schedules/schedule-definition.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import {
   DAY_MS,
@@ -10,6 +11,8 @@ import {
   takes,
   untilAborted,
 } from "./schedule-story.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const PAUSED = "the schedule was paused";
 
@@ -71,6 +74,21 @@ test("a pause and its end without any worker leave no time to make up for", () =
   story.declare();
   story.pass(5_000);
   expect(story.history()).toEqual(["22:14 #1 ok", "22:15 #0 skipped", "22:16 #0 skipped"]);
+});
+
+test("a time after the end of a pause is made up for, though no worker ran at the resumption", () => {
+  const story = new ScheduleStory();
+  const end = story.declare({ catchUp: true });
+  story.untilCalls(1);
+  story.pass(1_000);
+  end();
+  pause(story);
+  story.pass(MINUTE_MS);
+  resume(story);
+  story.pass(MINUTE_MS + 10_000);
+  story.declare({ catchUp: true });
+  story.pass(5_000);
+  expect(story.history()).toEqual(["22:14 #1 ok", "22:15 #0 skipped", "22:16 #1 ok"]);
 });
 
 test("a schedule that is declared with another expression stays paused", () => {
@@ -155,7 +173,7 @@ test("a pause that races with the start of an attempt either prevents or reports
     resume(story);
   }
   expect(results).toEqual(new Set(["prevented", "reported"]));
-}, 60_000);
+});
 
 test("a run by hand works in a pause, and a resumption during that run takes effect", () => {
   const story = new ScheduleStory();
@@ -200,7 +218,7 @@ test("a long pause has 10 entries, and displaces no earlier run", () => {
     time: new Date("2023-11-14T22:24Z"),
     error: `${PAUSED}, as for all times up to 2024-11-13T22:41:00.000Z`,
   });
-}, 60_000);
+});
 
 test("a deletion removes the pause", () => {
   const story = new ScheduleStory();

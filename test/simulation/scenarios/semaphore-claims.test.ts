@@ -1,9 +1,12 @@
 // Permits after lost messages, crashes, restarts and pauses.
-import { afterEach, describe, expect, test } from "bun:test";
+import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { GossipService, Liveness, PeerState } from "../../../src/gen/hedgerow/v1/gossip_pb.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Machine } from "../world/machine.ts";
 import { EXPIRY_MS, FAIL_OVER_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: SemaphoreStory;
 afterEach(() => expect(story.wrong).toEqual([]));

@@ -1,10 +1,13 @@
 // The order in which waiters get permits, limits, and stops.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { HeldPermit } from "../../../src/semaphore/held-permit.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changedStore } from "../world/changed-store.ts";
 import { EXPIRY_MS, FAIL_OVER_MS, HAND_OVER_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
 import { LEASE_MS } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: SemaphoreStory;
 afterEach(() => expect(story.wrong).toEqual([]));

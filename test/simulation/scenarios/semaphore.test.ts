@@ -1,4 +1,5 @@
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import {
   EXPIRY_MS,
   FAIL_OVER_MS,
@@ -7,6 +8,8 @@ import {
   SemaphoreStory,
   timing,
 } from "./semaphore-kit.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: SemaphoreStory;
 afterEach(() => expect(story.wrong).toEqual([]));

@@ -1,10 +1,13 @@
 // Two clusters that use the same database.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import type { NodeConfig } from "../../../src/node/config.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { lockOf } from "./lock-kit.ts";
 import { FAIL_OVER_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
 import { LEASE_MS } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const MINUTE_MS = 60_000;
 /** Waiters check the permits and locks of another cluster this often, in milliseconds. */

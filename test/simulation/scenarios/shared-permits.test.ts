@@ -1,12 +1,15 @@
 // Permits whose rows other programs write and delete.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { sleep } from "../../../src/runtime/operation.ts";
 import { GO_PERMIT_EXPIRY_MS } from "../../../src/semaphore/go-permits.ts";
 import type { SemaphoreStore } from "../../../src/store/ports.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changedStore } from "../world/changed-store.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { goStatements } from "../world/go-contender.ts";
 import { SemaphoreStory, timing } from "./semaphore-kit.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const GO = "10.0.1.1:8080";
 /** Time for a few calls to the leader and the database. */

@@ -1,10 +1,13 @@
 // Expiry and erasure where the only node is a script that runs for a moment.
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import type { Clock } from "../../../src/runtime/runtime.ts";
 import type { Log } from "../../../src/keys/log.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { ClusterOptions, SimulatedNode } from "../world/cluster.ts";
 import { changed } from "../world/changed-store.ts";
 import { HOUR_MS, LifetimeStory, MINUTE_MS } from "./lifetime-kit.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: LifetimeStory;
 

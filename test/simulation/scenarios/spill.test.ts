@@ -1,5 +1,6 @@
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import type { SpillStore } from "../../../src/api/spill.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { checkAll, pour } from "../../kit/spill.ts";
 import {
@@ -13,6 +14,8 @@ import {
   spilled,
 } from "./spill-kit.ts";
 import type { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 /** Forges an incarnation of the victim, and waits until the victim has a greater one. */
 function forge(story: Story, listener: SimulatedNode, victim: SimulatedNode): void {

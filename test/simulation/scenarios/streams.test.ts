@@ -1,7 +1,11 @@
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import type { BroadcastReply } from "../../../src/api/messages.ts";
+import { Link } from "../../../src/peers/link/link.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { Reader, type Served, streamStory, ticking } from "./stream-kit.ts";
 import type { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: Story;
 let served: Served[];
@@ -40,29 +44,38 @@ test("without a leader a stream ends with `no_leader` by its deadline", () => {
   expect(story.outcome(streams.toLeader(["x"]).next()).tookMs).toBeLessThan(10_001);
 });
 
+function expectStreamsEnd(fault: "crash" | "partition" | "pause"): void {
+  ({ story, served } = streamStory());
+  const [leader, caller] = story.leaderFirst();
+  const readers = Array.from({ length: 100 }, (_, i) => {
+    return new Reader(caller.core.streams.toLeader(ticking(caller.machine, 10 + i)));
+  });
+  story.pass(500);
+  if (fault === "partition") story.cluster.partition([leader], false);
+  else story.cluster[fault](leader);
+  const tookMs = story.until("all streams end", 2_000, () => readers.every(({ end }) => end));
+  for (const { end } of readers) expect(codeOf(end)).toMatch(/^(outcome_unknown|not_leader)$/);
+  if (fault === "crash") return;
+  if (fault === "pause") story.cluster.resume(leader);
+  story.pass(fault === "pause" ? 2_000 : 2_000 - tookMs);
+  expect(served.length).toBe(100);
+  for (const { end, left } of served) {
+    expect(left).toBe(true);
+    expect(codeOf(end)).toMatch(/^(outcome_unknown|not_leader|canceled)$/);
+  }
+}
+
 test.each(["crash", "partition", "pause"] as const)(
   "after a %s of the leader 100 streams end with a typed error on both sides within 2 s",
-  (fault) => {
-    ({ story, served } = streamStory());
-    const [leader, caller] = story.leaderFirst();
-    const readers = Array.from({ length: 100 }, (_, i) => {
-      return new Reader(caller.core.streams.toLeader(ticking(caller.machine, 10 + i)));
-    });
-    story.pass(500);
-    if (fault === "partition") story.cluster.partition([leader], false);
-    else story.cluster[fault](leader);
-    const tookMs = story.until("all streams end", 2_000, () => readers.every(({ end }) => end));
-    for (const { end } of readers) expect(codeOf(end)).toMatch(/^(outcome_unknown|not_leader)$/);
-    if (fault === "crash") return;
-    if (fault === "pause") story.cluster.resume(leader);
-    story.pass(fault === "pause" ? 2_000 : 2_000 - tookMs);
-    expect(served.length).toBe(100);
-    for (const { end, left } of served) {
-      expect(left).toBe(true);
-      expect(codeOf(end)).toMatch(/^(outcome_unknown|not_leader|canceled)$/);
-    }
-  },
+  (fault) => expectStreamsEnd(fault),
 );
+
+test("control: if links ignore missed heartbeats, streams outlast a partition", () => {
+  using _ = spyOn(Link.prototype, "sendHeartbeat").mockImplementation(function (this: Link) {
+    this.receive(new Uint8Array());
+  });
+  expect(() => expectStreamsEnd("partition")).toThrow("all streams end: not within 2000 ms");
+});
 
 /** Opens a stream to the leader, and lets it run for 200 ms. */
 function openStream(everyMs = 20) {

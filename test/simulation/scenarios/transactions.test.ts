@@ -1,8 +1,11 @@
 // Deletes, versions and transactions, on each kind of store.
-import { afterEach, describe, expect, test } from "bun:test";
+import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { Transaction } from "../../../src/api/keys.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 let story: Story;
 afterEach(() => expect(story.wrong).toEqual([]));

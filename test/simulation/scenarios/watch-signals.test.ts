@@ -1,11 +1,14 @@
 // How soon watchers learn of commits that did not go through the leader.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { ClaimService } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
 import type { PeerRoute } from "../../../src/rpc/port.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { ChangeReads, PrefixWatcher } from "./prefix-watcher.ts";
 import { Watcher } from "./watcher.ts";
 import { Story } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const reads = new ChangeReads();
 let story: Story;

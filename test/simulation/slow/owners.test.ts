@@ -1,28 +1,32 @@
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { endTurnWithSender } from "../../unit/owners/broken-rules.ts";
+import { expectFound } from "../control.ts";
+import { cleanRun } from "../seeds.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changedStore } from "../world/changed-store.ts";
-import { type RunOptions, runSeed } from "../world/run-seed.ts";
+import { runSeed } from "../world/run-seed.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 /** Seeds whose keys have owners. */
 const SEEDS = [5, 10, 15];
-const violationsOf = (options?: RunOptions) =>
-  SEEDS.flatMap((seed) => runSeed(seed, options).violations);
-const OVERWRITTEN = expect.stringMatching(/^acknowledged update .* is overwritten/);
 
 test("the runs cover acknowledged updates of owners, and senders that give up", () => {
   for (const seed of SEEDS) {
-    const { updates, gaveUp, violations } = runSeed(seed);
-    expect(violations).toEqual([]);
+    const { updates, gaveUp } = cleanRun("cluster", runSeed(seed));
     expect(Math.min(updates, gaveUp)).toBeGreaterThan(20);
   }
-}, 60_000);
+});
 
 test("control: if a key's turn ends when its sender leaves, handlers overlap and an update is lost", () => {
   using _ = endTurnWithSender();
-  const violations = violationsOf();
-  expect(violations).toContainEqual(expect.stringMatching(/^two handlers of .* at once/));
-  expect(violations).toContainEqual(OVERWRITTEN);
-}, 60_000);
+  expectFound(
+    [5],
+    (seed) => runSeed(seed).violations,
+    /^two handlers of .* at once/,
+    /^acknowledged update .* is overwritten/,
+  );
+});
 
 test("control: if the database drops acknowledged updates, they are missing", () => {
   const store = changedStore({
@@ -33,7 +37,5 @@ test("control: if the database drops acknowledged updates, they are missing", ()
           : real.commit(commit, fence),
     }),
   });
-  expect(runSeed(5, { store }).violations).toContainEqual(
-    expect.stringMatching(/^update .* is missing/),
-  );
-}, 60_000);
+  expectFound([5], (seed) => runSeed(seed, { store }).violations, /^update .* is missing/);
+});

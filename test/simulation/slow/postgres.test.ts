@@ -1,18 +1,23 @@
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
+import { expectFound } from "../control.ts";
+import { cleanRun, testSeeds } from "../seeds.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { PostgresLocks, type Replication } from "../world/postgres.ts";
 import { type RunResult, runSeed } from "../world/run-seed.ts";
 
-const SEEDS = 6;
-setDefaultTimeout(120_000);
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
-/** Runs some seeds, and fails on a violation. */
+const SEEDS = 6;
+const SIMULATIONS = {
+  synchronous: "postgresSynchronous",
+  asynchronous: "postgresAsynchronous",
+} as const;
+
+/** Runs the fixed seeds, and fails on a violation. */
 function run(postgres: Replication): RunResult[] {
-  return Array.from({ length: SEEDS }, (_, i) => {
-    const result = runSeed(i + 1, { postgres });
-    const replay = `bun run sim --seed ${i + 1} --seconds 30 --postgres ${postgres}`;
-    expect([replay, ...result.violations]).toEqual([replay]);
-    return result;
-  });
+  return Array.from({ length: SEEDS }, (_, i) =>
+    cleanRun(SIMULATIONS[postgres], runSeed(i + 1, { postgres })),
+  );
 }
 
 function sum(runs: readonly RunResult[], of: (run: RunResult) => number): number {
@@ -31,11 +36,21 @@ test("promotions of an asynchronous PostgreSQL replica lose only the latest vers
   expect(sum(runs, ({ lostVersions }) => lostVersions)).toBeGreaterThan(SEEDS);
 });
 
+for (const postgres of ["synchronous", "asynchronous"] as const) {
+  const name = `promotions of ${postgres} replicas break no promise`;
+  testSeeds(name, SIMULATIONS[postgres], { short: 0, long: 30 }, (seed) => {
+    const { violations, lostVersions } = runSeed(seed, { postgres });
+    if (postgres === "synchronous") expect(lostVersions).toBe(0);
+    return violations;
+  });
+}
+
 test("control: if a promotion ends no claims, former leaders continue to lead and write", () => {
   using _ = spyOn(PostgresLocks.prototype, "promote").mockImplementation(() => {});
-  const violations = [2, 6].flatMap(
+  expectFound(
+    [2],
     (seed) => runSeed(seed, { postgres: "synchronous" }).violations,
+    /leads, though null wrote the row/,
+    /wrote as a former leader/,
   );
-  expect(violations).toContainEqual(expect.stringMatching(/leads, though null wrote the row/));
-  expect(violations).toContainEqual(expect.stringMatching(/wrote as a former leader/));
 });

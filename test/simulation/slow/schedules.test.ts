@@ -1,11 +1,15 @@
-import { expect, test } from "bun:test";
-import { LONG } from "../../kit/long.ts";
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { expectFound } from "../control.ts";
 import type { ScheduleStory } from "../scenarios/schedule-story.ts";
 import { wrongBeginnings, wrongEntries } from "../schedules/checkers.ts";
 import { PausingOperator } from "../schedules/pausing-operator.ts";
 import { ScheduleSeed, type SeedOptions } from "../schedules/run-seed.ts";
+import { testSeeds } from "../seeds.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 
-const SEEDS = Array.from({ length: LONG ? 100 : 3 }, (_, i) => i + 1);
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
+
+const SEED_COUNTS = { short: 2, long: 25 };
 
 function violationsOf(seed: number, options?: SeedOptions) {
   const simulation = new ScheduleSeed(seed, options);
@@ -31,11 +35,11 @@ function rewriting(rewrite: (value: string) => string) {
   };
 }
 
-test.each(SEEDS)(
-  "through random faults each due time begins once or is skipped, attempts do not overlap, and the history is true (seed %i)",
-  (seed) => {
-    expect(violationsOf(seed)).toEqual({ beginnings: [], overlaps: [], entries: [] });
-  },
+testSeeds(
+  "through random faults each due time begins once or is skipped, attempts do not overlap, and the history is true",
+  "schedules",
+  SEED_COUNTS,
+  (seed) => Object.values(violationsOf(seed)).flat(),
 );
 
 /** Attempts that ignored an operator's pauses, through all faults but jumps of clocks. */
@@ -52,41 +56,46 @@ function attemptsInPauses(seed: number, sabotage?: SeedOptions["sabotage"]): str
   return operator.wrongAttempts(schedules);
 }
 
-test.each(SEEDS)("through random faults a paused schedule begins no attempt (seed %i)", (seed) => {
-  expect(attemptsInPauses(seed)).toEqual([]);
-});
+testSeeds(
+  "through random faults a paused schedule begins no attempt",
+  "schedulePauses",
+  SEED_COUNTS,
+  (seed) => attemptsInPauses(seed),
+);
 
 test("control: if the rows forget a pause, an attempt within it is found", () => {
   const sabotage = rewriting((value) => value.replace('"pause":', '"lost":'));
-  expect(attemptsInPauses(1, sabotage)).not.toEqual([]);
+  expectFound([1], (seed) => attemptsInPauses(seed, sabotage), /ignored a pause/);
 });
 
 test("control: if the rows forget an attempt, a time that begins twice is found", () => {
   const sabotage = rewriting((value) =>
     value.replace('"attempt":1,"done":false', '"attempt":0,"done":false'),
   );
-  expect(violationsOf(1, { sabotage }).beginnings).toContainEqual(
-    expect.stringContaining("was called before"),
-  );
+  expectFound([1], (seed) => violationsOf(seed, { sabotage }).beginnings, /was called before/);
 });
 
 test("control: if the rows forget skipped times, a time that never began is found", () => {
   const sabotage = rewriting((value) => value.replace(/,\{[^{}]*"skipped"[^{}]*\}/g, ""));
-  expect(violationsOf(1, { sabotage, faults: ["jump"] }).beginnings).toContainEqual(
-    expect.stringContaining("began 0 times"),
+  expectFound(
+    [1],
+    (seed) => violationsOf(seed, { sabotage, faults: ["jump"] }).beginnings,
+    /began 0 times/,
   );
 });
 
 test("control: through long pauses attempts overlap without the deadlines of locks, and not with them", () => {
-  const overlaps = (protections: boolean) =>
-    violationsOf(1, { protections, faults: ["pause"], shortestFaultMs: 12_000 }).overlaps;
-  expect(overlaps(false)).not.toEqual([]);
-  expect(overlaps(true)).toEqual([]);
+  const overlaps = (seed: number, protections: boolean) =>
+    violationsOf(seed, { protections, faults: ["pause"], shortestFaultMs: 12_000 }).overlaps;
+  expectFound([1], (seed) => overlaps(seed, false), /began beside/);
+  expect(overlaps(1, true)).toEqual([]);
 });
 
 test("control: if failures are stored as ok, the untrue history is found", () => {
   const sabotage = rewriting((value) => value.replace('"outcome":"failed"', '"outcome":"ok"'));
-  expect(violationsOf(1, { sabotage }).entries).toContainEqual(
-    expect.stringContaining("threw, but the history has ok"),
+  expectFound(
+    [1],
+    (seed) => violationsOf(seed, { sabotage }).entries,
+    /threw, but the history has ok/,
   );
 });

@@ -7,6 +7,9 @@ interface Event {
   run: (() => void) | null;
 }
 
+/** Every run ends at a simulated time. This limit also ends a run whose events let no time pass. */
+const MAX_EVENTS_PER_SECOND = 1_000_000;
+
 /**
  * Runs events at simulated times; those of one time run in the order of their creation. Before the next event all
  * callbacks of settled promises run. Therefore a seed always gives the same history.
@@ -19,6 +22,8 @@ export class Scheduler {
   afterEach: () => void = () => {};
   readonly #heap: Event[] = [];
   #order = 0;
+  /** The current simulated second, and the number of events before it. */
+  #second = { endsAt: 0, eventsBefore: 0 };
 
   at(moment: number, run: () => void): Timer {
     const event: Event = { at: Math.max(moment, this.now), order: this.#order++, run };
@@ -42,7 +47,7 @@ export class Scheduler {
       pop(this.#heap);
       if (next.run === null) continue;
       this.now = next.at;
-      this.events++;
+      this.#countEvent();
       next.run();
       drainMicrotasks();
       this.afterEach();
@@ -58,6 +63,14 @@ export class Scheduler {
       this.runUntil(Math.min(moment, Math.max(next, this.now)));
     }
     return done();
+  }
+
+  #countEvent(): void {
+    if (this.now >= this.#second.endsAt)
+      this.#second = { endsAt: this.now + 1_000, eventsBefore: this.events };
+    if (++this.events - this.#second.eventsBefore <= MAX_EVENTS_PER_SECOND) return;
+    const problem = `over ${MAX_EVENTS_PER_SECOND} events in one simulated second, at ${this.now} ms`;
+    throw new Error(`${problem}: look for a loop without a pause`);
   }
 }
 

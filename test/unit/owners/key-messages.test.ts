@@ -1,6 +1,9 @@
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import type { KeyHandler } from "../../../src/api/owners.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../../simulation/timeout.ts";
 import { OwnersWorld, type SimulatedNode } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const keys = Array.from({ length: 100 }, (_, key) => `key ${key}`);
 const text = (data: Uint8Array) => new TextDecoder().decode(data);

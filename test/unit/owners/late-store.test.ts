@@ -1,6 +1,9 @@
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { STEPPED_TEST_TIMEOUT_MS } from "../../simulation/timeout.ts";
 import { type BrokenRule, countEveryReply, countFromResponse } from "./broken-rules.ts";
 import { OwnersWorld } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 type Scenario = (world: OwnersWorld) => void;
 

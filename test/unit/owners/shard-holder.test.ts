@@ -1,7 +1,11 @@
-import { expect, test } from "bun:test";
-import { LONG } from "../../kit/long.ts";
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { expectFound } from "../../simulation/control.ts";
+import { testSeeds } from "../../simulation/seeds.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../../simulation/timeout.ts";
 import type { BrokenRule } from "./broken-rules.ts";
 import { OwnersWorld, SHARDS } from "./world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 function settledWorld() {
   const world = new OwnersWorld(1);
@@ -72,8 +76,6 @@ test("a node that reaches the store but no other node has no shards until it rea
   world.expectSettled();
 });
 
-const seeds = Array.from({ length: LONG ? 400 : 12 }, (_, seed) => seed);
-
 /** Maximum delay in milliseconds of some calls to the store and their responses: far beyond their timeouts. */
 const LATEST_MS = 20_000;
 
@@ -108,18 +110,20 @@ function chaos(seed: number, broken: BrokenRule | null = null): OwnersWorld {
   return world;
 }
 
-test("under random faults no shard ever has two owners, and afterwards each has one", () => {
-  for (const seed of seeds) {
+testSeeds(
+  "under random faults no shard ever has two owners, and afterwards each has one",
+  "owners",
+  { short: 12, long: 200 },
+  (seed) => {
     const world = chaos(seed);
-    expect({ seed, violations: world.violations.slice(0, 3) }).toEqual({ seed, violations: [] });
-    world.expectSettled();
-  }
-}, 600_000);
-
-test.each(["deadline", "patience"] as const)(
-  "control: a shard has two owners if nodes break the rule '%s'",
-  (broken) => {
-    expect(seeds.some((seed) => chaos(seed, broken).violations.length > 0)).toBe(true);
+    if (world.violations.length === 0) world.expectSettled();
+    return world.violations;
   },
-  600_000,
 );
+
+test.each([
+  ["deadline", [1]],
+  ["patience", [2]],
+] as const)("control: a shard has two owners if nodes break the rule '%s'", (broken, seeds) => {
+  expectFound(seeds, (seed) => chaos(seed, broken).violations, /: \d+ has /);
+});

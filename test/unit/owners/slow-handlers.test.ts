@@ -1,4 +1,4 @@
-import { expect, spyOn, test } from "bun:test";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import type { KeyHandler } from "../../../src/api/owners.ts";
 import type { HedgerowError } from "../../../src/errors.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
@@ -6,7 +6,10 @@ import { DEFAULT_STREAM_LIMITS } from "../../../src/peers/link/limits.ts";
 import type { CallOptions } from "../../../src/runtime/runtime.ts";
 import { RecordingLogger } from "../../kit/rpc/nodes.ts";
 import { Story } from "../../simulation/scenarios/world.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../../simulation/timeout.ts";
 import type { SimulatedNode } from "../../simulation/world/cluster.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const text = (data: Uint8Array) => new TextDecoder().decode(data);
 const KEYS = Array.from({ length: 100 }, (_, key) => `key ${key}`);

@@ -1,12 +1,15 @@
 // The deletion of old versions.
-import { afterEach, describe, expect, test } from "bun:test";
+import { afterEach, describe, expect, setDefaultTimeout, test } from "bun:test";
 import type { Retention } from "../../../../src/keys/options.ts";
 import type { LogStore } from "../../../../src/store/ports.ts";
 import { append } from "../../../kit/append.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";
 import type { SimulatedNode } from "../../world/cluster.ts";
 import { LifetimeStory, LONG_LEASE_MS, statsOf } from "../lifetime-kit.ts";
 import { Watcher } from "../watcher.ts";
 import { LEASE_MS, Story } from "../world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const MINUTE_MS = 60_000;
 /** Maximum time until the next round finds a version that is due. */

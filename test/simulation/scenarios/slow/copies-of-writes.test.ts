@@ -1,7 +1,8 @@
 // Writes of which two copies exist: the leader's and the sender's, or an original and a late or repeated one.
-import { describe, expect, test } from "bun:test";
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../../../src/errors.ts";
 import type { Store } from "../../../../src/store/ports.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";
 import { changedStore } from "../../world/changed-store.ts";
 import type { ClusterOptions, SimulatedCluster, SimulatedNode } from "../../world/cluster.ts";
 import { ObservedTable } from "../../world/observed-table.ts";
@@ -9,6 +10,8 @@ import { RecordedCalls, type WriteSpec } from "../../world/recorded-calls.ts";
 import { RegisterWorkload } from "../../world/register-workload.ts";
 import { Tempo } from "../../world/tempo.ts";
 import { LEASE_MS, Story } from "../world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 /** A story whose writes are checked against the table's history. */
 class RecordedStory extends Story {
@@ -144,7 +147,7 @@ test("100 nodes lose three leaders, each in another way: no write fails or is wr
   story.pass(LEASE_MS);
   expect(story.table.of("key-hot").length).toBe(written);
   expect(story.wrong).toEqual([]);
-}, 60_000);
+});
 
 describe("a copy of a put reaches the database after a purge has erased the put's id", () => {
   function purgeBeforeCopy(store?: (store: Store) => Store): RecordedStory {

@@ -1,6 +1,9 @@
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { SWEEP_EVERY_MS } from "../../../../src/lock/released-locks.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";
 import { LockStory } from "../lock-kit.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 test("the rows of released locks are deleted, and later tokens are still greater", () => {
   const story = new LockStory();

@@ -1,8 +1,11 @@
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import type { MembersChange } from "../../../../src/api/members.ts";
 import { LONG } from "../../../kit/long.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";
 import type { SimulatedNode } from "../../world/cluster.ts";
 import { LEASE_MS, Story } from "../world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const PODS = LONG ? 100 : 20;
 
@@ -100,7 +103,6 @@ test.each([
     expect(rolling.lost).toEqual([]);
     expect(story.violations).toEqual([]);
   },
-  300_000,
 );
 
 test("control: if pods crash instead, a leader is missing for longer than the lease", () => {

@@ -1,9 +1,10 @@
-import { describe, expect, spyOn, test } from "bun:test";
+import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { SCHEDULE_ROWS } from "../../../../src/keys/read/prefix-rules.ts";
 import { HedgerowError } from "../../../../src/errors.ts";
 import { prometheusText } from "../../../../src/observe/prometheus.ts";
 import type { ScheduleOptions } from "../../../../src/api/schedules.ts";
 import { defineSchedule } from "../../../../src/schedules/schedule-definition.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";
 import type { SimulatedNode } from "../../world/cluster.ts";
 import {
   DAY_MS,
@@ -13,6 +14,8 @@ import {
   takes,
   untilAborted,
 } from "../schedule-story.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const fail = () => Promise.reject(new Error("no paper"));
 

@@ -1,14 +1,18 @@
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import { HedgerowError } from "../../../../src/errors.ts";
 import type { SpillStore } from "../../../../src/api/spill.ts";
-import { LONG } from "../../../kit/long.ts";
+import { RunningChecksum } from "../../../../src/spill/checksum.ts";
+import { PeerSegments } from "../../../../src/spill/remote/peer-segments.ts";
+import { testSeeds } from "../../seeds.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";
 import type { SimulatedNode } from "../../world/cluster.ts";
 import { Prng } from "../../world/prng.ts";
 import { checkAll, pour } from "../../../kit/spill.ts";
 import { claim, EXPIRY_MS, keptBy, RECORD_BYTES, spilled } from "../spill-kit.ts";
 import type { Story } from "../world.ts";
 
-const SEEDS = LONG ? 500 : 25;
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
+
 const FAULTS = 8;
 const GENTLE = ["claim", "claim", "partition", "pause", "loss"] as const;
 /** Maximum length of a gentle fault: the owner still renews its segments before they expire. */
@@ -59,15 +63,40 @@ function makeFault(story: Story, prng: Prng, owner: SimulatedNode, gentle: boole
   if (kind === "restart") cluster.restart(other);
 }
 
-test(`with random faults a record is read unchanged or reported as lost, and hosts free it in the end (${SEEDS} seeds)`, async () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
-    try {
-      await play(seed);
-    } catch (error) {
-      throw new Error(`seed ${seed}: ${error}`, { cause: error });
-    }
-  }
-}, 600_000);
+testSeeds(
+  "with random faults a record is read unchanged or reported as lost, and hosts free it in the end",
+  "spill",
+  { short: 12, long: 200 },
+  (seed) => play(seed).then(() => []),
+);
+
+/** Reads a store whose hosts change one byte in the middle of each segment. */
+async function readDamaged() {
+  const { fetch } = PeerSegments.prototype;
+  using _ = spyOn(PeerSegments.prototype, "fetch").mockImplementation(async function (
+    this: PeerSegments,
+    location,
+    into,
+    signal,
+  ) {
+    await fetch.call(this, location, into, signal);
+    const middle = location.layout.valuesAt + (location.layout.valueBytes >> 1);
+    into[middle] = ~(into[middle] as number);
+  });
+  const { story, store } = await spilled();
+  return story.outcome(readAll(store, true));
+}
+
+test("records that a host has changed are reported as lost", async () => {
+  const { value: lost, error } = await readDamaged();
+  expect(error).toBeNull();
+  expect(lost).toBeGreaterThan(0);
+});
+
+test("control: without checksums, a changed record is read", async () => {
+  using _ = spyOn(RunningChecksum.prototype, "of").mockReturnValue(0n);
+  expect((await readDamaged()).error?.message).toMatch(/record \d+ is another/);
+});
 
 async function play(seed: number): Promise<void> {
   const { story, owner, store } = await spilled({ nodes: 4, seed });

@@ -1,8 +1,9 @@
 // Keys with a time to live.
-import { expect, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { DUE_PREFIX } from "../../../../src/store/reserved-names.ts";
 import type { LogStore, Store } from "../../../../src/store/ports.ts";
 import { LONG } from "../../../kit/long.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../../timeout.ts";
 import type { SimulatedNode } from "../../world/cluster.ts";
 import {
   ERASURE_LATE_MS,
@@ -14,6 +15,8 @@ import {
   twoClusters,
 } from "../lifetime-kit.ts";
 import { LEASE_MS } from "../world.ts";
+
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
 const TTL_MS = 30_000;
 const ttl = { ttl: TTL_MS };

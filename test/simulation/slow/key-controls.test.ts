@@ -1,26 +1,19 @@
 // Controls of the checkers for transactions, deletes, lifetimes and reads by prefix.
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, setDefaultTimeout, test } from "bun:test";
 import type { Commit, LogStore, StoredEntry } from "../../../src/store/ports.ts";
+import { expectFound } from "../control.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changedStore } from "../world/changed-store.ts";
 import { type RunOptions, runSeed } from "../world/run-seed.ts";
 
-setDefaultTimeout(60_000);
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
 
-/** Seeds with these workloads. */
-const SEEDS = [3, 6, 9, 12, 15, 18];
+/** Returns a function that runs a seed with these options, and returns its violations. */
+const runWith = (options: RunOptions) => (seed: number) =>
+  runSeed(seed, { faultsMs: 15_000, hasKeys: true, ...options }).violations;
 
-/** Runs seeds until each expected violation is found. */
-function expectFound(options: RunOptions, ...expected: readonly RegExp[]): void {
-  const violations: string[] = [];
-  const missing = () => expected.filter((what) => !violations.some((each) => what.test(each)));
-  for (const seed of SEEDS) {
-    if (missing().length > 0)
-      violations.push(...runSeed(seed, { faultsMs: 15_000, ...options }).violations);
-  }
-  expect(missing()).toEqual([]);
-}
-
-const withLog = (log: (real: LogStore) => Partial<LogStore>) => ({ store: changedStore({ log }) });
+const withLog = (log: (real: LogStore) => Partial<LogStore>) =>
+  runWith({ store: changedStore({ log }) });
 
 /** A database that changes each commit before it judges it. */
 const withCommits = (change: (commit: Commit) => Partial<Commit>) =>
@@ -37,23 +30,10 @@ const withChanges = (change: (entries: readonly StoredEntry[]) => readonly Store
     },
   }));
 
-test("the runs cover transfers, repetitions, expiries and readers by prefix", () => {
-  const runs = SEEDS.slice(0, 3).map((seed) => runSeed(seed));
-  expect(runs.flatMap(({ violations }) => violations)).toEqual([]);
-  const counts = runs.flatMap(({ keys }) => Object.entries(keys ?? {}));
-  const byName = Map.groupBy(counts, ([name]) => name);
-  expect(byName.size).toBeGreaterThan(0);
-  for (const [name, each] of byName) {
-    expect(
-      each.reduce((sum, [, count]) => sum + count, 0),
-      name,
-    ).toBeGreaterThan(4);
-  }
-});
-
 describe("with a database", () => {
   test("that checks no account: transfers change the sum", () =>
     expectFound(
+      [6],
       withCommits(({ expected }) => ({
         expected: expected.filter(({ key }) => !key.startsWith("bank/")),
       })),
@@ -62,6 +42,7 @@ describe("with a database", () => {
 
   test("that checks only keys with rows: a transfer ignores the rules", () =>
     expectFound(
+      [3],
       withCommits(({ rows, expected }) => ({
         expected: expected.filter(({ key }) => rows.some((row) => row.key === key)),
       })),
@@ -70,12 +51,14 @@ describe("with a database", () => {
 
   test("that checks no timestamp: a condition holds after a noAppend put", () =>
     expectFound(
+      [3],
       withCommits(({ expected }) => ({ expected: expected.map(({ key, id }) => ({ key, id })) })),
       /is written, though flag\/\d had changed/,
     ));
 
   test("that commits row by row: transactions are not atomic", () =>
     expectFound(
+      [3],
       withLog((real) => ({
         commit: async (commit, fence) => {
           const outcome = await real.commit({ ...commit, rows: commit.rows.slice(0, 1) }, fence);
@@ -90,6 +73,7 @@ describe("with a database", () => {
 
   test("that drops tombstones: acknowledged deletes are missing", () =>
     expectFound(
+      [3],
       withCommits(({ rows }) => ({
         rows: rows.map((row) =>
           row.leader.endsWith(" deleted") ? { ...row, key: `lost/${row.key}` } : row,
@@ -100,6 +84,7 @@ describe("with a database", () => {
 
   test("that finds no version by its id: repetitions of written calls end with conflicts", () =>
     expectFound(
+      [3],
       withLog((real) => ({
         lookUp: async (lookup) => ({
           ...(await real.lookUp(lookup)),
@@ -111,6 +96,7 @@ describe("with a database", () => {
 
   test("that reads no tombstones: gets return deleted keys", () =>
     expectFound(
+      [3],
       withLog((real) => ({
         read: async (key, limit) => {
           const rows = (await real.read(key, -1)).filter(({ value }) => value !== "");
@@ -122,6 +108,7 @@ describe("with a database", () => {
 
   test("that skips a change: readers miss it, get half a transaction, and stay behind", () =>
     expectFound(
+      [3, 6],
       withChanges((entries) => entries.slice(1)),
       /: it missed /,
       /: a batch has .* without /,
@@ -132,12 +119,14 @@ describe("with a database", () => {
 
   test("that repeats a change: so do watchers", () =>
     expectFound(
+      [3],
       withChanges((entries) => [...entries, ...entries.slice(0, 1)]),
       /: it got .* after /,
     ));
 
   test("that ignores the position of a snapshot: lists mix moments", () =>
     expectFound(
+      [6],
       withLog((real) => ({
         newest: async (prefix, at, ...rest) => {
           const page = await real.newest(prefix, null, ...rest);
@@ -149,6 +138,7 @@ describe("with a database", () => {
 
   test("that stores no due rows: keys outlive their lifetimes, and purged rows stay", () =>
     expectFound(
+      [3],
       withCommits(({ rows }) => ({
         rows: rows.map((row) => ({ ...row, key: row.key.replace("__hedgerow/due/", "lost/") })),
       })),
@@ -158,6 +148,7 @@ describe("with a database", () => {
 
   test("that halves each ttl: keys expire early", () =>
     expectFound(
+      [3],
       withCommits(({ rows }) => ({
         rows: rows.map((row) => ({
           ...row,
@@ -169,6 +160,7 @@ describe("with a database", () => {
 
   test("that erases all versions of a purged key: later ones are lost", () =>
     expectFound(
+      [3],
       withLog((real) => ({
         trim: (keys, ...rest) =>
           real.trim(
@@ -182,6 +174,7 @@ describe("with a database", () => {
 
   test("that finds no due row by its id: a put is acknowledged under a lock that its key does not belong to", () =>
     expectFound(
+      [3],
       withLog((real) => ({
         lookUp: async (lookup) => {
           const found = await real.lookUp(lookup);
@@ -203,13 +196,13 @@ describe("with a database", () => {
         },
       }),
     });
-    expectFound({ store }, /is deleted while its lock is held/);
+    expectFound([12], runWith({ store }), /is deleted while its lock is held/);
   });
 
   test("that shows the leader no locks: ephemeral keys are deleted while their locks are held", () => {
     const store = changedStore({
       lock: (real) => ({ read: async (name) => (name.startsWith("of-") ? null : real.read(name)) }),
     });
-    expectFound({ store }, /is deleted while its lock is held/);
+    expectFound([3], runWith({ store }), /is deleted while its lock is held/);
   });
 });

@@ -1,56 +1,39 @@
 // Controls: each test breaks a rule on purpose, and the simulation's checkers must find the violations.
-import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { describe, setDefaultTimeout, test } from "bun:test";
 import { HedgerowError } from "../../../src/errors.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
 import type { Commit } from "../../../src/store/ports.ts";
+import { expectFound } from "../control.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import { changed, changedStore, type StoreChanges } from "../world/changed-store.ts";
 import { type RunOptions, runSeed } from "../world/run-seed.ts";
 
+setDefaultTimeout(STEPPED_TEST_TIMEOUT_MS);
+
 const SECONDS = 1_000;
-// A search may need all of MOST_RUNS, and each change of the code changes the seeds that find a violation.
-setDefaultTimeout(300 * SECONDS);
 
-const FEW = [1, 2, 3];
-const MOST_RUNS = 100;
-
-function violationsOf(seeds: readonly number[], options: RunOptions): string[] {
-  return seeds.flatMap((seed) => runSeed(seed, { ...options, hasKeys: false }).violations);
-}
-
-function expectFound(violations: readonly string[], ...expected: readonly RegExp[]): void {
-  for (const what of expected) expect(violations).toContainEqual(expect.stringMatching(what));
-}
-
-/** Runs every `step`th seed until the expected violation is found. */
-function search(options: RunOptions, step = 1): (what: RegExp) => void {
-  const violations: string[] = [];
-  let runs = 0;
-  return (what) => {
-    while (runs < MOST_RUNS && !violations.some((violation) => what.test(violation))) {
-      violations.push(...runSeed(step * ++runs, { ...options, hasKeys: false }).violations);
-    }
-    expectFound(violations, what);
-  };
-}
+/** Returns a function that runs a seed with these options, and returns its violations. */
+const runWith = (options: RunOptions) => (seed: number) =>
+  runSeed(seed, { ...options, hasKeys: false }).violations;
 
 describe("without fence and deadline checks", () => {
-  const expectShown = search({ protections: false });
-  test("two lead at once", () => expectShown(/lead at once/));
-  test("a leader continues after another node took the row", () => expectShown(/leads, though/));
-  test("two hold a lock", () => expectShown(/hold short at once/));
+  const run = runWith({ protections: false });
+  test("two lead at once", () => expectFound([2], run, /lead at once/));
+  test("a leader continues after another node took the row", () =>
+    expectFound([2], run, /leads, though/));
+  test("two hold a lock", () => expectFound([7], run, /hold short at once/));
   test("Hedgerow nodes continue to lead when a contender of the Go system has the lock", () =>
-    search({ protections: false }, 4)(/leads, though 10\.0\.1\./));
+    expectFound([8], run, /leads, though 10\.0\.1\./));
 });
 
 describe("with a database", () => {
-  const violationsWith = (changes: StoreChanges, seeds: readonly number[] = FEW) =>
-    violationsOf(seeds, { store: changedStore(changes) });
+  const runWithStore = (changes: StoreChanges) => runWith({ store: changedStore(changes) });
   const withoutConditions = (commit: Commit): Commit => ({ ...commit, expected: [] });
   const typeError = () => Promise.reject(new TypeError("undefined is not an object"));
 
   test("whose tokens fall: they do not increase", () => {
     let token = Number.MAX_SAFE_INTEGER;
-    const violations = violationsWith({
+    const run = runWithStore({
       lock: (real) => ({
         acquire: async (takeOver) => {
           const result = await real.acquire(takeOver);
@@ -59,12 +42,12 @@ describe("with a database", () => {
         acquireFree: async (contender) => ((await real.acquireFree?.(contender)) ? --token : null),
       }),
     });
-    expectFound(violations, /^token \d+ follows/, /^token \d+ of lock \w+ follows/);
+    expectFound([1], run, /^token \d+ follows/, /^token \d+ of lock \w+ follows/);
   });
 
   test("that loses one in ten acknowledged writes", () => {
     let writes = 0;
-    const violations = violationsWith({
+    const run = runWithStore({
       log: (real) => ({
         commit: async (commit, fence) =>
           writes++ % 10 > 0
@@ -76,11 +59,11 @@ describe("with a database", () => {
               },
       }),
     });
-    expectFound(violations, /^acknowledged .* is lost/, /is not linearizable: {"kind":"put"/);
+    expectFound([1], run, /^acknowledged .* is lost/, /is not linearizable: {"kind":"put"/);
   });
 
   test("that returns other times and stores other values", () => {
-    const violations = violationsWith({
+    const run = runWithStore({
       log: (real) => ({
         commit: async (commit, fence) => {
           const rows = commit.rows.map((row) => ({ ...row, value: `not ${row.value}` }));
@@ -92,7 +75,8 @@ describe("with a database", () => {
       }),
     });
     expectFound(
-      violations,
+      [1],
+      run,
       /was never put so/,
       /has another time/,
       /is older than one acknowledged before it began/,
@@ -100,23 +84,23 @@ describe("with a database", () => {
   });
 
   test("that checks no condition: two puts follow one version", () => {
-    const violations = violationsWith({
+    const run = runWithStore({
       log: (real) => ({
         commit: (commit, fence) => real.commit(withoutConditions(commit), fence),
       }),
     });
-    expectFound(violations, / follows .*, not /, /is not linearizable/);
+    expectFound([1], run, / follows .*, not /, /is not linearizable/);
   });
 
   test("that returns old values: gets are not linearizable", () => {
-    const violations = violationsWith({
+    const run = runWithStore({
       log: (real) => ({ read: async (key, limit) => (await real.read(key, limit)).slice(1) }),
     });
-    expectFound(violations, /is not linearizable: {"kind":"get"/);
+    expectFound([1], run, /is not linearizable: {"kind":"get"/);
   });
 
   test("whose reads skip a version: so do watchers", () => {
-    const violations = violationsWith({
+    const run = runWithStore({
       log: (real) => ({
         readAfter: async (...call) => {
           const page = await real.readAfter(...call);
@@ -124,22 +108,22 @@ describe("with a database", () => {
         },
       }),
     });
-    expectFound(violations, /: it saw id-/);
+    expectFound([1], run, /: it saw id-/);
   });
 
   test("whose reads repeat a version: so do watchers", () => {
-    const violations = violationsWith({
+    const run = runWithStore({
       log: (real) => ({
         readAfter: (key, after, ...rest) =>
           real.readAfter(key, after && { ...after, timestamp: after.timestamp - 1_000 }, ...rest),
       }),
     });
-    expectFound(violations, /: it saw id-/);
+    expectFound([1], run, /: it saw id-/);
   });
 
   test("that returns only the first page of each position: watchers stop early", () => {
     const positions = new Set<string>();
-    const violations = violationsWith({
+    const run = runWithStore({
       log: (real) => ({
         readAfter: async (key, after, ...rest) => {
           const position = `${key} ${after?.id}`;
@@ -149,11 +133,11 @@ describe("with a database", () => {
         },
       }),
     });
-    expectFound(violations, /saw nothing after/);
+    expectFound([1], run, /saw nothing after/);
   });
 
   test("that rejects a put after writing it: conflicts with existing entries", () => {
-    const violations = violationsWith({
+    const run = runWithStore({
       log: (real) => ({
         commit: async (commit, fence) => {
           const outcome = await real.commit(withoutConditions(commit), fence);
@@ -165,11 +149,11 @@ describe("with a database", () => {
         }),
       }),
     });
-    expectFound(violations, / ended with conflict, and is there/);
+    expectFound([1], run, / ended with conflict, and is there/);
   });
 
   test("that fails watchers permanently, and others with an internal error", () => {
-    const violations = violationsWith({
+    const run = runWithStore({
       log: (real) => ({
         read: typeError,
         readAfter: (...call) =>
@@ -179,11 +163,11 @@ describe("with a database", () => {
       }),
       semaphores: () => ({ read: typeError }),
     });
-    expectFound(violations, / watches .*: it ended with store_failed/, /^internal error: /);
+    expectFound([1], run, / watches .*: it ended with store_failed/, /^internal error: /);
   });
 
   test("that never deletes permits: some are left, and the last are unavailable", () => {
-    const violations = violationsWith({
+    const run = runWithStore({
       semaphores: (real) => ({
         change: (changes, fence) =>
           real.change(
@@ -192,11 +176,11 @@ describe("with a database", () => {
           ),
       }),
     });
-    expectFound(violations, /^a permit of \w+ is left to/);
+    expectFound([1], run, /^a permit of \w+ is left to/);
   });
 
   test("that forgets permits: the next leader gives more than the limit", () => {
-    const violations = violationsWith({
+    const run = runWithStore({
       semaphores: (real) => ({
         read: async () => ({ limit: null, permits: [] }),
         change: (changes, ...call) =>
@@ -206,18 +190,19 @@ describe("with a database", () => {
           ),
       }),
     });
-    expectFound(violations, / hold \w+ at once, of \d/);
+    expectFound([1], run, / hold \w+ at once, of \d/);
   });
 
   test("that lets no node take over a lock's row: no node leads or holds a lock", () => {
-    const violations = violationsWith({
+    const run = runWithStore({
       lock: (real) => ({
         acquire: async ({ name }) => ({ kind: "refused", row: await real.read(name) }),
         acquireFree: async () => null,
       }),
     });
     expectFound(
-      violations,
+      [1],
+      run,
       /^nobody leads \d+/,
       /^not whole \d+/,
       /^\d+ locks did not work/,
@@ -227,7 +212,7 @@ describe("with a database", () => {
 
   test("that commits nothing: puts do not work after recovery", () => {
     const commit = () => Promise.reject(new HedgerowError("store_failed", "the disk is full"));
-    expectFound(violationsWith({ log: () => ({ commit }) }, [1]), /^a put after recovery: /);
+    expectFound([1], runWithStore({ log: () => ({ commit }) }), /^a put after recovery: /);
   });
 
   test("that lets contenders ignore markers of the Go system at once", () => {
@@ -244,8 +229,7 @@ describe("with a database", () => {
         },
       }),
     };
-    const violations = violationsWith(changes, [4, 8, 12, 16, 20, 24]);
-    expectFound(violations, /took over .* ms after a Go contender's marker/);
+    expectFound([4], runWithStore(changes), /took over .* ms after a Go contender's marker/);
   });
 });
 
@@ -259,9 +243,10 @@ test("with slow clocks, and a database that ignores the token, writes with old t
       wallMicros: () => real.wallMicros(),
       schedule: (ms, run) => real.schedule(4 * ms, run),
     });
-  const violations = violationsOf([...FEW, 4, 5, 6, 7, 8, 9, 10], { store, clock });
+  const run = runWith({ store, clock });
   expectFound(
-    violations,
+    [1],
+    run,
     /a write under token \d+ committed after take-over/,
     /wrote as a former leader/,
   );
@@ -275,7 +260,8 @@ test("with clocks whose longer timers never fire, calls do not end by their dead
       schedule: (ms, run) => (ms < 3 * SECONDS ? real.schedule(ms, run) : { cancel() {} }),
     });
   expectFound(
-    violationsOf([...FEW, 4, 5], { clock }),
+    [1],
+    runWith({ clock }),
     /^put at \d+ did not end by its deadline/,
     /^acquire at \d+ did not end by its deadline/,
     /^acquire of \w+ at \d+ did not end by its deadline/,

@@ -1,0 +1,18 @@
+// Seeds that once failed. Every run of the tests repeats them, the gate too. A failed test names the list for its seed.
+// A change of the code moves a seed's history, so also give the fault that the seed found a test of its own.
+
+/** By simulation. */
+export const FAILED_SEEDS = {
+  attach: [],
+  cluster: [],
+  lateRequests: [],
+  owners: [],
+  postgresAsynchronous: [],
+  postgresSynchronous: [],
+  schedulePauses: [],
+  schedules: [],
+  spill: [],
+} satisfies Record<string, number[]>;
+
+/** By file of test/fuzz, as in `"http1.test.ts": [731001]`. */
+export const FAILED_FUZZ_SEEDS: Readonly<Record<string, readonly number[]>> = {};

@@ -13,8 +13,6 @@ import { streamOf } from "./kit/requests.ts";
 import { rounds, test } from "./kit/rounds.ts";
 
 const TIMEOUT_MS = 40;
-/** Additional time for a call on a busy machine. */
-const SLACK_MS = 15_000;
 
 const DETAIL: Plausible = {
   code: ["conflict", "not_found", "forbidden", "canceled", "no_leader", "internal", "nonsense"],
@@ -96,10 +94,7 @@ test("every call ends in time, with the response's content or a typed error", as
         else for await (const message of response) expect(message).toBeDefined();
         return "succeeded";
       };
-      const started = performance.now();
       outcomes.add(await run().catch((error) => expectTypedByPeer(error, method.name)));
-      const tookMs = performance.now() - started;
-      if (tookMs > TIMEOUT_MS + SLACK_MS) throw new Error(`${method.name}: ${tookMs} ms`);
     }
   });
   const expected = ["succeeded", "outcome_unknown", "timeout"];

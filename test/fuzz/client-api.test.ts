@@ -3,9 +3,10 @@ import { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { envelope } from "../../src/rpc/envelopes.ts";
 import { errorFromResponse } from "../../src/rpc/errors.ts";
 import { until } from "../kit/wait.ts";
+import { STEPPED_TEST_TIMEOUT_MS } from "../simulation/timeout.ts";
 import { mutate, randomBytes } from "./kit/bytes.ts";
 import { hostileBytes, hostileJson, type Plausible } from "./kit/messages.ts";
-import { RealNode } from "./kit/real-node.ts";
+import { PATIENT, RealNode } from "./kit/real-node.ts";
 import { hostileRequest } from "./kit/requests.ts";
 import { rounds, test } from "./kit/rounds.ts";
 import { text } from "./kit/texts.ts";
@@ -13,7 +14,6 @@ import { text } from "./kit/texts.ts";
 const URL = "http://127.0.0.1:9090";
 /** Time after which the client disconnects, since some calls wait for a lock or a version. */
 const CALL_MS = 30;
-const DEMO_MS = 5_000;
 const PLAUSIBLE: Plausible = {
   key: ["key", "other"],
   id: ["", "id"],
@@ -37,9 +37,10 @@ const JSON_TYPES = ["application/json", "application/json", "application/connect
 
 let real: RealNode;
 beforeAll(async () => {
-  real = await RealNode.start();
-});
-afterAll(() => real[Symbol.asyncDispose]());
+  // The last test waits until the locks that requests have taken expire.
+  real = await RealNode.start(undefined, { lease: "2s" });
+}, STEPPED_TEST_TIMEOUT_MS);
+afterAll(() => real[Symbol.asyncDispose](), STEPPED_TEST_TIMEOUT_MS);
 
 interface Answer {
   /** 0: there was no response in time. */
@@ -115,7 +116,7 @@ test("any body to a demo endpoint, and any path, gets plain text, or the format 
     const path = prng.chance(0.1) ? `/${query}` : prng.pick(paths);
     const changed = prng.chance(0.2) ? mutate(prng, body) : body;
     const request = hostileRequest(prng, `${URL}${path}?name=${query}`, changed);
-    const answer = await ask(request, DEMO_MS);
+    const answer = await ask(request, PATIENT.timeoutMs);
     expectNoDefect(path, answer);
     const types = ["content-type", "accept"].map((name) => request.headers.get(name) ?? "");
     if (!types.some((type) => MACHINE_TYPES.test(type))) {
@@ -128,9 +129,9 @@ test("any body to a demo endpoint, and any path, gets plain text, or the format 
 
 test("after these requests the node leads, serves, and holds no lock for disconnected clients", async () => {
   const { node } = real;
-  await node.put("after", "value");
-  expect((await node.get("after"))[0]?.value).toBe("value");
-  expect(new TextDecoder().decode(await node.send("hello"))).toBe("hello");
+  await node.put("after", "value", PATIENT);
+  expect((await node.get("after", PATIENT))[0]?.value).toBe("value");
+  expect(new TextDecoder().decode(await node.send("hello", PATIENT))).toBe("hello");
   const isFree = async () => {
     const lock = await node
       .lock("name")
@@ -139,5 +140,5 @@ test("after these requests the node leads, serves, and holds no lock for disconn
     await lock?.release();
     return lock !== null;
   };
-  await until("the lock is free", isFree, 15_000);
+  await until("the lock is free", isFree);
 });

@@ -1,14 +1,15 @@
 // Cursors, page tokens and versions that a caller has damaged.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import fc from "fast-check";
 import { formatCursor, parseCursor } from "../../src/keys/read/cursor.ts";
 import { Story } from "../simulation/scenarios/world.ts";
+import { checkProperty, test } from "./kit/rounds.ts";
 
-test("a cursor with any key is parsed as it was formatted", () => {
+test("a cursor with any key is parsed as it was formatted", async () => {
   const time = fc.maxSafeNat();
   const after = fc.string({ unit: "binary", minLength: 1 });
   const snapshot = fc.option(fc.record({ after, startedAt: time }));
-  fc.assert(
+  await checkProperty(
     fc.property(time, snapshot, fc.string(), (at, snapshot, prefix) => {
       const text = formatCursor({ at, snapshot }, prefix);
       expect(text).toMatch(/^[\w.-]+$/);
@@ -17,7 +18,7 @@ test("a cursor with any key is parsed as it was formatted", () => {
   );
 });
 
-test("a damaged position gives entries of the requested keys, or is refused", () => {
+test("a damaged position gives entries of the requested keys, or is refused", async () => {
   const story = new Story({ nodes: 1 });
   const { log } = story.settledLeader().core;
   const { version } = story.value(log.put("p/a", "v", { noAppend: true }));
@@ -52,5 +53,5 @@ test("a damaged position gives entries of the requested keys, or is refused", ()
       }
     }
   };
-  fc.assert(fc.property(damaged, check), { numRuns: 300 });
+  await checkProperty(fc.property(damaged, check), 300);
 });

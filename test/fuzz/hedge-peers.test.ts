@@ -5,10 +5,10 @@ import { HedgeClient } from "../../src/hedge-peers/hedge-client.ts";
 import { parseRequest } from "../../src/hedge-peers/protocol.ts";
 import { silentLogger } from "../../src/observe/logger.ts";
 import { isAddress } from "../../src/runtime/hosts.ts";
-import { systemRuntime } from "../../src/runtime/system.ts";
 import { atEnd } from "../kit/at-end.ts";
 import { ask, base64, memberList, putLine } from "../kit/hedge/lines.ts";
 import { mixedCluster, textOf } from "../kit/hedge/mixed-cluster.ts";
+import { ManualClock } from "../kit/manual-clock.ts";
 import { freePort } from "../kit/ports.ts";
 import { describeWithEmulator } from "../kit/spanner/rule.ts";
 import type { Prng } from "../simulation/world/prng.ts";
@@ -94,9 +94,8 @@ test("any response of a Go node ends a call with a result or a typed error", asy
       });
   }).listen(port, "127.0.0.1");
   atEnd(() => server.close());
-  const { clock } = systemRuntime();
   const client = new HedgeClient({
-    clock,
+    clock: new ManualClock(), // stands still, so no call ends by its deadline
     shutdown: new AbortController().signal,
     maxMessageBytes: 1_024,
   });
@@ -114,7 +113,7 @@ test("any response of a Go node ends a call with a result or a typed error", asy
     responses = kind === "send" ? [Buffer.from("ACK\n"), last] : [last];
     const call =
       kind === "heartbeat" ? client.heartbeat(to, to) : client[kind](to, new Uint8Array(1), {});
-    await call.catch((error: unknown) => expect(expectTyped(error, kind)).not.toBe("timeout"));
+    await call.catch((error: unknown) => expectTyped(error, kind));
   });
 });
 

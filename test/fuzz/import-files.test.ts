@@ -1,11 +1,12 @@
 // Files for `hedgerow import`, in chunks of any size, truncated and damaged.
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import fc from "fast-check";
 import { KeySpool, type SpooledKey } from "../../src/cli/transfer/key-spool.ts";
 import { ProgressLine } from "../../src/cli/transfer/progress-line.ts";
 import { readInput } from "../../src/cli/transfer/read-input.ts";
 import { cliKit } from "../kit/cli/cli-kit.ts";
 import { exportOf } from "../unit/cli/transfer/transfer-kit.ts";
+import { checkProperty, test } from "./kit/rounds.ts";
 
 const base64 = (text: string) => Buffer.from(text).toBase64();
 const text = fc.oneof(
@@ -59,7 +60,7 @@ async function read(bytes: Uint8Array, chunkBytes: number): Promise<SpooledKey[]
 const chunkSizes = fc.integer({ min: 1, max: 100 });
 
 test("a file gives its entries in chunks of any size", async () => {
-  await fc.assert(
+  await checkProperty(
     fc.asyncProperty(files, chunkSizes, async ({ entries, bytes }, chunkBytes) => {
       const sorted = entries.toSorted((a, b) => Buffer.from(a.key).compare(Buffer.from(b.key)));
       expect(await read(bytes, chunkBytes)).toEqual(
@@ -76,12 +77,12 @@ test("a file that is truncated at any byte is refused", async () => {
       expect(code, `${length} bytes`).toBe("invalid_argument");
     }
   });
-  await fc.assert(check, { numRuns: 15 });
+  await checkProperty(check, 15);
 });
 
 test("a damaged file is read, or refused as invalid", async () => {
   const damage = fc.tuple(fc.nat(), fc.nat(5), fc.uint8Array({ maxLength: 3 }));
-  await fc.assert(
+  await checkProperty(
     fc.asyncProperty(
       files,
       damage,
@@ -94,6 +95,6 @@ test("a damaged file is read, or refused as invalid", async () => {
         );
       },
     ),
-    { numRuns: 500 },
+    500,
   );
 });

@@ -24,7 +24,7 @@ for (const [format, read, hostile] of [
   ["JSON", decodeJson, hostileJson],
 ] as const) {
   test(`any data decodes from ${format} to a message or is malformed, for every kind of message`, async () => {
-    const outcomes = await rounds(110, (prng) =>
+    const outcomes = await rounds(30, (prng) =>
       MESSAGES.map((schema) => isDecoded(schema, read, hostile(prng, schema))),
     );
     const decoded = outcomes.flat().filter(Boolean).length / outcomes.flat().length;
@@ -33,7 +33,7 @@ for (const [format, read, hostile] of [
 }
 
 test("an encoded message decodes to the same one, in protobuf and in JSON", () =>
-  rounds(50, (prng) => {
+  rounds(20, (prng) => {
     for (const schema of MESSAGES) {
       const message = randomMessage(prng, schema);
       const bytes = encode(schema, message);

@@ -1,7 +1,8 @@
-import { expect, test } from "bun:test";
+import { expect } from "bun:test";
 import fc from "fast-check";
 import { DUE_KINDS, dueKey, dueRows, parseDueRow } from "../../src/keys/expiry/due-rows.ts";
 import { checkKey } from "../../src/limits.ts";
+import { checkProperty, test } from "./kit/rounds.ts";
 
 const stored = (key: string, value: string) => ({ key, value, id: "-", leader: "", timestamp: 7 });
 
@@ -18,14 +19,14 @@ test("a write has a due row for each ttl, ephemeral key and purge", () => {
   ]);
 });
 
-test("a damaged due row is skipped", () => {
+test("a damaged due row is skipped", async () => {
   const damaged = fc.oneof(
     fc.string(),
     fc.json(),
     fc.constantFrom('{"key":"other","id":"id","ttlMs":1,"fence":{"name":"n","token":1}}'),
     fc.constantFrom('{"key":"key","id":""}', '{"key":"key","id":7}'),
   );
-  fc.assert(
+  await checkProperty(
     fc.property(fc.constantFrom(...DUE_KINDS), damaged, (kind, value) => {
       expect(parseDueRow(stored(dueKey(kind, "key"), value))).toBeNull();
     }),

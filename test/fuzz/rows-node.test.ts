@@ -8,8 +8,9 @@ import { findMount } from "../../src/store/sqlite/mount.ts";
 import { connectFull } from "../contract/world.ts";
 import { sqliteWorld } from "../contract/worlds.ts";
 import { runtime } from "../kit/rpc/nodes.ts";
+import { until } from "../kit/wait.ts";
 import { expectTyped } from "./kit/errors.ts";
-import { RealNode } from "./kit/real-node.ts";
+import { PATIENT, RealNode } from "./kit/real-node.ts";
 import { rounds, test } from "./kit/rounds.ts";
 import { mutateText, text } from "./kit/texts.ts";
 
@@ -25,9 +26,9 @@ test("a lock row with an invalid writer does not stop a node from starting and l
         const insert = "INSERT INTO locktable (name, token, writer) VALUES (?, 7, ?)";
         database.run(insert, [lockRowName("hedgerow"), writer]);
       };
-      await using real = await RealNode.start(prepare);
-      await real.node.put("key", "value");
-      expect(real.node.leader).toBe(real.node.address);
+      await using real = await RealNode.start(prepare, { lease: "2s" });
+      await real.node.put("key", "value", PATIENT);
+      await until("it knows itself as the leader", () => real.node.leader === real.node.address);
     }),
   );
 });

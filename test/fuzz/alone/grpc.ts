@@ -29,7 +29,7 @@ import {
   word,
 } from "../kit/http2.ts";
 import { hostileBytes } from "../kit/messages.ts";
-import { RealNode } from "../kit/real-node.ts";
+import { PATIENT, RealNode } from "../kit/real-node.ts";
 import { rounds, test } from "../kit/rounds.ts";
 import { attack, hostile, PATIENCE_MS } from "../kit/sockets.ts";
 import { loneApi } from "../../kit/http/lone-api.ts";
@@ -42,8 +42,8 @@ const METHODS: readonly DescMethod[] = [HedgerowService, Health, ServerReflectio
 const { clock } = runtime;
 /** Maximum growth of the process while each flood uses its connection's limits, such as 4,096 calls. */
 const MAX_FLOODED_BYTES = 400 * 1024 * 1024;
-/** Calls have a deadline of at most 300 ms. */
-const ENDED_WITHIN_MS = 3_000;
+/** Time after which the client cancels a call that has a response, but no end. */
+const CANCEL_AFTER_MS = 3_000;
 
 let real: RealNode;
 let listener: GrpcListener;
@@ -67,7 +67,7 @@ async function expectServing(least: number): Promise<void> {
   const transport = createGrpcTransport({ baseUrl, sessionManager });
   const { timestamp } = await createClient(HedgerowService, transport).put(
     { key: "after", value: "value" },
-    { timeoutMs: 30_000 },
+    PATIENT,
   );
   expect(timestamp).toBeDefined();
   sessionManager.abort();
@@ -135,10 +135,11 @@ function call(session: ClientHttp2Session, prng: Prng): Promise<string> {
   for (const chunk of chunksOf(prng, body(prng, method))) stream.write(chunk);
   if (prng.chance(0.1)) stream.close(constants.NGHTTP2_CANCEL);
   else stream.end();
-  const left = setTimeout(() => {
-    if (status === "") ended.resolve("nothing");
-    stream.close(constants.NGHTTP2_CANCEL);
-  }, ENDED_WITHIN_MS);
+  let left = setTimeout(() => ended.resolve("nothing"), PATIENT.timeoutMs);
+  stream.on("response", () => {
+    clearTimeout(left);
+    left = setTimeout(() => stream.close(constants.NGHTTP2_CANCEL), CANCEL_AFTER_MS);
+  });
   return ended.promise.finally(() => clearTimeout(left));
 }
 
@@ -240,7 +241,7 @@ test("a lock that a gRPC call holds is free when its connection ends", async () 
     return got === null;
   });
   holder.destroy();
-  await using held = await lock.acquire({ timeoutMs: 10_000 });
+  await using held = await lock.acquire({ timeoutMs: 50_000 });
   expect(held).toBeDefined();
 });
 

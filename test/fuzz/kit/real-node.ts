@@ -11,6 +11,9 @@ import { until } from "../../kit/wait.ts";
 import { RecordingLogger } from "../../kit/rpc/nodes.ts";
 import { loneApi } from "../../kit/http/lone-api.ts";
 
+/** Options of a call whose deadline is not the subject. */
+export const PATIENT = { timeoutMs: 60_000 };
+
 /** A node with its listeners and a new SQLite file. */
 export class RealNode implements AsyncDisposable {
   private constructor(
@@ -31,14 +34,17 @@ export class RealNode implements AsyncDisposable {
     const path = join(directory, "fuzz.db");
     await prepare(path);
     const logger = new RecordingLogger();
-    const node = await Hedgerow.start({
-      store: `sqlite:${path}`,
-      address: "127.0.0.1:0",
-      lease: "2s",
-      onSend: (data) => data,
-      onBroadcast: (data) => data,
-      ...options,
-    });
+    const node = await Hedgerow.start(
+      {
+        store: `sqlite:${path}`,
+        address: "127.0.0.1:0",
+        lease: "60s",
+        onSend: (data) => data,
+        onBroadcast: (data) => data,
+        ...options,
+      },
+      PATIENT,
+    );
     const clock = systemClock();
     const http = new HttpListener({ address: "127.0.0.1:0", clock });
     const rules = { boundHost: http.host, hosts: [], origins: [] };
@@ -47,7 +53,7 @@ export class RealNode implements AsyncDisposable {
     http.serve(app);
     const quiet: IdleControl = { timeout() {} };
     const ask = (request: Request) => app.fetch(request, quiet);
-    await until("it leads", () => node.isLeader, 10_000);
+    await until("it leads", () => node.isLeader);
     return new RealNode(node, http, ask, logger, async () => {
       await http.stop();
       await node.stop();

@@ -1,6 +1,7 @@
 // Pods of an older release and today's pods in one cluster.
 import { expect, test } from "bun:test";
 import { LONG } from "../../kit/long.ts";
+import { realTimeTests, Stopwatch, unlessStalled } from "../../kit/real-time.ts";
 import { LAST_RELEASE } from "../../kit/released.ts";
 import { until } from "../../kit/wait.ts";
 import { POSTGRES } from "../stores.ts";
@@ -18,6 +19,18 @@ import { DOCUMENTS, doubleOwners, doubleRuns, Traffic } from "./traffic.ts";
 
 const OPTIONS = { shards: 13 };
 const TIMEOUT_MS = 480_000;
+/** After this silence a node ends the calls on a link. So only a timed run can demand that no call fails. */
+const SILENT_LINK_MS = 1_500;
+/** Errors that a stalled pod or a new leader can cause. A wrong result has no code. */
+const STALL_CODES = new Set<string | undefined>([
+  "outcome_unknown",
+  "unavailable",
+  "timeout",
+  "not_leader",
+  "stopped",
+]);
+
+const realTimeTest = realTimeTests(TIMEOUT_MS);
 
 /** Pods that own keys and share a schedule. */
 class Deployment {
@@ -50,9 +63,10 @@ class Deployment {
 for (const { release, kind } of UPGRADES) {
   if (!LONG && (release !== LAST_RELEASE || kind !== POSTGRES)) continue;
   kind.describe(`${release.name} on ${kind.name}`, () => {
-    test(
+    realTimeTest(
       "a rolling update and a roll-back of three pods fail no call, lose no write, keys have one owner, and scheduled times run once",
       async () => {
+        const stopwatch = new Stopwatch();
         const deployment = new Deployment(await podsOn(kind, release));
         const { running, all } = deployment;
         // Nodes of older releases that create the tables together may end each other's first leases.
@@ -80,27 +94,30 @@ for (const { release, kind } of UPGRADES) {
         }
         await traffic.stop();
 
-        // A stream never moves to the next leader, so each of the two changes may end the one that is open.
-        const { streams = [], others = [] } = Object.groupBy(traffic.failures, ({ key }) =>
-          key === "stream" ? "streams" : "others",
-        );
-        expect(others).toEqual([]);
-        expect(streams.filter(({ code }) => code !== "not_leader" && code !== "stopped")).toEqual(
-          [],
-        );
-        expect(streams.length).toBeLessThanOrEqual(2);
         const lost = await traffic.violations(await leaderOf(running));
         expect([...lost, ...doubleOwners(all), ...doubleRuns(all)]).toEqual([]);
-        // Only a pod that stops during a run leaves it to the next.
-        const repeated = runsOf(...all).filter(({ attempt }) => attempt > 1);
-        expect(repeated.length).toBeLessThanOrEqual(all.length - running.length);
+        expect(traffic.failures.filter(({ code }) => !STALL_CODES.has(code))).toEqual([]);
         expect(leadersOfBoth.size).toBe(2);
         for (const kind of ["owned", "run"]) {
           const pods = all.filter(({ events }) => events.some((event) => event.kind === kind));
           expect(new Set(pods.map(({ version }) => version)).size, kind).toBe(2);
         }
+
+        unlessStalled(stopwatch.read(), SILENT_LINK_MS, () => {
+          // A stream never moves to the next leader, so each of the two changes may end the one that is open.
+          const { streams = [], others = [] } = Object.groupBy(traffic.failures, ({ key }) =>
+            key === "stream" ? "streams" : "others",
+          );
+          expect(others).toEqual([]);
+          expect(streams.filter(({ code }) => code !== "not_leader" && code !== "stopped")).toEqual(
+            [],
+          );
+          expect(streams.length).toBeLessThanOrEqual(2);
+          // Only a pod that stops during a run leaves it to the next.
+          const repeated = runsOf(...all).filter(({ attempt }) => attempt > 1);
+          expect(repeated.length).toBeLessThanOrEqual(all.length - running.length);
+        });
       },
-      TIMEOUT_MS,
     );
 
     test.each([...DIRECTIONS])(

@@ -20,6 +20,7 @@ import { Driver } from "../../interop/client-trial/driver.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { PROGRAM } from "../../kit/cli/process-kit.ts";
 import { serve, type ServedNode, startProcess } from "../../kit/cli/serve-kit.ts";
+import { LONG } from "../../kit/long.ts";
 import { LAST_RELEASE, RELEASE_57A2479A } from "../../kit/released.ts";
 import { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
@@ -32,6 +33,9 @@ const CLUSTER_FLAGS = ["--shards", "31", "--lease", "120s"];
 const FLAGS = ["--attach", ...CLUSTER_FLAGS];
 /** Several times as long as an idle machine needs to move released shards. */
 const HOLD_MS = 3_000;
+
+/** Python's two clients share the code that speaks to the node. */
+const LANGUAGES = LONG ? Object.keys(ATTACHED_DRIVERS) : ["Node", "Python with threads", "Go"];
 
 type Service = Driver<ServiceEvent>;
 
@@ -92,7 +96,7 @@ class Messages {
   }
 }
 
-test.each(Object.keys(ATTACHED_DRIVERS))(
+test.each(LANGUAGES)(
   "%s: with each client at the other version's node, an update and a roll-back keep one holder of each task, and lose no message",
   async (language) => {
     const folder = await temporaryFolder();

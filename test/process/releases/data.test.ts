@@ -62,7 +62,7 @@ for (const { release, kind } of UPGRADES) {
         // Each of these waits until a lease of the crashed pod has ended.
         const [nextShard, nextToken, repeated] = await Promise.all([
           reader.call("sendToOwner", "document", "after"),
-          reader.call("lock", "jobs", "acquire"),
+          reader.call("lock", "jobs", "acquire", LEASE_MS),
           until("the job runs again", () => runsOf(reader)[0]),
           reader.call("permit", "exports", "acquire"),
         ]);

@@ -102,7 +102,7 @@ describe.each(RELEASES_WITH_CLIENTS)("$name", (release) => {
       .filter(isPublic)
       .flatMap((path) => namesOf(release.text(path)));
     expect(released.length).toBeGreaterThan(50);
-    const files = [...new Bun.Glob("clients/{go,python/src}/**").scanSync(ROOT)].filter(isPublic);
+    const files = [...new Bun.Glob("clients/**/*.{go,py}").scanSync(ROOT)].filter(isPublic);
     const texts = await Promise.all(files.map((path) => Bun.file(join(ROOT, path)).text()));
     const today = new Set(texts.flatMap(namesOf));
     expect(released.filter((name) => !today.has(name))).toEqual([]);

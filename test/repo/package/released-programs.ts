@@ -116,7 +116,7 @@ function reexports(declarations: string, from: string): string {
     declarations.matchAll(/^export (?:type )?\{(.*?)\}/gm),
     ([, list]) => list,
   );
-  const names = lists.join(",").replace(/\w+ as /g, "");
+  const names = lists.join(",").replace(/[\w$]+ as /g, "");
   expect(names.split(",").length).toBeGreaterThan(40);
   return `export type { ${names} } from "${from}";`;
 }

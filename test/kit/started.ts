@@ -4,8 +4,8 @@ import type { HedgerowOptions } from "../../src/node/options/options.ts";
 import { memoryNetwork } from "../../src/peers/memory-network.ts";
 import { until } from "./wait.ts";
 
-/** Option of nodes whose test waits for no expiry. The lease outlasts any stall of the machine. */
-export const LONG_LEASE = { lease: "60s" } as const;
+/** Options of nodes whose test waits for no expiry. A stall of some seconds ends neither a lease nor a membership. */
+export const STALL_PROOF = { lease: "60s", gossip: "lan" } as const;
 
 /** Starts a node, which is stopped when the test is over. */
 export async function start(options: HedgerowOptions): Promise<Hedgerow> {
@@ -19,7 +19,7 @@ export async function startPair(
   a: HedgerowOptions,
   b: HedgerowOptions,
 ): Promise<[Hedgerow, Hedgerow]> {
-  const shared = { store: "none", network: memoryNetwork() };
+  const shared = { store: "none", network: memoryNetwork(), gossip: STALL_PROOF.gossip };
   const first = await start({ ...shared, address: "a:1", ...a });
   const second = await start({ ...shared, address: "b:1", join: ["a:1"], ...b });
   const nodes: [Hedgerow, Hedgerow] = [first, second];

@@ -5,7 +5,7 @@ import { Hedgerow } from "../../../src/hedgerow.ts";
 import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { until } from "../wait.ts";
-import { LONG_LEASE } from "../started.ts";
+import { STALL_PROOF } from "../started.ts";
 
 const text = (data: Uint8Array) => new TextDecoder().decode(data);
 
@@ -37,7 +37,7 @@ export class SuiteCluster implements AsyncDisposable {
       http: "127.0.0.1:0",
       logger: silentLogger,
       shards: 7,
-      ...LONG_LEASE,
+      ...STALL_PROOF,
       onSend: (data) => `leader: ${text(data)}`,
       onKey: (data) => `owner: ${text(data)}`,
       onBroadcast: (data) => `member: ${text(data)}`,

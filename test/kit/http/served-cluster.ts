@@ -6,7 +6,7 @@ import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { ClientListeners } from "../../unit/http/client-listeners.ts";
 import { until } from "../wait.ts";
-import { LONG_LEASE } from "../started.ts";
+import { STALL_PROOF } from "../started.ts";
 
 /** A real node with its listeners for clients. */
 export interface ListeningNode {
@@ -32,7 +32,7 @@ export async function startServedCluster(options: HedgerowOptions = {}): Promise
       store,
       address: "127.0.0.1:0",
       logger: silentLogger,
-      ...LONG_LEASE,
+      ...STALL_PROOF,
       ...options,
     };
     const node = opened.use(await Hedgerow.start(given));

@@ -8,7 +8,7 @@ import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
 import { freePort } from "../../kit/ports.ts";
 import { sharedEmulator } from "../../kit/spanner/emulator.ts";
 import { describeWithEmulator } from "../../kit/spanner/rule.ts";
-import { LONG_LEASE, start } from "../../kit/started.ts";
+import { STALL_PROOF, start } from "../../kit/started.ts";
 import { until } from "../../kit/wait.ts";
 import { blockWith, runCommands } from "./shell.ts";
 
@@ -51,7 +51,7 @@ test("the commands of operate/sqlite.md restore the values that a running node h
   const options = {
     store: `sqlite:${join(folder, "hedgerow.db")}`,
     address: "127.0.0.1:0",
-    ...LONG_LEASE,
+    ...STALL_PROOF,
     logger: silentLogger,
   };
   const node = await start(options);

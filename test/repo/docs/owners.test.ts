@@ -3,6 +3,7 @@ import { attach, connect } from "../../../src/client/index.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { freePort } from "../../kit/ports.ts";
 import { failureOf, until } from "../../kit/wait.ts";
+import { parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
 import { serveFlags } from "./serve-flags.ts";
 import { type ProgramTest, testProgram } from "./test-program.ts";
 
@@ -18,8 +19,8 @@ async function startRestartableNode(page: ProgramTest) {
     flag,
     `127.0.0.1:${freePort()}`,
   ]);
-  // A stalled node that its peers suspect reports a gap. This profile suspects it last.
-  const flags = [...serveFlags(PAGE, "node", {}), ...listeners, "--gossip", "wan"];
+
+  const flags = [...serveFlags(PAGE, "node", {}), ...listeners];
   const startNode = () => serve(page.folder, flags);
   return { node: await startNode(), startNode };
 }
@@ -37,6 +38,12 @@ async function startPods(page: ProgramTest) {
 }
 
 type Pod = Awaited<ReturnType<typeof startPods>>[number];
+
+/** Whether peers have suspected the node, as after a stall. The node then reports a gap, which clears the cache. */
+async function wasSuspected({ node }: Pod): Promise<boolean> {
+  const metrics = parseExposition(await (await fetch(`${node.url}/metrics`)).text());
+  return sampleOf(metrics, "hedgerow_cluster_node_gossip_refutations_total") > 0;
+}
 
 testProgram(
   PAGE,
@@ -73,7 +80,9 @@ testProgram(
     await expectCountsAt(...pods);
     await expectCountsAt(...pods);
     await untilLeaderHasWorked(...pods);
-    expect([await hadEntry(stopped), await hadEntry(stopped)]).toEqual(["true", "false"]);
+    const [before, after] = [await hadEntry(stopped), await hadEntry(stopped)];
+    if (!(await wasSuspected(stopped))) expect(before).toBe("true");
+    expect(after).toBe("false");
 
     // The keys of a service leave it, are counted elsewhere, and return. It may have missed a broadcast.
     restarted.node.process.child.kill("SIGTERM");

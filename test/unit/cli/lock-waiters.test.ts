@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
-import { LONG_LEASE, start } from "../../kit/started.ts";
+import { STALL_PROOF, start } from "../../kit/started.ts";
 import { until } from "../../kit/wait.ts";
 
 test("if several callers wait for a lock at one node, locks counts each, until it leaves", async () => {
   const store = `sqlite:${await temporaryFolder()}/hedgerow.db`;
-  const options = { store, address: "127.0.0.1:0", ...LONG_LEASE };
+  const options = { store, address: "127.0.0.1:0", ...STALL_PROOF };
   const leader = await start({ ...options, http: "127.0.0.1:0" });
   await until("the first node leads", () => leader.isLeader);
   const follower = await start(options);

@@ -4,11 +4,11 @@ import { cli } from "../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
-import { LONG_LEASE } from "../../kit/started.ts";
+import { STALL_PROOF } from "../../kit/started.ts";
 
 test("shards are set while no node runs, and former owners cannot write afterwards", async () => {
   const store = `sqlite:${await testFolder()}/hedgerow.db`;
-  const options = { store, address: "127.0.0.1:0", tls: "none", ...LONG_LEASE } as const;
+  const options = { store, address: "127.0.0.1:0", tls: "none", ...STALL_PROOF } as const;
   const set = (...argv: string[]) => cli(["shards", "set", ...argv, "--store", store]);
   expect((await set("31")).stderr).toContain("start its nodes with --shards");
 

@@ -7,7 +7,7 @@ import type { MessageHandler } from "../../../src/api/messages.ts";
 import type { HedgerowService } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { Hedgerow } from "../../../src/hedgerow.ts";
 import { until } from "../../kit/wait.ts";
-import { LONG_LEASE } from "../../kit/started.ts";
+import { STALL_PROOF } from "../../kit/started.ts";
 import { ClientListeners, PROTOCOLS } from "./client-listeners.ts";
 
 /** Signals of the leader's handlers, by message. */
@@ -28,7 +28,7 @@ beforeAll(async () => {
     Hedgerow.start({
       store: `sqlite:${join(folder, "h.db")}`,
       address: "127.0.0.1:0",
-      ...LONG_LEASE,
+      ...STALL_PROOF,
       onSend: hang,
       onBroadcast: hang,
     });
@@ -61,9 +61,11 @@ const CALLS: Readonly<Record<string, Call>> = {
     }),
 };
 
-const ENDS: Readonly<Record<string, () => CallOptions>> = {
-  "its caller cancels": () => ({ signal: AbortSignal.timeout(1_500) }),
-  "its deadline passes": () => ({ timeoutMs: 1_500 }),
+const DEADLINE_MS = 5_000;
+
+const ENDS: Readonly<Record<string, (cancel: AbortSignal) => CallOptions>> = {
+  "its caller cancels": (signal) => ({ signal, timeoutMs: 600_000 }),
+  "its deadline passes": () => ({ timeoutMs: DEADLINE_MS }),
 };
 
 for (const protocol of PROTOCOLS) {
@@ -73,11 +75,17 @@ for (const protocol of PROTOCOLS) {
       test.concurrent(message, async () => {
         const started = performance.now();
         const client = listeners.client(protocol);
-        const ended = call(client, Buffer.from(message), options()).catch((error) => error);
+        const caller = new AbortController();
+        const ended = call(client, Buffer.from(message), options(caller.signal)).catch(
+          (error) => error,
+        );
         await until("the leader handles the message", () => handled.has(message));
+        await Bun.sleep(1_500);
+        if (performance.now() - started < 0.8 * DEADLINE_MS)
+          expect(handled.get(message)?.aborted).toBe(false);
+        caller.abort();
         expect(await ended).toBeInstanceOf(Error);
         await until("the handler is aborted", () => handled.get(message)?.aborted === true);
-        expect(performance.now() - started).toBeGreaterThan(1_400);
       });
     }
   }
@@ -87,7 +95,7 @@ test("a deadline ends the leader's handler although the caller stays connected",
   const message = "as curl sends it";
   const response = await fetch(`${listeners.http.url}/hedgerow.v1.HedgerowService/Send`, {
     method: "POST",
-    headers: { "content-type": "application/json", "connect-timeout-ms": "1500" },
+    headers: { "content-type": "application/json", "connect-timeout-ms": `${DEADLINE_MS}` },
     body: JSON.stringify({ data: btoa(message) }),
   });
   expect(((await response.json()) as { code: string }).code).toBe("deadline_exceeded");

@@ -9,7 +9,7 @@ import { serve } from "../../kit/cli/serve-kit.ts";
 import { Collector } from "../../kit/observe/collector.ts";
 import { type Exposed, parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
 import { until } from "../../kit/wait.ts";
-import { LONG_LEASE } from "../../kit/started.ts";
+import { STALL_PROOF } from "../../kit/started.ts";
 
 const SECRET = "only-the-store-knows-this";
 
@@ -46,7 +46,7 @@ async function documented(): Promise<string[][]> {
 }
 
 test("docs/reference/metrics.md lists exactly the exposed metrics; the library's text lacks those of the process", async () => {
-  await using real = await RealNode.start(undefined, LONG_LEASE);
+  await using real = await RealNode.start(undefined, STALL_PROOF);
   real.node.schedule("report", "30 2 * * *", () => {});
   await until("the schedule has metrics", async () => (await page(real)).includes("report"));
   const exposed = [...parseExposition(await page(real))];
@@ -60,7 +60,7 @@ test("docs/reference/metrics.md lists exactly the exposed metrics; the library's
 });
 
 test("calls are counted by outcome; users' keys, values and names never appear", async () => {
-  await using real = await RealNode.start(undefined, LONG_LEASE);
+  await using real = await RealNode.start(undefined, STALL_PROOF);
   const { node } = real;
   await node.put(SECRET, SECRET);
   await node.get(SECRET);
@@ -111,7 +111,7 @@ test("calls are counted by outcome; users' keys, values and names never appear",
 
 test("the leader reports that it leads, and for how long", async () => {
   const startedAt = Date.now() / 1e3;
-  await using real = await RealNode.start(undefined, LONG_LEASE);
+  await using real = await RealNode.start(undefined, STALL_PROOF);
   const metrics = parseExposition(await page(real));
   expect(sampleOf(metrics, "hedgerow_is_leader")).toBe(1);
   expect(sampleOf(metrics, "hedgerow_lease_transitions_total", '{to="gained"}')).toBe(1);
@@ -153,7 +153,7 @@ async function promtool(args: readonly string[], stdin: string) {
 }
 
 test.skipIf(missing !== null)("promtool reports no problem", async () => {
-  await using real = await RealNode.start(undefined, LONG_LEASE);
+  await using real = await RealNode.start(undefined, STALL_PROOF);
   await real.node.put("key", "value");
   const checked = await promtool(["check", "metrics"], await page(real));
   expect(checked).toEqual({ said: "", warned: "", code: 0 });

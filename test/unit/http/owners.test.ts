@@ -11,7 +11,7 @@ import { cli } from "../../kit/cli/cli-kit.ts";
 import { parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
 import { failureOf, until } from "../../kit/wait.ts";
 import { appFor, serveApp } from "../../kit/http/serve-node.ts";
-import { LONG_LEASE } from "../../kit/started.ts";
+import { STALL_PROOF } from "../../kit/started.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hedgerow-http-owners-"));
 const network = memoryNetwork();
@@ -26,7 +26,7 @@ async function start(shards?: number, state?: "viewer"): Promise<Hedgerow> {
   const store = `sqlite:${join(folder, `${shards}.db`)}`;
   const onKey = (data: Uint8Array, { key, token }: OwnedKey) => `${key} ${token} ${text(data)}`;
   const options = {
-    ...LONG_LEASE,
+    ...STALL_PROOF,
     store,
     network,
     shards,

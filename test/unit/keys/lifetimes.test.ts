@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { Hedgerow, memoryNetwork } from "../../../src/index.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { until } from "../../kit/wait.ts";
-import { LONG_LEASE } from "../../kit/started.ts";
+import { STALL_PROOF } from "../../kit/started.ts";
 
 test("a key with a ttl expires, and `onEphemeralLost` brings a registry's entry back until its node stops", async () => {
   using folder = mkdtempDisposableSync(`${tmpdir()}/hedgerow-lifetimes-`);
@@ -14,7 +14,7 @@ test("a key with a ttl expires, and `onEphemeralLost` brings a registry's entry 
   const shared = {
     store: `sqlite:${path}`,
     network: memoryNetwork(),
-    ...LONG_LEASE,
+    ...STALL_PROOF,
     logger: silentLogger,
   };
   await using observer = await Hedgerow.start({ ...shared, address: "observer:1" });

@@ -3,13 +3,13 @@ import { join } from "node:path";
 import type { Hedgerow } from "../../../src/hedgerow.ts";
 import type { HeldLock } from "../../../src/index.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
-import { LONG_LEASE, startPair } from "../../kit/started.ts";
+import { STALL_PROOF, startPair } from "../../kit/started.ts";
 import { expectCode } from "../../kit/errors.ts";
 import { until } from "../../kit/wait.ts";
 
 /** Starts two nodes on one database. */
 async function start(): Promise<[Hedgerow, Hedgerow]> {
-  const options = { store: `sqlite:${join(await temporaryFolder(), "h.db")}`, ...LONG_LEASE };
+  const options = { store: `sqlite:${join(await temporaryFolder(), "h.db")}`, ...STALL_PROOF };
   const nodes = await startPair(options, options);
   await until("both know a leader", () => nodes.every((node) => node.leader !== null));
   return nodes;
@@ -47,7 +47,7 @@ test("a second acquire of the same object waits for the release, and names the h
   const [a] = await start();
   const lock = a.lock("jobs", { leaseMs: 600_000 });
   const held = await lock.acquire();
-  const { message } = await expectCode(lock.acquire({ timeoutMs: 100 }), "timeout");
+  const { message } = await expectCode(lock.acquire({ timeoutMs: 3_000 }), "timeout");
   expect(message).toContain("this node holds the lock: release it first");
   const next = lock.acquire({ timeoutMs: 60_000 });
   await held.release();

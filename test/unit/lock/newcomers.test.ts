@@ -8,17 +8,20 @@ import type { Hedgerow } from "../../../src/hedgerow.ts";
 import { Lease } from "../../../src/lease/lease.ts";
 import { LockQueueServer } from "../../../src/lock/lock-queue-server.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
-import { LONG_LEASE, start } from "../../kit/started.ts";
+import { STALL_PROOF, start } from "../../kit/started.ts";
 import { until } from "../../kit/wait.ts";
 import { callOf, codeOf, methods, outcomesOf } from "../../kit/http/batches.ts";
+import { memoryNetwork } from "../../../src/index.ts";
 
 type Api = Client<typeof HedgerowService>;
 
 async function startNodes(): Promise<{ nodes: [Hedgerow, Hedgerow]; api: Api }> {
   const store = `sqlite:${join(await temporaryFolder(), "h.db")}`;
-  const first = await start({ ...LONG_LEASE, store, address: "127.0.0.1:0" });
+  // The leader has only 250 ms to name its queues. In memory it responds before any timer runs.
+  const shared = { ...STALL_PROOF, store, network: memoryNetwork() };
+  const first = await start(shared);
   await until("a leader", () => first.isLeader);
-  const second = await start({ ...LONG_LEASE, store, address: "127.0.0.1:0", http: "127.0.0.1:0" });
+  const second = await start({ ...shared, http: "127.0.0.1:0" });
   await until("both know the leader", () => second.leader === first.address);
   const transport = createConnectTransport({ baseUrl: second.httpUrl ?? "", httpVersion: "1.1" });
   return { nodes: [first, second], api: createClient(HedgerowService, transport) };

@@ -7,7 +7,7 @@ import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { TestCluster } from "../../kit/rpc/cluster.ts";
 import { failureOf, until } from "../../kit/wait.ts";
-import { LONG_LEASE, start } from "../../kit/started.ts";
+import { STALL_PROOF, start } from "../../kit/started.ts";
 
 /** Starts an application's server, which has its own page at `/`. */
 type Application = (port: number, node: () => NodeHandler | null) => Bun.Server<undefined>;
@@ -95,7 +95,7 @@ describe.each([
 
 test("with a store, mounted nodes elect a leader and put through it", async () => {
   const folder = await temporaryFolder();
-  const options = { store: `sqlite:${join(folder, "x.db")}`, ...LONG_LEASE };
+  const options = { store: `sqlite:${join(folder, "x.db")}`, ...STALL_PROOF };
   const [a, b] = await Promise.all([mounted(withRoutes, options), mounted(withHono, options)]);
   await until("both know a leader", () => a.leader !== null && b.leader === a.leader);
   await Promise.all([a.put("k", "1"), b.put("l", "2")]);

@@ -6,7 +6,7 @@ import type { HedgerowOptions } from "../../../src/node/options/options.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../../src/peers/memory-network.ts";
 import { temporaryFolder } from "../../kit/at-end.ts";
 import { failureOf, until } from "../../kit/wait.ts";
-import { LONG_LEASE, start as startNode, startPair } from "../../kit/started.ts";
+import { STALL_PROOF, start as startNode, startPair } from "../../kit/started.ts";
 
 const start = (network: MemoryNetwork, options: HedgerowOptions = {}) =>
   startNode({ store: "none", network, ...options });
@@ -95,7 +95,7 @@ test("messages are copies: a handler's changes affect no other code", async () =
 
 test("with a store the nodes of a network elect a leader", async () => {
   const store = `sqlite:${join(await temporaryFolder(), "x.db")}`;
-  const [a, b] = await pair({ store, ...LONG_LEASE, onSend: (data) => data });
+  const [a, b] = await pair({ store, ...STALL_PROOF, onSend: (data) => data });
   await until("both know a leader", () => a.leader !== null && b.leader === a.leader);
   await b.put("k", "v");
   expect((await a.get("k"))[0]?.value).toBe("v");

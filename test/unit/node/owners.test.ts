@@ -11,7 +11,7 @@ import {
 import { expectCode } from "../../kit/errors.ts";
 import { untilKeysSettle } from "../../kit/settled-keys.ts";
 import { until } from "../../kit/wait.ts";
-import { LONG_LEASE } from "../../kit/started.ts";
+import { STALL_PROOF } from "../../kit/started.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "hedgerow-owners-"));
 const store = `sqlite:${join(folder, "test.db")}`;
@@ -25,7 +25,7 @@ function start(options: HedgerowOptions = {}): Promise<HedgerowNode> {
     address: "127.0.0.1:0",
     tls: "none",
     shards: 251,
-    ...LONG_LEASE,
+    ...STALL_PROOF,
     ...options,
   });
 }

@@ -7,7 +7,7 @@ import { silentLogger } from "../../../src/observe/logger.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { freePort } from "../../kit/ports.ts";
 import { until } from "../../kit/wait.ts";
-import { LONG_LEASE, start } from "../../kit/started.ts";
+import { STALL_PROOF, start } from "../../kit/started.ts";
 
 export type RouteOptions = Omit<NonNullable<HedgerowOptions["route"]>, "listen" | "to">;
 
@@ -30,7 +30,7 @@ export async function startPod(store: string, to: number, options: RouteOptions)
     address: "127.0.0.1:0",
     tls: "none",
     shards: SHARDS,
-    ...LONG_LEASE,
+    ...STALL_PROOF,
     route: { listen: `127.0.0.1:${port}`, to: `127.0.0.1:${to}`, ...options },
     logger: { ...silentLogger, warn: (message) => void warnings.push(message) },
   });

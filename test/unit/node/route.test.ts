@@ -5,7 +5,7 @@ import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
 import { freePort } from "../../kit/ports.ts";
 import { untilKeysSettle } from "../../kit/settled-keys.ts";
 import { until } from "../../kit/wait.ts";
-import { LONG_LEASE, start } from "../../kit/started.ts";
+import { STALL_PROOF, start } from "../../kit/started.ts";
 
 /** A node with its application, and the address for clients. */
 interface Pod {
@@ -27,7 +27,7 @@ async function startPod(store: string, name: string): Promise<Pod> {
     address: "127.0.0.1:0",
     tls: "none",
     shards: 251,
-    ...LONG_LEASE,
+    ...STALL_PROOF,
     route,
   });
   return { node, url: `http://${listen}` };

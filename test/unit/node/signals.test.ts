@@ -107,13 +107,16 @@ test("SIGTERM for a program with two nodes stops both", () =>
   }));
 
 /** A stop that never ends. */
-const HANGS = "const node = await start(); node.stop = () => new Promise(() => {});";
+const HANGS = `const node = await start();
+  node.stop = () => new Promise(() => console.log("stopping"));
+  console.log("started");`;
 
 testInRealTime("a second signal ends a program with a hanging stop at once", () =>
   inFolder(async (folder) => {
     await using program = await Program.run(folder, programSource(HANGS));
-    await program.printed(LEADS);
+    await program.printed("started");
     program.child.kill("SIGTERM");
+    await program.printed("stopping");
     await Bun.sleep(SECOND_SIGNAL_MS);
     expect(program.child.exitCode).toBeNull();
     const stopwatch = new Stopwatch();
@@ -127,7 +130,7 @@ describeTimed("the limit of a stop", () => {
   testInRealTime("with a hanging stop, the signal ends the program after 8 s", () =>
     inFolder(async (folder) => {
       await using program = await Program.run(folder, programSource(HANGS));
-      await program.printed(LEADS);
+      await program.printed("started");
       const stopwatch = new Stopwatch();
       program.child.kill("SIGTERM");
       expect(await program.end()).toBe("SIGTERM");

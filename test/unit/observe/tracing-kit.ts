@@ -7,7 +7,7 @@ import { atEnd } from "../../kit/at-end.ts";
 import { inFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
 import { loneApi } from "../../kit/http/lone-api.ts";
-import { LONG_LEASE } from "../../kit/started.ts";
+import { STALL_PROOF } from "../../kit/started.ts";
 
 /** Runs `use` with a node that leads its own cluster. */
 export function withNode(
@@ -19,7 +19,7 @@ export function withNode(
     await using node = await Hedgerow.start({
       store,
       network: memoryNetwork(),
-      ...LONG_LEASE,
+      ...STALL_PROOF,
       ...options,
     });
     await until("the node leads", () => node.isLeader);

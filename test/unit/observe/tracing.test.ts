@@ -6,6 +6,7 @@ import { until } from "../../kit/wait.ts";
 import { RecordingLogger } from "../../kit/rpc/nodes.ts";
 import { Collector, type Span } from "../../kit/observe/collector.ts";
 import { expectWithin, realTimeTests, Stopwatch } from "../../kit/real-time.ts";
+import { STALL_PROOF } from "../../kit/started.ts";
 import { putOverHttp, withNode } from "./tracing-kit.ts";
 
 const named = (spans: readonly Span[], name: string) => spans.filter((span) => span.name === name);
@@ -34,6 +35,7 @@ test("a broadcast's trace shows the members that received it", async () => {
   using collector = new Collector();
   const shared = {
     ...{ store: "none", network: memoryNetwork(), onBroadcast: () => "here" },
+    gossip: STALL_PROOF.gossip,
     otlpEndpoint: collector.url,
   } as const;
   {
@@ -112,6 +114,7 @@ test("a stream, its opening, and the calls of its input and handler are one trac
       store: `sqlite:${join(folder, "hedgerow.db")}`,
       address: "127.0.0.1:0",
       otlpEndpoint: collector.url,
+      ...STALL_PROOF,
       onStream: handler,
       onStreamBroadcast: handler,
     };

@@ -7,7 +7,7 @@ import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import type { Process } from "../../../kit/cli/process-kit.ts";
 import { startProcess } from "../../../kit/cli/serve-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
-import { LONG_LEASE, start } from "../../../kit/started.ts";
+import { STALL_PROOF, start } from "../../../kit/started.ts";
 import { until } from "../../../kit/wait.ts";
 import { blocksOf, type CodeBlock, ROOT } from "../manual.ts";
 import { installedPython, killGroup } from "../test-program.ts";
@@ -174,7 +174,7 @@ async function copyNodeClient(folder: string): Promise<void> {
 /** Starts a node with a store of its own. `http` is the address for clients. */
 export async function startNode(http: string): Promise<Hedgerow> {
   const store = `sqlite:${join(await temporaryFolder(), "hedgerow.db")}`;
-  return await start({ store, address: "127.0.0.1:0", http, logger: silentLogger, ...LONG_LEASE });
+  return await start({ store, address: "127.0.0.1:0", http, logger: silentLogger, ...STALL_PROOF });
 }
 
 async function createProject(blocks: readonly CodeBlock[], set: PackageSet): Promise<Project> {

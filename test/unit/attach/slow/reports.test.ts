@@ -15,10 +15,10 @@ const status = async (url: string, ...flags: string[]) =>
   (await cli(["status", "--server", url, ...flags])).stdout;
 const reportAt = async (url: string) => JSON.parse(await status(url, "--json")).attach;
 /** The reported nodes, once all have responded. A node has only a second for that. */
-const nodesAt = (url: string) =>
+const nodesAt = (url: string, count: number) =>
   until("all nodes respond", async () => {
     const nodes: object[] | undefined = (await reportAt(url))?.nodes;
-    return nodes?.every((node) => !("error" in node)) ? nodes : null;
+    return nodes?.length === count && nodes.every((node) => !("error" in node)) ? nodes : null;
   });
 
 const untilMembers = (url: string, count: number) =>
@@ -52,7 +52,7 @@ test("status at any member lists the processes of each node with --attach, and t
     { address: busy.peer, processes },
     { address: empty.peer, processes: [] },
   ].toSorted((a, b) => (a.address < b.address ? -1 : 1));
-  expect(await nodesAt(plain.url)).toEqual(nodes);
+  expect(await nodesAt(plain.url, 2)).toEqual(nodes);
   const text = await until("all nodes respond", async () => {
     const printed = (await status(plain.url)).replace(/ {2,}/g, "|");
     return printed.includes("|web/1|") && printed.includes("|none|") ? printed : null;
@@ -64,7 +64,7 @@ test("status at any member lists the processes of each node with --attach, and t
 
   // Opens the link between both nodes. A call that was never sent may fail with `unavailable` instead.
   await untilMembers(busy.url, 3);
-  expect(await nodesAt(busy.url)).toEqual(nodes);
+  expect(await nodesAt(busy.url, 2)).toEqual(nodes);
   empty.process.child.kill("SIGSTOP");
   expect((await reportAt(busy.url)).nodes).toContainEqual({
     address: empty.peer,
@@ -80,7 +80,7 @@ test.each([RELEASE_3CA1CB9, RELEASE_57A2479A])(
     const node = await attachingNode([], folder);
     const older = await serve(folder, [], [process.execPath, main]);
     await untilMembers(node.url, 2);
-    expect(await nodesAt(node.url)).toEqual([{ address: node.peer, processes: [] }]);
+    expect(await nodesAt(node.url, 1)).toEqual([{ address: node.peer, processes: [] }]);
     expect(await reportAt(older.url)).toBeUndefined();
   },
 );

@@ -14,6 +14,7 @@ import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { until } from "../../../kit/wait.ts";
 import { serve, SHORT_LEASE } from "../../../kit/cli/serve-kit.ts";
+import { describeTimed } from "../../../kit/real-time.ts";
 
 const MAIN = PROGRAM.at(-1) as string;
 const FAST_CLOCK = join(import.meta.dir, "../children/fast-clock.ts");
@@ -96,28 +97,31 @@ test("a lease that has not expired is reported with its holder and its end", asy
   expect(Number(seconds)).toBeWithin(59 - (performance.now() - startedAt) / 1e3, 61);
 });
 
-test("a stopped node, and a leader that is cut off, are reported with the nodes that reach them", async () => {
-  const folder = await testFolder();
-  const flags = ["--stop-with-stdin", ...SHORT_LEASE];
-  const { process: leader, url, peer: first } = await serve(folder, flags);
-  await serve(folder, flags);
-  const { process: last, peer: third } = await serve(folder, flags);
-  await untilMembers(url, 3);
-  last.child.kill("SIGSTOP");
-  expect((await doctor(url)).failures).toContain(
-    `members: no node reaches ${third}: check that it runs, and its log`,
-  );
-  last.child.kill("SIGCONT");
-  await untilMembers(url, 3);
+// doctor must ask before the nodes remove a silent member, which takes them seconds.
+describeTimed("silent members", () => {
+  test("a stopped node, and a leader that is cut off, are reported with the nodes that reach them", async () => {
+    const folder = await testFolder();
+    const flags = ["--stop-with-stdin", ...SHORT_LEASE];
+    const { process: leader, url, peer: first } = await serve(folder, flags);
+    await serve(folder, flags);
+    const { process: last, peer: third } = await serve(folder, flags);
+    await untilMembers(url, 3);
+    last.child.kill("SIGSTOP");
+    expect((await doctor(url)).failures).toContain(
+      `members: no node reaches ${third}: check that it runs, and its log`,
+    );
+    last.child.kill("SIGCONT");
+    await untilMembers(url, 3);
 
-  leader.child.stdin.write(`${NODE_COMMANDS.cutOff}\n`);
-  leader.child.stdin.flush();
-  const failure = (start: string) =>
-    until(start, async () => (await doctor(url)).failures.find((text) => text.startsWith(start)));
-  await failure(`members: ${first} reaches none of the other 2 nodes`);
-  const split = await failure("leader: the nodes are split");
-  expect(split).toContain(`(${first}: `);
-  expect(split).toMatch(/; the store: 127\.0\.0\.1:\d+\)/);
+    leader.child.stdin.write(`${NODE_COMMANDS.cutOff}\n`);
+    leader.child.stdin.flush();
+    const failure = (start: string) =>
+      until(start, async () => (await doctor(url)).failures.find((text) => text.startsWith(start)));
+    await failure(`members: ${first} reaches none of the other 2 nodes`);
+    const split = await failure("leader: the nodes are split");
+    expect(split).toContain(`(${first}: `);
+    expect(split).toMatch(/; the store: 127\.0\.0\.1:\d+\)/);
+  });
 });
 
 test.each([

@@ -3,7 +3,7 @@ import type { HedgerowOptions } from "../../../../src/node/options/options.ts";
 import { atEnd } from "../../../kit/at-end.ts";
 import { RecordingLogger } from "../../../kit/rpc/nodes.ts";
 import { until } from "../../../kit/wait.ts";
-import { LONG_LEASE } from "../../../kit/started.ts";
+import { STALL_PROOF } from "../../../kit/started.ts";
 
 type Host = { readonly host: string };
 
@@ -24,7 +24,7 @@ export async function startNode(store: string, options: HedgerowOptions = {}) {
   const logger = new RecordingLogger();
   const fatal: Error[] = [];
   const onFatal = (error: Error) => fatal.push(error);
-  const given = { address: "127.0.0.1:0", ...LONG_LEASE, logger, onFatal, ...options };
+  const given = { address: "127.0.0.1:0", ...STALL_PROOF, logger, onFatal, ...options };
   const node = await Hedgerow.start({ ...given, store });
   atEnd(() => node.stop());
   return { node, log: () => logger.lines.join("\n"), fatal };

@@ -6,7 +6,7 @@ import { appFor } from "../../../kit/http/serve-node.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer, sharedPostgres } from "../../../kit/postgres/server.ts";
 import { until } from "../../../kit/wait.ts";
-import { LONG_LEASE } from "../../../kit/started.ts";
+import { STALL_PROOF } from "../../../kit/started.ts";
 
 describeWithPostgres("a node whose PostgreSQL server is gone", () => {
   test("warns once, however many of its leases end", async () => {
@@ -44,7 +44,7 @@ describeWithPostgres("a node whose PostgreSQL server is gone", () => {
       logTable: "",
       address: "127.0.0.1:0",
       tls: "none",
-      ...LONG_LEASE,
+      ...STALL_PROOF,
     });
     await until("the node leads", () => node.isLeader);
     const passOn = relay.holdBack();

@@ -36,6 +36,8 @@ describeWithPostgres("PostgreSQL that refuses functions", () => {
       await untilOneCluster(leader, other);
       await expectWorking(leader, other);
       expect(log()).toContain("the server has no timeline: a fail-over ends no lease");
+      // Without its server, a node with shards would take a lease to stop.
+      for (const node of [other, leader]) await node.stop();
     },
   );
 

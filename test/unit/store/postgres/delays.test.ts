@@ -7,7 +7,7 @@ import { until } from "../../../kit/wait.ts";
 import { append } from "../../../kit/append.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
 import { entry } from "../../../contract/world.ts";
-import { LONG_LEASE, start } from "../../../kit/started.ts";
+import { STALL_PROOF, start } from "../../../kit/started.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { sharedPostgres } from "../../../kit/postgres/server.ts";
 import { random } from "../../../kit/seeds.ts";
@@ -68,7 +68,7 @@ describeWithPostgres("PostgreSQL on a slow network", () => {
     await using relay = await TcpProxy.before((await sharedPostgres()).host);
     await using node = await start({
       store: `postgres://postgres@${relay.host}/postgres`,
-      ...LONG_LEASE,
+      ...STALL_PROOF,
       lockTable: "upload_locks",
       logTable: "upload_log",
       network: memoryNetwork(),

@@ -7,6 +7,10 @@ import { LONG } from "../../../kit/long.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { until } from "../../../kit/wait.ts";
+import { stallFreeClock } from "../../../kit/manual-clock.ts";
+import { systemRuntime } from "../../../../src/runtime/system.ts";
+import { openPostgres } from "../../../../src/store/postgres/open.ts";
+import { atEnd } from "../../../kit/at-end.ts";
 import { openTables } from "./kit.ts";
 
 /** Number of promotions under load. */
@@ -41,7 +45,11 @@ describeWithPostgres("PostgreSQL that fails", () => {
 
   test("calls of a silent server end at their timeouts: reads did nothing, the outcome of writes is open", async () => {
     await using server = await PostgresServer.start();
-    const store = await openTables("fault", server);
+    // After a stall the store would check its connection first, and not send the write.
+    const runtime = { ...systemRuntime(), clock: stallFreeClock() };
+    const tables = { lockTable: "fault_locks", logTable: "fault_log" };
+    const store = (await openPostgres({ ...tables, url: server.url, runtime })) as FullStore;
+    atEnd(() => store.close());
     await put(store, "k", "1");
     await store.log.read("k", 0);
     server.pause();

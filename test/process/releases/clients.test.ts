@@ -8,14 +8,17 @@ import { serve } from "../../kit/cli/serve-kit.ts";
 import { allOk, clientsOf, runCases } from "../../kit/cluster-suite/run-cases.ts";
 import { LONG } from "../../kit/long.ts";
 import { installPythonClient } from "../../kit/python.ts";
+import { TIMED } from "../../kit/real-time.ts";
 import { RELEASES_TO_RUN, RELEASES_WITH_CLIENTS } from "../../kit/released.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
 const TIMEOUT_MS = 480_000;
 /** The first case needs the handlers of a program on the library. The second compares texts of errors, which may change. */
 const LEFT_OUT = /^messages reach the leader|^a wrong argument fails/;
-/** This Go test gives a node 250 ms to respond. The other tests would all start at that moment. */
+/** This Go test gives a node 250 ms to respond. So only a timed run has it, apart from the other tests. */
 const RUNS_ALONE = "TestHeldLockIsTakenUntilReleased";
+/** The Go tests that use only public names, and their helpers. */
+const GO_TESTS = /\/(nodes|keys|claims|lock|attachkit)_test\.go$/;
 
 const PAIRS = RELEASES_WITH_CLIENTS.flatMap((release) => [
   [release.name, "released", "current", release] as const,
@@ -82,11 +85,12 @@ describe.each(PAIRS)(
       async () => {
         const { released, clientRoot, binary } = await prepare("clients/go");
         const module = await temporaryFolder();
-        const tests = ["nodes", "keys", "claims", "lock"].map((name) =>
-          join(released, `clients/go/${name}_test.go`),
-        );
+        const tests = release
+          .files("clients/go")
+          .filter((path) => GO_TESTS.test(path))
+          .map((path) => join(released, path));
         await $`cp -r ${clientRoot}/clients/go/. ${module} && rm ${module}/*_test.go && cp ${tests} ${module}`;
-        for (const part of ["-run", "-skip"]) {
+        for (const part of TIMED ? ["-run", "-skip"] : ["-skip"]) {
           const tested = await $`go test -vet off -count 1 -parallel 8 ${part} ${RUNS_ALONE} . 2>&1`
             .cwd(module)
             .env({ ...process.env, TEST_BINARY: binary })

@@ -47,7 +47,8 @@ test("a process without a stream is not waited for, and its next stream reports 
 });
 
 test("a process with too many unfinished broadcasts misses the next, and the others get it", async () => {
-  const { api, url } = await attachingNode([...WITHOUT_STORE, "--max-message", "64MiB"]);
+  // Without a store the lease has 5 s, and the large message may stall a busy process for longer.
+  const { api, url } = await attachingNode(["--max-message", "64MiB"]);
   const slow = await RawProcess.attach(url, LISTENER);
   const leave = new AbortController();
   const data = new Uint8Array(SERVICE_BOUNDS.waitingBytes);

@@ -30,6 +30,12 @@ type Claim = typeof LOCK | typeof PERMIT;
 /** Acquires a claim at a URL, calls `held`, keeps the claim until `ended` aborts, and releases it. */
 type Keep = (url: string, name: string, held: () => void, ended: AbortSignal) => Promise<void>;
 
+/** Whether a stall explains a renewal's error: the called node may not reach the stream's node, or has dropped it. */
+function mayMissNode(code: string): boolean {
+  const hasDroppedMember = cluster.nodes.some(({ stderr }) => stderr.includes("member left"));
+  return !TIMED && (code === "unavailable" || (code === "not_found" && hasDroppedMember));
+}
+
 /** Calls `renew` until `ended` aborts. Throws if a renewal fails, or if a lease has expired. */
 async function keepRenewed(
   ended: AbortSignal,
@@ -41,9 +47,12 @@ async function keepRenewed(
     const sinceSent = new Stopwatch();
     const answer = await renew();
     expectWithin("the next renewal", sinceRenewal.read(), leaseMs);
-    if (!answer.ok) throw new Error(answer.message);
-    leaseMs = Number.parseFloat(answer.value.lease) * 1e3;
-    sinceRenewal = sinceSent;
+    if (answer.ok) {
+      leaseMs = Number.parseFloat(answer.value.lease) * 1e3;
+      sinceRenewal = sinceSent;
+    } else if (!mayMissNode(answer.code)) {
+      throw new Error([answer.message, ...cluster.nodes.map(({ stderr }) => stderr)].join("\n"));
+    }
     await Bun.sleep(POLL_EVERY_MS);
   }
 }

@@ -46,9 +46,13 @@ export async function buildGoProgram(
 }
 
 /** Builds a program in a module of its own, with the commands of the Go client's README. Returns the binary's path. */
-export async function buildWithGoClient(program: string, folder: string): Promise<string> {
+export async function buildWithGoClient(
+  program: string,
+  folder: string,
+  client = GO_CLIENT,
+): Promise<string> {
   await Bun.write(join(folder, "main.go"), program);
-  await $`go mod init example.com/app && go mod edit -replace hedgerow=${GO_CLIENT} && go mod tidy && go build -o app`
+  await $`go mod init example.com/app && go mod edit -replace hedgerow=${client} && go mod tidy && go build -o app`
     .cwd(folder)
     .quiet();
   return join(folder, "app");

@@ -1,3 +1,5 @@
+import { conclusively, Inconclusive } from "../../kit/real-time.ts";
+import { random } from "../../kit/seeds.ts";
 import type { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
 import { Callers } from "../../process/faults/callers.ts";
@@ -22,6 +24,8 @@ import { DriverProcess, proxiesBefore } from "./driver-process.ts";
 /** Maximum milliseconds for each step of a recovery. A watch needs 12 s to notice a silent connection, and a loaded machine a minute to start a driver. */
 const WAIT_MS = 120_000;
 const POLL_MS = 50;
+/** A driver exits if the start of a watch or the declaration of its schedule times out. */
+const START_TIMEOUT = /^the driver of \w+ has exited.*(\(timeout\)|code: 'timeout')/s;
 /** The `lease` in a node's response, for the drivers' lock of 4 s. */
 const GRANTED_MS = 3_500;
 /** Average pause between two turns of a recorded caller, in milliseconds. */
@@ -43,7 +47,7 @@ interface Route {
 /** The driver, with some calls canceled on their way. */
 function withCancellations(driver: DriverProcess): Endpoint {
   const cancel = () =>
-    chance(CANCELED_SHARE) ? AbortSignal.timeout(Math.floor(Math.random() * CANCEL_MS)) : undefined;
+    chance(CANCELED_SHARE) ? AbortSignal.timeout(Math.floor(random() * CANCEL_MS)) : undefined;
   return {
     get running() {
       return driver.running;
@@ -81,7 +85,22 @@ export class ClientTrial implements AsyncDisposable {
     resources.defer(() => void this.#callers.stop()); // the drivers' end ends the last calls
   }
 
+  /** Returns when both drivers work. */
   static async start(command: readonly string[]): Promise<ClientTrial> {
+    let trial: ClientTrial | undefined;
+    await conclusively(async () => {
+      await using onFailure = new AsyncDisposableStack();
+      trial = onFailure.use(await ClientTrial.#spawn(command));
+      await trial.recovered().catch((error: Error) => {
+        if (!START_TIMEOUT.test(error.message)) throw error;
+        throw new Inconclusive("a driver's first call has timed out", { cause: error });
+      });
+      onFailure.move();
+    });
+    return trial as ClientTrial;
+  }
+
+  static async #spawn(command: readonly string[]): Promise<ClientTrial> {
     await using resources = new AsyncDisposableStack();
     const cluster = resources.use(await Cluster.start({ flags: ["--lease", "5s"] }));
     await cluster.settled(WAIT_MS);
@@ -92,6 +111,14 @@ export class ClientTrial implements AsyncDisposable {
         resources,
       );
       drivers.push(resources.use(new DriverProcess(command, name, proxies)));
+    }
+    // The first calls of new processes are the slowest, and a driver exits if the start of a watch times out.
+    for (const driver of drivers) {
+      const writes = async () => {
+        driver.requireRunning();
+        return (await driver.call("Put", { key: "started", value: "1", noAppend: true })).ok;
+      };
+      await until("a driver writes", writes, WAIT_MS);
     }
     return new ClientTrial(cluster, drivers, resources.move());
   }
@@ -155,7 +182,7 @@ export class ClientTrial implements AsyncDisposable {
 
   /** Drops a driver's requests until it reconnects, and waits until it has lost the lock. Responses still pass. */
   async cutOff(driver: DriverProcess): Promise<void> {
-    for (const proxy of driver.proxies) proxy.dropsRequests = true;
+    driver.dropRequests();
     if (driver.token !== null) this.#leaseEnds.set(driver.token, Date.now() + GRANTED_MS);
     await this.until("the holder notices its loss", () => driver.token === null);
   }
@@ -237,9 +264,14 @@ export class ClientTrial implements AsyncDisposable {
     return this.#recorder.violations({ entries: (key) => this.#versions(key, -1) });
   }
 
-  /** The kinds of calls of which no node has served several in one request. */
-  unsharedKinds(): string[] {
-    return BATCH_KINDS.filter((kind) => !this.#sharedKinds.has(kind));
+  /** Waits until a node has served several calls in one request, for each kind of call. */
+  async sharedAllKinds(): Promise<void> {
+    for (const kind of BATCH_KINDS) {
+      await this.until(`${kind} share a request`, async () => {
+        await this.#readBatchMetrics();
+        return this.#sharedKinds.has(kind);
+      });
+    }
   }
 
   lateSignals(): string[] {
@@ -291,7 +323,7 @@ export class ClientTrial implements AsyncDisposable {
 
   /** A node's counters end with its process, so each recovery reads them. */
   async #readBatchMetrics(): Promise<void> {
-    for (const kind of this.unsharedKinds()) {
+    for (const kind of BATCH_KINDS.filter((each) => !this.#sharedKinds.has(each))) {
       for (const node of this.cluster.living) {
         const batches = await node.metric(`hedgerow_batch_size_count{kind="${kind}"}`);
         const calls = await node.metric(`hedgerow_batch_size_sum{kind="${kind}"}`);

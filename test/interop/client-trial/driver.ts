@@ -59,6 +59,11 @@ export class Driver<Event extends { readonly event: string }> implements Endpoin
     return answer as Answer<T>;
   }
 
+  /** Loses all requests until `reconnect`. Responses still pass. */
+  dropRequests(): void {
+    for (const proxy of this.proxies) proxy.dropsRequests = true;
+  }
+
   /** Breaks all connections. New ones work, without delay or loss. */
   reconnect(): void {
     for (const proxy of this.proxies) {

@@ -11,9 +11,9 @@ export type Fault = (trial: ClientTrial, holder: DriverProcess) => Promise<void>
 const OUTAGE_MS = 5_000;
 /** Half of a renewal's timeout. */
 const REPLY_DELAY_MS = 400;
-/** Longer than the pause after which a client repeats a failed request for a lock. */
-const ASKS_AGAIN_MS = 600;
-/** Several leases. A waiter that has no grant by then has sent no request. */
+/** The first bytes of a request for the drivers' lock: its name, and its lease of 4,000 ms. */
+const LOCK_REQUEST = "\n\x05trial\x10\xa0\x1f";
+/** Several leases. The request of a waiter that has no grant by then has timed out. */
 const GRANT_MS = 20_000;
 
 /** Time in which a node makes the calls of a batch. */
@@ -46,17 +46,22 @@ export const lateGrant: Fault = async (trial) => {
   await conclusively(async () => {
     const holder = await trial.holder();
     const [waiter, formerToken] = [trial.rivalOf(holder), holder.token];
+    // The waiter gets no grant before its replies are held back.
+    waiter.reconnect();
+    waiter.dropRequests();
     await trial.cutOff(holder);
+    let releases: (() => void)[] = [];
+    void Promise.race(waiter.proxies.map((proxy) => proxy.nextRequest(LOCK_REQUEST))).then(() => {
+      releases = waiter.proxies.map((proxy) => proxy.holdBack());
+    });
     waiter.reconnect(); // the timeout of its next request outlasts the grant's lease
-    await Bun.sleep(ASKS_AGAIN_MS);
-    const releases = waiter.proxies.map((proxy) => proxy.holdBack());
+    await trial.until("the waiter requests the lock", () => releases.length > 0);
     const granted = await trial.tokenAfter(formerToken, GRANT_MS);
     holder.reconnect();
     if (granted === null) {
-      // Node's client sends no request before the server has responded to its connection.
       for (const release of releases) release();
       await trial.recovered();
-      throw new Inconclusive("the replies were held back before the waiter had connected");
+      throw new Inconclusive("the nodes have listed no grant to the waiter");
     }
     await trial.holder(waiter);
     const hasArrived = eventsOf(waiter.events, "held").some(({ token }) => token === granted);
@@ -85,11 +90,12 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
 
   async "the client is paused for longer than its lease"(trial, holder) {
-    trial.paused.add(holder.token ?? "");
+    const token = holder.token ?? "";
+    trial.paused.add(token);
     holder.signal("SIGSTOP");
     await trial.holder(holder);
     holder.signal("SIGCONT");
-    await trial.until("the former holder notices", () => holder.token === null);
+    await trial.until("the former holder notices", () => holder.token !== token);
   },
 
   async "a proxy loses a put's reply, and breaks connections"(trial, holder) {

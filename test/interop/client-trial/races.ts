@@ -10,6 +10,7 @@ import {
 import { Recorder } from "../../process/faults/recorder.ts";
 import { Cluster, type Node } from "../../process/processes.ts";
 import { eventsOf } from "./checks.ts";
+import { clusterPermit } from "./cluster-permit.ts";
 import type { CodeChange } from "./drivers.ts";
 import { DriverProcess, proxiesBefore } from "./driver-process.ts";
 
@@ -32,7 +33,7 @@ export interface Scene {
   readonly recorder: Recorder;
   /** Broken promises that no stall of the machine can excuse. */
   readonly violations: string[];
-  /** Claims that were not released in time. */
+  /** Claims that were not released in time. A stall can cause that, and they then end with their lease. */
   readonly leaks: string[];
   /** Starts a driver with the addresses of these nodes, and waits until it has connected. */
   startDriver(...nodes: Node[]): Promise<DriverProcess>;
@@ -52,6 +53,7 @@ export async function runRace(
   race: Race,
   command: readonly string[],
 ): Promise<Pick<Scene, "violations" | "leaks"> & { readonly duration: Duration }> {
+  using _ = await clusterPermit();
   await using resources = new AsyncDisposableStack();
   const cluster = resources.use(await Cluster.start({ nodes: 2, flags: LONG_LEASE }));
   await cluster.settled(WAIT_MS);
@@ -157,10 +159,19 @@ export async function isHeld(scene: Scene, name: string): Promise<boolean> {
   return Boolean((await claimOf(scene, name)).held);
 }
 
-export async function expectFree(scene: Scene, name: string, leak: string): Promise<void> {
+/** Records the leak unless the claim becomes free, or `isPassedOn` returns true. */
+export async function expectFree(
+  scene: Scene,
+  name: string,
+  leak: string,
+  isPassedOn = () => false,
+): Promise<void> {
   const deadline = performance.now() + RELEASED_MS;
-  while (await isHeld(scene, name))
-    if (performance.now() > deadline) return void scene.leaks.push(leak);
+  // Only a read that begins after the deadline shows a leak.
+  for (let isLate = false; (await isHeld(scene, name)) && !isPassedOn();) {
+    if (isLate) return void scene.leaks.push(leak);
+    isLate = performance.now() > deadline;
+  }
 }
 
 const REFUSED_WRITES =
@@ -183,15 +194,21 @@ export const SHORT_RACES: Readonly<Record<string, Race>> = {
       const { recorder, leader, startDriver } = scene;
       const [holder, waiter] = await Promise.all([startDriver(leader), startDriver(leader)]);
       const name = "closing";
-      const calls = [holder.call("Lock", { name, windDownMs: WIND_DOWN_MS }, WAIT_MS)];
+      const call = holder.call("Lock", { name, windDownMs: WIND_DOWN_MS }, WAIT_MS);
       await eventOf(holder, "began");
-      calls.push(waiter.call("Lock", { name }, WAIT_MS));
+      const waiting = waiter.call("Lock", { name }, WAIT_MS);
       await until("the other waits", async () => (await claimOf(scene, name)).waiting, WAIT_MS);
       const writes = Array.from({ length: 4 }, () =>
         recorder.put(holder, { key: name, ifVersion: "" }),
       );
       holder.signal("SIGTERM");
-      await Promise.all([...calls, ...writes, eventOf(holder, "closed")]);
+      await Promise.all([call, ...writes, eventOf(holder, "closed")]);
+      const hasBegun = () => eventsOf(waiter.events, "began").length > 0;
+      await expectFree(scene, name, "a lock is held after the close of its holder", hasBegun);
+      if (scene.leaks.length > 0 && !hasBegun()) return;
+      const answer = await waiting;
+      if (!answer.ok && !hasBegun())
+        return void scene.leaks.push(`the waiter has got no lock: ${answer.message}`);
       const lateMs = (await eventOf(holder, "ended")).at - (await eventOf(waiter, "began")).at;
       if (lateMs > 0)
         scene.violations.push(`a closing holder worked ${lateMs} ms after the next holder began`);

@@ -1,0 +1,69 @@
+// Controls of client-trial.test.ts and client-races.test.ts: the checks must find the defects of these clients.
+import { test } from "bun:test";
+import { LONG } from "../kit/long.ts";
+import { BATCH_RACES } from "./client-trial/batch-races.ts";
+import { ClientTrial } from "./client-trial/client-trial.ts";
+import { clusterPermit } from "./client-trial/cluster-permit.ts";
+import { CONTROL, changedNodeDriver, RELEASED_DRIVERS } from "./client-trial/drivers.ts";
+import { expectSymptom } from "./client-trial/expect-symptom.ts";
+import { lateGrant, lateRenewal } from "./client-trial/faults.ts";
+import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
+import { LONG_RACES, type Race, runRace, SHORT_RACES } from "./client-trial/races.ts";
+
+const TIMEOUT_MS = 600_000;
+/** The released clients share no requests, so they are no controls of the batches. */
+const UNBATCHED_RACES = { ...SHORT_RACES, ...(LONG && LONG_RACES) };
+const RACES = { ...UNBATCHED_RACES, ...BATCH_RACES };
+
+const commandOf = preparedDrivers<string>({
+  control: CONTROL,
+  ...RELEASED_DRIVERS,
+  // For each race, the client for Node without the rule that the race tests.
+  ...Object.fromEntries(
+    Object.entries(RACES).map(([name, { defect }]) => [name, changedNodeDriver(defect)]),
+  ),
+});
+
+function expectLoses(command: readonly string[], race: Race): Promise<void> {
+  return expectSymptom(race.symptom, async () => {
+    const { violations, leaks } = await runRace(race, command);
+    return [...violations, ...leaks];
+  });
+}
+
+test.concurrent(
+  "control: a client that counts its lease from the reply works beyond it, and beside the next holder",
+  async () => {
+    using _ = await clusterPermit();
+    await using trial = await ClientTrial.start(commandOf("control"));
+    for (const [fault, symptom] of [
+      [lateRenewal, /ms after the lease of its last request/],
+      [lateGrant, /ms after the next holder began/],
+    ] as const) {
+      await expectSymptom(symptom, async () => {
+        await fault(trial, await trial.holder());
+        await trial.recovered();
+        return trial.violations();
+      });
+    }
+  },
+  TIMEOUT_MS,
+);
+
+test.concurrent(
+  "control: without the rule that a race tests, the client for Node loses that race",
+  async () => {
+    for (const [name, race] of Object.entries(RACES)) await expectLoses(commandOf(name), race);
+  },
+  TIMEOUT_MS,
+);
+
+for (const driver of Object.keys(RELEASED_DRIVERS)) {
+  test.concurrent(
+    `control: ${driver} with the client of 57a2479a loses each race without batches`,
+    async () => {
+      for (const race of Object.values(UNBATCHED_RACES)) await expectLoses(commandOf(driver), race);
+    },
+    TIMEOUT_MS,
+  );
+}

@@ -1,0 +1,47 @@
+// The clients of all languages in races that need an exact order of events. client-controls.test.ts has the controls.
+import { expect, test } from "bun:test";
+import { LONG } from "../kit/long.ts";
+import { conclusively, Inconclusive, unlessStalled } from "../kit/real-time.ts";
+import { BATCH_RACES } from "./client-trial/batch-races.ts";
+import { DRIVERS } from "./client-trial/drivers.ts";
+import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
+import { LONG_RACES, type Race, runRace, SHORT_RACES } from "./client-trial/races.ts";
+
+const TIMEOUT_MS = 600_000;
+/** Time for which a client waits for the response to a canceled request. A later grant ends with its lease. */
+const CANCELED_OPEN_MS = 1_000;
+
+const commandOf = preparedDrivers(DRIVERS);
+
+async function expectWins(driver: string, name: string, race: Race): Promise<void> {
+  const { violations, leaks, duration } = await runRace(race, commandOf(driver));
+  expect(violations, name).toEqual([]);
+  unlessStalled(duration, CANCELED_OPEN_MS, () => expect(leaks, name).toEqual([]));
+  // On a busy machine the response may have come too late. A defective client leaks in each run, and so fails.
+  if (leaks.length > 0) throw new Inconclusive(`${driver}: ${leaks.join(", ")}`);
+}
+
+function testRaces(what: string, races: Readonly<Record<string, Race>>): void {
+  for (const driver of Object.keys(DRIVERS)) {
+    test.concurrent(
+      `${driver}: ${what}`,
+      async () => {
+        for (const [name, race] of Object.entries(races))
+          await conclusively(() => expectWins(driver, name, race));
+      },
+      TIMEOUT_MS,
+    );
+  }
+}
+
+if (LONG) testRaces("a purged value stays gone", LONG_RACES);
+
+testRaces(
+  "a refused write is never made, and a lock outlasts its work but not its cancellation",
+  SHORT_RACES,
+);
+
+testRaces(
+  "a broken batch has an unknown outcome, and a batched grant without a caller is released",
+  BATCH_RACES,
+);

@@ -1,0 +1,44 @@
+// Controls: each check of the trial finds its violation.
+import { expect, test } from "bun:test";
+import {
+  lateSignals,
+  lateWork,
+  overlaps,
+  putErrors,
+  scheduleErrors,
+  successions,
+  watchErrors,
+} from "./checks.ts";
+
+test("control: each check finds its violation", () => {
+  const event = (event: "held" | "working" | "lost", token: string, at: number) => ({
+    event,
+    token,
+    at,
+  });
+  const lateLoss = [event("held", "1", 0), event("held", "2", 10), event("lost", "1", 11)];
+  expect(lateSignals(lateLoss, new Set())).toHaveLength(1);
+  expect(lateSignals(lateLoss, new Set(["1"]))).toEqual([]);
+  expect(lateWork([event("working", "1", 10)], successions(lateLoss), "")).toEqual([]);
+  expect(lateWork([event("working", "1", 11)], successions(lateLoss), "")).toHaveLength(1);
+
+  const worked = (name: string, from: number) =>
+    ({ event: "worked", name, from, at: from + 10 }) as const;
+  expect(overlaps([worked("a", 10), worked("b", 5), worked("a", 0)])).toEqual([]);
+  expect(overlaps([worked("a", 9), worked("a", 0)])).toHaveLength(1);
+
+  expect(watchErrors(["1", "3"], ["1", "2", "3"])).toHaveLength(1);
+  expect(watchErrors(["1", "1"], ["1", "2"])).toHaveLength(1);
+  expect(putErrors([{ event: "put", value: "1" }], ["1", "1"])).toHaveLength(1);
+  expect(putErrors([{ event: "put", value: "1" }], [])).toHaveLength(1);
+  expect(putErrors([{ event: "put", value: "1", error: "unavailable" }], ["1"])).toHaveLength(1);
+  expect(putErrors([{ event: "put", value: "1", error: "timeout" }], ["1"])).toEqual([]);
+
+  const first = { event: "ran", time: 60_000, attempt: 1 } as const;
+  const second = { ...first, attempt: 2 };
+  const ok = { time: 60_000, attempt: 1, outcome: "ok", manual: false };
+  expect(scheduleErrors([first, first], [])).not.toEqual([]);
+  expect(scheduleErrors([first, second], [ok])).toHaveLength(1);
+  expect(scheduleErrors([first, second], [{ ...ok, attempt: 2 }])).toEqual([]);
+  expect(scheduleErrors([], [ok])).toHaveLength(1);
+});

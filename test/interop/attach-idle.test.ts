@@ -7,6 +7,7 @@ import { attach, silentLogger } from "../../src/client/node.ts";
 import { atEnd } from "../kit/at-end.ts";
 import { testFolder } from "../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../kit/cli/serve-kit.ts";
+import { describeTimed } from "../kit/real-time.ts";
 import { until } from "../kit/wait.ts";
 
 const SHARDS = 251;
@@ -63,24 +64,26 @@ async function callsPerSecond(calls: () => number) {
   return (calls() - before) / ((performance.now() - began) / 1e3);
 }
 
-test(
-  "an idle attachment with 251 shards and 1,000 waiting whileOwner tasks makes at most 5 calls a second in each language",
-  async () => {
-    const programs: (readonly string[])[] = [];
-    for (const { build } of SERVICES) programs.push(await build(repository));
-    const [reader, ...idle] = await Promise.all([readingService(), ...programs.map(idleService)]);
-    await Bun.sleep(LEASE_MS / 2); // the calls of the start are over
-    const [rates, control] = await Promise.all([
-      Promise.all(idle.map(callsPerSecond)),
-      callsPerSecond(reader.calls),
-      reader.read(),
-    ]);
-    expect(control).toBeGreaterThan(MAX_CALLS_PER_SECOND);
-    for (const [index, rate] of rates.entries()) {
-      const language = SERVICES[index]?.language;
-      expect(rate, language).toBeGreaterThan(0);
-      expect(rate, language).toBeLessThanOrEqual(MAX_CALLS_PER_SECOND);
-    }
-  },
-  3 * START_MS,
-);
+describeTimed("in real time", () => {
+  test(
+    "an idle attachment with 251 shards and 1,000 waiting whileOwner tasks makes at most 5 calls a second in each language",
+    async () => {
+      const programs: (readonly string[])[] = [];
+      for (const { build } of SERVICES) programs.push(await build(repository));
+      const [reader, ...idle] = await Promise.all([readingService(), ...programs.map(idleService)]);
+      await Bun.sleep(LEASE_MS / 2); // the calls of the start are over
+      const [rates, control] = await Promise.all([
+        Promise.all(idle.map(callsPerSecond)),
+        callsPerSecond(reader.calls),
+        reader.read(),
+      ]);
+      expect(control).toBeGreaterThan(MAX_CALLS_PER_SECOND);
+      for (const [index, rate] of rates.entries()) {
+        const language = SERVICES[index]?.language;
+        expect(rate, language).toBeGreaterThan(0);
+        expect(rate, language).toBeLessThanOrEqual(MAX_CALLS_PER_SECOND);
+      }
+    },
+    3 * START_MS,
+  );
+});

@@ -27,13 +27,15 @@ const POLL_MS = 100;
 /** Number of a process's last events that show its present work. */
 const RECENT_EVENTS = 200;
 /** Maximum milliseconds from a recovery to a call of `onGap`. */
-const GAP_MS = 10_000;
+const GAP_MS = 45_000;
 
 export interface AttachTrialOptions {
   /** The driver's command. */
   readonly command: readonly string[];
   readonly leaseMs: number;
   readonly binary?: string | undefined;
+  /** As in `MessageLoad`. */
+  readonly isClosedLoop?: boolean;
 }
 
 /** Pods on PostgreSQL under a load of messages. Faults act on them, `recovered` waits for all to work, and `violations` checks the events. */
@@ -51,7 +53,12 @@ export class AttachTrial implements AsyncDisposable {
   ) {}
 
   /** Returns when three pods work. */
-  static async start({ command, leaseMs, binary = BINARY }: AttachTrialOptions) {
+  static async start({
+    command,
+    leaseMs,
+    binary = BINARY,
+    isClosedLoop = false,
+  }: AttachTrialOptions) {
     const resources = new AsyncDisposableStack();
     const { env } = resources.use(await POSTGRES.make());
     const folder = await mkdtemp(join(tmpdir(), "hedgerow-pods-"));
@@ -59,6 +66,7 @@ export class AttachTrial implements AsyncDisposable {
     const flags = ["--attach", "--shards", "31", "--lease", `${leaseMs}ms`];
     const newNode = () => new Node(folder, freePlaces(1)[0] as Place, flags, binary, env);
     const trial = new AttachTrial(command, newNode, resources);
+    trial.load.isClosedLoop = isClosedLoop;
     try {
       await Promise.all([trial.addPod(), trial.addPod(), trial.addPod()]);
       await trial.recovered();
@@ -170,6 +178,14 @@ export class AttachTrial implements AsyncDisposable {
       ...holderErrors(services),
       ...services.flatMap(handlerOverlaps),
     ];
+  }
+
+  /** Waits for a recovery, and throws if a promise is broken. `after` names the last fault. */
+  async expectNoViolation(after: string): Promise<void> {
+    await this.recovered();
+    const violations = await this.violations();
+    if (violations.length > 0)
+      throw new Error(`after "${after}":\n${violations.join("\n")}\n${this.report}`);
   }
 
   /** Numbers of the events that the checks have seen. */

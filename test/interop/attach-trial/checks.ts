@@ -30,6 +30,7 @@ export interface SentMessage {
   /** Name of the sending process. */
   readonly sender: string;
   readonly sentAt: number;
+  readonly endedAt?: number;
   /** `ok`, an error's code, or `killed` if the sender was. */
   readonly outcome: string;
   readonly message?: string;

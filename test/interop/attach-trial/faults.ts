@@ -1,4 +1,5 @@
 import { PERFECT } from "../../kit/tcp-proxy.ts";
+import type { Prng } from "../../simulation/world/prng.ts";
 import type { AttachTrial } from "./attach-trial.ts";
 import type { Service } from "./pod.ts";
 
@@ -10,7 +11,7 @@ export interface Victim {
 }
 
 /** Acts on the victim or its pod, and ends its own effect. */
-export type AttachFault = (trial: AttachTrial, victim: Victim) => Promise<void>;
+export type AttachFault = (trial: AttachTrial, victim: Victim, prng: Prng) => Promise<void>;
 
 /** The shortest lease. */
 export const LEASE_MS = 2_000;
@@ -23,7 +24,7 @@ export async function victimOf(trial: AttachTrial, task: string): Promise<Victim
 }
 
 /** A client that counts from the response works beside the next holder. So does any client if its node does not wait. */
-export const stopWithoutConfirmation: AttachFault = async (_, { service, replaced }) => {
+export async function stopWithoutConfirmation({ service, replaced }: Victim): Promise<void> {
   service.proxy.responseDelayMs = RESPONSE_DELAY_MS;
   await Bun.sleep(RESPONSE_DELAY_MS);
   service.proxy.dropsRequests = true;
@@ -31,19 +32,19 @@ export const stopWithoutConfirmation: AttachFault = async (_, { service, replace
   await replaced();
   service.pod.node.start();
   service.reconnect();
-};
+}
 
 export const ATTACH_FAULTS: Readonly<Record<string, AttachFault>> = {
-  async "the process is killed"(trial, { service, replaced }) {
+  async "the process is killed"(trial, { service, replaced }, prng) {
     await service.kill();
     // A restart comes before or after the end of the attachment.
-    if (Math.random() < 0.5) await replaced();
+    if (prng.chance(0.5)) await replaced();
     await trial.addService(service.pod);
   },
 
-  async "the node is killed"(_, { service, replaced }) {
+  async "the node is killed"(_, { service, replaced }, prng) {
     await service.pod.endNode("SIGKILL");
-    if (Math.random() < 0.5) await replaced();
+    if (prng.chance(0.5)) await replaced();
     service.pod.node.start();
   },
 
@@ -73,19 +74,20 @@ export const ATTACH_FAULTS: Readonly<Record<string, AttachFault>> = {
     service.proxy.quality = PERFECT;
   },
 
-  "responses come late, then requests are lost and the node stops": stopWithoutConfirmation,
+  "responses come late, then requests are lost and the node stops": (_, victim) =>
+    stopWithoutConfirmation(victim),
 
   async "a pod joins, and another leaves"(trial, { service }) {
     await trial.addPod();
     await service.pod.stop();
   },
 
-  async "the active one of three workers ends"(trial, { service, replaced }) {
+  async "the active one of three workers ends"(trial, { service, replaced }, prng) {
     const [, spare] = await Promise.all([
       trial.addService(service.pod),
       trial.addService(service.pod),
     ]);
-    await (Math.random() < 0.5 ? service.kill() : service.stop());
+    await (prng.chance(0.5) ? service.kill() : service.stop());
     await replaced();
     await spare.stop();
   },

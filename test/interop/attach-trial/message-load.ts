@@ -1,3 +1,4 @@
+import { random } from "../../kit/seeds.ts";
 import { KEYS, type SentMessage } from "./checks.ts";
 import type { Service } from "./pod.ts";
 
@@ -10,6 +11,8 @@ const MAX_OPEN_CALLS = 4;
 export class MessageLoad implements Disposable {
   /** The messages whose calls have ended. */
   readonly messages: SentMessage[] = [];
+  /** Whether the next messages wait for the last ones. The load then never saturates a busy machine. */
+  isClosedLoop = false;
   /** The calls in progress, each with its key, or else its method. */
   readonly #calls = new Map<Promise<unknown>, string>();
   readonly #timer = setInterval(() => this.#tick(), TICK_MS);
@@ -21,7 +24,7 @@ export class MessageLoad implements Disposable {
   /** Sends a message from a random process. Returns null if none is serving. */
   async send(method: SentMessage["method"], key?: string): Promise<SentMessage | null> {
     const senders = this.senders();
-    const sender = senders[Math.floor(Math.random() * senders.length)];
+    const sender = senders[Math.floor(random() * senders.length)];
     if (sender === undefined) return null;
     const [id, sentAt] = [`m${++this.#lastId}`, Date.now()];
     const call = sender.finishing(sender.call<Partial<SentMessage>>(method, { key, id }));
@@ -32,7 +35,15 @@ export class MessageLoad implements Disposable {
     const result = answer.ok
       ? { ...answer.value, outcome: "ok" }
       : { outcome: isKilled ? "killed" : answer.code, message: answer.message };
-    const message = { method, id, key, sender: sender.name, sentAt, ...result };
+    const message = {
+      method,
+      id,
+      key,
+      sender: sender.name,
+      sentAt,
+      endedAt: Date.now(),
+      ...result,
+    };
     this.messages.push(message);
     return message;
   }
@@ -47,6 +58,7 @@ export class MessageLoad implements Disposable {
   }
 
   #tick(): void {
+    if (this.isClosedLoop && this.#calls.size > 0) return;
     const key = KEYS[this.#ticks++ % KEYS.length];
     // Two at once, which must take turns.
     this.#sendIfFree("SendToOwner", key);

@@ -5,9 +5,11 @@ import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { atEnd } from "../kit/at-end.ts";
-import { isAlive, type Process, PROGRAM } from "../kit/cli/process-kit.ts";
+import { isAlive, type Process } from "../kit/cli/process-kit.ts";
 import { startProcess } from "../kit/cli/serve-kit.ts";
+import { LONG } from "../kit/long.ts";
 import { until } from "../kit/wait.ts";
+import { BINARY } from "../process/processes.ts";
 import { blocksOf } from "../repo/docs/manual.ts";
 import { installNpmPackages, type Runner, RUNNERS } from "./test-nodes/runners.ts";
 
@@ -20,7 +22,12 @@ const VARIABLES = {
   HEDGEROW_BINARY: "",
 };
 /** Runs the program, and notes its process id in the working directory. */
-const COMMAND = `#!/bin/sh\necho $$ >>pids\nexec ${PROGRAM.map((word) => `'${word}'`).join(" ")} "$@"\n`;
+const COMMAND = `#!/bin/sh\necho $$ >>pids\nexec '${BINARY}' "$@"\n`;
+
+/** The short form has one runner for each language. */
+const RUNNERS_TO_RUN = Object.entries<Runner>(RUNNERS).filter(
+  ([name]) => LONG || ["pytest", "go test", "Vitest"].includes(name),
+);
 
 let project = "";
 beforeAll(async () => {
@@ -76,7 +83,7 @@ async function expectPasses(runner: Runner, source: string): Promise<void> {
   expect(remainsIn(folder)).toEqual([]);
 }
 
-describe.each(Object.entries<Runner>(RUNNERS))("%s", (_, runner) => {
+describe.each(RUNNERS_TO_RUN)("%s", (_, runner) => {
   const cases = readFileSync(join(import.meta.dir, "test-nodes", runner.cases), "utf8");
 
   test(

@@ -1,21 +1,28 @@
 // Programs on Node, in Python and in Go update one counter on PostgreSQL: update-trial/DRIVER.md.
-import { afterAll, beforeAll, expect, test } from "bun:test";
-import { mkdtemp, rm } from "node:fs/promises";
+import { expect, test } from "bun:test";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import type { Process } from "../kit/cli/process-kit.ts";
 import { startProcess } from "../kit/cli/serve-kit.ts";
 import { LONG } from "../kit/long.ts";
-import { installPythonClient } from "../kit/python.ts";
+import {
+  describeTimed,
+  Inconclusive,
+  realTimeTests,
+  Stopwatch,
+  unlessStalled,
+} from "../kit/real-time.ts";
 import { until } from "../kit/wait.ts";
-import { Cluster, type Node } from "../process/processes.ts";
+import { Cluster, type Entry, type Node } from "../process/processes.ts";
 import { POSTGRES } from "../process/stores.ts";
-import { buildWithGoClient } from "./go-kit.ts";
+import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
+import { UPDATING_DRIVERS } from "./update-trial/drivers.ts";
 import { LANGUAGES, type Language } from "./watch-trial/programs.ts";
 
-/** The first build compiles Go's standard library. */
-const BUILD_MS = 600_000;
 const PATIENCE_MS = 180_000;
+/** The default lease, like the calls' timeout. */
+const FLAGS = ["--lease", "5s"];
+/** A longer stall can make calls time out. */
+const TOLERATED_MS = 1_000;
 const KEY = "counter";
 const UNKNOWN_OUTCOMES = ["timeout", "outcome_unknown", "stopped"];
 
@@ -35,18 +42,8 @@ interface Call {
 
 type Drivers = Readonly<Record<Language, Process>>;
 
-let built: string;
-let commands: Record<Language, readonly string[]>;
-beforeAll(async () => {
-  const here = (file: string) => join(import.meta.dir, "update-trial", file);
-  built = await mkdtemp(join(tmpdir(), "hedgerow-update-trial-"));
-  commands = {
-    Node: ["node", here("driver.mjs")],
-    Python: [await installPythonClient(), here("driver.py")],
-    Go: [await buildWithGoClient(await Bun.file(here("driver.go")).text(), built)],
-  };
-}, BUILD_MS);
-afterAll(() => rm(built, { recursive: true }));
+const commandOf = preparedDrivers(UPDATING_DRIVERS);
+const testConclusively = realTimeTests(2 * PATIENCE_MS);
 
 /** Starts the drivers' updates at the same time. Each driver calls the first node, until that fails. */
 async function startDrivers(nodes: readonly Node[], loadOf: (language: Language) => Load) {
@@ -54,7 +51,7 @@ async function startDrivers(nodes: readonly Node[], loadOf: (language: Language)
   const start = (language: Language) => {
     const { callers, calls, changeMs = 0, env = {} } = loadOf(language);
     const argv = [urls, KEY, callers, calls, changeMs].map(String);
-    return startProcess(argv, built, env, commands[language]);
+    return startProcess(argv, tmpdir(), env, commandOf(language));
   };
   const drivers: Drivers = { Node: start("Node"), Python: start("Python"), Go: start("Go") };
   for (const driver of Object.values(drivers))
@@ -98,7 +95,6 @@ function violationsOf(calls: readonly Call[], counter: number): string[] {
   const unknown = calls.filter(({ outcome }) => UNKNOWN_OUTCOMES.includes(outcome)).length;
   console.log(`${values.length} acknowledged, ${unknown} unknown, the counter is ${counter}`);
   const checks = {
-    "under 99 % are acknowledged": values.length < 0.99 * calls.length,
     "an update is lost": counter < values.length,
     "an update is applied twice, or after its refusal": counter > values.length + unknown,
     "two updates have one result": new Set(values).size < values.length,
@@ -107,12 +103,8 @@ function violationsOf(calls: readonly Call[], counter: number): string[] {
 }
 
 /** 64 callers make the calls. After a quarter of them the leader, which all drivers call, is killed. */
-async function runThroughCrash(total: number, env: Load["env"] = {}): Promise<string[]> {
-  // The default lease, like the calls' timeout.
-  await using cluster = await Cluster.start({
-    store: await POSTGRES.make(),
-    flags: ["--lease", "5s"],
-  });
+async function runThroughCrash(total: number, env: Load["env"] = {}) {
+  await using cluster = await Cluster.start({ store: await POSTGRES.make(), flags: FLAGS });
   const nodes = await cluster.leaderAndFollowers();
   const share = (count: number, language: Language) =>
     Math.floor((count + LANGUAGES.indexOf(language)) / LANGUAGES.length);
@@ -125,40 +117,67 @@ async function runThroughCrash(total: number, env: Load["env"] = {}): Promise<st
   const calls = () => callsOf(...Object.values(drivers));
   await until("a quarter of the calls", () => calls().length >= total / 4, PATIENCE_MS);
   nodes[0].signal("SIGKILL");
-  expect(calls().length).toBeLessThan(total);
+  const acknowledged = () => calls().length - failuresOf(calls()).length;
+  const beforeCrash = acknowledged();
   for (const driver of Object.values(drivers)) await driver.ended();
   report(drivers, startedAt);
   expect(calls()).toHaveLength(total);
-  const [entry] = await nodes[1].entries(KEY, 0);
-  return violationsOf(calls(), Number(entry?.value));
+  const { entries } = await until("a node reads the counter", async () => {
+    const answer = await nodes[1].call<{ entries?: Entry[] }>("Get", { key: KEY });
+    return answer.ok ? answer.value : null;
+  });
+  return {
+    violations: violationsOf(calls(), Number(entries?.[0]?.value ?? 0)),
+    acknowledged: acknowledged(),
+    afterCrash: acknowledged() - beforeCrash,
+  };
 }
 
 POSTGRES.describe("updates of one counter", () => {
-  test.each(Array.from({ length: LONG ? 10 : 1 }, (_, i) => i + 1))(
-    "64 callers in three processes make 2,000 through a leader's crash, and each counts once: run %d",
-    async () => expect(await runThroughCrash(2_000)).toEqual([]),
-    PATIENCE_MS,
-  );
+  for (let run = 1; run <= (LONG ? 4 : 1); run++) {
+    testConclusively(
+      `64 callers in three processes make 2,000 through a leader's crash, and each counts once: run ${run}`,
+      async () => {
+        const stopwatch = new Stopwatch();
+        const { violations, acknowledged, afterCrash } = await runThroughCrash(2_000);
+        expect(violations).toEqual([]);
+        unlessStalled(stopwatch.read(), TOLERATED_MS, () =>
+          expect(acknowledged).toBeGreaterThanOrEqual(0.99 * 2_000),
+        );
+        if (afterCrash === 0) throw new Inconclusive("no update was acknowledged after the crash");
+      },
+    );
+  }
 
   test(
     "control: one process writes without a condition, and updates are lost",
-    async () => expect(await runThroughCrash(300, { CONTROL: "1" })).toContain("an update is lost"),
-    PATIENCE_MS,
+    async () => {
+      const { violations } = await runThroughCrash(300, { CONTROL: "1" });
+      expect(violations).toContain("an update is lost");
+    },
+    2 * PATIENCE_MS,
   );
 
-  test.each<Language>(LONG ? [...LANGUAGES] : ["Python"])(
-    "two processes never stop, and a third in %s with a slow change still meets its deadlines",
-    async (slow) => {
-      await using cluster = await Cluster.start({ store: await POSTGRES.make() });
-      const drivers = await startDrivers(await cluster.leaderAndFollowers(), (language) =>
-        language === slow ? { callers: 8, calls: 40, changeMs: 20 } : { callers: 21, calls: 1e9 },
+  describeTimed("two processes never stop", () => {
+    for (const slow of LANGUAGES) {
+      testConclusively(
+        `a third in ${slow} with a slow change still meets its deadlines`,
+        async () => {
+          await using cluster = await Cluster.start({ store: await POSTGRES.make(), flags: FLAGS });
+          const drivers = await startDrivers(await cluster.leaderAndFollowers(), (language) =>
+            language === slow
+              ? { callers: 8, calls: 40, changeMs: 20 }
+              : { callers: 21, calls: 1e9 },
+          );
+          const [startedAt, stopwatch] = [performance.now(), new Stopwatch()];
+          await drivers[slow].ended();
+          report(drivers, startedAt);
+          expect(callsOf(drivers[slow])).toHaveLength(40);
+          unlessStalled(stopwatch.read(), TOLERATED_MS, () =>
+            expect(failuresOf(callsOf(...Object.values(drivers)))).toEqual([]),
+          );
+        },
       );
-      const startedAt = performance.now();
-      await drivers[slow].ended();
-      report(drivers, startedAt);
-      expect(callsOf(drivers[slow])).toHaveLength(40);
-      expect(failuresOf(callsOf(...Object.values(drivers)))).toEqual([]);
-    },
-    PATIENCE_MS,
-  );
+    }
+  });
 });

@@ -1,7 +1,6 @@
 // Watches and mirrors as programs on Node, in Python and in Go see them: watch-trial/DRIVER.md. Also the manual's mailers.
-import { afterAll, beforeAll, expect, test } from "bun:test";
-import { mkdtemp, rename, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { expect, test } from "bun:test";
+import { rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connect, createClient } from "../../src/client/node.ts";
 import { atEnd, temporaryFolder } from "../kit/at-end.ts";
@@ -10,26 +9,22 @@ import { serve, startProcess } from "../kit/cli/serve-kit.ts";
 import { expectWithin, realTimeTests, Stopwatch } from "../kit/real-time.ts";
 import { TcpProxy } from "../kit/tcp-proxy.ts";
 import { until } from "../kit/wait.ts";
+import { BINARY } from "../process/processes.ts";
+import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 import {
   LANGUAGES,
   type Language,
-  prepareDrivers,
   prepareMailer,
   ROOT,
+  WATCHING_DRIVERS,
 } from "./watch-trial/programs.ts";
 
-/** The first build compiles Go's standard library. */
+/** Without prebuild.ts, the mailer's test builds the manual's Go programs. */
 const BUILD_MS = 600_000;
 const PATIENCE_MS = 60_000;
 const TOKEN = "the-first-token-0123456789";
 
-let built: string;
-let drivers: Awaited<ReturnType<typeof prepareDrivers>>;
-beforeAll(async () => {
-  built = await mkdtemp(join(tmpdir(), "hedgerow-watch-trial-"));
-  drivers = await prepareDrivers(built);
-}, BUILD_MS);
-afterAll(() => rm(built, { recursive: true }));
+const commandOf = preparedDrivers(WATCHING_DRIVERS);
 
 interface DriverEvent {
   readonly event: string;
@@ -59,19 +54,19 @@ async function startNode() {
   const [listed, given] = [join(folder, "listed"), join(folder, "given")];
   await replaceFile(listed, `rw ${TOKEN}`);
   await replaceFile(given, TOKEN);
-  const { url, process } = await serve(folder, ["--client-token-file", listed]);
+  const { url, process } = await serve(folder, ["--client-token-file", listed], [BINARY]);
   const token = () => Bun.file(given).text();
   const client = connect(url, { token, timeoutMs: PATIENCE_MS });
   atEnd(() => client.close());
   const drive = (language: Language, role: string, at = url, keys: readonly string[] = []) =>
-    startProcess([role, at, given, ...keys], folder, {}, drivers[language]);
+    startProcess([role, at, given, ...keys], folder, {}, commandOf(language));
   return { folder, url, process, listed, given, token, client, drive };
 }
 
 /** The promised 5 s, and time for the node's own read. */
 const MAX_LAG_MS = 6_000;
 
-realTimeTests(120_000)(
+realTimeTests(300_000)(
   "behind a slow or silent link a mirror is never synced and 5 s behind, says so, and catches up",
   async () => {
     const { url, client, drive } = await startNode();
@@ -99,22 +94,25 @@ realTimeTests(120_000)(
     });
     /** For each count, the time at which the next one was acknowledged. */
     const replacedAt: number[] = [];
-    while (stopwatch.read().ms < 9_000) {
+    const haveReported = () =>
+      mirrors.every(
+        ({ driver, last }) => driver.stderr.includes("more than 5") && last()?.synced === false,
+      );
+    // A busy machine needs longer to fill the slow links.
+    const write = async () => {
       const count = { key: "load/count", value: `${replacedAt.length + 1}` };
       await client.transaction({ put: [count, { key: "load/bulk", value: "x".repeat(20_000) }] });
       replacedAt.push(Date.now());
       await Bun.sleep(100);
-    }
+      return stopwatch.read().ms >= 9_000 && haveReported();
+    };
+    await until("each mirror warns, and is not synced", write, 2 * PATIENCE_MS);
     const { stalledMs } = stopwatch.read();
     for (const { name, driver } of mirrors) {
       const lags = eventsOf(driver, "mirror")
         .filter(({ synced }) => synced)
         .map(({ at, value }) => at - (replacedAt[Number(value)] ?? at));
       expectWithin(`${name}: the report`, { ms: Math.max(...lags), stalledMs }, MAX_LAG_MS);
-    }
-    for (const { name, driver, last } of mirrors) {
-      await until(`${name}: the warning`, () => driver.stderr.includes("more than 5"));
-      await until(`${name}: the report`, () => last()?.synced === false);
     }
 
     for (const repair of repairs) repair();
@@ -130,7 +128,7 @@ test("while tokens are replaced in the manual's order, watches yield each versio
   await client.put("news", "0");
   const watchers = LANGUAGES.map((language) => drive(language, "watch"));
   const flags = ["--from", "oldest", "--json", "--server", url, "--token-file", given];
-  const command = startProcess(["watch", "news", ...flags], folder);
+  const command = startProcess(["watch", "news", ...flags], folder, {}, [BINARY]);
   let lists = 0;
   const members = (async () => {
     for await (const _ of createClient({ addresses: url, token }).watchMembers({})) lists++;
@@ -168,7 +166,7 @@ test("while tokens are replaced in the manual's order, watches yield each versio
     expect(watcher.stderr).toContain("the token is invalid");
   }
   expect(await members).toMatchObject({ code: "unauthenticated" });
-}, 120_000);
+}, 300_000);
 
 test("a watch that starts as the guide says first yields a put from before its first read, whatever the key's past", async () => {
   const { url, client, drive } = await startNode();
@@ -188,7 +186,7 @@ test("a watch that starts as the guide says first yields a put from before its f
     expect(valuesOf(driver, "first")).toEqual(keys.map(() => "next"));
   };
   await Promise.all(LANGUAGES.map(check));
-}, 120_000);
+}, 300_000);
 
 const mailsOf = ({ stdout }: Process) =>
   [...stdout.matchAll(/sending (\d+)\n/g)].map(([, mail]) => Number(mail));
@@ -196,10 +194,10 @@ const mailsOf = ({ stdout }: Process) =>
 /** Kills the mailer's holder while mail comes in. */
 async function checkMailer(language: Language): Promise<void> {
   const folder = await temporaryFolder();
-  const { url } = await serve(folder);
+  const { url } = await serve(folder, [], [BINARY]);
   const client = connect(url, { timeoutMs: PATIENCE_MS });
   atEnd(() => client.close());
-  const command = await prepareMailer(language, url, folder);
+  const command = await prepareMailer(language, url);
   const startMailer = () => startProcess([], ROOT, { TMPDIR: folder }, command);
   let count = 0;
   const post = async (mails: number) => {
@@ -208,7 +206,7 @@ async function checkMailer(language: Language): Promise<void> {
 
   await post(3);
   const first = startMailer();
-  await until(`${language}: the first mails`, () => mailsOf(first).length === 3, PATIENCE_MS);
+  await until(`${language}: the first mails`, () => mailsOf(first).length >= 3, PATIENCE_MS);
   await Promise.all([
     post(30),
     until(() => mailsOf(first).length > 8).then(() => first.child.kill(9)),

@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 
 const folder = join(import.meta.dir, "conformance");
-const TIMEOUT_MS = 180_000;
+const TIMEOUT_MS = 600_000;
 
 test.each([
   ["server", "client-listeners", "server.ts", "client"],

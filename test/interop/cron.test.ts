@@ -8,7 +8,6 @@ import {
   type ScheduleDefinition,
 } from "../../src/schedules/schedule-definition.ts";
 import { temporaryFolder } from "../kit/at-end.ts";
-import { LONG } from "../kit/long.ts";
 import { Prng } from "../simulation/world/prng.ts";
 import { run } from "./go-kit.ts";
 
@@ -94,9 +93,7 @@ test(
   async () => {
     const folder = await temporaryFolder();
     await $`python3 -m pip install --no-deps --target ${folder} ${TZDATA}`.quiet();
-    const days = Array.from({ length: DAYS }, (_, day) => day).filter(
-      (day) => LONG || day % 7 === 0,
-    );
+    const days = Array.from({ length: DAYS }, (_, day) => day);
     const times = days.flatMap((day) => [day, day + 1].map((each) => START_S + each * DAY_S));
     const script = join(import.meta.dir, "cron/offsets.py");
     const offsets: Record<string, number[]> = await $`python3 ${script} < ${Response.json(times)}`

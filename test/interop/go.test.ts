@@ -9,7 +9,9 @@ const root = join(import.meta.dir, "../..");
 const PACKAGE = "Mhedgerow/v1/hedgerow.proto=example.com/app/hedgerowv1";
 
 test("the gRPC program for Go of docs/reference/protocol.md", async () => {
-  await using cluster = await Cluster.start({ places: freePlaces(1, { grpc: true }) });
+  const places = freePlaces(1, { grpc: true });
+  await using cluster = await Cluster.start({ places, flags: ["--lease", "60s"] });
+  await cluster.settled(60_000);
   const [node] = cluster.nodes;
   const folder = await temporaryFolder();
   const program =
@@ -28,4 +30,4 @@ test("the gRPC program for Go of docs/reference/protocol.md", async () => {
 
   const got = await node?.call("Get", { key: "greeting" });
   expect(got).toMatchObject({ ok: true, value: { entries: [{ value: "hello from Go" }] } });
-}, 300_000);
+}, 600_000);

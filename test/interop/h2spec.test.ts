@@ -17,10 +17,12 @@ test("the router passes all cases of h2spec but the named exceptions", async () 
     side.sendEnd();
   });
   const { router } = await new RoutedCluster().start(port);
-  const h2spec = Bun.spawn(["h2spec", "--host", "127.0.0.1", "--port", String(router.port)]);
+  // The default timeout of 2 s is too short for a busy machine.
+  const flags = ["--host", "127.0.0.1", "--port", String(router.port), "--timeout", "10"];
+  const h2spec = Bun.spawn(["h2spec", ...flags]);
   const report = await new Response(h2spec.stdout).text();
   const [, failures = ""] = report.split("\nFailures:");
   const failed = [...failures.matchAll(/× \d+: (.*)/g)].map(([, name]) => name);
   expect(failed, failures).toEqual(Object.keys(EXCEPTIONS));
   expect(report).toContain("145 tests, 144 passed, 0 skipped, 1 failed");
-}, 120_000);
+}, 300_000);

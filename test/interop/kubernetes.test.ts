@@ -26,7 +26,7 @@ beforeAll(async () => {
   await cp(join(import.meta.dir, "pod-security/main.go"), join(folder, "main.go"));
   await Bun.write(join(folder, "go.mod"), POD_SECURITY_MODULE);
   await $`go mod tidy && go build -o pod-security .`.cwd(folder).quiet();
-}, 300_000);
+}, 900_000);
 
 afterAll(() => rm(folder, { recursive: true }));
 

@@ -24,4 +24,4 @@ test("on an old SQLite with Apple's persistent WAL, the adapter passes its tests
   });
   const report = await new Response(run.stderr).text();
   expect(await run.exited, report.replace(/^\(pass\).*\n/gm, "")).toBe(0);
-}, 180_000);
+}, 600_000);

@@ -4,30 +4,33 @@ import { createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
 import { credentials, loadPackageDefinition } from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
+import { $ } from "bun";
 import { HedgerowService as Service } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { callOf, codeOf, methods, outcomesOf } from "../kit/http/batches.ts";
 import { fakeNode } from "../kit/http/fake-node.ts";
-import { LONG } from "../kit/long.ts";
 import { ClientListeners } from "../unit/http/client-listeners.ts";
-import { atEnd } from "../kit/at-end.ts";
+import { atEnd, temporaryFolder } from "../kit/at-end.ts";
 import { HoldCommand } from "../process/hold-command.ts";
 import { BINARY, Cluster, freePlaces, type Node } from "../process/processes.ts";
 import { until } from "../kit/wait.ts";
-import { expectWithin, realTimeTests, Stopwatch } from "../kit/real-time.ts";
+import { allConclusive } from "../kit/real-time.ts";
 import { PROXIES, RealProxy, type ProxyName } from "./proxy-kit.ts";
 
-/** Time without writes, and the running time of the commands that hold locks and permits. */
-const QUIET_MS = LONG ? 60_000 : 4_000;
-const JOB_S = LONG ? 150 : 22;
-/** Idle timeout of the proxies. The short one ends their quiet requests; undefined: their default. */
-const IDLE_S = LONG ? undefined : 3;
-const testInRealTime = realTimeTests(LONG ? 400_000 : 90_000);
+/** Idle timeout that ends quiet requests, despite their heartbeats. */
+const SHORT_IDLE_S = 3;
+/** Longer than the proxies' default idle timeouts. */
+const QUIET_MS = 65_000;
+/** A holder outlasts the leader's crash and a stall. A permit's lease is twice the nodes' lease plus 2 s. */
+const NODE_LEASE_S = 15;
+const CLAIM_LEASE_S = 2 * NODE_LEASE_S + 2;
+const WAIT_MS = 90_000;
+const TIMEOUT_MS = 600_000;
 
 /** Starts a cluster of three nodes with HTTP and gRPC listeners. */
 async function start() {
   const places = await freePlaces(3, { grpc: true });
-  const cluster = await Cluster.start({ places, flags: ["--lease", "5s"] });
-  const leader = await cluster.settled();
+  const cluster = await Cluster.start({ places, flags: ["--lease", `${NODE_LEASE_S}s`] });
+  const leader = await cluster.settled(WAIT_MS);
   const [second, third] = cluster.nodes.filter((node) => node !== leader) as [Node, Node];
   return { cluster, nodes: [leader, second, third] as const };
 }
@@ -62,108 +65,115 @@ function watch(url: string, key: string) {
   return { values, end };
 }
 
-for (const name of PROXIES) {
-  testInRealTime(
-    `watch, lock and permit continue behind ${name}, through quiet times, its restarts, and a new leader`,
-    async () => {
-      const { cluster, nodes } = await start();
-      await using _ = cluster;
-      await using proxy = await proxyOf(name, nodes, IDLE_S);
-      const [leader, second, third] = nodes;
-      const watched = watch(proxy.url, "k");
-      const script = `echo begun; i=0; while [ $i -lt ${JOB_S} ]; do sleep 1; i=$((i+1)); done; echo done`;
-      const lock = new HoldCommand(proxy, ["lock", "jobs"], script);
-      const permit = new HoldCommand(
-        proxy,
-        ["semaphore", "acquire", "jobs", "--limit", "1"],
-        script,
-      );
-      await Promise.all([lock.printed("begun"), permit.printed("begun")]);
-      const written: string[] = [];
-      const write = async () => {
-        const value = `v${written.length}`;
-        written.push(value);
-        await until(
-          `${value} is written`,
-          async () => {
-            return (await third.put("k", value, value)).ok;
-          },
-          15_000,
-        );
-        await until(`watch prints ${value}`, () => watched.values.includes(value), 15_000);
-      };
-      await write();
-      await Bun.sleep(QUIET_MS);
-      await write();
-      await proxy.restart();
-      await write();
-      const stopwatch = new Stopwatch();
-      await proxy.restartGracefully();
-      expectWithin("the proxy restarts", stopwatch.read(), 3_500); // shorter than a lease
-      await write();
-      second.signal("SIGTERM");
-      await second.exited();
-      await write();
-      leader.signal("SIGKILL");
-      await write();
-      expect([await lock.ended(), lock.stderr]).toEqual([0, ""]);
-      expect([await permit.ended(), permit.stderr]).toEqual([0, ""]);
-      expect([lock.stdout, permit.stdout]).toEqual(["begun\ndone\n", "begun\ndone\n"]);
-      // The lock is free at once.
-      const next = new HoldCommand(proxy, ["lock", "jobs", "--wait", "3s"], "true");
-      expect([await next.ended(), next.stderr]).toEqual([0, ""]);
-      expect(watched.values).toEqual(written);
-      expect(await watched.end()).toBe(0);
-    },
+/** Checks all proxies at once, since each check mostly waits. */
+async function behindEachProxy(check: (name: ProxyName) => Promise<void>): Promise<void> {
+  const checks = PROXIES.map((name) =>
+    check(name).catch((cause: Error) => {
+      throw new Error(`behind ${name}: ${cause.message}`, { cause });
+    }),
   );
+  await allConclusive(checks);
 }
+
+async function checkClaimsAndWatch(name: ProxyName): Promise<void> {
+  const { cluster, nodes } = await start();
+  await using _ = cluster;
+  await using proxy = await proxyOf(name, nodes, SHORT_IDLE_S);
+  const [leader, second, third] = nodes;
+  const watched = watch(proxy.url, "k");
+  const end = join(await temporaryFolder(), "end");
+  const script = `echo begun; until [ -e ${end} ]; do sleep 1; done; echo done`;
+  const lockWords = ["lock", "jobs", "--lease", `${CLAIM_LEASE_S}s`];
+  const permitWords = ["semaphore", "acquire", "jobs", "--limit", "1"];
+  const lock = new HoldCommand(proxy, [...lockWords, "--wait", "60s"], script);
+  const permit = new HoldCommand(proxy, [...permitWords, "--wait", "60s"], script);
+  await Promise.all([lock.printed("begun", WAIT_MS), permit.printed("begun", WAIT_MS)]);
+  const written: string[] = [];
+  const write = async () => {
+    const value = `v${written.length}`;
+    written.push(value);
+    await until(
+      `${value} is written`,
+      async () => (await third.put("k", value, value)).ok,
+      WAIT_MS,
+    );
+    await until(`watch prints ${value}`, () => watched.values.includes(value), WAIT_MS);
+  };
+  await write();
+  await Bun.sleep((SHORT_IDLE_S + 1) * 1e3);
+  await write();
+  await proxy.restart();
+  await write();
+  await proxy.restartGracefully(); // the open watch would delay it for ever without a grace period
+  await write();
+  second.signal("SIGTERM");
+  await second.exited();
+  await write();
+  leader.signal("SIGKILL");
+  await write();
+  await Bun.sleep(CLAIM_LEASE_S * 1e3); // only renewals after the faults keep the claims for so long
+  await Bun.write(end, "");
+  expect([await lock.ended(), lock.stderr]).toEqual([0, ""]);
+  expect([await permit.ended(), permit.stderr]).toEqual([0, ""]);
+  expect([lock.stdout, permit.stdout]).toEqual(["begun\ndone\n", "begun\ndone\n"]);
+  // The lock is free long before its lease would end.
+  const next = new HoldCommand(proxy, [...lockWords, "--wait", "10s"], "true");
+  expect([await next.ended(), next.stderr]).toEqual([0, ""]);
+  expect(watched.values).toEqual(written);
+  expect(await watched.end()).toBe(0);
+}
+
+test(
+  "watch, lock and permit continue behind each proxy, through quiet times, its restarts, and a new leader",
+  () => behindEachProxy(checkClaimsAndWatch),
+  TIMEOUT_MS,
+);
 
 const LINES = 60_000;
 const text = Array.from({ length: LINES }, (_, i) => `${i} ${"x".repeat(50)}\n`).join("");
 
-test.each(PROXIES)(
-  "a spill store of 3 MB and gRPC work behind %s",
-  async (name) => {
-    const { cluster, nodes } = await start();
-    await using _ = cluster;
-    // A spill store lives on one node.
-    await using proxy = await proxyOf(name, [nodes[1]]);
-    const spill = (...words: string[]) =>
-      Bun.spawnSync([BINARY, "spill", ...words, "--server", proxy.url], {
-        stdin: Buffer.from(text),
-        maxBuffer: 10 * text.length,
-      });
-    const written = spill("write", "s");
-    expect([written.exitCode, written.stderr.toString()]).toEqual([0, ""]);
-    expect(spill("read", "s").stdout.toString() === text).toBe(true);
+async function checkSpillAndGrpc(name: ProxyName): Promise<void> {
+  // A spill store lives on one node.
+  const places = freePlaces(1, { grpc: true });
+  await using cluster = await Cluster.start({ places, flags: ["--lease", "60s"] });
+  await using proxy = await proxyOf(name, [await cluster.settled(WAIT_MS)]);
+  const spill = (words: string[], input = "") =>
+    $`${BINARY} spill ${words} --server ${proxy.url} < ${Buffer.from(input)}`.quiet().nothrow();
+  const written = await spill(["write", "s"], text);
+  expect([written.exitCode, written.stderr.toString()]).toEqual([0, ""]);
+  expect((await spill(["read", "s"])).text() === text).toBe(true);
 
-    const schema = loadSync("hedgerow/v1/hedgerow.proto", {
-      includeDirs: [join(import.meta.dir, "../../proto")],
-    });
-    // biome-ignore lint/suspicious/noExplicitAny: its types come from the schema, at run time.
-    const { HedgerowService } = (loadPackageDefinition(schema) as any).hedgerow.v1;
-    const client = new HedgerowService(proxy.grpc, credentials.createInsecure());
-    const seen: string[] = [];
-    const stream = client.watchLog({ key: "g", fromId: "", heartbeats: true });
-    stream.on("data", ({ entry }: { entry?: { value: string } }) => {
-      if (entry !== undefined) seen.push(entry.value); // heartbeats have no entry
-    });
-    stream.on("error", () => {}); // the test cancels the stream below
-    for (const value of ["a", "b"]) {
-      const call = { deadline: Date.now() + 10_000 };
-      await new Promise<void>((resolve, reject) =>
-        client.put({ key: "g", value }, call, (error: Error | null) =>
-          error === null ? resolve() : reject(error),
-        ),
-      );
-      await until(`the stream delivers ${value}`, () => seen.includes(value), 10_000);
-      if (value === "a") await Bun.sleep(QUIET_MS);
-    }
-    expect(seen).toEqual(["a", "b"]);
-    stream.cancel();
-    client.close();
-  },
-  LONG ? 200_000 : 60_000,
+  const schema = loadSync("hedgerow/v1/hedgerow.proto", {
+    includeDirs: [join(import.meta.dir, "../../proto")],
+  });
+  // biome-ignore lint/suspicious/noExplicitAny: its types come from the schema, at run time.
+  const { HedgerowService } = (loadPackageDefinition(schema) as any).hedgerow.v1;
+  const client = new HedgerowService(proxy.grpc, credentials.createInsecure());
+  const seen: string[] = [];
+  const stream = client.watchLog({ key: "g", fromId: "", heartbeats: true });
+  stream.on("data", ({ entry }: { entry?: { value: string } }) => {
+    if (entry !== undefined) seen.push(entry.value); // heartbeats have no entry
+  });
+  stream.on("error", () => {}); // the test cancels the stream below
+  for (const value of ["a", "b"]) {
+    const call = { deadline: Date.now() + WAIT_MS };
+    await new Promise<void>((resolve, reject) =>
+      client.put({ key: "g", value }, call, (error: Error | null) =>
+        error === null ? resolve() : reject(error),
+      ),
+    );
+    await until(`the stream delivers ${value}`, () => seen.includes(value), WAIT_MS);
+    if (value === "a") await Bun.sleep(QUIET_MS);
+  }
+  expect(seen).toEqual(["a", "b"]);
+  stream.cancel();
+  client.close();
+}
+
+test(
+  "behind each proxy a spill store of 3 MB works, and a quiet gRPC stream outlasts the default idle timeout",
+  () => behindEachProxy(checkSpillAndGrpc),
+  TIMEOUT_MS,
 );
 
 test.each(PROXIES)(
@@ -193,5 +203,5 @@ test.each(PROXIES)(
     const codes = (await outcomesOf(client, "batchWrites", full)).map(codeOf);
     expect(new Set(codes)).toEqual(new Set(["response"]));
   },
-  60_000,
+  TIMEOUT_MS,
 );

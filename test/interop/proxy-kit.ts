@@ -240,14 +240,10 @@ export class RealProxy implements AsyncDisposable {
     });
     this.#child = child;
     const said = new Response(child.stderr).text();
-    await until(
-      `${words[0]} listens`,
-      async () => {
-        if (child.exitCode !== null) throw new Error(`${words[0]} ended: ${await said}`);
-        return (await isListening(this.ports.http)) && (await isListening(this.ports.grpc));
-      },
-      15_000,
-    );
+    await until(`${words[0]} listens`, async () => {
+      if (child.exitCode !== null) throw new Error(`${words[0]} ended: ${await said}`);
+      return (await isListening(this.ports.http)) && (await isListening(this.ports.grpc));
+    });
   }
 
   async #stop(signal = this.program.stop): Promise<void> {

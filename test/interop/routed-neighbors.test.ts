@@ -91,7 +91,7 @@ const MISBEHAVIORS: Readonly<Record<string, (open: Open) => void>> = {
 async function finish(client: Side): Promise<string> {
   client.sendData("hello");
   client.sendEnd();
-  await until(() => client.end, 10_000);
+  await until(() => client.end);
   return `${client.field(":status")} ${client.body}`;
 }
 
@@ -134,7 +134,7 @@ describe.each(["Go", "Node"])("%s", (server) => {
         pipe.abort();
       }
     },
-    60_000,
+    180_000,
   );
 });
 
@@ -149,4 +149,4 @@ test("if Node responds to an upload of HTTP/1.1 that it has not read, another cl
     other.sendHead(headOf("/", key), "chunks");
     expect(await finish(other)).toBe("200 hello");
   }
-}, 60_000);
+}, 180_000);

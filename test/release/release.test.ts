@@ -119,7 +119,8 @@ describeUnless(missingPrograms("qemu-aarch64"), "the binary for Arm under qemu",
         }
       };
       const lockToken = async () => {
-        const command = [...QEMU, binary, "lock", "orders", "--server", follower.url];
+        const patience = ["--lease", "60s", "--wait", "60s"];
+        const command = [...QEMU, binary, "lock", "orders", ...patience, "--server", follower.url];
         return BigInt(await $`${command} -- printenv HEDGEROW_LOCK_TOKEN`.text());
       };
 

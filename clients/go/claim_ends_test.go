@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"runtime"
 	"slices"
@@ -43,25 +42,6 @@ func (c crossing) RoundTrip(request *http.Request) (*http.Response, error) {
 		return nil, request.Context().Err()
 	case <-time.After(100 * time.Millisecond):
 		return response, nil
-	}
-}
-
-func TestGrantThatCrossesItsCancellationIsReleased(t *testing.T) {
-	ctx, other := begin(t)
-	lease := hedgerow.Lease(2 * time.Minute)
-	for _, acquire := range []func(context.Context, *hedgerow.Client) error{
-		func(ctx context.Context, c *hedgerow.Client) error { return errOf(c.Lock(ctx, "crossing", lease)) },
-		func(ctx context.Context, c *hedgerow.Client) error { return errOf(c.TryLock(ctx, "crossing", lease)) },
-		func(ctx context.Context, c *hedgerow.Client) error {
-			return errOf(c.Semaphore("crossing", 1).Acquire(ctx))
-		},
-	} {
-		canceled, cancel := context.WithCancel(ctx)
-		client := connect(t, hedgerow.Config{Transport: crossing{cancel: cancel}})
-		expectError(t, acquire(canceled, client), hedgerow.ErrCanceled, "")
-		client.Close()
-		must(other.TryLock(ctx, "crossing", lease)).Release()
-		must(other.Semaphore("crossing", 1).TryAcquire(ctx)).Release()
 	}
 }
 
@@ -235,19 +215,4 @@ func TestJobInItsGraceKeepsAndAcquiresLocks(t *testing.T) {
 	}, hedgerow.Grace(patience))
 	until(t, "the run begins", func() bool { return errOf(other.RunSchedule(ctx, "graceful")) == nil })
 	expect(t, receive(t, ended), nil)
-}
-
-func TestWaitAtHangingNodeMovesLaterWaitsToTheNext(t *testing.T) {
-	ctx, _ := begin(t)
-	hanging := must(net.Listen("tcp", "127.0.0.1:0"))
-	defer hanging.Close()
-	client := connect(t, hedgerow.Config{Addresses: []string{"http://" + hanging.Addr().String(), addresses[0]}})
-	short, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
-	defer cancel()
-	expectError(t, errOf(client.Lock(short, "hanging")), hedgerow.ErrTimeout, "")
-	time.Sleep(1500 * time.Millisecond) // CancelWait times out
-	// At the hanging node the attempt would last until this deadline.
-	next, cancelNext := context.WithTimeout(ctx, 2*time.Second)
-	defer cancelNext()
-	must(client.Lock(next, "hanging")).Release()
 }

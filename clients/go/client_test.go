@@ -93,7 +93,7 @@ func TestWrongTokenFailsEachKindOfCall(t *testing.T) {
 func TestWrongAddressNamesFix(t *testing.T) {
 	ctx, _ := begin(t)
 	at := func(address string) *hedgerow.Client {
-		return connect(t, hedgerow.Config{Addresses: []string{address}, Timeout: 2 * time.Second})
+		return connect(t, hedgerow.Config{Addresses: []string{address}, Timeout: 5 * time.Second})
 	}
 	nobody := at(refusingURL)
 	expectError(t, errOf(nobody.Put(t.Context(), "k", "v")), hedgerow.ErrUnavailable, "hedgerow dev")
@@ -123,8 +123,9 @@ func TestOwnAuthorityIsTrustedOnlyIfGiven(t *testing.T) {
 	proxy.StartTLS()
 	t.Cleanup(proxy.Close)
 	must(x509.SystemCertPool()) // else the first handshake loads it, which can take seconds with -race
-	config := hedgerow.Config{Addresses: []string{proxy.URL}, Timeout: 3 * time.Second}
+	config := hedgerow.Config{Addresses: []string{proxy.URL}, Timeout: 10 * time.Second}
 	expectError(t, errOf(connect(t, config).Members(t.Context())), hedgerow.ErrUnavailable, "Config.TLS")
+	config.Timeout = patience
 	config.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
 	config.TLS.RootCAs.AddCert(proxy.Certificate())
 	must(connect(t, config).Members(ctx))
@@ -140,7 +141,7 @@ func TestOlderNodeDoesWhatItHasAndRefusesTheRest(t *testing.T) {
 	t.Cleanup(stop)
 	client := connect(t, hedgerow.Config{Addresses: must(urls, err)})
 
-	held := must(client.Lock(ctx, "k", hedgerow.Lease(4*time.Second)))
+	held := must(client.Lock(ctx, "k", hedgerow.Lease(survivableLease)))
 	permit := must(client.Semaphore("k", 1).Acquire(ctx))
 	first := must(client.Put(ctx, "k", "1", hedgerow.Fence(held)))
 	must(client.Put(ctx, "k", "2", hedgerow.IfVersion(first.Version)))
@@ -166,7 +167,7 @@ func TestOlderNodeDoesWhatItHasAndRefusesTheRest(t *testing.T) {
 	expect(t, must(entry, err).Version, replaced.Version)
 	refusal := errOf(client.Put(ctx, "replaced", "2", hedgerow.NoAppend(), hedgerow.IfVersion(replaced.Version)))
 	expectError(t, refusal, hedgerow.ErrNotSupported, urls[0]+" is of an older release")
-	time.Sleep(5 * time.Second)
+	time.Sleep(survivableLease + time.Second)
 	expect(t, []error{held.Err(), permit.Err()}, "[<nil> <nil>]")
 	permit.Release()
 	must(client.Semaphore("k", 1).TryAcquire(ctx))

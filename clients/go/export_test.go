@@ -1,6 +1,9 @@
 package hedgerow
 
-import "time"
+import (
+	"net/http"
+	"time"
+)
 
 func (c *Client) eachQueue(visit func(*callQueue)) {
 	for _, node := range c.nodes {
@@ -28,11 +31,6 @@ func (c *Client) QueuedCalls() (count int) {
 	return count
 }
 
-// AgeRefusals lets the time without batches pass.
-func (c *Client) AgeRefusals() {
-	c.eachQueue(func(q *callQueue) { q.refusedUntil = q.refusedUntil.Add(-refusalTime) })
-}
-
 func ShardOf(key string, shards uint32) uint32 { return uint32(shardOf(key, shards)) }
 
 // Suspend lets the time of all grants pass while no timer is due, as a suspend of the machine does.
@@ -40,4 +38,11 @@ func (n *AttachedNode) Suspend() {
 	n.grants.mu.Lock()
 	defer n.grants.mu.Unlock()
 	n.grants.table.leaderUntil, n.grants.table.shardsUntil = time.Now(), time.Now()
+}
+
+// ReplaceTransport is like Config.Transport, but calls still share requests.
+func (c *Client) ReplaceTransport(transport http.RoundTripper) {
+	for _, node := range c.nodes {
+		node.transport = transport
+	}
 }

@@ -48,19 +48,6 @@ func TestGrantTableAppliesResponsesInOrderAndNeverRevivesAToken(t *testing.T) {
 	apply("a token that came too late once", 9, 0, granting("", "3"), "lost [], gained []")
 }
 
-func TestNewGrantIsListedInPlaceOfALostOneWhoseWorkRuns(t *testing.T) {
-	t.Parallel()
-	grants := newGrantSet(func() {}, nil)
-	defer grants.close()
-	grants.begin(&pb.AttachResponse{LeaderLock: "leader"})
-	grants.apply(1, time.Now(), granting("1", ""))
-	first, _ := grants.use(theLeadership)
-	grants.apply(2, time.Now(), granting("2", ""))
-	if applied, inUse := grants.inUse(); applied != 2 || inUse.LeaderToken != "2" || first.err() == nil {
-		t.Fatalf("applied %d, in use %v, first grant %v", applied, inUse, first.err())
-	}
-}
-
 func TestShardThatReturnsIsUnusableUntilTheObserversHaveSeenItsLoss(t *testing.T) {
 	t.Parallel()
 	grants := newGrantSet(func() {}, &serialQueue{gate: &gate{}})

@@ -166,7 +166,7 @@ func TestMessageUnderALostGrantIsRefusedAndComesAgain(t *testing.T) {
 
 func TestOnLoopbackResultsTakeTheTransportOnlyAfterAFailure(t *testing.T) {
 	t.Parallel()
-	urls, _ := startAttachable(t, 1, "--lease", "30s") // the shortcut gives up after a quarter of a lease
+	urls, _ := startAttachable(t, 1, "--lease", "60s") // the shortcut gives up after a quarter of a lease
 	proxy := newNodeProxy(t, urls[0])
 	node := attach(t, proxy.URL, hedgerow.AttachConfig{OnSend: echo})
 	var transported atomic.Int32

@@ -29,19 +29,28 @@ const (
 	readOnlyToken = "a-token-for-readers-0123456789"
 	callbackKey   = "a-key-for-the-tests-0123456789"
 	patience      = 60 * time.Second
+	// A lease that must survive a busy machine, and whose length a test waits for.
+	survivableLease = 20 * time.Second
 )
 
 // addresses are those of two nodes that all tests share. Their handler for sends is serveCallback.
 var addresses []string
 
+// needsNodes is false in the runner of the clients' rules, which plays against a script.
+var needsNodes = true
+
 func TestMain(m *testing.M) {
+	if !needsNodes {
+		m.Run()
+		return
+	}
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
 	go http.Serve(listener, http.HandlerFunc(serveCallback))
 	binary := cmp.Or(os.Getenv("TEST_BINARY"), must(filepath.Abs("../../dist/hedgerow")))
 	var stop func()
 	var err error
 	addresses, stop, err = startNodes([]string{binary}, 2,
-		"--shards", "7", "--on-send", "http://"+listener.Addr().String()+"/send?x=1", "--callback-key-file", "keys")
+		"--lease", "60s", "--shards", "7", "--on-send", "http://"+listener.Addr().String()+"/send?x=1", "--callback-key-file", "keys")
 	defer stop()
 	if err != nil {
 		log.Panicf("%v: build the node with bun scripts/build.ts", err)
@@ -58,7 +67,7 @@ func serveCallback(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, "signed %s", body)
 }
 
-// startNodes returns the URLs of ready nodes on one SQLite file.
+// startNodes returns the URLs of ready nodes on one SQLite file. Their lease is survivableLease, unless flags has another.
 func startNodes(command []string, count int, flags ...string) (urls []string, stop func(), err error) {
 	folder := must(os.MkdirTemp("", "hedgerow-go-"))
 	var nodes []*exec.Cmd
@@ -78,6 +87,7 @@ func startNodes(command []string, count int, flags ...string) (urls []string, st
 		address := freeAddress()
 		node := exec.Command(command[0], command[1:]...)
 		node.Args = append(node.Args, "serve", "--peer-addr", freeAddress(), "--http-addr", address, "--client-token-file", "tokens")
+		node.Args = append(node.Args, "--lease", survivableLease.String())
 		node.Args, node.Dir = append(node.Args, flags...), folder
 		if os.Getenv("TEST_NODE_LOGS") != "" {
 			node.Stderr = os.Stderr
@@ -106,12 +116,12 @@ func freeAddress() string {
 	return listener.Addr().String()
 }
 
-// connect fills in the shared nodes and their token.
+// connect fills in the shared nodes, their token, and a timeout that outlasts a stall.
 func connect(t testing.TB, config hedgerow.Config) *hedgerow.Client {
 	if config.Addresses == nil {
 		config.Addresses = addresses
 	}
-	config.Token = cmp.Or(config.Token, token)
+	config.Token, config.Timeout = cmp.Or(config.Token, token), cmp.Or(config.Timeout, patience)
 	config.Logger = slog.New(slog.DiscardHandler)
 	client := must(hedgerow.Connect(config))
 	t.Cleanup(func() { client.Close() })
@@ -125,6 +135,9 @@ func begin(t *testing.T) (context.Context, *hedgerow.Client) {
 	t.Cleanup(cancel)
 	return ctx, connect(t, hedgerow.Config{})
 }
+
+// longLease is that of a lock whose expiry no test waits for.
+var longLease = hedgerow.Lease(10 * time.Minute)
 
 type roundTripper func(*http.Request) (*http.Response, error)
 

@@ -219,32 +219,6 @@ func TestConcurrentCallersShareRequestsUnlessDisabled(t *testing.T) {
 	}
 }
 
-func TestOneCallerAndQueueOfOneUseOwnMethods(t *testing.T) {
-	ctx, client, p := beginWithProxy(t)
-	must(client.Put(ctx, t.Name(), "v"))
-	must(client.Lock(ctx, t.Name(), hedgerow.Lease(time.Hour))).Release()
-	must(client.Lock(ctx, t.Name(), hedgerow.Lease(time.Hour))).Release()
-	client.TakeSlots(50 * time.Millisecond) // the call leaves when these requests are late
-	expect(t, expectValue(ctx, client, t.Name(), "v"), nil)
-	expect(t, p.requests(), "map[AcquireLock:2 Get:1 Put:1 ReleaseLock:2]")
-}
-
-func TestRenewalsLargeCallsHistoriesAndPrefixesNeverQueue(t *testing.T) {
-	ctx, client, p := beginWithProxy(t)
-	must(client.Lock(ctx, t.Name(), hedgerow.Lease(8*time.Second)))
-	must(client.Semaphore(t.Name(), 1).Acquire(ctx))
-	p.requests()
-	client.TakeSlots(time.Hour)
-	defer client.TakeSlots(0)
-	must(client.Put(ctx, t.Name(), strings.Repeat("v", 65<<10)))
-	expect(t, firstError(client.History(ctx, t.Name())), nil)
-	must(client.DeletePrefix(ctx, t.Name()))
-	must(client.PurgePrefix(ctx, t.Name()))
-	for _, renewal := range []string{"AcquireLock", "AcquireSemaphore"} {
-		until(t, renewal+" renews", func() bool { return p.requests()[renewal] > 0 })
-	}
-}
-
 func TestLongQueueLeavesInSeveralBatches(t *testing.T) {
 	ctx, client, p := beginSerially(t)
 	value := strings.Repeat("v", 60<<10)
@@ -314,41 +288,6 @@ func TestBatchWithoutResultsIsOneAttemptOfEachCall(t *testing.T) {
 			for i := range 8 {
 				expect(t, values(client.History(ctx, nameOf(t, i))), "[v]")
 			}
-		})
-	}
-}
-
-func TestCallsOfBatchThatCannotConnectContinueAtNextAddress(t *testing.T) {
-	ctx, _ := begin(t)
-	client := connect(t, hedgerow.Config{Addresses: []string{refusingURL, addresses[0]}})
-	expectNoErrors(t, together(t, client, 8, func(i int) error { return expectValue(ctx, client, nameOf(t, i), "") }))
-}
-
-func TestAfterRefusedBatchCallsGoAloneForSomeTime(t *testing.T) {
-	t.Parallel()
-	refusals := map[string]http.HandlerFunc{}
-	for _, status := range []int{302, 400, 403, 404, 405, 413, 415, 501} {
-		refusals[fmt.Sprint(status)] = func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }
-	}
-	for _, code := range []string{"unimplemented", "permission_denied"} { // a gateway's errors have no detail
-		refusals[code] = func(w http.ResponseWriter, _ *http.Request) {
-			respondWithStream(w, envelope(2, `{"error":{"code":"`+code+`"}}`))
-		}
-	}
-	for name, refuse := range refusals {
-		t.Run(name, func(t *testing.T) {
-			ctx, client, p := beginWithProxy(t)
-			p.onNextBatch(refuse)
-			// These puts are never repeated after an unknown outcome.
-			put := func(i int) error { return errOf(client.Put(ctx, nameOf(t, i), "v", hedgerow.NoAppend())) }
-			expectNoErrors(t, together(t, client, 4, put))
-			expect(t, p.requests(), "map[BatchWrites:1 Put:4]")
-			client.TakeSlots(time.Hour)
-			expectNoErrors(t, start(4, put)())
-			expect(t, p.requests(), "map[Put:4]")
-			client.AgeRefusals()
-			expectNoErrors(t, together(t, client, 4, put))
-			expect(t, p.requests(), "map[BatchWrites:1]")
 		})
 	}
 }
@@ -431,53 +370,6 @@ func TestCallThatIsCanceledInBatchEndsAloneWithUnknownOutcome(t *testing.T) {
 	resume()
 	expectNoErrors(t, others())
 	expect(t, p.requests(), "map[BatchWrites:1]")
-}
-
-func TestBatchIsAbortedWhenAllItsCallersHaveGone(t *testing.T) {
-	ctx, client, p := beginWithProxy(t)
-	ctx, cancel := context.WithCancel(ctx)
-	aborted := make(chan struct{})
-	p.onNextBatch(func(_ http.ResponseWriter, r *http.Request) {
-		must(io.ReadAll(r.Body))
-		cancel()
-		select {
-		case <-r.Context().Done():
-			close(aborted)
-		case <-time.After(patience / 2): // before the calls' deadline
-		}
-	})
-	for _, err := range together(t, client, 3, func(int) error { return expectValue(ctx, client, t.Name(), "v") }) {
-		expectError(t, err, hedgerow.ErrCanceled, "Get")
-	}
-	receive(t, aborted)
-}
-
-func TestGrantOfCanceledAcquisitionInBatchIsReleased(t *testing.T) {
-	t.Parallel()
-	for name, finish := range map[string]func(client *hedgerow.Client, resume func()){
-		"late response": func(_ *hedgerow.Client, resume func()) { time.AfterFunc(1500*time.Millisecond, resume) },
-		"closed client": func(client *hedgerow.Client, resume func()) { go resume(); client.Close() },
-	} {
-		t.Run(name, func(t *testing.T) {
-			ctx, client, p := beginWithProxy(t)
-			served, resume := p.holdNextResponse(t)
-			waiting, cancel := context.WithCancel(ctx)
-			lease := hedgerow.Lease(time.Hour)
-			results := queue(t, client, 2, func(i int) error { return errOf(client.TryLock(waiting, nameOf(t, i), lease)) })
-			client.TakeSlots(0)
-			receive(t, served)
-			other := connect(t, hedgerow.Config{})
-			expectError(t, errOf(other.TryLock(ctx, nameOf(t, 0), lease)), hedgerow.ErrTaken, "")
-			cancel()
-			for _, err := range results() {
-				expectError(t, err, hedgerow.ErrCanceled, "lock")
-			}
-			finish(client, resume)
-			for i := range 2 {
-				until(t, "the lock is free", func() bool { return errOf(other.TryLock(ctx, nameOf(t, i), lease)) == nil })
-			}
-		})
-	}
 }
 
 func TestBatchedAcquisitionsThatMustWaitDoSoAloneAndDelayNoCall(t *testing.T) {

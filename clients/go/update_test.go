@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
-	"net/http"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -116,28 +113,4 @@ func TestUpdateKeepsATTLAndAnEphemeralKeyNeedsItsOption(t *testing.T) {
 	stale := hedgerow.Fence(hedgerow.Held{Name: key, Token: "1"})
 	expectError(t, errOf(client.Update(ctx, key, addOne, hedgerow.Ephemeral(), stale)), hedgerow.ErrFenced, "token")
 	expect(t, newest(ctx, client, key).Value, "4")
-}
-
-func TestAfterALostWriteUpdateAppliesItsChangeAtMostOnce(t *testing.T) {
-	ctx, other := begin(t)
-	// The first put gets no response, and another client adds one meanwhile.
-	updateWithLoss := func(key string, arrives bool) error {
-		var puts atomic.Int32
-		lossy := roundTripper(func(r *http.Request) (*http.Response, error) {
-			if !strings.HasSuffix(r.URL.Path, "/Put") || puts.Add(1) > 1 {
-				return http.DefaultTransport.RoundTrip(r)
-			}
-			if arrives {
-				must(http.DefaultTransport.RoundTrip(r)).Body.Close()
-			}
-			must(other.Update(ctx, key, addOne))
-			return nil, io.ErrUnexpectedEOF
-		})
-		return errOf(connect(t, hedgerow.Config{Transport: lossy}).Update(ctx, key, addOne))
-	}
-	made, created := t.Name()+"/made", t.Name()+"/created"
-	expect(t, []any{updateWithLoss(made, true), newest(ctx, other, made).Value}, []any{nil, "2"})
-	expect(t, []any{updateWithLoss(made, false), newest(ctx, other, made).Value}, []any{nil, "4"})
-	expectError(t, updateWithLoss(created, false), hedgerow.ErrOutcomeUnknown, "earlier attempt")
-	expect(t, newest(ctx, other, created).Value, "1")
 }

@@ -1,0 +1,395 @@
+//go:build rules && go1.25
+
+// The runner of the Go client for the table in test/client-rules. It simulates the clock and the connections, and makes
+// the public calls. It is a test file, since synctest needs a test.
+
+package hedgerow_test
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"log"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"hedgerow"
+)
+
+// ruleCommand has the fields of all commands in test/client-rules/runner-process.ts.
+type ruleCommand struct {
+	Do            string
+	Addresses     []string
+	ShareRequests bool
+	TimeoutMs, Ms milliseconds
+	Number        int
+	Call          ruleCall
+	Part          responsePart
+}
+
+// ruleCall has the fields of all calls in test/client-rules/case.ts.
+type ruleCall struct {
+	Call, Key, Name, Value, ID          string
+	IfVersion                           *string
+	IfVersions                          map[string]string
+	Fence                               *ruleFence
+	NoAppend                            bool
+	TimeoutMs, TTLMs, LeaseMs, LingerMs milliseconds
+}
+
+type ruleFence struct{ Name, Token string }
+
+type responsePart struct {
+	Status  int
+	Headers map[string]string
+	Body    []byte
+	Next    string
+}
+
+type milliseconds float64
+
+func (ms milliseconds) duration() time.Duration { return time.Duration(ms * 1e6) }
+
+type ruleEvent map[string]any
+
+func init() { needsNodes = false }
+
+func TestRunnerOfClientRules(t *testing.T) {
+	commands := json.NewDecoder(os.Stdin)
+	commands.DisallowUnknownFields()
+	next := func() (command ruleCommand) {
+		if err := commands.Decode(&command); err != nil {
+			log.Fatal(err)
+		}
+		return command
+	}
+	for commands.More() {
+		var last map[string]any
+		synctest.Test(t, func(t *testing.T) {
+			s := beginRuleSession(t.Context(), next())
+			for command := (ruleCommand{Do: "wait"}); command.Do != "finish"; command = next() {
+				s.run(command)
+				printReport(s.report())
+			}
+			s.finish()
+			last = s.report()
+		})
+		printReport(last) // only now, since a goroutine that outlasts the client fails the case
+	}
+}
+
+func printReport(report map[string]any) { os.Stdout.Write(append(must(json.Marshal(report)), '\n')) }
+
+// ruleSession is one case's client, with its connections and its program.
+type ruleSession struct {
+	began   time.Time
+	config  hedgerow.Config
+	ctx     context.Context
+	end     context.CancelFunc
+	cancels map[int]context.CancelFunc
+	// Has an item while there are events.
+	hasEvents chan struct{}
+	// The Held of each ruleFence that the program has got. Only a write with that value can end the claim.
+	fences sync.Map
+
+	mu        sync.Mutex
+	client    *hedgerow.Client
+	node      *hedgerow.AttachedNode
+	releases  map[string]func()
+	responses []chan responsePart
+	events    []ruleEvent
+}
+
+func beginRuleSession(ctx context.Context, begin ruleCommand) *ruleSession {
+	s := &ruleSession{
+		began: time.Now(), cancels: map[int]context.CancelFunc{}, releases: map[string]func(){}, hasEvents: make(chan struct{}, 1),
+	}
+	s.ctx, s.end = context.WithCancel(ctx)
+	s.config = hedgerow.Config{
+		Addresses: begin.Addresses, Timeout: begin.TimeoutMs.duration(), DisableSharedRequests: !begin.ShareRequests,
+		Logger: slog.New(slog.DiscardHandler),
+	}
+	s.client = must(hedgerow.Connect(s.config))
+	s.client.ReplaceTransport(s)
+	return s
+}
+
+func (s *ruleSession) run(command ruleCommand) {
+	switch command.Do {
+	case "call":
+		ctx, cancel := context.WithCancel(s.ctx)
+		s.cancels[command.Number] = cancel
+		go func() {
+			var failure *hedgerow.Error
+			if value, err := s.call(ctx, command.Call); err == nil {
+				s.emit(ruleEvent{"event": "return", "number": command.Number, "value": value})
+			} else if errors.As(err, &failure) {
+				s.emit(ruleEvent{"event": "failure", "number": command.Number, "code": failure.Code, "message": failure.Message})
+			} else {
+				log.Fatal(err)
+			}
+		}()
+	case "cancel":
+		s.cancels[command.Number]()
+	case "respond":
+		s.responses[command.Number] <- command.Part
+	case "wait":
+		select {
+		case <-s.hasEvents:
+		case <-time.After(command.Ms.duration()):
+		}
+	default:
+		log.Fatalf("there is no command %s", command.Do)
+	}
+}
+
+// report waits until the client is idle.
+func (s *ruleSession) report() map[string]any {
+	synctest.Wait()
+	events := append([]ruleEvent{}, s.events...)
+	s.events = nil
+	select {
+	case <-s.hasEvents:
+	default:
+	}
+	return map[string]any{"nowMs": time.Since(s.began).Seconds() * 1000, "events": events}
+}
+
+func (s *ruleSession) finish() {
+	s.end()
+	s.client.Close()
+	time.Sleep(time.Minute) // the client's last timers
+}
+
+func (s *ruleSession) emit(event ruleEvent) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.events = append(s.events, event)
+	select {
+	case s.hasEvents <- struct{}{}:
+	default:
+	}
+}
+
+func (s *ruleSession) notice(text string) { s.emit(ruleEvent{"event": "notice", "text": text}) }
+
+func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
+	if c.TimeoutMs > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.TimeoutMs.duration())
+		defer cancel()
+	}
+	client, options := s.client, s.writeOptions(c)
+	version := func(result hedgerow.Result, err error) (any, error) { return result.Version, err }
+	text := func(reply []byte, err error) (any, error) { return string(reply), err }
+	lock := func(held hedgerow.Held, err error) (any, error) {
+		s.fences.Store(ruleFence{held.Name, held.Token}, held)
+		return held.Token, s.hold(c.Name, held, err)
+	}
+	permit := func(held hedgerow.Permit, err error) (any, error) { return held.Owner, s.hold(c.Name, held, err) }
+	lease := hedgerow.Lease(cmp.Or(c.LeaseMs, 10_000).duration())
+	switch c.Call {
+	case "get":
+		entry, found, err := client.Get(ctx, c.Key)
+		return valueIf(found, entry.Value), err
+	case "history":
+		count := 0
+		for _, err := range client.History(ctx, c.Key) {
+			if count++; err != nil {
+				return nil, err
+			}
+		}
+		return count, nil
+	case "put":
+		return version(client.Put(ctx, c.Key, cmp.Or(c.Value, "v"), options...))
+	case "delete":
+		return version(client.Delete(ctx, c.Key, options...))
+	case "purge":
+		return version(client.Purge(ctx, c.Key, options...))
+	case "deletePrefix":
+		return client.DeletePrefix(ctx, c.Key)
+	case "purgePrefix":
+		return client.PurgePrefix(ctx, c.Key)
+	case "transaction":
+		return version(client.Transact(ctx, hedgerow.Txn{If: c.IfVersions, Delete: []string{c.Key}}))
+	case "update":
+		change := func(_ context.Context, old string, _ bool) (string, error) { return old + "+", nil }
+		updated, err := client.Update(ctx, c.Key, change, options...)
+		return updated.Value, err
+	case "send":
+		return text(client.Send(ctx, []byte("hello")))
+	case "sendToOwner":
+		return text(client.SendToOwner(ctx, c.Key, []byte("hello")))
+	case "runSchedule":
+		return nil, errOf(client.RunSchedule(ctx, c.Name))
+	case "pauseSchedule":
+		return nil, errOf(client.PauseSchedule(ctx, c.Name))
+	case "lock":
+		return lock(client.Lock(ctx, c.Name, lease))
+	case "tryLock":
+		return lock(client.TryLock(ctx, c.Name, lease))
+	case "permit":
+		return permit(client.Semaphore(c.Name, 3).Acquire(ctx))
+	case "tryPermit":
+		return permit(client.Semaphore(c.Name, 3).TryAcquire(ctx))
+	case "release":
+		s.releases[c.Name]()
+	case "attach":
+		return nil, s.attach(ctx)
+	case "isLeader":
+		return s.node.IsLeader(), nil
+	case "owned":
+		held, found := s.node.Owned(c.Key)
+		return valueIf(found, held.Token), nil
+	case "whileLeader":
+		go s.node.WhileLeader(s.ctx, s.task("leading", c.LingerMs))
+	case "whileOwner":
+		go s.node.WhileOwner(s.ctx, c.Key, s.task("owning", c.LingerMs))
+	case "close":
+		return nil, client.Close()
+	default:
+		log.Fatalf("there is no call %s", c.Call)
+	}
+	return nil, nil
+}
+
+func (s *ruleSession) writeOptions(c ruleCall) (options []hedgerow.WriteOption) {
+	if c.IfVersion != nil {
+		options = append(options, hedgerow.IfVersion(*c.IfVersion))
+	}
+	if c.ID != "" {
+		options = append(options, hedgerow.ID(c.ID))
+	}
+	if c.Fence != nil {
+		held, _ := s.fences.LoadOrStore(*c.Fence, hedgerow.Held{Name: c.Fence.Name, Token: c.Fence.Token})
+		options = append(options, hedgerow.Fence(held.(hedgerow.Held)))
+	}
+	if c.NoAppend {
+		options = append(options, hedgerow.NoAppend())
+	}
+	if c.TTLMs > 0 {
+		options = append(options, hedgerow.TTL(c.TTLMs.duration()))
+	}
+	return options
+}
+
+func valueIf(exists bool, value string) any {
+	if !exists {
+		return nil
+	}
+	return value
+}
+
+func (s *ruleSession) attach(ctx context.Context) error {
+	config := hedgerow.AttachConfig{Config: s.config}
+	config.Addresses, config.Transport = nil, s
+	node, err := hedgerow.Attach(ctx, s.config.Addresses[0], config)
+	if err == nil {
+		s.node, s.client = node, node.Client
+	}
+	return err
+}
+
+func (s *ruleSession) hold(name string, claim interface {
+	Context() context.Context
+	Release()
+}, err error) error {
+	if err != nil {
+		return err
+	}
+	stop := context.AfterFunc(claim.Context(), func() { s.notice(name + " is lost") })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.releases[name] = func() { stop(); claim.Release() }
+	return nil
+}
+
+func (s *ruleSession) task(role string, linger milliseconds) func(context.Context, hedgerow.Held) error {
+	return func(ctx context.Context, held hedgerow.Held) error {
+		s.fences.Store(ruleFence{held.Name, held.Token}, held)
+		s.notice(role + " under " + held.Token)
+		<-ctx.Done()
+		s.notice("no longer " + role)
+		time.Sleep(linger.duration())
+		return nil
+	}
+}
+
+func (s *ruleSession) RoundTrip(request *http.Request) (*http.Response, error) {
+	ctx := request.Context()
+	body, err := io.ReadAll(request.Body)
+	request.Body.Close()
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return nil, err
+	}
+	response := &scriptedBody{request: ctx, session: s.ctx, parts: make(chan responsePart, 8)}
+	s.mu.Lock()
+	number := len(s.responses)
+	s.responses = append(s.responses, response.parts)
+	s.mu.Unlock()
+	s.emit(ruleEvent{"event": "request", "number": number, "url": request.URL.String(), "body": body})
+	context.AfterFunc(ctx, func() { s.emit(ruleEvent{"event": "abort", "number": number}) })
+	if err := response.receive(); err != nil {
+		return nil, err
+	}
+	if response.part.Status == 0 {
+		return nil, response.endError()
+	}
+	header := http.Header{}
+	for name, value := range response.part.Headers {
+		header.Set(name, value)
+	}
+	return &http.Response{StatusCode: response.part.Status, Header: header, Body: io.NopCloser(response), ContentLength: -1}, nil
+}
+
+// scriptedBody reads the parts of one response.
+type scriptedBody struct {
+	request, session context.Context
+	parts            chan responsePart
+	part             responsePart
+	unread           bytes.Reader
+}
+
+func (b *scriptedBody) receive() error {
+	select {
+	case b.part = <-b.parts:
+	case <-b.request.Done():
+		return b.request.Err()
+	case <-b.session.Done():
+		b.part = responsePart{Status: http.StatusForbidden, Next: "end"}
+	}
+	b.unread.Reset(b.part.Body)
+	return nil
+}
+
+func (b *scriptedBody) Read(p []byte) (int, error) {
+	for b.unread.Len() == 0 {
+		if b.part.Next != "more" {
+			return 0, b.endError()
+		}
+		if err := b.receive(); err != nil {
+			return 0, err
+		}
+	}
+	return b.unread.Read(p)
+}
+
+func (b *scriptedBody) endError() error {
+	switch b.part.Next {
+	case "refuse":
+		return &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	case "break":
+		return &net.OpError{Op: "read", Err: syscall.ECONNRESET}
+	}
+	return io.EOF
+}

@@ -1,0 +1,155 @@
+// The form of a case. README.md explains the steps with an example.
+import type { ErrorCode } from "../../src/errors.ts";
+import type { HedgerowService } from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+
+export interface Case {
+  /** The rule: its condition, then its result. */
+  readonly name: string;
+  /** Default: one address, a timeout of 10 s, shared requests. */
+  readonly client?: ClientSettings;
+  /** Nested lists count as their steps. */
+  readonly steps: readonly (Step | readonly Step[])[];
+}
+
+export interface ClientSettings {
+  /** Number of addresses. They are named "a", "b" and "c". */
+  readonly addresses?: 1 | 2 | 3;
+  readonly timeoutMs?: number;
+  readonly shareRequests?: boolean;
+}
+
+export type Step = ProgramStep | NodeStep | Expectation | { readonly passMs: number };
+
+/** The program starts a call, or cancels one. A call's name is its `as`, else its `key`, `name` or `call`. */
+export type ProgramStep =
+  (Call & { readonly as?: string; readonly returns?: Pattern }) | { readonly cancel: string };
+
+export type NodeStep =
+  /** The next request of this kind. `as` names it for `respondTo` and `aborts`. */
+  | (RequestPattern & Timing & { readonly request: Method; readonly as?: string } & Responding)
+  /** From now on, each request of this kind that no `request` step takes. The newest such step goes first. */
+  | (RequestPattern & { readonly whenever: Method } & Responding)
+  | ({ readonly respondTo: string } & Responding);
+
+/** `of` names the call. Default: the last one that began. */
+export type Expectation = Timing &
+  (
+    | { readonly returns: Pattern; readonly of?: string }
+    | {
+        readonly fails: ErrorCode | readonly ErrorCode[];
+        readonly of?: string;
+        readonly saying?: string;
+      }
+    | { readonly notices: string }
+    | { readonly aborts: string }
+  );
+
+interface Timing {
+  /** Simulated milliseconds since the previous step. Default: any. */
+  readonly afterMs?: number | Range;
+}
+
+interface Responding {
+  readonly respond: Response;
+}
+
+export interface RequestPattern {
+  readonly to?: "a" | "b" | "c";
+  /** Fields of the request, as in protobuf's JSON. Each of a batch's `calls` has `method` and its request's fields. */
+  readonly with?: Fields;
+}
+
+export type Method = Capitalize<keyof typeof HedgerowService.method>;
+
+/** Includes both ends. They are numbers, durations such as "1.5s", or times such as "2030-01-01T00:00:45Z". */
+export interface Range {
+  readonly min: number | string;
+  readonly max: number | string;
+}
+
+/**
+ * An object matches if its fields do, and null matches an absent field. A variable such as "$id" matches any text at
+ * first, and later only that text. Two variables never match the same text.
+ */
+export type Pattern = string | number | boolean | null | Range | Fields | readonly Pattern[];
+
+export interface Fields {
+  readonly [name: string]: Pattern;
+}
+
+/** A node's error, with the fields of `ErrorDetail`. */
+export interface NodeError {
+  readonly error: ErrorCode;
+  readonly key?: string;
+  readonly current?: string;
+  readonly retryDelayMs?: number;
+}
+
+/** A response, as in protobuf's JSON. It may contain variables. */
+export interface Success {
+  readonly message: Fields;
+}
+
+export type BatchResult = Success | NodeError | "send alone" | "nothing";
+
+/** How a response goes on after its message or results. Default "end". */
+export type Ending = "end" | "nothing" | "connection breaks" | NodeError;
+
+export type Response =
+  | "nothing"
+  | "connection refused"
+  | "connection breaks"
+  | NodeError
+  | (Success & { readonly next?: Ending })
+  /** One result for each call of a batch. */
+  | { readonly results: readonly BatchResult[]; readonly next?: Ending }
+  /** A stream's error without Hedgerow's detail, by its code in Connect. */
+  | { readonly gatewayError: string }
+  | { readonly proxyStatus: number; readonly page?: string; readonly retryAfter?: string };
+
+interface WriteOptions {
+  readonly ifVersion?: string;
+  readonly id?: string;
+  readonly fence?: { readonly name: string; readonly token: string };
+}
+
+/** The public calls that each runner makes. A write returns its version. */
+export type Call = { readonly timeoutMs?: number } &
+  /** Returns the value, or null. */
+  (
+    | { readonly call: "get"; readonly key: string }
+    /** Returns the number of versions, or of deleted keys. */
+    | { readonly call: "history" | "deletePrefix" | "purgePrefix"; readonly key: string }
+    | (WriteOptions & {
+        readonly call: "put";
+        readonly key: string;
+        /** Default "v". */
+        readonly value?: string;
+        readonly noAppend?: true;
+        readonly ttlMs?: number;
+      })
+    | (WriteOptions & { readonly call: "delete" | "purge"; readonly key: string })
+    /** Deletes the key, on the conditions of `ifVersions`. */
+    | { readonly call: "transaction"; readonly key: string; readonly ifVersions?: Fields }
+    /** Appends "+" to the value, and returns the new value. */
+    | { readonly call: "update"; readonly key: string; readonly ttlMs?: number }
+    /** Returns the reply's text. */
+    | { readonly call: "send" }
+    | { readonly call: "sendToOwner"; readonly key: string }
+    | { readonly call: "runSchedule" | "pauseSchedule"; readonly name: string }
+    /** Returns the token. The program then works under the lock, and notices "NAME is lost". */
+    | { readonly call: "lock" | "tryLock"; readonly name: string; readonly leaseMs?: number }
+    /** The same for a permit of a semaphore of 3. Returns the owner. */
+    | { readonly call: "permit" | "tryPermit"; readonly name: string }
+    | { readonly call: "release"; readonly name: string }
+    /** Later calls go to the attached client. */
+    | { readonly call: "attach" | "isLeader" | "close" }
+    /** Returns the token, or null. */
+    | { readonly call: "owned"; readonly key: string }
+    /**
+     * Adds a task, and returns at once. The program notices "leading under TOKEN" and "no longer leading", or the same
+     * with "owning". The task returns `lingerMs` after its signal.
+     */
+    | { readonly call: "whileLeader"; readonly lingerMs?: number }
+    | { readonly call: "whileOwner"; readonly key: string; readonly lingerMs?: number }
+  );

@@ -1,0 +1,43 @@
+// The requests and responses of locks and of permits, for the cases that hold for both.
+import type { Fields, Method, Pattern, Success } from "../case.ts";
+
+export interface ClaimKind {
+  readonly kind: "lock" | "permit";
+  readonly tryKind: "tryLock" | "tryPermit";
+  readonly acquire: Method;
+  readonly release: Method;
+  /** Fields of an acquisition. They set the variables of `granted` and `held`. */
+  readonly wanted: Fields;
+  /** A grant or renewal with a lease of 8 s. */
+  readonly granted: Success;
+  /** Fields that name the grant in a renewal or release. */
+  readonly held: Fields;
+  /** Fields of a renewal. */
+  readonly renewal: Fields;
+  readonly returns: Pattern;
+}
+
+export const CLAIM_KINDS: readonly ClaimKind[] = [
+  {
+    kind: "lock",
+    tryKind: "tryLock",
+    acquire: "AcquireLock",
+    release: "ReleaseLock",
+    wanted: { name: "orders", token: null },
+    granted: { message: { token: "7", lease: "8s" } },
+    held: { name: "orders", token: "7" },
+    renewal: { name: "orders", token: "7", waitId: null },
+    returns: "7",
+  },
+  {
+    kind: "permit",
+    tryKind: "tryPermit",
+    acquire: "AcquireSemaphore",
+    release: "ReleaseSemaphore",
+    wanted: { name: "orders", limit: 3, owner: "$owner", hold: "$hold" },
+    granted: { message: { owner: "$owner", lease: "8s" } },
+    held: { name: "orders", owner: "$owner", hold: "$hold" },
+    renewal: { name: "orders", owner: "$owner", hold: "$hold", waitId: null },
+    returns: "$owner",
+  },
+];

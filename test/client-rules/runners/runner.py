@@ -1,0 +1,248 @@
+"""The runner of the Python client. Its argument is "threads" or "asyncio". It makes the public calls."""
+
+import asyncio
+import ctypes
+import inspect
+import json
+import logging
+import os
+import random
+import sys
+import threading
+import traceback
+from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import AsyncExitStack, suppress
+from dataclasses import dataclass, field
+from types import SimpleNamespace
+from typing import Any
+
+import simulation
+from simulation import Json, events
+
+import hedgerow
+
+USES_THREADS = {"threads": True, "asyncio": False}[sys.argv[1]]
+CLOSE_TIMEOUT = 60
+
+
+@dataclass
+class Call:
+    """The fields of all calls. Each call uses only its own."""
+
+    call: str
+    key: str = ""
+    name: str = ""
+    value: str = "v"
+    id: str | None = None
+    fence: Json | None = None
+    if_version: str | None = None
+    if_versions: dict[str, str] = field(default_factory=dict)
+    no_append: bool = False
+    timeout_ms: float | None = None
+    ttl_ms: float | None = None
+    lease_ms: float = 10_000
+    linger_ms: float = 0
+
+
+class Session:
+    """One case's client, with its program. With threads, its coroutines block instead of awaiting."""
+
+    def __init__(self, addresses: list[str], timeout_ms: float, share_requests: bool) -> None:
+        self.began = simulation.now
+        self._address = addresses[0]
+        self._settings: Json = {"timeout": timeout_ms / 1000, "share_requests": share_requests}
+        connect = hedgerow.connect if USES_THREADS else hedgerow.connect_async
+        self._cluster: Any = connect(addresses, **self._settings)
+        self._cancels: dict[int, Callable[[], object]] = {}
+        self._blocks: dict[str, AsyncExitStack] = {}
+
+    def start(self, number: int, call: Json) -> None:
+        self._cancels[number] = spawn(self._report(number, Call(**snake_case(call))))
+
+    def cancel(self, number: int) -> None:
+        self._cancels[number]()
+
+    def finish(self) -> None:
+        async def close() -> None:
+            for name in list(self._blocks):
+                await self._release(name)
+            await result_of(self._cluster.close())
+            closed.set()
+
+        closed = threading.Event()
+        simulation.network.close()
+        simulation.advance(0, closed.is_set)
+        spawn(close())
+        simulation.advance(CLOSE_TIMEOUT, closed.is_set)
+        assert closed.is_set(), "the client does not close"
+
+    async def _report(self, number: int, call: Call) -> None:
+        try:
+            events.append({"event": "return", "number": number, "value": await self._call(call)})
+        except hedgerow.HedgerowError as error:
+            events.append({"event": "failure", "number": number, "code": error.code, "message": error.message})
+        except (asyncio.CancelledError, KeyboardInterrupt):
+            events.append({"event": "failure", "number": number, "code": "canceled", "message": ""})
+
+    async def _call(self, call: Call) -> object:
+        cluster, key, name = self._cluster, call.key, call.name
+        timeout, ttl = (ms and ms / 1000 for ms in (call.timeout_ms, call.ttl_ms))
+        write: Json = {"timeout": timeout, "if_version": call.if_version, "id": call.id}
+        if call.fence:
+            write["fence"] = SimpleNamespace(**call.fence)
+        wait = 0 if call.call.startswith("try") else timeout
+        match call.call:
+            case "get":
+                entry = await result_of(cluster.get(key, timeout=timeout))
+                return entry and entry.value
+            case "history":
+                return len(await result_of(cluster.history(key, timeout=timeout)))
+            case "put":
+                return (
+                    await result_of(cluster.put(key, call.value, no_append=call.no_append, ttl=ttl, **write))
+                ).version
+            case "delete" | "purge":
+                return (await result_of(cluster.delete(key, purge=call.call == "purge", **write))).version
+            case "deletePrefix" | "purgePrefix":
+                return await result_of(cluster.delete_prefix(key, purge=call.call == "purgePrefix", timeout=timeout))
+            case "transaction":
+                written = cluster.transaction(if_versions=call.if_versions, delete=[key], timeout=timeout)
+                return (await result_of(written)).version
+            case "update":
+                return (
+                    await result_of(cluster.update(key, lambda old: f"{old or ''}+", ttl=ttl, timeout=timeout))
+                ).value
+            case "send":
+                return (await result_of(cluster.send("hello", timeout=timeout))).decode()
+            case "sendToOwner":
+                return (await result_of(cluster.send_to_owner(key, "hello", timeout=timeout))).decode()
+            case "lock" | "tryLock":
+                return (await self._hold(name, cluster.lock(name, timeout=wait, lease=call.lease_ms / 1000))).token
+            case "permit" | "tryPermit":
+                return (await self._hold(name, cluster.semaphore(name, 3, timeout=wait))).owner
+            case "isLeader":
+                return cluster.is_leader
+            case "owned":
+                owned = cluster.owned(key)
+                return owned and owned.token
+            case "runSchedule":
+                await result_of(cluster.run_schedule(name, timeout=timeout))
+            case "pauseSchedule":
+                await result_of(cluster.pause_schedule(name, timeout=timeout))
+            case "release":
+                await self._release(name)
+            case "attach":
+                attach = hedgerow.attach if USES_THREADS else hedgerow.attach_async
+                self._cluster = await result_of(attach(self._address, **self._settings))
+            case "whileLeader":
+                await result_of(cluster.while_leader(task_of("leading", call.linger_ms / 1000)))
+            case "whileOwner":
+                await result_of(cluster.while_owner(key, task_of("owning", call.linger_ms / 1000)))
+            case "close":
+                await result_of(cluster.close())
+            case _:
+                raise ValueError(f"there is no call {call.call}")
+        return None
+
+    async def _hold(self, name: str, manager: Any) -> Any:
+        async def notice_loss() -> None:
+            await result_of(claim.lost.wait())
+            if self._blocks.get(name) is block:
+                notice(f"{name} is lost")
+
+        block = AsyncExitStack()
+        claim = block.enter_context(manager) if USES_THREADS else await block.enter_async_context(manager)
+        self._blocks[name] = block
+        spawn(notice_loss())
+        return claim
+
+    async def _release(self, name: str) -> None:
+        with suppress(hedgerow.HedgerowError):  # the end of a block reports a loss again
+            await self._blocks.pop(name).aclose()
+
+
+def task_of(role: str, linger: float) -> Callable[[Any], object]:
+    async def work(grant: Any) -> None:
+        notice(f"{role} under {grant.token}")
+        with suppress(asyncio.CancelledError):
+            await result_of(grant.lost.wait())
+        notice(f"no longer {role}")
+        if USES_THREADS:
+            simulation.sleep(linger)
+            return
+        lingering = asyncio.create_task(asyncio.sleep(linger))
+        while not lingering.done():
+            with suppress(asyncio.CancelledError):
+                await asyncio.shield(lingering)
+
+    return (lambda grant: run_blocking(work(grant))) if USES_THREADS else work
+
+
+def spawn(work: Coroutine[Any, Any, None]) -> Callable[[], object]:
+    """Starts a thread or a task. Returns the function that cancels it, for a thread as Ctrl-C does."""
+
+    async def exit_on_error() -> None:
+        try:
+            await work
+        except Exception:
+            traceback.print_exc()
+            os._exit(1)
+
+    def interrupt() -> None:
+        ctypes.pythonapi.PyThreadState_SetAsyncExc(
+            ctypes.c_ulong(thread.ident or 0), ctypes.py_object(KeyboardInterrupt)
+        )
+        thread.join()
+
+    if not USES_THREADS:
+        return asyncio.run_coroutine_threadsafe(exit_on_error(), loop).cancel
+    thread = threading.Thread(target=run_blocking, args=[exit_on_error()], daemon=True)
+    thread.start()
+    return interrupt
+
+
+def run_blocking(work: Coroutine[Any, Any, None]) -> None:
+    with suppress(StopIteration):
+        work.send(None)
+
+
+async def result_of(returned: Awaitable[Any] | Any) -> Any:
+    return await returned if inspect.isawaitable(returned) else returned
+
+
+def notice(text: str) -> None:
+    events.append({"event": "notice", "text": text})
+
+
+def snake_case(fields: Json) -> Json:
+    return {"".join(f"_{c.lower()}" if c.isupper() else c for c in name): value for name, value in fields.items()}
+
+
+simulation.install()
+logging.getLogger("hedgerow").disabled = True
+if not USES_THREADS:
+    loop = asyncio.new_event_loop()
+    threading.Thread(target=loop.run_forever, daemon=True).start()
+
+for line in sys.stdin:
+    command, seconds = snake_case(json.loads(line)), 0
+    match command.pop("do"):
+        case "begin":
+            random.seed(os.environ.get("TEST_SEED", "0"))
+            simulation.network = simulation.Network()
+            session = Session(**command)
+        case "call":
+            session.start(**command)
+        case "cancel":
+            session.cancel(**command)
+        case "respond":
+            simulation.network.respond(**command)
+        case "wait":
+            seconds = command["ms"] / 1000
+        case "finish":
+            session.finish()
+        case unknown:
+            raise ValueError(f"there is no command {unknown}")
+    simulation.advance(seconds, lambda: events)
+    print(json.dumps({"nowMs": (simulation.now - session.began) * 1000, "events": events}), flush=True)
+    events.clear()

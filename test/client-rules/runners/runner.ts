@@ -1,0 +1,254 @@
+// The runner of the TypeScript client. It simulates the clock and the connections, and makes the public calls.
+import type { UniversalClientRequest, UniversalClientResponse } from "@connectrpc/connect/protocol";
+import type { AttachedNode } from "../../../src/api/attached-node.ts";
+import type { ClusterClient } from "../../../src/api/cluster.ts";
+import { AttachedCluster } from "../../../src/client/attach/attached-cluster.ts";
+import { RemoteCluster } from "../../../src/client/cluster/remote-cluster.ts";
+import { WEB_PLATFORM } from "../../../src/client/connect.ts";
+import type { Platform } from "../../../src/client/connect-options.ts";
+import { bytesOf } from "../../../src/client/transport/http-client.ts";
+import { HedgerowError } from "../../../src/errors.ts";
+import { silentLogger } from "../../../src/observe/logger.ts";
+import { random, restartRandom } from "../../kit/seeds.ts";
+import type { Call } from "../case.ts";
+import type { Command, Report, ResponsePart, RunnerEvent } from "../runner-process.ts";
+
+/** Turns of the event loop without an event, after which the client is idle. No I/O is pending. */
+const IDLE_TURNS = 4;
+
+let nowMs = 0;
+const timers = new Set<{ readonly at: number; readonly run: () => void }>();
+Object.assign(globalThis, {
+  setTimeout(run: () => void, ms = 0) {
+    const timer = { at: nowMs + ms, run, unref() {} };
+    timers.add(timer);
+    return timer;
+  },
+  clearTimeout: (timer: never) => timers.delete(timer),
+});
+performance.now = () => nowMs;
+Date.now = () => Date.UTC(2000, 0) + Math.floor(nowMs);
+Math.random = random;
+// Bun would go on reading commands.
+process.on("unhandledRejection", (error) => {
+  console.error(error);
+  process.exit(1);
+});
+
+/** One case's client, with its connections and its program. */
+class Session {
+  readonly events: RunnerEvent[] = [];
+  readonly responders: ((part: ResponsePart) => void)[] = [];
+  readonly cancels = new Map<number, AbortController>();
+  readonly #releases = new Map<string, () => Promise<void>>();
+  readonly #platform: Platform = {
+    ...WEB_PLATFORM,
+    openHttp: () => ({ send: (request) => this.#send(request), close() {} }),
+  };
+  #cluster: ClusterClient;
+
+  constructor(private readonly settings: Omit<Extract<Command, { do: "begin" }>, "do">) {
+    this.#cluster = new RemoteCluster({ ...settings, logger: silentLogger }, this.#platform);
+  }
+
+  start(number: number, call: Call): void {
+    const cancel = new AbortController();
+    this.cancels.set(number, cancel);
+    this.#call(call, cancel.signal).then(
+      (value = null) => this.events.push({ event: "return", number, value }),
+      (error) => {
+        if (!HedgerowError.is(error)) throw error;
+        this.events.push({ event: "failure", number, code: error.code, message: error.message });
+      },
+    );
+  }
+
+  async #call(given: Call, signal: AbortSignal): Promise<unknown> {
+    const { call, key, name, value = "v", ifVersions = {}, ...rest } = given as Call & AllFields;
+    const { timeoutMs, ifVersion, id, fence, noAppend, ttlMs, leaseMs, lingerMs, ...other } = rest;
+    refuseFields(other);
+    const cluster = this.#cluster as AttachedNode;
+    const limits = { timeoutMs, signal };
+    const write = { ...limits, ifVersion, id, fence };
+    switch (call) {
+      case "get":
+        return (await cluster.get(key, limits))[0]?.value;
+      case "history":
+        return (await cluster.get(key, { ...limits, limit: -1 })).length;
+      case "put":
+        return (await cluster.put(key, value, { ...write, noAppend, ttl: ttlMs })).version;
+      case "delete":
+      case "purge":
+        return (await cluster[call](key, write)).version;
+      case "deletePrefix":
+        return cluster.delete({ prefix: key }, limits);
+      case "purgePrefix":
+        return cluster.purge({ prefix: key }, limits);
+      case "transaction": {
+        const conditions = Object.entries(ifVersions).map(([key, version]) => ({ key, version }));
+        return (await cluster.transaction({ if: conditions, delete: [key] }, limits)).version;
+      }
+      case "update":
+        return (await cluster.update(key, (old = "") => `${old}+`, { ...limits, ttl: ttlMs }))
+          .value;
+      case "send":
+        return Buffer.from(await cluster.send("hello", limits)).toString();
+      case "sendToOwner":
+        return Buffer.from(await cluster.sendToOwner(key, "hello", limits)).toString();
+      case "runSchedule":
+      case "pauseSchedule":
+        return void (await cluster[call](name, limits));
+      case "lock":
+        return this.#hold(name, await cluster.lock(name, { leaseMs }).acquire(limits)).token;
+      case "tryLock":
+        return this.#hold(name, await cluster.lock(name, { leaseMs }).tryAcquire(limits)).token;
+      case "permit":
+        return this.#hold(name, await cluster.semaphore(name, 3).acquire(limits)).owner;
+      case "tryPermit":
+        return this.#hold(name, await cluster.semaphore(name, 3).tryAcquire(limits)).owner;
+      case "release":
+        return (this.#releases.get(name) as () => Promise<void>)();
+      case "attach": {
+        const { addresses, ...settings } = this.settings;
+        const options = { ...settings, logger: silentLogger };
+        this.#cluster = await AttachedCluster.open(addresses[0] as string, options, this.#platform);
+        return null;
+      }
+      case "isLeader":
+        return cluster.isLeader;
+      case "owned":
+        return cluster.owned(key)?.token;
+      case "whileLeader":
+        return void cluster.whileLeader((term) => this.#work("leading", term, lingerMs));
+      case "whileOwner":
+        return void cluster.whileOwner(key, (owned) => this.#work("owning", owned, lingerMs));
+      case "close":
+        return cluster.close();
+      default:
+        throw new Error(`there is no call ${call satisfies never}`);
+    }
+  }
+
+  #hold<T extends { signal: AbortSignal; release(): Promise<void> }>(name: string, claim: T): T {
+    const onLost = () => this.events.push({ event: "notice", text: `${name} is lost` });
+    claim.signal.addEventListener("abort", onLost);
+    this.#releases.set(name, () => {
+      claim.signal.removeEventListener("abort", onLost);
+      return claim.release();
+    });
+    return claim;
+  }
+
+  async #work(role: string, grant: { token: string; signal: AbortSignal }, lingerMs = 0) {
+    this.events.push({ event: "notice", text: `${role} under ${grant.token}` });
+    await new Promise((resolve) => grant.signal.addEventListener("abort", resolve));
+    this.events.push({ event: "notice", text: `no longer ${role}` });
+    await new Promise((resolve) => setTimeout(resolve, lingerMs));
+  }
+
+  async #send({ url, body, signal }: UniversalClientRequest): Promise<UniversalClientResponse> {
+    const sent = Buffer.from(await bytesOf(body as AsyncIterable<Uint8Array>)).toString("base64");
+    signal?.throwIfAborted();
+    const parts: ResponsePart[] = [];
+    let wake = () => {};
+    const number = this.responders.length;
+    this.responders.push((part) => {
+      parts.push(part);
+      wake();
+    });
+    this.events.push({ event: "request", number, url, body: sent });
+    signal?.addEventListener("abort", () => {
+      this.events.push({ event: "abort", number });
+      wake();
+    });
+    const nextPart = async () => {
+      if (parts.length === 0 && !signal?.aborted) await new Promise<void>((set) => (wake = set));
+      signal?.throwIfAborted();
+      return parts.shift() as ResponsePart;
+    };
+    const first = await nextPart();
+    if (first.status === undefined) throw connectionError(first);
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      for (let part = first; ; part = await nextPart()) {
+        if (part.body) yield Buffer.from(part.body, "base64");
+        if (part.next === "end") return;
+        if (part.next !== "more") throw connectionError(part);
+      }
+    }
+    const header = new Headers(first.headers);
+    return { status: first.status, header, body: chunks(), trailer: new Headers() };
+  }
+}
+
+/** The fields of all calls. Each call uses only its own. */
+interface AllFields {
+  readonly key: string;
+  readonly name: string;
+  readonly value?: string;
+  readonly ifVersions?: Readonly<Record<string, string>>;
+  readonly ifVersion?: string;
+  readonly id?: string;
+  readonly fence?: { readonly name: string; readonly token: string };
+  readonly noAppend?: true;
+  readonly ttlMs?: number;
+  readonly leaseMs?: number;
+  readonly lingerMs?: number;
+}
+
+function connectionError({ next }: ResponsePart): Error {
+  const code = next === "refuse" ? "ECONNREFUSED" : "ECONNRESET";
+  return Object.assign(new Error(code), { code });
+}
+
+function refuseFields(fields: object): void {
+  if (Object.keys(fields).length > 0) throw new Error(`there is no field ${Object.keys(fields)}`);
+}
+
+/** Runs the client until it is idle, and then its timers until the first event or `endMs`. */
+async function advance({ events }: Session, endMs: number): Promise<void> {
+  for (;;) {
+    for (let turns = 0, count = events.length; turns < IDLE_TURNS; turns++) {
+      await new Promise(setImmediate);
+      if (events.length > count) [turns, count] = [0, events.length];
+    }
+    const [next] = [...timers].sort((a, b) => a.at - b.at);
+    const limit = events.length > 0 ? nowMs : endMs;
+    nowMs = Math.min(limit, next?.at ?? limit);
+    if (next === undefined || next.at > limit) return;
+    timers.delete(next);
+    next.run();
+  }
+}
+
+let session!: Session;
+for await (const line of console) {
+  if (line === "") continue;
+  const command: Command = JSON.parse(line);
+  switch (command.do) {
+    case "begin": {
+      const { do: _, ...settings } = command;
+      nowMs = 0;
+      restartRandom();
+      session = new Session(settings);
+      break;
+    }
+    case "call":
+      session.start(command.number, command.call);
+      break;
+    case "cancel":
+      session.cancels.get(command.number)?.abort();
+      break;
+    case "respond":
+      session.responders[command.number]?.(command.part);
+      break;
+    case "wait":
+      break;
+    case "finish":
+      timers.clear(); // nothing can wake the client any more
+      break;
+    default:
+      throw new Error(`there is no command ${JSON.stringify(command satisfies never)}`);
+  }
+  await advance(session, nowMs + (command.do === "wait" ? command.ms : 0));
+  console.log(JSON.stringify({ nowMs, events: session.events.splice(0) } satisfies Report));
+}

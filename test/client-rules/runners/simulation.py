@@ -1,0 +1,215 @@
+"""The simulated clock and connections of the Python client's runner."""
+
+import asyncio
+import base64
+import math
+import os
+import queue
+import selectors
+import threading
+import time
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, suppress
+from types import SimpleNamespace
+from typing import Any
+from unittest.mock import patch
+
+import pyqwest
+
+Json = dict[str, Any]
+
+_STEP = 1e-6
+"""Seconds by which the clock passes a timer, which rounding must not leave undue."""
+_INTERRUPT_POLL = 0.25
+"""Real seconds after which a blocked thread notices a KeyboardInterrupt."""
+_FORBIDDEN = {"status": 403, "next": "end"}
+
+now = 1000.0
+events: list[Json] = []
+_alarms: dict[object, tuple[float, Callable[[], object]]] = {}
+"""For each loop or thread that sleeps: its time, and the function that wakes it."""
+
+
+def install() -> None:
+    patch("time.clock_gettime", lambda _: now).start()
+    patch("asyncio.new_event_loop", _Loop).start()
+    patch("pyqwest.Client", lambda _: _AsyncClient()).start()
+    patch("pyqwest.SyncClient", lambda _: _BlockingClient()).start()
+
+
+def advance(seconds: float, is_done: Callable[[], object]) -> None:
+    """Runs the client until it is idle, and then its timers until `is_done`, for at most `seconds`."""
+    global now
+    end = now + seconds
+    _wait_until_idle()
+    while now < end and not is_done():
+        alarms = list(_alarms.values())
+        now = min([end, *(at + _STEP for at, _ in alarms)])
+        for at, wake in alarms:
+            if at <= now:
+                wake()
+        _wait_until_idle()
+
+
+def sleep(seconds: float) -> None:
+    with suppress(TimeoutError):
+        _take(queue.SimpleQueue(), now + seconds)
+
+
+def _take(parts: "queue.SimpleQueue[Json | None]", deadline: float) -> Json:
+    """Blocks until a part arrives. Raises TimeoutError at the simulated deadline."""
+    _alarms[parts] = deadline, lambda: parts.put(None)
+    try:
+        while now < deadline:
+            with suppress(queue.Empty):
+                if part := parts.get(timeout=_INTERRUPT_POLL):
+                    return part
+        raise TimeoutError
+    finally:
+        del _alarms[parts]
+
+
+def _wait_until_idle() -> None:
+    """Returns when all other threads have slept through two readings of their states.
+
+    Each reading releases the GIL. So a thread that only waited for the GIL has woken in between.
+    """
+    previous, pause = None, 0.0001
+    while (switches := _context_switches()) is None or switches != previous:
+        previous = switches
+        if switches is None:
+            time.sleep(pause)
+            pause = min(2 * pause, 0.002)
+
+
+def _context_switches() -> dict[str, bytes] | None:
+    """Linux's counters of each other thread; None unless all sleep."""
+    switches = {}
+    for thread in set(os.listdir("/proc/self/task")) - {str(threading.get_native_id())}:
+        try:
+            with open(f"/proc/self/task/{thread}/status", "rb", buffering=0) as file:
+                status = file.read(8192)
+        except OSError:  # the thread has ended
+            return None
+        if b"State:\tS" not in status:
+            return None
+        switches[thread] = status[status.index(b"voluntary_ctxt_switches") :]
+    return switches
+
+
+class _Selector(selectors.DefaultSelector):
+    """Sleeps until `advance` or another thread wakes it."""
+
+    wake: Callable[[], object]
+
+    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        if timeout == 0:
+            return super().select(0)
+        _alarms[self] = math.inf if timeout is None else now + timeout, self.wake
+        try:
+            return super().select()
+        finally:
+            del _alarms[self]
+
+
+class _Loop(asyncio.SelectorEventLoop):
+    def __init__(self) -> None:
+        super().__init__(selector := _Selector())
+        selector.wake = lambda: self.call_soon_threadsafe(lambda: None)
+
+    def time(self) -> float:
+        return now
+
+
+class Network:
+    """The requests of one case."""
+
+    def __init__(self) -> None:
+        self._responders: list[Callable[[Json], object]] = []
+        self._is_closed = False
+        self._lock = threading.Lock()
+
+    def send(self, url: str, body: bytes, responder: Callable[[Json], object]) -> int:
+        with self._lock:
+            number = len(self._responders)
+            self._responders.append(responder)
+        events.append({"event": "request", "number": number, "url": url, "body": base64.b64encode(body).decode()})
+        if self._is_closed:
+            responder(_FORBIDDEN)
+        return number
+
+    def respond(self, number: int, part: Json) -> None:
+        with suppress(RuntimeError):  # the request's loop has closed
+            self._responders[number](part)
+
+    def close(self) -> None:
+        """Fails all present and later requests for good."""
+        self._is_closed = True
+        for number in range(len(self._responders)):
+            self.respond(number, _FORBIDDEN)
+
+
+network = Network()
+
+
+def _headers_of(first: Json) -> pyqwest.Headers:
+    if "status" not in first:
+        raise _connection_error(first)
+    return pyqwest.Headers(first.get("headers", {}))
+
+
+def _connection_error(part: Json) -> Exception:
+    """As in pyqwest, only a connection that was never made raises ConnectionError."""
+    return ConnectionError("refused") if part["next"] == "refuse" else pyqwest.ReadError("reset")
+
+
+def _whole_response(part: Json) -> pyqwest.FullResponse:
+    headers = _headers_of(part)
+    if part["next"] != "end":
+        raise _connection_error(part)
+    return pyqwest.FullResponse(part["status"], headers, base64.b64decode(part.get("body", "")), pyqwest.Headers())
+
+
+class _BlockingClient:
+    def post(self, url: str, headers: object, content: bytes, timeout: float) -> pyqwest.FullResponse:
+        parts: queue.SimpleQueue[Json | None] = queue.SimpleQueue()
+        number = network.send(url, content, parts.put)
+        try:
+            return _whole_response(_take(parts, now + timeout))
+        finally:
+            events.append({"event": "abort", "number": number})
+
+
+class _AsyncClient:
+    async def post(self, url: str, headers: object, content: bytes) -> pyqwest.FullResponse:
+        async with self._request(url, content) as parts:
+            return _whole_response(await parts.get())
+
+    @asynccontextmanager
+    async def stream(
+        self, method: str, url: str, headers: object, content: bytes | AsyncIterator[bytes]
+    ) -> AsyncIterator[SimpleNamespace]:
+        async def chunks(part: Json) -> AsyncIterator[bytes]:
+            yield base64.b64decode(part.get("body", ""))
+            while part["next"] == "more":
+                part = await parts.get()
+                yield base64.b64decode(part.get("body", ""))
+            if part["next"] != "end":
+                raise _connection_error(part)
+
+        body = content if isinstance(content, bytes) else b"".join([chunk async for chunk in content])
+        async with self._request(url, body) as parts:
+            first = await parts.get()
+            headers = _headers_of(first)
+            yield SimpleNamespace(
+                status=first["status"], headers=headers, content=chunks(first), trailers=pyqwest.Headers()
+            )
+
+    @asynccontextmanager
+    async def _request(self, url: str, body: bytes) -> AsyncIterator[asyncio.Queue[Json]]:
+        loop, parts = asyncio.get_running_loop(), asyncio.Queue[Json]()
+        number = network.send(url, body, lambda part: loop.call_soon_threadsafe(parts.put_nowait, part))
+        try:
+            yield parts
+        finally:
+            events.append({"event": "abort", "number": number})

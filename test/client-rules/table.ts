@@ -1,0 +1,72 @@
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { failureOf } from "../kit/wait.ts";
+import type { Case } from "./case.ts";
+import { ATTACHED_GRANTS } from "./cases/attached-grants.ts";
+import { LOCKS_AND_PERMITS } from "./cases/locks-and-permits.ts";
+import { RETRIES } from "./cases/retries.ts";
+import { SHARED_REQUESTS } from "./cases/shared-requests.ts";
+import { UNKNOWN_OUTCOMES } from "./cases/unknown-outcomes.ts";
+import { UPDATES } from "./cases/updates.ts";
+import { play } from "./referee.ts";
+import { RunnerProcess } from "./runner-process.ts";
+
+const TABLE: Readonly<Record<string, readonly Case[]>> = {
+  retries: RETRIES,
+  "unknown outcomes": UNKNOWN_OUTCOMES,
+  updates: UPDATES,
+  "shared requests": SHARED_REQUESTS,
+  "locks and permits": LOCKS_AND_PERMITS,
+  "grants of an attached process": ATTACHED_GRANTS,
+};
+
+const CONTROLS: readonly (Case & { readonly problem: string })[] = [
+  {
+    name: "a request that no step expects fails its case",
+    steps: [{ call: "get", key: "k" }],
+    problem: "unexpected: request 0 to a: Get",
+  },
+  {
+    name: "a field that the runner does not know fails its case",
+    steps: [{ call: "get", key: "k", unknownOnPurpose: true } as never],
+    problem: "the runner has failed",
+  },
+];
+
+/** The first run compiles Go's standard library, or installs Python's packages. */
+const PREPARE_MS = 600_000;
+/** Only a runner that hangs takes this long. */
+const CASE_MS = 120_000;
+
+/** Declares a test for each case. `prepare` returns the command that starts the client's runner. */
+export function testTable(client: string, prepare: () => Promise<readonly string[]>): void {
+  let command: readonly string[];
+  /** The runner of the previous case, if that has passed. */
+  let idle: RunnerProcess | undefined;
+  const started: RunnerProcess[] = [];
+  const start = () => started[started.push(new RunnerProcess(command)) - 1] as RunnerProcess;
+
+  const run = async (played: Case) => {
+    const runner = idle ?? start();
+    idle = undefined;
+    await play(runner, played).catch(async (error) => {
+      await runner[Symbol.asyncDispose]();
+      throw error;
+    });
+    idle = runner;
+  };
+
+  describe(client, () => {
+    beforeAll(async () => {
+      command = await prepare();
+    }, PREPARE_MS);
+    afterAll(() => Promise.all(started.map((runner) => runner[Symbol.asyncDispose]())), CASE_MS);
+
+    for (const [topic, cases] of Object.entries(TABLE))
+      for (const each of cases) test(`${topic}: ${each.name}`, () => run(each), CASE_MS);
+
+    for (const { problem, ...each } of CONTROLS) {
+      const check = async () => expect(String(await failureOf(run(each)))).toContain(problem);
+      test(`control: ${each.name}`, check, CASE_MS);
+    }
+  });
+}

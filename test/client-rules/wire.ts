@@ -1,0 +1,149 @@
+// Decodes a client's requests, and encodes the table's responses as a node or a proxy does.
+import {
+  create,
+  type DescMessage,
+  type DescMethod,
+  fromBinary,
+  fromJson,
+  type JsonObject,
+  toBinary,
+  toJson,
+} from "@bufbuild/protobuf";
+import { HedgerowError } from "../../src/errors.ts";
+import {
+  BatchReadsRequestSchema,
+  BatchReadsResponseSchema,
+  HedgerowService,
+} from "../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { refuse } from "../../src/http/error-responses.ts";
+import { END_OF_STREAM_FLAG, envelope, HEADER_BYTES } from "../../src/rpc/envelopes.ts";
+import { errorDetailOf } from "../../src/rpc/errors.ts";
+import type { BatchResult, Ending, NodeError, Response, Success } from "./case.ts";
+import type { ResponsePart } from "./runner-process.ts";
+
+export interface DecodedRequest {
+  readonly address: string;
+  readonly method: DescMethod;
+  readonly fields: JsonObject;
+  /** The methods of a batch's calls. */
+  readonly batched: readonly DescMethod[];
+}
+
+const STREAM_TYPE = "application/connect+proto";
+
+/** These addresses never reach a socket. */
+export const urlOf = (address: string) => `http://${address}.invalid`;
+
+export function decodeRequest(url: string, body: string): DecodedRequest {
+  const { hostname, pathname } = new URL(url);
+  const address = hostname.replace(".invalid", "");
+  const method = methodNamed(pathname.replace(`/${HedgerowService.typeName}/`, ""));
+  const bytes = Buffer.from(body, "base64").subarray(isStream(method) ? HEADER_BYTES : 0);
+  if (!method.name.startsWith("Batch"))
+    return { address, method, fields: jsonOf(method.input, bytes), batched: [] };
+  // The three batch methods have the same messages.
+  const { calls } = fromBinary(BatchReadsRequestSchema, bytes);
+  const decoded = calls.map(({ method, request }) => ({
+    method,
+    ...jsonOf(methodNamed(method).input, request),
+  }));
+  const batched = calls.map((call) => methodNamed(call.method));
+  return { address, method, fields: { calls: decoded }, batched };
+}
+
+export async function encodeResponse(
+  { method, batched }: DecodedRequest,
+  response: Exclude<Response, "nothing">,
+): Promise<ResponsePart> {
+  if (response === "connection refused") return { next: "refuse" };
+  if (response === "connection breaks") return { next: "break" };
+  if ("proxyStatus" in response) {
+    const { proxyStatus, page = "<html>a proxy's page</html>", retryAfter } = response;
+    const { headers, ...part } = partOf(proxyStatus, "text/html", [Buffer.from(page)]);
+    return { ...part, headers: { ...headers, ...(retryAfter && { "retry-after": retryAfter }) } };
+  }
+  if ("gatewayError" in response)
+    return partOf(200, STREAM_TYPE, [endOfStream({ error: { code: response.gatewayError } })]);
+  if ("error" in response) return refusalOf(response, isStream(method));
+  const message =
+    "results" in response ? resultsOf(batched, response.results) : bytesOf(method, response);
+  const { next = "end" } = response;
+  if (isStream(method)) return streamOf(message, next);
+  if (next === "end") return partOf(200, "application/proto", [message]);
+  if (next !== "connection breaks") throw new Error(`a response to ${method.name} has no stream`);
+  return partOf(200, "application/proto", [message.subarray(0, 1)], "break");
+}
+
+async function streamOf(message: Uint8Array, next: Ending): Promise<ResponsePart> {
+  const chunks = message.length === 0 ? [] : [envelope(message)];
+  if (next === "nothing") return partOf(200, STREAM_TYPE, chunks, "more");
+  if (next === "connection breaks") return partOf(200, STREAM_TYPE, chunks, "break");
+  const end =
+    next === "end"
+      ? endOfStream({})
+      : Buffer.from((await refusalOf(next, true)).body ?? "", "base64");
+  return partOf(200, STREAM_TYPE, [...chunks, end]);
+}
+
+function resultsOf(methods: readonly DescMethod[], given: readonly BatchResult[]): Uint8Array {
+  if (given.length !== methods.length)
+    throw new Error(`the case has ${given.length} results for ${methods.length} calls`);
+  const results = given.flatMap((result, index) =>
+    result === "nothing"
+      ? []
+      : [{ index, outcome: outcomeOf(methods[index] as DescMethod, result) }],
+  );
+  return toBinary(BatchReadsResponseSchema, create(BatchReadsResponseSchema, { results }));
+}
+
+function outcomeOf(method: DescMethod, result: Exclude<BatchResult, "nothing">) {
+  if (result === "send alone") return { case: "sendAlone", value: true } as const;
+  if ("message" in result) return { case: "response", value: bytesOf(method, result) } as const;
+  const error = errorOf(result);
+  return {
+    case: "error",
+    value: { message: error.message, detail: errorDetailOf(error) },
+  } as const;
+}
+
+async function refusalOf(error: NodeError, ofStream: boolean): Promise<ResponsePart> {
+  const headers = { "content-type": ofStream ? STREAM_TYPE : "application/proto" };
+  const refusal = refuse(new Request(urlOf("a"), { headers }), errorOf(error));
+  return partOf(refusal.status, refusal.headers.get("content-type") ?? "", [await refusal.bytes()]);
+}
+
+function errorOf({ error, ...detail }: NodeError): HedgerowError {
+  return new HedgerowError(error, `the node says ${error}`, detail);
+}
+
+function partOf(
+  status: number,
+  type: string,
+  chunks: readonly Uint8Array[],
+  next: ResponsePart["next"] = "end",
+): ResponsePart {
+  const body = Buffer.concat(chunks).toString("base64");
+  return { status, headers: { "content-type": type }, body, next };
+}
+
+function endOfStream(json: JsonObject): Uint8Array {
+  return envelope(Buffer.from(JSON.stringify(json)), END_OF_STREAM_FLAG);
+}
+
+function bytesOf({ output }: DescMethod, { message }: Success): Uint8Array {
+  return toBinary(output, fromJson(output, message as JsonObject));
+}
+
+function jsonOf(schema: DescMessage, bytes: Uint8Array): JsonObject {
+  return toJson(schema, fromBinary(schema, bytes)) as JsonObject;
+}
+
+export function methodNamed(name: string): DescMethod {
+  const method = HedgerowService.methods.find((each) => each.name === name);
+  if (method === undefined) throw new Error(`there is no method ${name}`);
+  return method;
+}
+
+function isStream(method: DescMethod): boolean {
+  return method.methodKind !== "unary";
+}

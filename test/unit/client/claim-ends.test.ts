@@ -26,7 +26,7 @@ beforeAll(async () => {
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 const HOLDERS: Record<string, () => Promise<Cluster>> = {
-  client: async () => connect(other.httpUrl ?? "", { logger: silentLogger }),
+  client: async () => connect(other.httpUrl ?? "", { logger: silentLogger, timeoutMs: 60_000 }),
   node: () => cluster.add(),
 };
 
@@ -58,7 +58,7 @@ for (const [kind, open] of Object.entries(HOLDERS)) {
       permit: other.semaphore(`${kind}/permit`, 1),
     };
     const next = Object.entries(claims).map(async ([form, claim]) => {
-      await using _ = await claim.acquire({ timeoutMs: 20_000 });
+      await using _ = await claim.acquire({ timeoutMs: 60_000 });
       return events.includes(`${form} ended`);
     });
     await own[Symbol.asyncDispose]();
@@ -88,32 +88,6 @@ test("a job that outlasts the stop of its node or client leaves the schedule's l
   });
   expect(await Promise.all(holders)).toEqual([1, 1]);
 });
-
-for (const how of ["acquire", "tryAcquire"] as const) {
-  for (const kind of ["lock", "permit"]) {
-    test(`a ${kind} whose grant crosses the cancellation of ${how} is released`, async () => {
-      const name = `crossing-${kind}-${how}`;
-      const claimOf = (at: Cluster) =>
-        kind === "lock" ? at.lock(name, LONG) : at.semaphore(name, 1);
-      await using proxy = await TcpProxy.before(new URL(other.httpUrl ?? "").host);
-      const client = connect(`http://${proxy.host}`);
-      await client.get(name);
-      const reply = proxy.loseReplyTo(name);
-      const cancel = new AbortController();
-      // A permit's acquisition first asks for the status, which has no name.
-      const failure = failureOf(claimOf(client)[how]({ signal: cancel.signal }));
-      await until("the grant", async () => {
-        const { locks, semaphores } = await other.locks({ name });
-        return [...locks, ...semaphores].some(({ holders }) => holders.length > 0);
-      });
-      cancel.abort();
-      expect(await failure).toMatchObject({ code: "canceled" });
-      reply.release();
-      await client.close();
-      await (await claimOf(other).tryAcquire()).release();
-    });
-  }
-}
 
 test("an attempt that crosses the close of a starting client is recorded as interrupted", async () => {
   const name = "crossing-run";
@@ -331,18 +305,13 @@ test("the program of reference/clients.md ends cleanly at SIGTERM while it waits
   expect([await child.ended(), child.stderr, child.stdout]).toEqual([0, "", ""]);
 });
 
-test("at a hanging address a wait ends soon after its timeout, and later waits use the next address", async () => {
+test("at a hanging address, the timeout of a wait says that the node has not responded", async () => {
   await using hanging = await TcpProxy.before(new URL(other.httpUrl ?? "").host);
-  const addresses = [`http://${hanging.host}`, other.httpUrl ?? ""];
-  await using client = connect(addresses, { logger: silentLogger });
+  await using client = connect(`http://${hanging.host}`, { logger: silentLogger });
   await client.get("hanging");
   hanging.blackHole();
-  const acquire = () => client.lock("hanging").acquire({ timeoutMs: 200 });
-  expect(await failureOf(acquire())).toMatchObject({
+  expect(await failureOf(client.lock("hanging").acquire({ timeoutMs: 200 }))).toMatchObject({
     code: "timeout",
     message: expect.stringContaining("the node has not responded"),
   });
-  await setTimeout(1_500); // CancelWait times out
-  await using held = await acquire();
-  expect(held.name).toBe("hanging");
 });

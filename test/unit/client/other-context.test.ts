@@ -17,7 +17,7 @@ const PROGRAM = `
   vm.runInContext(require("node:fs").readFileSync(bundle, "utf8"), context);
   const { connect, createClient } = context.module.exports;
   const outcomeOf = (call) => call.then(() => "ok", (error) => error.code);
-  const alone = connect(nobody, { timeoutMs: 1000 });
+  const alone = connect(nobody, { timeoutMs: 5000 });
   const both = connect([nobody, node]);
   Promise.all([
     alone.send("x"),

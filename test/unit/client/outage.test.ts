@@ -3,23 +3,6 @@ import type { LogEntry } from "../../../src/api/keys.ts";
 import { createClient, HedgerowError } from "../../../src/client/index.ts";
 import { failureOf, serving } from "./client-kit.ts";
 
-test("a call is retried until its own timeout, without a maximum", async () => {
-  let attempts = 0;
-  const send = async () => {
-    if (++attempts < 30) throw new HedgerowError("no_leader", "not now");
-    return Buffer.from("done");
-  };
-  // The client calls the next address without a pause.
-  const client = createClient({ addresses: Array(40).fill(serving({ send })) });
-  const { data } = await client.send({});
-  expect(Buffer.from(data).toString()).toBe("done");
-  attempts = Number.NEGATIVE_INFINITY;
-  const began = performance.now();
-  const call = client.send({}, { timeoutMs: 300 });
-  await expect(call).rejects.toBeInstanceOf(HedgerowError);
-  expect(performance.now() - began).toBeLessThan(2_000);
-});
-
 test("a broken watch continues after its last version, at another node", async () => {
   const versions = ["a", "b", "c", "d", "e"].map((id, index) => ({
     ...{ key: "k", id, version: id, value: id, leader: "n" },

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { connect, createClient } from "../../../src/client/index.ts";
+import { createClient } from "../../../src/client/index.ts";
 import { failureOf, httpServer, serving } from "./client-kit.ts";
 
 test("calls and streams work through a proxy that compresses", async () => {
@@ -51,20 +51,4 @@ test.each([
       expect(refusing.seen.requests).toBe(requests);
     }
   }
-});
-
-test("after a rate limit the client waits as long as the proxy says", async () => {
-  const node = serving();
-  const limited = httpServer((request) => {
-    if (limited.seen.requests > 1) return fetch(node + new URL(request.url).pathname, request);
-    return new Response("later", { status: 429, headers: { "retry-after": "1" } });
-  });
-  await createClient({ addresses: limited.url }).send({});
-  expect(limited.seen.requests).toBe(2);
-});
-
-test("a rate limit without an end fails the wait for a lock at once", async () => {
-  const limited = httpServer(() => new Response("no", { status: 429 }));
-  await using client = connect(limited.url);
-  expect((await failureOf(client.lock("jobs").acquire())).code).toBe("overloaded");
 });

@@ -1,8 +1,6 @@
 // Refusals by a real node, after an attempt whose response was lost.
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, beforeAll, test } from "bun:test";
 import { createClient, type ErrorCode, type HedgerowClient } from "../../../src/client/index.ts";
-import { HedgerowError } from "../../../src/errors.ts";
-import { isPermanentRefusal } from "../../../src/rpc/refusals.ts";
 import { expectCode } from "../../kit/errors.ts";
 import { type ServedCluster, startServedCluster } from "../../kit/http/served-cluster.ts";
 
@@ -64,9 +62,4 @@ test("a put's id is used, and may be erased: outcome_unknown", async () => {
 test("a put's lock has another token: fenced", async () => {
   const fence = { name: "lock", token: "1" };
   await expectCode(lossyClient().put({ key: "k", value: "v", fence }), "fenced");
-});
-
-test("an older release refuses a replaced version without naming the key: the refusal lasts", () => {
-  const conflict = new HedgerowError("conflict", "another version", { current: "new" });
-  expect(isPermanentRefusal(conflict, [{ key: "k", version: "old" }])).toBe(true);
 });

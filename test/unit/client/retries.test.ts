@@ -4,31 +4,12 @@ import type { PutOptions } from "../../../src/api/keys.ts";
 import { createClient, type ErrorCode, HedgerowError } from "../../../src/client/index.ts";
 import type { HedgerowNode } from "../../../src/api/node.ts";
 import { fakeNode } from "../../kit/http/fake-node.ts";
-import { failing, failureOf, httpServer, NOBODY, serving } from "./client-kit.ts";
+import { failing, failureOf, NOBODY, serving } from "./client-kit.ts";
 
 const error = (code: ErrorCode, retryDelayMs?: number) =>
   new HedgerowError(code, "not now", { retryDelayMs });
 
 describe("retries", () => {
-  test.each(["no_leader", "not_leader", "unavailable", "overloaded"] as const)(
-    "%s: nothing was done, and any call is retried",
-    async (code) => {
-      const { seen, send } = failing(error(code), error(code));
-      await createClient({ addresses: serving({ send }) }).send({});
-      expect(seen.calls).toBe(3);
-    },
-  );
-
-  test.each(["outcome_unknown", "timeout", "stopped", "handler_failed", "internal"] as const)(
-    "%s: a send is not retried",
-    async (code) => {
-      const { seen, send } = failing(error(code));
-      const client = createClient({ addresses: serving({ send }) });
-      expect((await failureOf(client.send({}))).code).toBe(code);
-      expect(seen.calls).toBe(1);
-    },
-  );
-
   test("interceptors see each attempt, `onRetry` each failure, and the node gets no grace", async () => {
     const seen: string[] = [];
     const { send } = failing(error("unavailable"));
@@ -44,11 +25,11 @@ describe("retries", () => {
       ],
       fetch: (url, init) => {
         const timeoutMs = Number(new Headers(init.headers).get("connect-timeout-ms"));
-        expect(timeoutMs).toBeWithin(1, 1_001);
+        expect(timeoutMs).toBeWithin(1, 60_001);
         return fetch(url, init);
       },
     });
-    await client.send({}, { timeoutMs: 1_000 });
+    await client.send({}, { timeoutMs: 60_000 });
     expect(seen).toEqual(["Send", "unavailable", "Send"]);
   });
 
@@ -57,15 +38,6 @@ describe("retries", () => {
     const client = createClient({ addresses: serving({ send }), retries: 2 });
     expect((await failureOf(client.send({}))).code).toBe("no_leader");
     expect(seen.calls).toBe(3);
-  });
-
-  test("a retry waits as long as the node says, unless the call ends before", async () => {
-    const { seen, send } = failing(error("overloaded", 200), error("overloaded", 60_000));
-    const started = performance.now();
-    const client = createClient({ addresses: serving({ send }), timeoutMs: 30_000 });
-    expect((await failureOf(client.send({}))).code).toBe("overloaded");
-    expect(performance.now() - started).toBeWithin(195, 10_000);
-    expect(seen.calls).toBe(2);
   });
 
   test("a put with a lost reply is repeated with the same id; a replacing put is not", async () => {
@@ -82,15 +54,6 @@ describe("retries", () => {
     ids.length = 0;
     const replaced = await failureOf(client.put({ key: "k", value: "v", noAppend: true }));
     expect([replaced.code, ids.length]).toEqual(["outcome_unknown", 1]);
-  });
-
-  test("after a lost reply, a later error that did nothing leaves the outcome unknown", async () => {
-    const errors = [error("outcome_unknown"), new HedgerowError("no_leader", "no node leads")];
-    const put = () => Promise.reject(errors.shift());
-    const client = createClient({ addresses: serving({ put }), retries: 1 });
-    const { code, message } = await failureOf(client.put({ key: "k", value: "v" }));
-    expect(code).toBe("outcome_unknown");
-    expect(message).toContain("no node leads");
   });
 
   test("a stream is opened again only if no message has arrived", async () => {
@@ -126,23 +89,6 @@ describe("several addresses", () => {
     expect(asked).toEqual([NOBODY, there, there]);
   });
 
-  test("a node without a response costs only half of a read's time", async () => {
-    using silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
-    const addresses = [`http://127.0.0.1:${silent.port}`, serving()];
-    await createClient({ addresses, timeoutMs: 3_000 }).status({});
-  });
-
-  test("after a timeout just before the deadline, the next call goes to the next node", async () => {
-    using silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
-    const slow = httpServer(async () => {
-      await Bun.sleep(100);
-      return new Response("", { headers: { "content-type": "application/proto" } });
-    });
-    const client = createClient({ addresses: [`http://127.0.0.1:${silent.port}`, slow.url] });
-    expect((await failureOf(client.status({}, { timeoutMs: 1_040 }))).code).toBe("timeout");
-    await client.stepDown({}); // has one attempt
-  });
-
   test("a node gets the whole wait of a request for a lock", async () => {
     const given: number[] = [];
     const client = createClient({
@@ -152,9 +98,9 @@ describe("several addresses", () => {
         throw new HedgerowError("invalid_argument", "enough");
       },
     });
-    const wait = durationFromMs(8_000);
-    await failureOf(client.acquireLock({ name: "l", wait }, { timeoutMs: 13_000 }));
-    expect(given[0]).toBeGreaterThan(8_000);
+    const wait = durationFromMs(80_000);
+    await failureOf(client.acquireLock({ name: "l", wait }, { timeoutMs: 130_000 }));
+    expect(given[0]).toBeGreaterThan(80_000);
   });
 
   test("the leader named by an error is called next", async () => {

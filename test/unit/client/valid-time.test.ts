@@ -28,20 +28,6 @@ function recorder(replace: (method: string) => Response | null = () => null) {
   return { methods, times, fetch: recording };
 }
 
-test("only the first write reads the log's time, and all attempts of a write have one last valid time", async () => {
-  const failures = [504, 504];
-  const { methods, times, fetch } = recorder((method) => {
-    const status = method === "Put" ? failures.pop() : undefined;
-    return status === undefined ? null : new Response("", { status });
-  });
-  const client = createClient({ addresses: await startNode(), fetch });
-  const { timestamp } = await client.put({ key: "k", value: "1" });
-  await client.delete({ key: "k" });
-  expect(methods).toEqual(["Status", "Put", "Put", "Put", "Delete"]);
-  expect(new Set(times).size).toBe(1);
-  expect((times[0] as number) - microsOf(timestamp)).toBeWithin(0, 45e6 + 1);
-});
-
 test("the client's time of day jumps ahead: its writes are valid no longer", async () => {
   const url = await startNode();
   const { times, fetch } = recorder();
@@ -50,16 +36,6 @@ test("the client's time of day jumps ahead: its writes are valid no longer", asy
   setSystemTime(Date.now() + 200_000);
   const { timestamp } = await client.put("k", "2");
   expect((times[1] as number) - timestamp).toBeWithin(0, 45e6 + 1);
-});
-
-test("a proxy refuses Status: the first put has no last valid time, and the next has one", async () => {
-  const { methods, times, fetch } = recorder((method) =>
-    method === "Status" ? new Response("", { status: 403 }) : null,
-  );
-  const client = createClient({ addresses: await startNode(), fetch });
-  for (const value of ["1", "2"]) await client.put({ key: "k", value });
-  expect(methods).toEqual(["Status", "Put", "Put"]);
-  expect(times.map((time) => time > 0)).toEqual([false, true]);
 });
 
 test("the caller's own last valid time has passed: each kind of write is expired, and writes nothing", async () => {

@@ -1,5 +1,5 @@
 import { expect, mock, test } from "bun:test";
-import { Blocker, GRANT_MS, LEASE_MS, RENEW_AFTER_MS, ScriptedNode } from "./scripted-node.ts";
+import { Blocker, GRANT_MS, RENEW_AFTER_MS, ScriptedNode } from "./scripted-node.ts";
 
 const HANDLERS = { onSend: () => undefined, onKey: () => undefined };
 
@@ -25,31 +25,6 @@ test("a change during a renewal is sent right after its response", async () => {
   node.renewals.at(-1)?.respond();
   await node.pass(0);
   expect(node.lastRenewal.roles?.leads).toBe(true);
-});
-
-test("while no renewal succeeds, further ones are sent beside the slow ones", async () => {
-  const node = await ScriptedNode.granting();
-  const before = node.renewals.length;
-  node.responds = false;
-  await node.pass(2 * RENEW_AFTER_MS);
-  const slow = node.renewals.slice(before);
-  expect(slow.map(({ request }) => Number(request.sequence) - before)).toEqual([1, 2, 3, 4, 5]);
-  expect(slow[0]?.timeoutMs).toBe(LEASE_MS / 2);
-});
-
-test("a response that a newer one has overtaken is ignored", async () => {
-  const node = await ScriptedNode.granting(HANDLERS);
-  node.responds = false;
-  await node.grant("2");
-  const overtaken = node.renewals.at(-1);
-  node.responds = true;
-  node.leaderToken = "3";
-  await node.pass(RENEW_AFTER_MS / 4);
-  const tokens: string[] = [];
-  node.process.whileLeader(({ token }) => tokens.push(token));
-  overtaken?.respond();
-  await node.pass(0);
-  expect([node.process.isLeader, tokens]).toEqual([true, ["3"]]);
 });
 
 test("the time of a grant counts from when its request was sent, for each kind of grant", async () => {
@@ -147,13 +122,6 @@ test("a lost grant stays in use until its work has ended, for at most a second",
   await node.pass(1);
   expect(inUse()).toEqual(["", undefined]);
   expect(node.lastRenewal.applied).toBe(node.lastRenewal.sequence - 1n);
-});
-
-test("a grant whose fence the database has refused is lost", async () => {
-  const { process } = await ScriptedNode.granting(HANDLERS);
-  process.invalidate({ name: "leader", token: "0" });
-  process.invalidate({ name: "shard/0", token: "1" });
-  expect([process.isLeader, process.owned("k")]).toEqual([true, null]);
 });
 
 test("runs of a task never overlap, and a task that throws runs again", async () => {

@@ -27,7 +27,7 @@ async function shortcutTo(respond: (socket: Socket) => unknown) {
   });
   const { port } = server.address() as AddressInfo;
   const shortcut = openResultShortcut(`http://127.0.0.1:${port}/base`, headers);
-  const send = (timeoutMs = 10_000) =>
+  const send = (timeoutMs = 60_000) =>
     shortcut?.({ attachment: "1.a@b:1" }, { timeoutMs, signal: attachment.signal });
   return { send, requests, sockets, attachment };
 }

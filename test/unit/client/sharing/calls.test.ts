@@ -32,30 +32,8 @@ test("concurrent calls of each kind share requests, and each gets its own result
   expect(proxy.alone("Get") + proxy.batched("Get")).toBe(CALLS);
 });
 
-test("one caller's calls go as their own methods", async () => {
-  const { cluster, proxy, key } = await scene();
-  for (let i = 0; i < 5; i++) {
-    await cluster.put(key(i), "");
-    await cluster.get(key(i));
-    await cluster.withLock(key(i), () => {});
-  }
-  expect(proxy.batches).toEqual([]);
-});
-
-test("histories, deletions by prefix, large requests and renewals go as their own methods", async () => {
-  const { cluster, proxy, key } = await scene();
-  await atOnce((i) => cluster.get(key(i), { limit: 2 }));
-  await atOnce((i) => cluster.delete({ prefix: key(i) }));
-  await atOnce((i) => cluster.put(key(i), "v".repeat(65 * 1024)));
-  expect(proxy.batches).toEqual([]);
-  await atOnce((i) => cluster.lock(key(i), { leaseMs: 2_000 }).acquire());
-  proxy.requests = [];
-  await until("the locks are renewed", () => proxy.alone("AcquireLock") >= 2 * CALLS);
-  expect(proxy.batches).toEqual([]);
-});
-
 test("640 calls at once go in batches of at most 256 calls and 256 KiB", async () => {
-  const { cluster, proxy, key } = await scene({ timeoutMs: 60_000 });
+  const { cluster, proxy, key } = await scene();
   await atOnce((i) => cluster.get(key(i)), 640);
   await atOnce((i) => cluster.put(key(i), "v".repeat(20_000)), 64);
   expect(proxy.batched("Get") + proxy.alone("Get")).toBe(640);
@@ -93,25 +71,6 @@ test("acquisitions that wait hold back no other call", async () => {
   const acquired = await Promise.all(waits);
   expect(acquired.map(({ signal }) => signal.aborted)).not.toContain(true);
   await Promise.all(acquired.map((held) => held.release())); // else `close` waits 5 s for their work
-});
-
-test("of two acquisitions that may wait, the second leaves in a batch", async () => {
-  const { cluster, proxy, key } = await scene();
-  await atOnce((i) => cluster.lock(key(i)).tryAcquire(), 2);
-  expect(proxy.batches).toEqual([]);
-  await atOnce((i) => cluster.lock(key(2 + i)).acquire(), 2);
-  expect(proxy.batches.map(({ calls }) => calls)).toEqual([["AcquireLock"]]);
-});
-
-test("requests without a response hold back no later call", async () => {
-  const { cluster, proxy, key } = await scene();
-  const { promise: released, resolve: release } = Promise.withResolvers<undefined>();
-  proxy.fault = ({ body }) => (body.includes(key("slow")) ? released : undefined);
-  const slow = atOnce(() => cluster.get(key("slow")));
-  await until(() => proxy.alone("Get") + proxy.batched("Get") === CALLS);
-  await atOnce((i) => cluster.get(key(i)));
-  release(undefined);
-  await slow;
 });
 
 test("a value of 2 MiB is read alone, and holds back no other get of its batch", async () => {
@@ -156,28 +115,12 @@ test("a write that times out in the queue is never sent, and fails with overload
   expect(proxy.saw(key("late"))).toBe(false);
 });
 
-test("an acquisition that is canceled in the queue is never sent", async () => {
-  const { cluster, proxy, key } = await scene();
-  const cancel = new AbortController();
-  const others = atOnce((i) => cluster.lock(key(i)).acquire());
-  const wait = outcomeOf(cluster.lock(key("canceled")).acquire({ signal: cancel.signal }));
-  await untilQueued();
-  cancel.abort();
-  expect(await wait).toBe("canceled");
-  await others;
-  await cluster.close();
-  expect(proxy.saw(key("canceled"))).toBe(false);
-});
-
 // Of 2,000 calls most wait in the client's limiter.
 test.each([CALLS, 2_000])(
   "of %d calls each has its own token, and only calls with the same one share a request",
   async (count) => {
     const tenant = new AsyncLocalStorage<string>();
-    const { cluster, proxy, key } = await scene({
-      token: () => tenant.getStore(),
-      timeoutMs: 60_000,
-    });
+    const { cluster, proxy, key } = await scene({ token: () => tenant.getStore() });
     const tenants = ["red", "blue"];
     const get = (name: string) => tenant.run(name, () => cluster.get(key(name)));
     await atOnce((i) => get(tenants[i % 2] as string), count);

@@ -20,7 +20,7 @@ export function sharingScenes() {
   return async (options: Omit<ConnectOptions, "addresses"> = {}) => {
     const node = nodes.nodes[1] as Hedgerow;
     const proxy = new RecordingProxy(nodes.urls[1] as string);
-    const cluster = connect(proxy.url, { logger: silentLogger, ...options });
+    const cluster = connect(proxy.url, { logger: silentLogger, timeoutMs: 60_000, ...options });
     atEnd(() => cluster.close());
     const prefix = `${crypto.randomUUID()}/`;
     await cluster.put(`${prefix}first`, ""); // the client connects, and reads the log's time

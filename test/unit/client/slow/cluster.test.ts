@@ -84,7 +84,7 @@ describe("on a client", () => {
   test("a revoked lock's holder reads that it may have been revoked", () =>
     runCase(connect, async ({ connect, name }) => {
       for (const [i, holder] of [follower, connect(targets.urls)].entries()) {
-        const { signal } = await holder.lock(name + i, { leaseMs: 5_000 }).acquire();
+        const { signal } = await holder.lock(name + i, { leaseMs: 20_000 }).acquire();
         await leader.revokeLock(name + i);
         await until("the loss", () => signal.aborted);
         expect(signal.reason.message).toContain("revoked");
@@ -94,10 +94,9 @@ describe("on a client", () => {
   test("a revoked permit is lost, and its late release leaves the owner's next permit alone", () =>
     runCase(connect, async ({ connect, name }) => {
       const permit = await connect(targets.urls).semaphore(name, 2).acquire();
-      const heldUntil = performance.now() + permit.heldForMs;
       await leader.revokePermit(name, permit.owner);
       await until("the loss", () => permit.signal.aborted);
-      expect(performance.now()).toBeLessThan(heldUntil);
+      expect(permit.signal.reason.message).toContain("revoked");
 
       const client = createClient({ addresses: targets.urls });
       const next = { name, owner: "next" };

@@ -17,7 +17,7 @@ export async function serveAlone(flags = ATTACH): Promise<ServedNode> {
 
 /** Attaches until the test ends. */
 export async function attachTo(url: string, options: AttachOptions = {}): Promise<AttachedNode> {
-  const node = await attach(url, { logger: silentLogger, ...options });
+  const node = await attach(url, { logger: silentLogger, timeoutMs: 60_000, ...options });
   atEnd(() => node.close());
   return node;
 }

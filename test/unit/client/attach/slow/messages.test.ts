@@ -85,7 +85,8 @@ test("the sender's cancellation and timeout abort the handler's signal", async (
   cancel.abort();
   await expectCode(canceled, "canceled");
   await until("its signal aborts", () => signals[0]?.aborted);
-  await node.sendToOwner("k", "", { timeoutMs: 1_000 }).catch(() => {});
+  // After a stall, a message may time out before its handler begins.
+  while (signals.length < 2) await node.sendToOwner("k", "", { timeoutMs: 1_000 }).catch(() => {});
   await until("the second signal aborts", () => signals[1]?.aborted);
 });
 

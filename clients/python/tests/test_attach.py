@@ -182,9 +182,9 @@ def test_the_senders_timeout_sets_lost_and_a_message_that_waited_for_it_is_not_h
 
     with attach(server.url, on_key=on_key) as node:
         node.send_to_owner("k", "first")
-        for data in ("slow", "too late"):
+        for data, timeout in ("slow", 10), ("too late", 2):
             with pytest.raises(hedgerow.HedgerowError):
-                node.send_to_owner("k", data, timeout=2)
+                node.send_to_owner("k", data, timeout=timeout)
         assert seen[1][1].wait(LONG)
         time.sleep(0.5)  # the timeout of a delivery counts from its arrival
         gate.set()

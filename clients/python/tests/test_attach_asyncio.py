@@ -140,10 +140,10 @@ def test_a_broadcast_reaches_each_process_and_outlasts_its_sender(server: Node) 
 
     async def main() -> None:
         async with (
-            hedgerow.attach_async(server.url, on_broadcast=on_broadcast) as node,
-            hedgerow.attach_async(server.url, on_broadcast=on_broadcast),
+            hedgerow.attach_async(server.url, on_broadcast=on_broadcast, timeout=LONG) as node,
+            hedgerow.attach_async(server.url, on_broadcast=on_broadcast, timeout=LONG),
         ):
-            await asyncio.gather(node.broadcast("x", timeout=2), return_exceptions=True)
+            await asyncio.gather(node.broadcast("x", timeout=10), return_exceptions=True)
             await eventually(lambda: ended == [b"x", b"x"])
 
     asyncio.run(main())

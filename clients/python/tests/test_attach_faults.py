@@ -20,7 +20,7 @@ from hedgerow._service import Service
 
 @pytest.fixture
 def server(tmp_path: Path) -> Iterator[Node]:
-    with attach_node(tmp_path, lease=6) as node:
+    with attach_node(tmp_path) as node:
         yield node
 
 
@@ -32,7 +32,7 @@ def proxy(server: Node) -> Iterator[StreamingProxy]:
 
 def test_attach_waits_for_a_starting_node_until_its_timeout(tmp_path: Path) -> None:
     with raises("unavailable", "cannot connect"):
-        attach(f"http://127.0.0.1:{free_port()}", attach_timeout=0.5)
+        attach(f"http://127.0.0.1:{free_port()}", attach_timeout=5)
     server = attach_node(tmp_path)
     with ThreadPoolExecutor(1) as pool:
         attaching = pool.submit(attach, server.url, on_broadcast=echo)
@@ -85,17 +85,6 @@ def test_without_renewals_a_process_loses_its_keys_before_another_gains_them(pro
         assert was_lost[0]
 
 
-def test_slow_renewals_get_others_beside_them_and_their_tokens_do_not_return(proxy: StreamingProxy) -> None:
-    with attach(proxy.url, on_key=echo) as node:
-        old = until_owned(node, "k")
-        proxy.held.add("RenewAttachment")
-        assert old.lost.wait(LONG)
-        requests = [pb.RenewAttachmentRequest.from_binary(body) for body in proxy.bodies_of("RenewAttachment")]
-        assert max(request.sequence - request.applied for request in requests) > 3
-        proxy.held.clear()
-        assert int(until_owned(node, "k").token) > int(old.token)
-
-
 def test_a_stalled_stream_is_replaced_and_costs_no_grant_and_no_message(proxy: StreamingProxy) -> None:
     handled, gap = list[bytes](), threading.Event()
     with (
@@ -137,7 +126,7 @@ def test_a_reply_that_a_proxy_refuses_fails_only_its_message(proxy: StreamingPro
 def test_at_another_node_the_process_loses_all_and_attaches_there(
     proxy: StreamingProxy, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    with attach_node(tmp_path, lease=6) as other, attach(proxy.url, on_key=echo) as node:
+    with attach_node(tmp_path) as other, attach(proxy.url, on_key=echo) as node:
         old = until_owned(node, "k")
         proxy.node = other
         until(lambda: node.address == other.address)

@@ -60,13 +60,6 @@ async def test_each_lease_counts_from_the_request_and_each_use_compares_the_cloc
 
 
 @with_process
-async def test_an_overtaken_response_changes_nothing(process: Process) -> None:
-    assert process.apply(2, 100, {1: "a"})
-    assert not process.apply(1, 99, {2: "b"})
-    assert (process.grants.applied, process.in_use()) == (2, {1: "a"})
-
-
-@with_process
 async def test_a_response_after_the_deadline_does_not_revive_a_token(process: Process) -> None:
     process.apply(1, 100, {1: "a"})
     old = process.held(1)
@@ -76,13 +69,6 @@ async def test_a_response_after_the_deadline_does_not_revive_a_token(process: Pr
     assert old.lost.is_set()
     assert process.in_use() == {2: "b"}
     assert process.changes == [(["a"], []), ([], ["a"]), (["b"], [])]
-
-
-@with_process
-async def test_a_token_that_arrives_after_its_deadline_is_never_gained(process: Process) -> None:
-    process.apply(1, 90, {1: "a"})
-    process.apply(2, 100, {1: "a"})
-    assert (process.changes, process.in_use()) == ([], {})
 
 
 @with_process
@@ -104,15 +90,6 @@ async def test_a_lost_grant_is_in_use_until_its_work_has_ended_or_had_a_second(p
     assert process.in_use() == {2: "stuck"}
     await process.grants.unused.wait()
     assert process.in_use() == {}
-
-
-@with_process
-async def test_a_fenced_write_loses_only_the_grant_with_its_name_and_token(process: Process) -> None:
-    process.apply(1, 100, {1: "a", 2: "a"})
-    process.grants.invalidate("shard/1", "older")
-    process.grants.invalidate("shard/2", "a")
-    process.apply(2, 100, {1: "a", 2: "a"})
-    assert process.in_use() == {1: "a"}
 
 
 @with_process

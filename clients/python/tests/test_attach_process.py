@@ -85,7 +85,7 @@ def on_broadcast(data, message):
     message.node.close()
 for _ in "ab":
     if os.fork() == 0:
-        with hedgerow.attach(sys.argv[1], on_broadcast=on_broadcast) as node:
+        with hedgerow.attach(sys.argv[1], on_broadcast=on_broadcast, timeout=600) as node:
             os.write(1, b"attached\\n")
             node.wait_closed()
         sys.exit()

@@ -139,12 +139,12 @@ with hedgerow.connect(sys.argv[1], timeout=600) as cluster:
     cluster.get("gevent")
     async_unsafe(lambda: None)()  # as each query of Django
     def follow():
-        with cluster.lock("gevent", lease=4):
+        with cluster.lock("gevent", lease=20):
             return "followed"
-    with cluster.lock("gevent", lease=4):
+    with cluster.lock("gevent", lease=20):
         waiter = gevent.spawn(follow)
         gevent.sleep(0.1)
-        monkey.get_original("time", "sleep")(4.5)  # as a driver in C
+        monkey.get_original("time", "sleep")(21)  # as a driver in C
     print(waiter.get())
     ticker = gevent.spawn(lambda: None)
     cluster.get("gevent")

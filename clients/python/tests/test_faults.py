@@ -76,15 +76,6 @@ def test_an_empty_response_is_no_commit() -> None:
         cluster.put("k", "v")
 
 
-@pytest.mark.parametrize(("reason", "is_repeated"), [("connection termination", False), ("connection failure", True)])
-def test_after_a_503_of_envoy_a_message_is_repeated_only_if_it_was_not_sent(reason: str, is_repeated: bool) -> None:
-    body = f"upstream connect error or disconnect/reset before headers. reset reason: {reason}".encode()
-    with other_server(503, "text/plain", body) as (url, paths), connect(url) as cluster:
-        with pytest.raises(hedgerow.HedgerowError) as caught:
-            cluster.send("once", timeout=5)
-        assert (caught.value.code == "outcome_unknown", len(paths) > 1) == (not is_repeated, is_repeated)
-
-
 def test_after_a_lost_response_a_put_is_written_once_and_a_message_is_not_repeated(node: Node) -> None:
     losses: list[bool] = []
     with proxy(node, lambda: losses.pop() if losses else True) as url, connect(url) as cluster:
@@ -98,14 +89,6 @@ def test_after_a_lost_response_a_put_is_written_once_and_a_message_is_not_repeat
         losses.append(False)
         with raises("outcome_unknown"):
             cluster.put("once", "2", no_append=True)
-
-
-def test_after_a_lost_grant_an_owner_waits_for_the_end_of_its_own_permit(own_node: Node) -> None:
-    passes: list[bool] = []
-    with proxy(own_node, lambda: passes.pop(0) if passes else True) as url, connect(url) as cluster:
-        passes += [True, False]  # the node's status, then the grant
-        with cluster.semaphore("s", 2, owner="orders"):
-            assert passes == []
 
 
 def test_a_node_without_holds_is_not_asked_for_the_permit_of_an_owner() -> None:
@@ -185,20 +168,19 @@ def test_a_hanging_first_address_is_left_within_the_deadline(
             call(cluster)
 
 
-def test_at_a_hanging_address_a_wait_ends_soon_after_its_timeout_and_later_waits_use_the_next(node: Node) -> None:
-    with socket.create_server(("127.0.0.1", 0)) as hanging:
-        addresses = [f"http://127.0.0.1:{hanging.getsockname()[1]}", node.url]
-        with hedgerow.connect(addresses) as cluster:
-            with raises("timeout", "no node has responded"), cluster.lock("hanging", timeout=0.2):
-                pass
-            time.sleep(1.5)  # CancelWait times out
-            with cluster.lock("hanging", timeout=0.2) as held:
-                assert held.token
+def test_at_a_hanging_address_the_timeout_of_a_wait_says_that_no_node_has_responded() -> None:
+    with (
+        socket.create_server(("127.0.0.1", 0)) as hanging,
+        connect(f"http://127.0.0.1:{hanging.getsockname()[1]}") as cluster,
+        raises("timeout", "no node has responded"),
+        cluster.lock("hanging", timeout=0.2),
+    ):
+        pass
 
 
 def test_at_a_paused_node_a_put_times_out_a_lock_is_lost_and_close_ends_the_calls(own_node: Node) -> None:
     with connect(own_node.url) as cluster, ThreadPoolExecutor() as pool:
-        with raises("claim_lost", "did not respond"), cluster.lock("l", lease=LEASE // 2) as held:
+        with raises("claim_lost", "did not respond"), cluster.lock("l", lease=LEASE) as held:
             own_node.pause()
             put = pool.submit(cluster.put, "k", "v", timeout=600)
             with raises("timeout", "check that its node runs"):

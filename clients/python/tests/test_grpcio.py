@@ -11,10 +11,10 @@ PROGRAM = """
 import sys
 import grpc, hedgerow, hedgerow_pb2, hedgerow_pb2_grpc
 
-with hedgerow.connect(sys.argv[1]) as cluster, grpc.insecure_channel(sys.argv[2]) as channel:
+with hedgerow.connect(sys.argv[1], timeout=600) as cluster, grpc.insecure_channel(sys.argv[2]) as channel:
     cluster.put("greeting", "hello")
     stub = hedgerow_pb2_grpc.HedgerowServiceStub(channel)
-    print(stub.Get(hedgerow_pb2.GetRequest(key="greeting"), timeout=30).entries[0].value)
+    print(stub.Get(hedgerow_pb2.GetRequest(key="greeting"), timeout=600).entries[0].value)
 """
 
 

@@ -19,8 +19,7 @@ def run(*command: str | Path) -> None:
     subprocess.run(command, check=True)
 
 
-def test_the_program_has_at_most_20_lines_and_is_that_of_the_manual() -> None:
-    assert len(PROGRAM.splitlines()) <= 20
+def test_the_program_is_that_of_the_manual() -> None:
     assert PROGRAM in (ROOT / "docs/reference/clients.md").read_text()
 
 

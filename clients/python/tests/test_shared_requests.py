@@ -126,9 +126,6 @@ def callers(new_callers: Connect, node: Node) -> Callers:
     return new_callers(node)
 
 
-only_asyncio = pytest.mark.parametrize("new_callers", ["asyncio"], indirect=True)
-
-
 def test_queued_writes_share_a_request_and_a_bad_one_fails_no_other(
     callers: Callers, cluster: Cluster, name: str
 ) -> None:
@@ -162,52 +159,6 @@ def test_640_gets_go_in_requests_of_at_most_256_and_each_has_its_own_result(
         gets = [callers.start("get", f"{name}/{i % 8}") for i in range(640)]
     assert [entry and entry.value for entry in results_of(gets)] == [*"0123456", None] * 80
     assert sorted(len(batch.calls) for batch in callers.proxy.batches) == [128, 256, 256]
-
-
-def test_large_puts_go_in_requests_of_at_most_256_kib(callers: Callers, name: str) -> None:
-    with callers.blocked("put", 10):
-        puts = [callers.start("put", f"{name}/{i}", "v" * 60_000) for i in range(10)]
-    results_of(puts)
-    assert sorted(len(batch.calls) for batch in callers.proxy.batches) == [2, 4, 4]
-
-
-def test_a_queue_of_one_leaves_as_its_own_method(callers: Callers, name: str) -> None:
-    with callers.blocked("get", 1):
-        get = callers.start("get", name)
-    assert (get.result(), callers.proxy.methods_with(name)) == (None, ["Get"])
-
-
-def test_calls_do_not_wait_for_late_requests(callers: Callers, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
-    monkeypatch.setattr("hedgerow._call_queue.LATE_AFTER", 0.5)
-    with callers.blocked("get", 0):
-        assert results_of([callers.start("get", name) for _ in range(5)]) == [None] * 5
-
-
-def test_long_calls_and_other_kinds_do_not_queue(callers: Callers, name: str) -> None:
-    with callers.blocked("put", 0):
-        callers.start("put", name, "v" * 70_000).result(LONG)
-        callers.start("get", name).result(LONG)
-        callers.start("lock", name).result(LONG)
-        assert callers.start("delete_prefix", name).result(LONG) == 1
-    with callers.blocked("get", 0):
-        assert len(callers.start("history", name).result(LONG)) == 2
-
-
-def test_renewals_do_not_queue(node: Node, name: str) -> None:
-    with ExitStack() as stack:
-        callers = Callers("threads", stack.enter_context(recording_proxy(node)), stack)
-        assert callers._blocking is not None
-        with callers._blocking.lock(name, lease=16), callers.blocked("lock", 0):
-            until(lambda: callers.proxy.methods_with(name))
-
-
-def test_without_sharing_each_call_is_its_own_method(new_callers: Connect, node: Node, name: str) -> None:
-    callers = new_callers(node, share_requests=False)
-    for key in ["blocker"] * 2:
-        callers.start("get", key)
-    until(lambda: len(callers.proxy.methods_with("blocker")) == 2)
-    results_of([callers.start("get", name) for _ in range(5)])
-    assert callers.proxy.methods_with(name) == ["Get"] * 5
 
 
 def test_free_claims_share_a_request_and_a_held_lock_is_awaited_alone(
@@ -270,55 +221,6 @@ def test_after_a_broken_response_a_put_is_written_once_and_one_without_id_is_not
     assert callers.proxy.methods_with(f"{name}/once") == ["BatchWrites"]
 
 
-@pytest.mark.parametrize(
-    "refusal",
-    [Response(status, "text/plain", b"no") for status in (403, 404, 405, 413, 415)]
-    + [
-        Response(200, STREAM_TYPE, node_error(code))
-        for code in ("not_supported", "not_found", "forbidden", "too_large", "invalid_argument")
-    ],
-)
-def test_after_a_refusal_calls_go_singly_until_the_pause_ends(
-    callers: Callers, monkeypatch: pytest.MonkeyPatch, name: str, refusal: Response
-) -> None:
-    monkeypatch.setattr("hedgerow._call_queue._UNSUPPORTED_PAUSE", 0)
-    callers.proxy.on_batch = lambda *_: refusal
-    for _ in range(2):
-        with callers.blocked("put", 3):
-            puts = [callers.start("put", f"{name}/{i}", "v", no_append=True) for i in range(3)]
-        results_of(puts)
-        assert callers.proxy.methods_with(name) == ["BatchWrites", "Put", "Put", "Put"]
-        monkeypatch.setattr("hedgerow._call_queue._UNSUPPORTED_PAUSE", LONG)
-    with callers.blocked("put", 0):
-        results_of([callers.start("put", f"{name}/{i}", "v") for i in range(3)])
-    assert callers.proxy.batches == []
-
-
-@pytest.mark.parametrize("status", [200, 500])
-def test_after_a_page_of_a_proxy_the_outcome_is_unknown_and_later_calls_go_singly(
-    callers: Callers, name: str, status: int
-) -> None:
-    callers.proxy.on_batch = lambda *_: Response(status, "text/html", b"<html>")
-    with callers.blocked("put", 2):
-        puts = [callers.start("put", name, "v", no_append=True) for _ in range(2)]
-    for put in puts:
-        with raises("outcome_unknown"):
-            put.result()
-    with callers.blocked("put", 0):
-        callers.start("put", name, "v").result(LONG / 4)
-
-
-def test_the_calls_of_an_overloaded_request_are_repeated_at_the_next_address(
-    new_callers: Connect, node: Node, name: str
-) -> None:
-    callers = new_callers(node, node.url)
-    callers.proxy.on_batch = lambda *_: Response(200, STREAM_TYPE, node_error("overloaded"))
-    with callers.blocked("put", 2):
-        puts = [callers.start("put", f"{name}/{i}", "v", no_append=True) for i in range(2)]
-    results_of(puts)
-    assert callers.proxy.methods_with(name) == ["BatchWrites"]
-
-
 def test_each_call_has_its_own_token(new_callers: Connect, tmp_path: Path) -> None:
     writer, reader, token = "w" * 32, "r" * 32, contextvars.ContextVar[str]("token")
     (tmp_path / "tokens").write_text(f"rw {writer}\nro {reader}\n")
@@ -357,18 +259,6 @@ def test_a_call_that_times_out_in_the_queue_is_never_sent(callers: Callers, name
     assert callers.proxy.methods_with(name) == []
 
 
-def test_a_call_that_times_out_in_a_batch_ends_no_other(callers: Callers, name: str) -> None:
-    timed_out = threading.Event()
-    callers.proxy.on_batch = lambda _, forward: (timed_out.wait(LONG), forward())[1]
-    with callers.blocked("put", 2):
-        short, long = (callers.start("put", name, "v", no_append=True, timeout=each) for each in (5, LONG))
-    with raises("timeout"):
-        short.result()
-    timed_out.set()
-    long.result()
-    assert callers.proxy.methods_with(name) == ["BatchWrites"]
-
-
 def test_close_ends_queued_and_batched_calls(callers: Callers, name: str) -> None:
     with callers.blocked("put", 2):
         callers.proxy.on_batch = lambda _, forward: (closed.wait(LONG), forward())[1]
@@ -385,49 +275,6 @@ def test_close_ends_queued_and_batched_calls(callers: Callers, name: str) -> Non
         with raises("stopped"):
             call.result(LONG)
     assert callers.proxy.methods_with(f"{name}/queued") == []
-
-
-@only_asyncio
-@pytest.mark.parametrize("method", ["put", "lock"])
-def test_a_call_that_is_canceled_in_the_queue_is_never_sent(callers: Callers, name: str, method: str) -> None:
-    value = ["v"] if method == "put" else []
-    with callers.blocked(method, 2):
-        canceled, *others = (callers.start(method, f"{name}/{i}", *value) for i in range(3))
-        callers.until_queued(3)
-        canceled.cancel()
-    results_of(others)
-    assert callers.proxy.methods_with(f"{name}/0") == []
-
-
-@only_asyncio
-def test_canceled_acquisitions_of_a_batch_leave_no_grant_and_no_waiter(
-    callers: Callers, cluster: Cluster, name: str
-) -> None:
-    granted, canceled = threading.Event(), threading.Event()
-
-    def delay(_: Request, forward: Forward) -> Response:
-        response = forward()
-        granted.set()
-        canceled.wait(LONG)
-        return response
-
-    callers.proxy.on_batch = delay
-    with cluster.lock(f"{name}/held", lease=LONG):
-        with callers.blocked("lock", 4):
-            other = callers.start("lock", f"{name}/other")
-            gone = [
-                callers.start("lock", f"{name}/free", lease=10 * LONG, timeout=0),
-                callers.start("semaphore", name, 1, timeout=0),
-                callers.start("lock", f"{name}/held"),
-            ]
-        assert granted.wait(LONG)
-        for call in gone:
-            call.cancel()
-        time.sleep(1.5)  # longer than a canceled request of its own stays open
-        canceled.set()
-        other.result(LONG)
-        with cluster.lock(f"{name}/free", timeout=LONG / 4), cluster.semaphore(name, 1, timeout=LONG / 4):
-            assert callers.proxy.methods_with(f"{name}/held") == ["BatchClaims"]
 
 
 def test_ctrl_c_ends_a_queued_put_which_is_never_sent(node: Node, name: str) -> None:

@@ -63,7 +63,8 @@ def test_of_many_idle_threads_only_one_reads_the_clock(clock: Clock) -> None:
     threads = [start_waiting(lease, Signal()) for _ in range(50)]
     clock.wait_for_single_reader()
     clock.readers.clear()
-    time.sleep(1.5)
+    while len(clock.readers) < 15:
+        time.sleep(POLL_INTERVAL)
     assert len(set(clock.readers)) == 1
     clock.time = 10
     assert have_ended(threads)

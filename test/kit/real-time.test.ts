@@ -1,15 +1,14 @@
 // Controls: the repetition of inconclusive runs hides no violation.
-import { describe, expect, mock, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, mock, spyOn, test } from "bun:test";
 import { atEnd } from "./at-end.ts";
 import {
   allConclusive,
   conclusively,
-  expectWithin,
   Inconclusive,
   MAX_RUNS,
+  missedBoundError,
   realTimeTests,
   Stopwatch,
-  unlessStalled,
   untilConclusive,
 } from "./real-time.ts";
 
@@ -18,14 +17,12 @@ const stall = async (): Promise<void> => {
   throw new Inconclusive("a control");
 };
 
-function outcomeOf(check: () => void): string {
-  try {
-    check();
-    return "met";
-  } catch (error) {
-    return error instanceof Inconclusive ? "inconclusive" : "violated";
-  }
-}
+// The summary of a run must not count the repetitions of these controls.
+let stderr: Disposable | undefined;
+beforeAll(() => {
+  stderr = spyOn(process.stderr, "write").mockReturnValue(true);
+});
+afterAll(() => stderr?.[Symbol.dispose]());
 
 describe("untilConclusive", () => {
   test("an attempt finds a violation: the test fails, although the next attempt would pass", async () => {
@@ -89,21 +86,39 @@ describe("realTimeTests", () => {
 });
 
 test.each([
-  [999, 0, "met"],
-  [1_500, 600, "inconclusive"],
-  [1_500, 400, "violated"],
-])("%i ms with a stall of %i ms: a bound of 1 s is %s", (ms, stalledMs, outcome) => {
-  expect(outcomeOf(() => expectWithin("it", { ms, stalledMs }, 1_000))).toBe(outcome);
+  [999, 0, undefined],
+  [1_500, 600, Inconclusive],
+  [1_500, 400, Error],
+])("%i ms with a stall of %i ms give the right error for a bound of 1 s", (ms, stalledMs, kind) => {
+  expect<unknown>(missedBoundError("it", { ms, stalledMs }, 1_000)?.constructor).toBe(kind);
 });
 
-test("a failed check of progress is inconclusive only after a long stall", () => {
-  const after = (stalledMs: number) =>
-    outcomeOf(() => unlessStalled({ ms: 5_000, stalledMs }, 500, violate));
-  expect([after(499), after(500)]).toEqual(["violated", "inconclusive"]);
-});
+test.each([
+  ["1", "Error Error Inconclusive"],
+  ["0", "passed passed passed"],
+])(
+  "TEST_TIMED=%s: a missed bound, and failed progress after a short and a long stall, give %s",
+  async (timed, outcomes) => {
+    const program = `import { expectWithin, unlessStalled } from "${import.meta.dir}/real-time.ts";
+    const after = (stalledMs) => () => unlessStalled({ ms: 5000, stalledMs }, 500, () => { throw new Error(); });
+    const outcomeOf = (check) => { try { check(); return "passed"; } catch (error) { return error.constructor.name; } };
+    const missed = () => expectWithin("it", { ms: 1500, stalledMs: 0 }, 1000);
+    console.log([missed, after(499), after(500)].map(outcomeOf).join(" "));`;
+    const output = await Bun.$`${process.execPath} -e ${program}`
+      .env({ ...process.env, TEST_TIMED: timed })
+      .text();
+    expect(output).toBe(`${outcomes}\n`);
+  },
+);
 
-test("a process that does not run measures a stall", () => {
-  const stopwatch = new Stopwatch();
-  Bun.sleepSync(300);
-  expect(stopwatch.read().stalledMs).toBeGreaterThanOrEqual(199);
-});
+test.skipIf(process.platform !== "linux")(
+  "a test that blocks its own process measures no stall beyond the machine's steal time",
+  async () => {
+    const stealMs = async () => Number((await Bun.file("/proc/stat").text()).split(/ +/)[8]) * 10;
+    const before = await stealMs();
+    const stopwatch = new Stopwatch();
+    Bun.sleepSync(300);
+    const { stalledMs } = stopwatch.read();
+    expect(stalledMs).toBeLessThanOrEqual((await stealMs()) - before + 20); // each counter is rounded to 10 ms
+  },
+);

@@ -60,7 +60,7 @@ export function missedBoundError(what: string, duration: Duration, boundMs: numb
 
 /** In a timed run, throws if the duration reaches the bound. */
 export function expectWithin(what: string, duration: Duration, boundMs: number): void {
-  const error = judgesTime() ? missedBoundError(what, duration, boundMs) : null;
+  const error = TIMED ? missedBoundError(what, duration, boundMs) : null;
   if (error !== null) throw error;
 }
 
@@ -79,7 +79,7 @@ export function unlessStalled(
   toleratedMs: number,
   check: () => void,
 ): void {
-  if (!judgesTime()) return;
+  if (!TIMED) return;
   try {
     check();
   } catch (cause) {
@@ -90,11 +90,7 @@ export function unlessStalled(
 
 /** Declares tests whose whole subject is real time. They exist only in a timed run. */
 export function describeTimed(name: string, tests: () => void): void {
-  if (judgesTime()) describe(name, tests);
-}
-
-function judgesTime(): boolean {
-  return TIMED;
+  if (TIMED) describe(name, tests);
 }
 
 /** Prints the line by which the gate and the long run count inconclusive runs. */

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "./bun.ts";
 import { type Generator, GENERATORS, missingProgram } from "./generators.ts";
+import { TEST_TIMEOUT } from "./runner/part.ts";
 
 const bin = (name: string) => join(root, "node_modules/.bin", name);
 const PYTHON_TOOL = [process.execPath, "scripts/python.ts"];
@@ -50,15 +51,34 @@ async function checkGenerated(language: string, generator: Generator): Promise<O
 async function checkPython(): Promise<Outcome> {
   const programs = [
     ...new Bun.Glob(
-      "{bench/contenders,examples/*,test/interop/attach-trial,test/interop/client-trial,test/interop/test-nodes,test/interop/update-trial}/*.py",
+      "{bench/contenders,examples/*,test/client-rules/runners,test/interop/attach-trial,test/interop/client-trial,test/interop/test-nodes,test/interop/update-trial}/*.py",
     ).scanSync(root),
   ];
   const paths = ["src", "tests", ...programs.map((path) => join(root, path))];
-  const outcomes = [
+  return combine([
     await run([...PYTHON_TOOL, "ruff", "format", "--diff", ...paths]),
     await run([...PYTHON_TOOL, "ruff", "check", ...paths]),
     await run([...PYTHON_TOOL, "mypy", ...paths]),
-  ];
+  ]);
+}
+
+/** Checks the format of all Go code, and lints the client and the benchmarks' programs. */
+async function checkGo(): Promise<Outcome> {
+  if (Bun.which("go") === null) return { ok: false, output: "go is missing: install Go\n" };
+  const { output: unformatted } = await run(["gofmt", "-d", "bench", "clients/go", "test"]);
+  const outcomes = [{ ok: unformatted === "", output: unformatted }];
+  for (const module of ["clients/go", "bench/contenders/on-go"]) {
+    const go = (...words: string[]) => run(["go", "-C", module, ...words]);
+    outcomes.push(await go("vet", "-tags", "rules", "./..."));
+    outcomes.push(
+      await go("run", "honnef.co/go/tools/cmd/staticcheck@v0.8.2", "-tags", "rules", "./..."),
+    );
+    outcomes.push(await go("mod", "tidy", "-diff"));
+  }
+  return combine(outcomes);
+}
+
+function combine(outcomes: readonly Outcome[]): Outcome {
   return {
     ok: outcomes.every(({ ok }) => ok),
     output: outcomes.map(({ output }) => output).join(""),
@@ -78,8 +98,9 @@ const STEPS: Readonly<Record<string, () => Promise<Outcome>>> = {
     ]),
   ),
   python: checkPython,
+  go: checkGo,
   // Import directions, banned globals, exact dependency versions.
-  house: () => run([process.execPath, "test", "--timeout", "30000", "test/repo/house"]),
+  house: () => run([process.execPath, "test", ...TEST_TIMEOUT, "test/repo/house"]),
   tests: () => run([process.execPath, "run", "test"]),
 };
 

@@ -15,13 +15,3 @@ export function run(command: readonly string[]): void {
 export function runBun(words: readonly string[]): void {
   run([process.execPath, ...words]);
 }
-
-/** The test files that match a wanted pattern and no unwanted one, as arguments of `bun test`. */
-export function findTests(wanted: readonly string[], unwanted: readonly string[] = []): string[] {
-  const matches = (patterns: readonly string[], path: string) =>
-    patterns.some((pattern) => new Bun.Glob(pattern).match(path));
-  const all = [...new Bun.Glob("test/**/*.test.ts").scanSync(root)].sort();
-  return all
-    .filter((path) => matches(wanted, path) && !matches(unwanted, path))
-    .map((path) => `./${path}`);
-}

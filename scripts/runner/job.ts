@@ -1,0 +1,152 @@
+// Runs commands in lanes, and reads the results of tests from their output.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { constants } from "node:os";
+import { join } from "node:path";
+import { root } from "../bun.ts";
+
+export type Environment = Readonly<Record<string, string>>;
+
+export interface Job {
+  readonly name: string;
+  readonly command: readonly string[];
+  /** Variables in addition to those of this process. */
+  readonly env?: Environment;
+  /** Whether the command prints the summary of `bun test`. Any other command counts as one test. */
+  readonly hasTests?: boolean;
+}
+
+export interface Result {
+  readonly name: string;
+  readonly passed: number;
+  /** Failed and skipped tests. A job that fails without a failed test counts as one. */
+  readonly failed: number;
+  /** Runs that a test has repeated, since they showed neither its promise nor a violation. */
+  readonly inconclusive: number;
+  readonly seconds: number;
+  /** Path of the job's output. */
+  readonly log: string;
+}
+
+/** Ends a job that hangs. No job takes half as long, even on a busy machine. */
+const JOB_LIMIT_MS = 25 * 60_000;
+/** Lines of `bun test` for a test that failed or did not run. */
+const NOT_PASSED = /^\((fail|skip|todo)\) .*/gm;
+const MAX_SHOWN_LINES = 300;
+
+/** Process groups of the running jobs. */
+const groups = new Set<number>();
+
+function signalGroup(group: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(-group, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+  }
+}
+
+/** At Ctrl-C or a similar signal, kills the running jobs, calls `beforeExit`, and exits. */
+export function exitOnInterruption(beforeExit: () => void): void {
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+    process.on(signal, () => {
+      for (const group of groups) signalGroup(group, "SIGKILL");
+      beforeExit();
+      process.exit(128 + constants.signals[signal]);
+    });
+  }
+}
+
+/** Runs the job with its output in a file of `logs`, and prints one line about it. Kills what it leaves running. */
+export async function runJob(job: Job, logs: string): Promise<Result> {
+  mkdirSync(logs, { recursive: true });
+  const log = join(logs, `${job.name.replace(/[^\w.]+/g, "-")}.log`);
+  const startedAt = performance.now();
+  const exitCode = await runInGroup(job, log);
+  const seconds = Math.round((performance.now() - startedAt) / 1_000);
+  const result = { name: job.name, seconds, log, ...count(job, exitCode, readLog(log)) };
+  console.log(
+    `${result.failed === 0 ? "ok    " : "FAILED"} ${`${seconds} s`.padStart(6)}  ${job.name}`,
+  );
+  return result;
+}
+
+/** Returns the exit code, or null if a signal ended the command. */
+async function runInGroup({ command, env }: Job, log: string): Promise<number | null> {
+  const output = openSync(log, "w");
+  // The shell reports a missing program in the log.
+  const child = spawn("sh", ["-c", 'exec "$@"', "sh", ...command], {
+    cwd: root,
+    env: { ...process.env, NO_COLOR: "1", ...env },
+    stdio: ["ignore", output, output],
+    detached: true,
+  });
+  closeSync(output);
+  const group = child.pid as number;
+  groups.add(group);
+  const limit = setTimeout(() => signalGroup(group, "SIGKILL"), JOB_LIMIT_MS);
+  const [exitCode] = await once(child, "exit");
+  clearTimeout(limit);
+  signalGroup(group, "SIGKILL");
+  groups.delete(group);
+  return exitCode;
+}
+
+function readLog(log: string): string {
+  return Bun.stripANSI(readFileSync(log, "utf8"));
+}
+
+function count(
+  { hasTests = false }: Job,
+  exitCode: number | null,
+  output: string,
+): Pick<Result, "passed" | "failed" | "inconclusive"> {
+  const inconclusive = output.match(/^inconclusive: /gm)?.length ?? 0;
+  if (!hasTests)
+    return { passed: Number(exitCode === 0), failed: Number(exitCode !== 0), inconclusive };
+  // A test may print another run's summary before this one's.
+  const summary = [...output.matchAll(/^ *\d+ pass\n(?:.*\n)*?Ran \d+ test/gm)].at(-1)?.[0] ?? "";
+  const total = (kinds: string) =>
+    [...summary.matchAll(new RegExp(`^ *(\\d+) (${kinds})$`, "gm"))].reduce(
+      (sum, [, number]) => sum + Number(number),
+      0,
+    );
+  const [passed, failed] = [total("pass"), total("fail|errors?|skip|todo")];
+  const isComplete = exitCode === 0 && passed > 0;
+  return { passed, failed: Math.max(failed, isComplete ? 0 : 1), inconclusive };
+}
+
+/** Calls `run` for each item in the given order, with at most `lanes` calls at a time. */
+export async function inLanes<T, R>(
+  lanes: number,
+  items: readonly T[],
+  run: (item: T) => Promise<R>,
+): Promise<R[]> {
+  const results: R[] = [];
+  const queue = items.entries();
+  const runLane = async () => {
+    for (const [i, item] of queue) results[i] = await run(item);
+  };
+  await Promise.all(Array.from({ length: lanes }, runLane));
+  return results;
+}
+
+/** The end of a job's output, without the tests that passed. */
+export function failureOutput({ name, log }: Result): string {
+  const lines = readLog(log).split("\n");
+  const shown = lines.filter((line) => !/^(\(pass\) |test\/\S+:$|$)/.test(line));
+  return [`== ${name}: ${log}`, ...shown.slice(-MAX_SHOWN_LINES)].join("\n");
+}
+
+/** One line for each test that failed or was skipped, or else one for the job. */
+export function failureLines({ name, log }: Result): string[] {
+  const tests = new Set(readLog(log).match(NOT_PASSED));
+  return tests.size === 0 ? [`${name} failed`] : [...tests].map((line) => `${name}: ${line}`);
+}
+
+export function sumOf(
+  results: readonly Result[],
+  field: "passed" | "failed" | "inconclusive" | "seconds",
+): number {
+  return results.reduce((sum, result) => sum + result[field], 0);
+}

@@ -1,0 +1,132 @@
+// Runs parts of the long run, and remembers each job's result for the present code.
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import {
+  failureLines,
+  failureOutput,
+  inLanes,
+  type Job,
+  type Result,
+  runJob,
+  sumOf,
+} from "./job.ts";
+import { jobsOf, type Part } from "./part.ts";
+import { installTools } from "./tools.ts";
+
+interface SeededResult extends Result {
+  readonly seed: number;
+}
+
+interface PartProgress {
+  /** Time that the part has run, up to its last result. */
+  seconds: number;
+  results: SeededResult[];
+}
+
+export interface LongRunOptions {
+  readonly parts: Readonly<Record<string, Part>>;
+  /** The files that the parts select from. */
+  readonly testFiles: readonly string[];
+  /** Folder for the results and logs of one version of the code. */
+  readonly folder: string;
+  /** TEST_SEED of the jobs that run now. */
+  readonly seed: number;
+}
+
+export class LongRun {
+  readonly #progress: Record<string, PartProgress>;
+  readonly #progressFile: string;
+
+  constructor(private readonly options: LongRunOptions) {
+    mkdirSync(options.folder, { recursive: true });
+    this.#progressFile = join(options.folder, "progress.json");
+    this.#progress = existsSync(this.#progressFile)
+      ? JSON.parse(readFileSync(this.#progressFile, "utf8"))
+      : {};
+  }
+
+  /** Runs the part's jobs that have no result yet. A job that has failed does not run again. */
+  async continuePart(name: string): Promise<void> {
+    const jobs = this.#pendingJobs(name);
+    if (jobs.length === 0) return;
+    const { needs, lanes } = this.#part(name);
+    const { folder, seed } = this.options;
+    const logs = join(folder, name);
+    console.log(`== ${name}, with the seed ${seed}`);
+    const [startedAt, progress] = [performance.now(), this.#progressOf(name)];
+    const secondsBefore = progress.seconds;
+
+    const failedInstallations = await installTools(needs, logs);
+    for (const failed of failedInstallations) console.log(failureOutput(failed));
+    if (failedInstallations.length > 0) return;
+
+    await inLanes(lanes, jobs, async (job) => {
+      const result = await runJob(job, logs);
+      if (result.failed > 0) console.log(failureOutput(result));
+      progress.results.push({ ...result, seed });
+      progress.seconds = secondsBefore + (performance.now() - startedAt) / 1_000;
+      this.#save();
+    });
+  }
+
+  forgetPart(name: string): void {
+    delete this.#progress[name];
+    this.#save();
+    rmSync(join(this.options.folder, name), { recursive: true, force: true });
+  }
+
+  hasPassed(name: string): boolean {
+    return this.#failures(name).length === 0 && this.#pendingJobs(name).length === 0;
+  }
+
+  /** The failed tests with the commands that replay them, and then the state of all parts. */
+  summary(): string {
+    const names = Object.keys(this.options.parts);
+    const failed = names.filter((name) => this.#failures(name).length > 0);
+    const pending = names.filter((name) => this.#pendingJobs(name).length > 0);
+    const withMinutes = (name: string) =>
+      `${name} (${(this.#progressOf(name).seconds / 60).toFixed(1)} min)`;
+    const results = names.flatMap((name) => this.#progressOf(name).results);
+    const list = (words: readonly string[]) => words.join(", ") || "none";
+    return [
+      ...failed.flatMap((name) => this.#describeFailures(name)),
+      `passed: ${list(names.filter((name) => this.hasPassed(name)).map(withMinutes))}`,
+      `failed: ${list(failed.map(withMinutes))}`,
+      `still to run: ${list(pending)}`,
+      `${sumOf(results, "passed")} tests passed, ${sumOf(results, "failed")} failed, ${sumOf(results, "inconclusive")} runs were inconclusive`,
+    ].join("\n");
+  }
+
+  #describeFailures(name: string): string[] {
+    return this.#failures(name).flatMap((result) => [
+      ...failureLines(result),
+      `  output: ${result.log}`,
+      `  replay: bun run accept ${name} --seed ${result.seed} --only '${result.name}'`,
+    ]);
+  }
+
+  #part(name: string): Part {
+    return this.options.parts[name] as Part;
+  }
+
+  #progressOf(name: string): PartProgress {
+    this.#progress[name] ??= { seconds: 0, results: [] };
+    return this.#progress[name];
+  }
+
+  #failures(name: string): SeededResult[] {
+    return this.#progressOf(name).results.filter(({ failed }) => failed > 0);
+  }
+
+  #pendingJobs(name: string): Job[] {
+    const finished = new Set(this.#progressOf(name).results.map((result) => result.name));
+    const jobs = jobsOf(this.#part(name), this.options.seed, this.options.testFiles);
+    return jobs.filter((job) => !finished.has(job.name));
+  }
+
+  /** Replaces the file in one step, since the run may be killed at any moment. */
+  #save(): void {
+    writeFileSync(`${this.#progressFile}.new`, JSON.stringify(this.#progress, null, 2));
+    renameSync(`${this.#progressFile}.new`, this.#progressFile);
+  }
+}

@@ -1,0 +1,75 @@
+// Turns a part of test/plan.ts into jobs.
+import { root } from "../bun.ts";
+import type { Environment, Job } from "./job.ts";
+import { toolEnvironment, type ToolName } from "./tools.ts";
+
+export interface Part {
+  /**
+   * Patterns of test files, in the order of their starts: put the longest first. Each file gets a process of its own. The
+   * files of a pattern that ends in `/` share one, and with it their modules and their PostgreSQL server.
+   */
+  readonly files: readonly string[];
+  /** Patterns of files that the part leaves to another. */
+  readonly except?: readonly string[];
+  /** Number of processes that run at the same time. */
+  readonly lanes: number;
+  readonly needs: readonly ToolName[];
+  /** Whether the tests run in their full length: `LONG` of test/kit/long.ts. */
+  readonly isLong?: boolean;
+  /** Whether the tests judge time: `TIMED` of test/kit/real-time.ts. Such a part has one lane. */
+  readonly isTimed?: boolean;
+}
+
+/** Timeout of a test that sets none. It only ends a test that hangs. */
+export const TEST_TIMEOUT = ["--timeout", "120000"];
+
+/** Whether a pattern of `Part.files` selects the file. */
+export function matchesAny(patterns: readonly string[], file: string): boolean {
+  return patterns.some((pattern) => new Bun.Glob(pattern.replace(/\/$/, "/**")).match(file));
+}
+
+/** The paths of all test files, from the repository's root. */
+export function allTestFiles(): string[] {
+  return [...new Bun.Glob("test/**/*.test.ts").scanSync(root)].sort();
+}
+
+/** The part's files, by the name of the job that runs them. A file belongs to the first pattern that selects it. */
+function filesByJob({ files, except = [] }: Part, all: readonly string[]): Map<string, string[]> {
+  const left = new Set(all.filter((file) => !matchesAny(except, file)));
+  const jobs = new Map<string, string[]>();
+  for (const pattern of files) {
+    const selected = [...left].filter((file) => matchesAny([pattern], file));
+    if (selected.length === 0)
+      throw new Error(`${pattern} selects no test file: correct test/plan.ts`);
+    if (pattern.endsWith("/")) jobs.set(pattern, selected);
+    else for (const file of selected) jobs.set(file, [file]);
+    for (const file of selected) left.delete(file);
+  }
+  return jobs;
+}
+
+export function filesOf(part: Part, all: readonly string[] = allTestFiles()): string[] {
+  return [...filesByJob(part, all).values()].flat();
+}
+
+/** The variables that choose the form of the tests. All are set, since those of the caller's shell must not count. */
+export function formOf(
+  { isLong, isTimed }: Pick<Part, "isLong" | "isTimed">,
+  seed: number,
+): Environment {
+  return {
+    HEDGEROW_LONG: isLong ? "1" : "0",
+    TEST_TIMED: isTimed ? "1" : "0",
+    TEST_SEED: `${seed}`,
+  };
+}
+
+export function jobsOf(part: Part, seed: number, all: readonly string[] = allTestFiles()): Job[] {
+  const env = { ...toolEnvironment(part.needs), ...formOf(part, seed) };
+  return [...filesByJob(part, all)].map(([name, files]) => ({
+    name,
+    command: [process.execPath, "test", ...TEST_TIMEOUT, ...files.map((file) => `./${file}`)],
+    env,
+    hasTests: true,
+  }));
+}

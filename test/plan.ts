@@ -1,0 +1,297 @@
+// Which tests run where. A new test file is in the gate, unless LONG_RUN_ONLY selects it.
+import { allTestFiles, matchesAny, type Part } from "../scripts/runner/part.ts";
+import type { ToolName } from "../scripts/runner/tools.ts";
+
+/** The test files with these names in a folder of test/, in this order. */
+function inFolder(folder: string, ...names: string[]): string[] {
+  return names.map((name) => `test/${folder}/${name}.test.ts`);
+}
+
+/** Tests that need a server, the binary or the git history, or take long. All others are quick. */
+const NOT_QUICK = [
+  "test/**/{emulator,long,postgres,slow}/",
+  "test/{client-rules,fuzz,interop,process,release}/",
+  "test/repo/{docs,package}/",
+];
+
+/** The files of `bun run test`. */
+export function quickFiles(): string[] {
+  return allTestFiles().filter((file) => !matchesAny(NOT_QUICK, file));
+}
+
+/** Without these, some quick tests are skipped. */
+export const QUICK_NEEDS: readonly ToolName[] = [
+  "curl",
+  "kubectl",
+  "openssl",
+  "pgrep",
+  "prometheus",
+  "unshare",
+];
+const CLUSTER_NEEDS: readonly ToolName[] = [
+  ...QUICK_NEEDS,
+  "binaries",
+  "ip",
+  "nft",
+  "pgbouncer",
+  "postgres15",
+];
+const CLIENT_NEEDS: readonly ToolName[] = ["go-programs", ...CLUSTER_NEEDS];
+
+// Files that only the long run has, by subject.
+const OUTSIDE_SUITES = inFolder(
+  "interop",
+  "proxies",
+  "conformance",
+  "h2spec",
+  "cron",
+  "old-sqlite",
+  "arrow",
+  "go",
+  "routed-*",
+);
+const KUBERNETES = [
+  ...inFolder("interop", "kube-apiserver", "kubernetes"),
+  ...inFolder("process", "dockerfile", "gateway", "image"),
+];
+const RELEASE_FILES = ["test/release/release.test.ts", "test/interop/command-wheel.test.ts"];
+const INSTALLERS = inFolder("repo/package", "http", "launcher", "spanner");
+const SLOW_PROCESSES = inFolder(
+  "process",
+  "alerts",
+  "lock-names",
+  "unread",
+  "documents-example",
+  "editing",
+  "metrics",
+  "browser/{clients,dev}",
+);
+const FRAMEWORKS = inFolder("repo/docs", "frameworks/*", "moving-data");
+const OLDER_NODES = ["test/process/releases/long/*.test.ts", "test/repo/docs/upgrade.test.ts"];
+const SPANNER = [
+  "test/contract/emulator/",
+  "test/unit/store/spanner/emulator/",
+  "test/unit/hedge-peers/emulator/mixed-cluster.test.ts",
+];
+const OLDEST_BUN = "test/repo/long/oldest-bun.test.ts";
+const MEASURED = "test/process/measured/*.test.ts";
+const FAIL_OVER_TIMES = inFolder(
+  "process",
+  "drill",
+  "failover",
+  "members/partitions",
+  "rolling-restart",
+  "watch-failover",
+);
+const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
+
+export const LONG_RUN_ONLY: readonly string[] = [
+  OUTSIDE_SUITES,
+  KUBERNETES,
+  RELEASE_FILES,
+  INSTALLERS,
+  SLOW_PROCESSES,
+  FRAMEWORKS,
+  OLDER_NODES,
+  SPANNER,
+  OLDEST_BUN,
+  MEASURED,
+  FAIL_OVER_TIMES,
+  ATTACH_TIMES,
+].flat();
+
+const SIMULATIONS = [
+  "test/simulation/slow/",
+  "test/simulation/scenarios/slow/",
+  "test/unit/members/slow/",
+];
+const FUZZING = "test/fuzz/*.test.ts";
+
+/** The parts of the gate that follow the checks and the quick tests. */
+export const GATE = {
+  simulations: { files: [...SIMULATIONS, FUZZING], lanes: 3, needs: ["binaries"] },
+  clusters: {
+    files: [
+      ...inFolder("interop", "client-trial", "python-client", "go-client", "attach-trial"),
+      "test/unit/store/postgres/",
+      "test/unit/node/postgres/",
+      "test/unit/attach/slow/",
+      "test/{interop,process,client-rules}/**",
+      "test/repo/{docs,package}/**",
+      "test/**/{postgres,emulator,slow}/**",
+    ],
+    except: [...LONG_RUN_ONLY, ...SIMULATIONS],
+    lanes: 5,
+    needs: [...CLIENT_NEEDS, "chromium"],
+  },
+} as const satisfies Record<string, Part>;
+
+/** The parts of `bun run accept`. */
+export const LONG_RUN: Readonly<Record<string, Part>> = {
+  simulations: {
+    files: [
+      ...inFolder("simulation", "slow/{cluster,attach,postgres,schedules}", "late-requests"),
+      ...inFolder("simulation/scenarios/slow", "spill-random", "rolling-restart", "ttl"),
+      "test/unit/owners/shard-holder.test.ts",
+    ],
+    lanes: 2,
+    needs: [],
+    isLong: true,
+  },
+  fuzzing: { files: [FUZZING], lanes: 3, needs: ["binaries"], isLong: true },
+  faults: {
+    files: inFolder("process/faults", "processes", "*"),
+    lanes: 2,
+    needs: CLUSTER_NEEDS,
+    isLong: true,
+  },
+  clients: {
+    files: inFolder("interop", "client-{trial,controls,races}", "update-trial", "test-nodes"),
+    lanes: 2,
+    needs: CLIENT_NEEDS,
+    isLong: true,
+  },
+  attach: {
+    files: ["test/interop/attach-trial.test.ts", "test/process/attach-grants.test.ts"],
+    lanes: 2,
+    needs: CLIENT_NEEDS,
+    isLong: true,
+  },
+  processes: {
+    files: [
+      ...SLOW_PROCESSES,
+      ...inFolder(
+        "process",
+        "revoke",
+        "pause",
+        "browser/operate",
+        "spill",
+        "late-writes",
+        "step-down",
+        "members/join-name",
+      ),
+      ...inFolder(
+        "unit",
+        "router/{connections,slow-reader,transparency}",
+        "spill/memory",
+        "cli/spare-descriptors",
+      ),
+    ],
+    lanes: 4,
+    needs: [...CLUSTER_NEEDS, "chromium", "python-client"],
+    isLong: true,
+  },
+  stores: {
+    files: [...SPANNER, ...inFolder("unit/store/postgres", "faults", "migration", "table-order")],
+    // The emulator compares each key of a lookup with each row. With a part of a core, that outlasts a read's deadline.
+    lanes: 1,
+    needs: CLUSTER_NEEDS,
+    isLong: true,
+  },
+  compatibility: {
+    files: [
+      ...inFolder("process", "releases/*", "released-holds"),
+      ...OLDER_NODES,
+      ...inFolder("repo/package", "released", "types"),
+      "test/unit/node/slow/released.test.ts",
+    ],
+    lanes: 3,
+    needs: CLIENT_NEEDS,
+    isLong: true,
+  },
+  interop: {
+    files: OUTSIDE_SUITES,
+    lanes: 3,
+    needs: [
+      "connectconformance",
+      "h2spec",
+      "protoc-gen-go",
+      "protoc-gen-go-grpc",
+      "envoy",
+      "pyarrow",
+      "sqlite39",
+      "caddy",
+      "haproxy",
+      "nginx",
+      ...CLUSTER_NEEDS,
+    ],
+  },
+  kubernetes: {
+    files: KUBERNETES,
+    lanes: 2,
+    needs: ["kubectl-validate", "envoy", "buildah", ...CLUSTER_NEEDS],
+  },
+  frameworks: { files: FRAMEWORKS, lanes: 2, needs: ["redis", "python-client", ...CLUSTER_NEEDS] },
+  release: {
+    files: [...RELEASE_FILES, ...INSTALLERS, "test/repo/package/install.test.ts"],
+    lanes: 1,
+    needs: ["qemu", "arm-libc", "python-client", ...CLUSTER_NEEDS],
+    isLong: true,
+  },
+  runtimes: {
+    files: [OLDEST_BUN, ...inFolder("repo/package", "connect", "attach")],
+    lanes: 1,
+    needs: ["node20", "newest-node", "deno", ...CLUSTER_NEEDS],
+  },
+  postgres18: {
+    files: ["test/contract/postgres/", "test/kit/postgres/"],
+    lanes: 2,
+    needs: ["postgres18", "pgbouncer"],
+  },
+  "cluster-times": {
+    files: [
+      ...FAIL_OVER_TIMES,
+      ...inFolder(
+        "process",
+        "{locks,semaphore,no-leader,watch,any-node,step-down,revoked}",
+        "faults/{owners,partitions,store}",
+        "members/join-name",
+      ),
+    ],
+    lanes: 1,
+    needs: CLUSTER_NEEDS,
+    isTimed: true,
+  },
+  "client-times": {
+    files: [
+      ...ATTACH_TIMES,
+      ...inFolder("interop", "{client,update,watch}-trial", "client-races"),
+      ...inFolder("process/releases", "rolling-update", "hanging-fetches"),
+    ],
+    lanes: 1,
+    needs: CLIENT_NEEDS,
+    isTimed: true,
+  },
+  "node-times": {
+    files: [
+      ...inFolder("process", "dev-terminal", "serve", "spill", "streams"),
+      ...inFolder("unit/cli", "process-one", "serve", "stop-while-starting", "slow/doctor-cluster"),
+      ...inFolder(
+        "unit",
+        "node/signals",
+        "observe/tracing",
+        "store/processes",
+        "store/postgres/{connect,table-order}",
+      ),
+      ...inFolder(
+        "unit/store/spanner/emulator",
+        "answers",
+        "faults-store",
+        "lease",
+        "sessions",
+        "stop-while-starting",
+      ),
+    ],
+    lanes: 1,
+    needs: CLUSTER_NEEDS,
+    isTimed: true,
+  },
+  measured: {
+    // A test of an older release's Go client gives a node 250 ms.
+    files: [MEASURED, "test/process/releases/clients.test.ts"],
+    lanes: 1,
+    needs: CLIENT_NEEDS,
+    isLong: true,
+    isTimed: true,
+  },
+};

@@ -1,0 +1,61 @@
+// No test is left out: test/plan.ts gives each file, and each of its forms, a place.
+import { expect, test } from "bun:test";
+import { allTestFiles, filesOf, matchesAny, type Part } from "../../../scripts/runner/part.ts";
+import { GATE, LONG_RUN, LONG_RUN_ONLY, quickFiles } from "../../plan.ts";
+import { importsOf, type Source, sourceAt } from "./sources.ts";
+
+const all = allTestFiles();
+const filesOfParts = (parts: readonly Part[]) => parts.flatMap((part) => filesOf(part, all));
+const gate = [...quickFiles(), ...filesOfParts(Object.values(GATE))];
+const longRun = Object.values(LONG_RUN);
+
+/** The files that match `uses`, and that none of the parts runs. */
+async function missingFrom(
+  parts: readonly Part[],
+  uses: (source: Source) => boolean,
+): Promise<string[]> {
+  const sources = await Promise.all(
+    all.filter((file) => !file.startsWith("test/kit/")).map(sourceAt),
+  );
+  const users = sources.filter(uses).map(({ path }) => path);
+  expect(users).not.toBeEmpty();
+  const planned = new Set(filesOfParts(parts));
+  return users.filter((file) => !planned.has(file));
+}
+
+test("the gate runs each test file once, except those that only the long run has", async () => {
+  expect(gate.toSorted()).toEqual(all.filter((file) => !matchesAny(LONG_RUN_ONLY, file)));
+  expect(await missingFrom(longRun, ({ path }) => matchesAny(LONG_RUN_ONLY, path))).toEqual([]);
+});
+
+test("a file with a long form is in a part that runs it", async () => {
+  const hasLongForm = (source: Source) =>
+    importsOf(source).some((path) => path.endsWith("/kit/long.ts"));
+  expect(
+    await missingFrom(
+      longRun.filter(({ isLong }) => isLong),
+      hasLongForm,
+    ),
+  ).toEqual([]);
+});
+
+test("a file that imports a time bound is in a timed part, which has one lane", async () => {
+  const timed = longRun.filter(({ isTimed }) => isTimed);
+  const bound =
+    /^import \{[^}]*\b(TIMED|describeTimed|expectWithin|unlessStalled|within|withTimeBounds)\b/m;
+  expect(await missingFrom(timed, ({ text }) => bound.test(text))).toEqual([]);
+  expect(timed.filter(({ lanes }) => lanes !== 1)).toEqual([]);
+});
+
+test("the page on testing names a test and a control of the gate for each promise", async () => {
+  const promises = (await sourceAt("docs/reference/guarantees.md")).text.matchAll(
+    /^(?:\| )?\**(\d+)[. ]/gm,
+  );
+  const page = (await sourceAt("docs/internals/testing.md")).text;
+  const rows = [...page.matchAll(/^\| (\d+) +\|[^|]+\| `(\S+)` +\| `(\S+)`/gm)];
+  const numbers = (matches: Iterable<RegExpExecArray>) =>
+    new Set(Array.from(matches, ([, number]) => number));
+  expect(numbers(rows)).toEqual(numbers(promises));
+  const files = rows.flatMap(([, , ...paths]) => paths.map((path) => `test/${path}`));
+  expect(files.filter((file) => !gate.includes(file))).toEqual([]);
+});

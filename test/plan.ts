@@ -106,13 +106,26 @@ const SIMULATIONS = [
   "test/unit/members/slow/",
 ];
 const FUZZING = "test/fuzz/*.test.ts";
+/** Rounds of faults. Their clusters have leases of 2 s, and make no progress with a fifth of a core each. */
+const TRIALS = [
+  ...inFolder(
+    "interop",
+    "{client,attach}-trial",
+    "{client,attach}-controls",
+    "attach-stops",
+    "client-races",
+    "{update,watch}-trial",
+  ),
+  "test/process/faults/*.test.ts",
+];
 
 /** The parts of the gate that follow the checks and the quick tests. */
 export const GATE = {
   simulations: { files: [...SIMULATIONS, FUZZING], lanes: 3, needs: ["binaries"] },
+  trials: { files: TRIALS, lanes: 2, needs: CLIENT_NEEDS },
   clusters: {
     files: [
-      ...inFolder("interop", "client-trial", "python-client", "go-client", "attach-trial"),
+      ...inFolder("interop", "go-client", "python-client"),
       "test/unit/store/postgres/",
       "test/unit/node/postgres/",
       "test/unit/attach/slow/",
@@ -120,8 +133,8 @@ export const GATE = {
       "test/repo/{docs,package}/**",
       "test/**/{postgres,emulator,slow}/**",
     ],
-    except: [...LONG_RUN_ONLY, ...SIMULATIONS],
-    lanes: 5,
+    except: [...LONG_RUN_ONLY, ...SIMULATIONS, ...TRIALS],
+    lanes: 4,
     needs: [...CLIENT_NEEDS, "chromium"],
   },
 } as const satisfies Record<string, Part>;

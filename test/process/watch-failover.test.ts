@@ -37,7 +37,7 @@ async function delaysAfter(kind: StoreKind, signal: NodeJS.Signals): Promise<Dur
     const source = programSource("await start();");
     await using leader = await Program.run(folder, source, { env: { STORE: store } });
     await leader.printed(LEADS);
-    const options = { store, address: "127.0.0.1:0", tls: "none", lease: "30s" } as const;
+    const options = { store, address: "127.0.0.1:0", tls: "none", lease: "60s" } as const;
     await using writer = await Hedgerow.start(options);
     await using watcher = await Hedgerow.start(options);
     await until("all have joined", () => watcher.members().length === 3 && writer.leader !== null);

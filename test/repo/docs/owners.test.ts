@@ -3,7 +3,6 @@ import { attach, connect } from "../../../src/client/index.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
 import { freePort } from "../../kit/ports.ts";
 import { failureOf, until } from "../../kit/wait.ts";
-import { parseExposition, sampleOf } from "../../kit/observe/exposition.ts";
 import { serveFlags } from "./serve-flags.ts";
 import { type ProgramTest, testProgram } from "./test-program.ts";
 
@@ -39,72 +38,72 @@ async function startPods(page: ProgramTest) {
 
 type Pod = Awaited<ReturnType<typeof startPods>>[number];
 
-/** Whether peers have suspected the node, as after a stall. The node then reports a gap, which clears the cache. */
-async function wasSuspected({ node }: Pod): Promise<boolean> {
-  const metrics = parseExposition(await (await fetch(`${node.url}/metrics`)).text());
-  return sampleOf(metrics, "hedgerow_cluster_node_gossip_refutations_total") > 0;
+/** Broadcasts the key of the cache's entry to one node. Returns its service's reply: whether it had the entry. */
+async function dropEntry(cluster: ReturnType<typeof connect>, peer: string) {
+  const [reply] = await cluster.broadcast("user-1", { onlySendTo: [peer] });
+  return reply && "data" in reply ? text(reply.data).toLowerCase() : reply?.error;
 }
 
-testProgram(
-  PAGE,
-  "service",
-  "leads, drops and counts on three nodes, across moves",
-  async (page) => {
-    const pods = await startPods(page);
-    const [stopped, restarted, lasting] = pods as [Pod, Pod, Pod];
-    await using cluster = await attach(lasting.node.url, { timeoutMs: START_MS }); // has no role
+// On one node, since a change of the members may cause a needless gap, which clears the cache.
+testProgram(PAGE, "service", "drops an entry of its cache at a broadcast", async (page) => {
+  const { url, peer } = await serve(page.folder, serveFlags(PAGE, "node", {}));
+  await page.start({ url });
+  await using cluster = connect(url, { timeoutMs: START_MS });
+  await cluster.sendToOwner("calls/0", ""); // waits for the service
+  expect([await dropEntry(cluster, peer), await dropEntry(cluster, peer)]).toEqual([
+    "true",
+    "false",
+  ]);
+});
 
-    let calls = 0;
-    /** Waits until these pods share the keys, and counts each key once. */
-    async function expectCountsAt(...owners: Pod[]): Promise<void> {
-      const expected = new Set(owners.map(({ node }) => node.peer));
-      const isSettled = async () => {
-        const found = await Promise.all(KEYS.map((key) => cluster.ownerOf(key)));
-        return Bun.deepEquals(new Set(found.map((owner) => owner?.address)), expected);
-      };
-      await until("the pods share the keys", isSettled, START_MS);
-      const replies = await Promise.all(KEYS.map((key) => cluster.sendToOwner(key, "a call")));
-      expect(new Set(replies.map(text))).toEqual(new Set([`${++calls}`]));
-    }
-    const hadEntry = async ({ node }: Pod) => {
-      const [reply] = await cluster.broadcast("user-1", { onlySendTo: [node.peer] });
-      return reply && "data" in reply ? text(reply.data).toLowerCase() : reply?.error;
+testProgram(PAGE, "service", "leads and counts on three nodes, across moves", async (page) => {
+  const pods = await startPods(page);
+  const [stopped, restarted, lasting] = pods as [Pod, Pod, Pod];
+  await using cluster = await attach(lasting.node.url, { timeoutMs: START_MS }); // has no role
+
+  let calls = 0;
+  /** Waits until these pods share the keys, and counts each key once. */
+  async function expectCountsAt(...owners: Pod[]): Promise<void> {
+    const expected = new Set(owners.map(({ node }) => node.peer));
+    const isSettled = async () => {
+      const found = await Promise.all(KEYS.map((key) => cluster.ownerOf(key)));
+      return Bun.deepEquals(new Set(found.map((owner) => owner?.address)), expected);
     };
-    const untilLeaderHasWorked = (...candidates: Pod[]) =>
-      until("the leader's work", async () => {
-        const [written] = await cluster.get("leader");
-        const isCandidate = candidates.some(({ node }) => node.peer === written?.value);
-        return isCandidate && written?.value === cluster.leader;
-      });
-
-    await expectCountsAt(...pods);
-    await expectCountsAt(...pods);
-    await untilLeaderHasWorked(...pods);
-    const [before, after] = [await hadEntry(stopped), await hadEntry(stopped)];
-    if (!(await wasSuspected(stopped))) expect(before).toBe("true");
-    expect(after).toBe("false");
-
-    // The keys of a service leave it, are counted elsewhere, and return. It may have missed a broadcast.
-    restarted.node.process.child.kill("SIGTERM");
-    await restarted.node.process.ended();
-    await expectCountsAt(stopped, lasting);
-    await restarted.startNode();
-    await expectCountsAt(...pods);
-    expect(await hadEntry(restarted)).toBe("false");
-
-    await page.stop(stopped.service);
-    await expectCountsAt(restarted, lasting);
-    await untilLeaderHasWorked(restarted, lasting);
-
-    // A write that the owner does not know of, like a late put, fails one message and is not overwritten.
-    await cluster.put("calls/0", "100");
-    expect(await failureOf(cluster.sendToOwner("calls/0", ""))).toMatchObject({
-      code: "handler_failed",
+    await until("the pods share the keys", isSettled, START_MS);
+    const replies = await Promise.all(KEYS.map((key) => cluster.sendToOwner(key, "a call")));
+    expect(new Set(replies.map(text))).toEqual(new Set([`${++calls}`]));
+  }
+  const untilLeaderHasWorked = (...candidates: Pod[]) =>
+    until("the leader's work", async () => {
+      const [written] = await cluster.get("leader");
+      const isCandidate = candidates.some(({ node }) => node.peer === written?.value);
+      return isCandidate && written?.value === cluster.leader;
     });
-    expect(text(await cluster.sendToOwner("calls/0", ""))).toBe("101");
-    expect(await page.run({ name: "send", url: lasting.node.url })).toStartWith("1");
-  },
-);
+
+  await expectCountsAt(...pods);
+  await expectCountsAt(...pods);
+  await untilLeaderHasWorked(...pods);
+
+  // The keys of a service leave it, are counted elsewhere, and return. It may have missed a broadcast.
+  restarted.node.process.child.kill("SIGTERM");
+  await restarted.node.process.ended();
+  await expectCountsAt(stopped, lasting);
+  await restarted.startNode();
+  await expectCountsAt(...pods);
+  expect(await dropEntry(cluster, restarted.node.peer)).toBe("false");
+
+  await page.stop(stopped.service);
+  await expectCountsAt(restarted, lasting);
+  await untilLeaderHasWorked(restarted, lasting);
+
+  // A write that the owner does not know of, like a late put, fails one message and is not overwritten.
+  await cluster.put("calls/0", "100");
+  expect(await failureOf(cluster.sendToOwner("calls/0", ""))).toMatchObject({
+    code: "handler_failed",
+  });
+  expect(text(await cluster.sendToOwner("calls/0", ""))).toBe("101");
+  expect(await page.run({ name: "send", url: lasting.node.url })).toStartWith("1");
+});
 
 for (const [language, reply, size] of [
   ["python", /str\(cache\.pop.*/, "str(len(counters))"],

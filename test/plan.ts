@@ -53,6 +53,7 @@ const OUTSIDE_SUITES = inFolder(
 const KUBERNETES = [
   ...inFolder("interop", "kube-apiserver", "kubernetes"),
   ...inFolder("process", "dockerfile", "gateway", "image"),
+  "test/repo/docs/deploy.test.ts",
 ];
 const RELEASE_FILES = ["test/release/release.test.ts", "test/interop/command-wheel.test.ts"];
 const INSTALLERS = inFolder("repo/package", "http", "launcher", "spanner");
@@ -64,7 +65,8 @@ const SLOW_PROCESSES = inFolder(
   "documents-example",
   "editing",
   "metrics",
-  "browser/{clients,dev}",
+  "spill",
+  "browser/{clients,dev,operate}",
 );
 const FRAMEWORKS = inFolder("repo/docs", "frameworks/*", "moving-data");
 const OLDER_NODES = ["test/process/releases/long/*.test.ts", "test/repo/docs/upgrade.test.ts"];
@@ -73,6 +75,7 @@ const SPANNER = [
   "test/unit/store/spanner/emulator/",
   "test/unit/hedge-peers/emulator/mixed-cluster.test.ts",
 ];
+const ATTACH_STOPS = "test/interop/attach-stops.test.ts";
 const OLDEST_BUN = "test/repo/long/oldest-bun.test.ts";
 const MEASURED = "test/process/measured/*.test.ts";
 const FAIL_OVER_TIMES = inFolder(
@@ -94,6 +97,7 @@ export const LONG_RUN_ONLY: readonly string[] = [
   FRAMEWORKS,
   OLDER_NODES,
   SPANNER,
+  ATTACH_STOPS,
   OLDEST_BUN,
   MEASURED,
   FAIL_OVER_TIMES,
@@ -112,7 +116,6 @@ const TRIALS = [
     "interop",
     "{client,attach}-trial",
     "{client,attach}-controls",
-    "attach-stops",
     "client-races",
     "{update,watch}-trial",
   ),
@@ -129,6 +132,7 @@ export const GATE = {
       "test/unit/store/postgres/",
       "test/unit/node/postgres/",
       "test/unit/attach/slow/",
+      "test/process/releases/data.test.ts",
       "test/{interop,process,client-rules}/**",
       "test/repo/{docs,package}/**",
       "test/**/{postgres,emulator,slow}/**",
@@ -165,7 +169,11 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     isLong: true,
   },
   attach: {
-    files: ["test/interop/attach-trial.test.ts", "test/process/attach-grants.test.ts"],
+    files: [
+      "test/interop/attach-trial.test.ts",
+      ATTACH_STOPS,
+      "test/process/attach-grants.test.ts",
+    ],
     lanes: 2,
     needs: CLIENT_NEEDS,
     isLong: true,
@@ -173,16 +181,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
   processes: {
     files: [
       ...SLOW_PROCESSES,
-      ...inFolder(
-        "process",
-        "revoke",
-        "pause",
-        "browser/operate",
-        "spill",
-        "late-writes",
-        "step-down",
-        "members/join-name",
-      ),
+      ...inFolder("process", "revoke", "pause", "late-writes", "step-down", "members/join-name"),
       ...inFolder(
         "unit",
         "router/{connections,slow-reader,transparency}",

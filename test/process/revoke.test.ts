@@ -8,6 +8,7 @@ import { HedgerowError } from "../../src/errors.ts";
 import { type Process, testFolder } from "../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../kit/cli/serve-kit.ts";
 import { LONG } from "../kit/long.ts";
+import { freePort } from "../kit/ports.ts";
 import { RELEASE_104A0BD9 } from "../kit/released.ts";
 import { until } from "../kit/wait.ts";
 import { BINARY } from "./processes.ts";
@@ -68,7 +69,7 @@ async function revokeUnderLoad({
   const names = Array.from({ length: count }, (_, i) => `claim-${i}`);
   const startPod = (library: string) =>
     startProcess(
-      [library, url, `${kind}`, `${lockLeaseMs}`, ...names],
+      [library, url, `127.0.0.1:${freePort()}`, `${kind}`, `${lockLeaseMs}`, ...names],
       folder,
       database.env,
       PROGRAM,
@@ -77,7 +78,7 @@ async function revokeUnderLoad({
   let old = startPod(released);
   const pods = [pausable, current, old];
   running.defer(() => killAll([node.process, ...pods]));
-  await until("the pods have started", () => pods.every(addressOf), 60_000);
+  await Promise.all(pods.map((pod) => pod.waitForOutput(/^address /m)));
 
   const limit = kind === "lock" ? 1 : kind;
   const mostHolders = () => Math.max(...names.map((name) => mostAtOnce(spansOf(pods, name))));

@@ -1,7 +1,9 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { messageOf } from "../../../src/errors.ts";
 import { atEnd } from "../at-end.ts";
+import { until } from "../wait.ts";
 
 const MAIN = join(import.meta.dir, "../../../src/main.ts");
 
@@ -32,6 +34,20 @@ export class Process {
       collect(this.child.stdout, (text) => (this.stdout += text)),
       collect(this.child.stderr, (text) => (this.stderr += text)),
     ]);
+  }
+
+  /** Waits for a match in `stdout` or `stderr`. If there is none, the error shows what the process has logged. */
+  async waitForOutput(pattern: RegExp): Promise<RegExpExecArray> {
+    let hasEnded = false;
+    void this.ended().then(() => (hasEnded = true));
+    const match = () => pattern.exec(this.stdout) ?? pattern.exec(this.stderr);
+    const cause = await until(`${pattern}`, () => hasEnded || match()).then(
+      () => "the process has ended",
+      messageOf,
+    );
+    const found = match();
+    if (found === null) throw new Error(`no output like ${pattern}: ${cause}\n${this.stderr}`);
+    return found;
   }
 
   /** Resolves with the exit code; null: a signal ended the process. */

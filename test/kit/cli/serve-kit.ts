@@ -1,6 +1,6 @@
 import { atEnd } from "../at-end.ts";
 import { Process } from "./process-kit.ts";
-import { freePortRange } from "../ports.ts";
+import { freePort, freePortRange } from "../ports.ts";
 import { until } from "../wait.ts";
 
 /** Listeners at free ports. */
@@ -34,12 +34,13 @@ export async function serve(
   program?: readonly string[],
   env: Readonly<Record<string, string>> = {},
 ): Promise<ServedNode> {
-  const argv = ["serve", ...ANY_PORTS, "--lease", "60s", ...flags];
+  // Older releases choose a port for port 0 long before they listen, and any connection may take it meanwhile.
+  const peerAddress = ["--peer-addr", `127.0.0.1:${freePort()}`];
+  const argv = ["serve", ...ANY_PORTS, ...peerAddress, "--lease", "60s", ...flags];
   const process = startProcess(argv, folder, env, program);
-  const [, url = "", peer = ""] = await until("the node serves", () => {
-    if (process.child.exitCode !== null) throw new Error(`the node ended: ${process.stderr}`);
-    return /serving.*?(https?:[^\s"]+).*?peer\W+([^\s"]+)/.exec(process.stderr);
-  });
+  const [, url = "", peer = ""] = await process.waitForOutput(
+    /serving.*?(https?:[^\s"]+).*?peer\W+([^\s"]+)/,
+  );
   if (flags.includes("--passive")) return { process, url, peer }; // not ready before another node leads
   const tls = { rejectUnauthorized: false };
   await until("the node is ready", async () => (await fetch(`${url}/readyz`, { tls })).ok);

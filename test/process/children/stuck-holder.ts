@@ -1,10 +1,10 @@
 // A pod whose work never ends: holds locks or permits until they are lost, and asks again. Prints when it held each.
-// Arguments: the library's path, the store, `lock` or the limit of the semaphores, the locks' lease, and the names.
+// Arguments: the library's path, the store, the address, `lock` or the semaphores' limit, the locks' lease, and the names.
 import type * as Library from "../../../src/index.ts";
 
-const [library = "", store, kind, leaseMs, ...names] = process.argv.slice(2);
+const [library = "", store, address, kind, leaseMs, ...names] = process.argv.slice(2);
 const { Hedgerow } = (await import(library)) as typeof Library;
-const node = await Hedgerow.start({ store, address: "127.0.0.1:0" });
+const node = await Hedgerow.start({ store, address });
 console.log(`address ${node.address}`);
 
 for (const name of names) void holdAgainAndAgain(name);

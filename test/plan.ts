@@ -155,7 +155,14 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     needs: [],
     isLong: true,
   },
-  fuzzing: { files: [FUZZING], lanes: 3, needs: ["binaries"], isLong: true },
+  fuzzing: {
+    files: [FUZZING],
+    lanes: 3,
+    needs: ["binaries", "ip", "unshare"],
+    isLong: true,
+    // A new seed may make any address.
+    isOffline: true,
+  },
   faults: {
     files: inFolder("process/faults", "processes", "*"),
     lanes: 2,

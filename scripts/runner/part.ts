@@ -18,10 +18,14 @@ export interface Part {
   readonly isLong?: boolean;
   /** Whether the tests judge time: `TIMED` of test/kit/real-time.ts. Such a part has one lane. */
   readonly isTimed?: boolean;
+  /** Whether each job gets a network of its own, with nothing but loopback. Needs `ip` and `unshare`. */
+  readonly isOffline?: boolean;
 }
 
 /** Timeout of a test that sets none. It only ends a test that hangs. */
 export const TEST_TIMEOUT = ["--timeout", "120000"];
+
+const OFFLINE = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
 
 /** Whether a pattern of `Part.files` selects the file. */
 export function matchesAny(patterns: readonly string[], file: string): boolean {
@@ -66,9 +70,10 @@ export function formOf(
 
 export function jobsOf(part: Part, seed: number, all: readonly string[] = allTestFiles()): Job[] {
   const env = { ...toolEnvironment(part.needs), ...formOf(part, seed) };
+  const bunTest = [...(part.isOffline ? OFFLINE : []), process.execPath, "test", ...TEST_TIMEOUT];
   return [...filesByJob(part, all)].map(([name, files]) => ({
     name,
-    command: [process.execPath, "test", ...TEST_TIMEOUT, ...files.map((file) => `./${file}`)],
+    command: [...bunTest, ...files.map((file) => `./${file}`)],
     env,
     hasTests: true,
   }));

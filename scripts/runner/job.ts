@@ -1,6 +1,4 @@
 // Runs commands in lanes, and reads the results of tests from their output.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
@@ -62,34 +60,34 @@ export async function runJob(job: Job, logs: string): Promise<Result> {
   mkdirSync(logs, { recursive: true });
   const log = join(logs, `${job.name.replace(/[^\w.]+/g, "-")}.log`);
   const startedAt = performance.now();
-  const exitCode = await runInGroup(job, log);
+  const child = await runInGroup(job, log);
   const seconds = Math.round((performance.now() - startedAt) / 1_000);
-  const result = { name: job.name, seconds, log, ...count(job, exitCode, readLog(log)) };
-  console.log(
-    `${result.failed === 0 ? "ok    " : "FAILED"} ${`${seconds} s`.padStart(6)}  ${job.name}`,
-  );
+  const result = { name: job.name, seconds, log, ...count(job, child.exitCode, readLog(log)) };
+  const cpuSeconds = Math.round(Number(child.resourceUsage()?.cpuTime.total) / 1e6);
+  const times = `${`${seconds}`.padStart(4)} s, CPU ${`${cpuSeconds}`.padStart(3)} s`;
+  console.log(`${result.failed === 0 ? "ok    " : "FAILED"} ${times}  ${job.name}`);
   return result;
 }
 
-/** Returns the exit code, or null if a signal ended the command. */
-async function runInGroup({ command, env }: Job, log: string): Promise<number | null> {
+/** Returns the process when it has ended. */
+async function runInGroup({ command, env }: Job, log: string): Promise<Bun.Subprocess> {
   const output = openSync(log, "w");
   // The shell reports a missing program in the log.
-  const child = spawn("sh", ["-c", 'exec "$@"', "sh", ...command], {
+  const child = Bun.spawn(["sh", "-c", 'exec "$@"', "sh", ...command], {
     cwd: root,
     env: { ...process.env, NO_COLOR: "1", ...env },
     stdio: ["ignore", output, output],
     detached: true,
   });
   closeSync(output);
-  const group = child.pid as number;
+  const group = child.pid;
   groups.add(group);
   const limit = setTimeout(() => signalGroup(group, "SIGKILL"), JOB_LIMIT_MS);
-  const [exitCode] = await once(child, "exit");
+  await child.exited;
   clearTimeout(limit);
   signalGroup(group, "SIGKILL");
   groups.delete(group);
-  return exitCode;
+  return child;
 }
 
 function readLog(log: string): string {

@@ -11,7 +11,7 @@ const LEASE_MS = 2_000;
 const REGISTERS = 16;
 const RUNS = LONG ? 2 : 1;
 /** Several runs, since the control finds something only if the pause begins during a write. */
-const CONTROL_RUNS = 10;
+const CONTROL_RUNS = 30;
 
 /** A writer for each register, which counts up through the nodes that do not lead, and skips failed writes. */
 class RegisterLoad {

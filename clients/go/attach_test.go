@@ -51,7 +51,7 @@ func TestAttachNamesTheFixOfEachMisuse(t *testing.T) {
 
 func TestAttachToAnOlderReleaseNamesTheFlag(t *testing.T) {
 	if os.Getenv("TEST_RELEASED") == "" {
-		t.Skip("needs TEST_RELEASED: run bun scripts/interop.ts test/interop/go-client.test.ts")
+		t.Skip("needs TEST_RELEASED: run bun test test/interop/go-client.test.ts")
 	}
 	t.Parallel()
 	urls, stop, err := startNodes(strings.Split(os.Getenv("TEST_RELEASED"), "\n"), 1)

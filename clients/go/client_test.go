@@ -134,7 +134,7 @@ func TestOwnAuthorityIsTrustedOnlyIfGiven(t *testing.T) {
 // TEST_RELEASED is the command of the release 104a0bd9, one word per line.
 func TestOlderNodeDoesWhatItHasAndRefusesTheRest(t *testing.T) {
 	if os.Getenv("TEST_RELEASED") == "" {
-		t.Skip("needs TEST_RELEASED: run bun scripts/interop.ts test/interop/go-client.test.ts")
+		t.Skip("needs TEST_RELEASED: run bun test test/interop/go-client.test.ts")
 	}
 	ctx, _ := begin(t)
 	urls, stop, err := startNodes(strings.Split(os.Getenv("TEST_RELEASED"), "\n"), 1, "--shards", "7")

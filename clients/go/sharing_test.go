@@ -294,7 +294,7 @@ func TestBatchWithoutResultsIsOneAttemptOfEachCall(t *testing.T) {
 
 func TestOlderNodeServesQueuedCallsAlone(t *testing.T) {
 	if os.Getenv("TEST_RELEASED") == "" {
-		t.Skip("needs TEST_RELEASED: run bun scripts/interop.ts test/interop/go-client.test.ts")
+		t.Skip("needs TEST_RELEASED: run bun test test/interop/go-client.test.ts")
 	}
 	ctx, _ := begin(t)
 	urls, stop, err := startNodes(strings.Split(os.Getenv("TEST_RELEASED"), "\n"), 1)

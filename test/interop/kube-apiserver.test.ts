@@ -96,7 +96,7 @@ describe("kube-apiserver", () => {
     ],
     ["with monitoring", blockWith("docs/operate/monitoring.md", "components:")],
     ["of 0.2.0", read("test/repo/deploy/older-kustomization.yaml")],
-    ["of 0.3.0 and 0.4.0", read("test/repo/deploy/older-postgres-kustomization.yaml")],
+    ["of an earlier manual", read("test/repo/deploy/older-postgres-kustomization.yaml")],
   ])("the manual's kustomization %s is accepted", async (_, text) => {
     const ours = await writeKustomization(await temporaryFolder(), text);
     await writeCertificate(join(ours, "global-bundle.pem"));

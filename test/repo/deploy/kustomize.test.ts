@@ -139,7 +139,7 @@ describe.skipIf(missing !== null)("kustomize", () => {
     },
   );
 
-  test("the kustomization of 0.3.0 and 0.4.0 still reads the Secret, removes Spanner's account, and admits another namespace", async () => {
+  test("an earlier manual's kustomization still reads the Secret, removes Spanner's account, and admits another namespace", async () => {
     const example = Bun.file(join(import.meta.dir, "older-postgres-kustomization.yaml"));
     await Bun.write(join(folder, "postgres/kustomization.yaml"), example);
     const { ServiceAccount, Deployment, NetworkPolicy } = resourcesOf(

@@ -1,4 +1,4 @@
-# The example of the manuals of 0.3.0 and 0.4.0. Users have copied it, so it must still apply to deploy/kubernetes.
+# The example of an earlier manual. Users may have copied it, so it must still apply to deploy/kubernetes.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: my-namespace
@@ -7,7 +7,7 @@ resources:
 images:
   - name: hedgerow
     newName: registry.example/hedgerow
-    newTag: 0.4.0
+    newTag: 0.5.0
 patches:
   - patch: |-
       apiVersion: apps/v1

@@ -152,6 +152,25 @@ test("a put with a lock's token is written while the lock has this token, and fe
   expect(story.observer.tokens.length).toBe(1);
 });
 
+test.each(["before", "after"])(
+  "a former holder's put is fenced, although it shares a commit with the holder's put and comes %s it",
+  (order) => {
+    story = new Story();
+    const { core } = story.settledLeader();
+    const former = takeOver(null);
+    const current = takeOver(former);
+    const tokens = order === "before" ? [former, current] : [current, former];
+    const puts = tokens.map((token) =>
+      core.log.put("key", `${token}`, { fence: { name: "theirs", token: `${token}` } }),
+    );
+    story.value(Promise.allSettled(puts));
+    expect(puts.map((each) => story.outcome(each).error?.code ?? "written")).toEqual(
+      tokens.map((token) => (token === former ? "fenced" : "written")),
+    );
+    expect(history()).toEqual([`${current}`]);
+  },
+);
+
 test("a put with the leader lock's token is fenced after a change of leader", () => {
   story = new Story();
   const [former, follower] = story.leaderFirst();

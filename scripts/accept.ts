@@ -1,12 +1,14 @@
 // The long run: all tests that the gate does not have, in the parts of test/plan.ts. Needs root on Debian 12.
-import { randomInt } from "node:crypto";
+import { randomInt, randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { LONG_RUN } from "../test/plan.ts";
 import { root } from "./bun.ts";
 import { exitOnInterruption, failureOutput, inLanes, runJob } from "./runner/job.ts";
 import { LongRun } from "./runner/long-run.ts";
-import { allTestFiles, jobsOf, type Part } from "./runner/part.ts";
+import { allTestFiles, jobsOf, type Part, type TestJob } from "./runner/part.ts";
 import { installTools } from "./runner/tools.ts";
 
 const PART_NAMES = Object.keys(LONG_RUN);
@@ -15,8 +17,18 @@ Runs the parts, by default all, and continues where the last run of the same cod
   --again      first forget the results of these parts
   --seed N     use this seed instead of a new one
   --status     only print what has passed
-  --only TEXT  run the jobs with TEXT in their names, and remember nothing
+  --only TEXT  run the files with TEXT in their paths, and remember nothing
 Parts: ${PART_NAMES.join(", ")}`;
+const COMMAND_LINE = {
+  allowPositionals: true,
+  options: {
+    again: { type: "boolean" },
+    help: { type: "boolean", short: "h" },
+    only: { type: "string" },
+    seed: { type: "string" },
+    status: { type: "boolean" },
+  },
+} as const;
 const FOLDER = join(root, ".tmp/accept");
 /** Seeds stay below 2^32, since the simulation's generator has 32 bits. */
 const MAX_SEED = 2 ** 31;
@@ -26,29 +38,31 @@ function refuse(message: string): never {
   process.exit(2);
 }
 
-function parseFlags() {
+function parseFlags(): ReturnType<typeof parseArgs<typeof COMMAND_LINE>> {
   try {
-    return parseArgs({
-      allowPositionals: true,
-      options: {
-        again: { type: "boolean" },
-        help: { type: "boolean", short: "h" },
-        only: { type: "string" },
-        seed: { type: "string" },
-        status: { type: "boolean" },
-      },
-    });
+    return parseArgs(COMMAND_LINE);
   } catch (error) {
-    return refuse(`${(error as Error).message.split(". ")[0]}: see bun run accept --help`);
+    return refuse(`${(error as Error).message.split(/\.\s/)[0]}: see bun run accept --help`);
   }
 }
 
-/** The hash of all files that git would commit now. */
+/** Two runs would overwrite each other's results, and disturb the timed parts. The lock ends with this process. */
+async function lockOutOtherRuns(): Promise<void> {
+  const lock = createServer()
+    .listen(`\0hedgerow-accept-${Bun.hash(root)}`)
+    .unref();
+  await once(lock, "listening").catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "EADDRINUSE") throw error;
+    refuse("another long run uses this clone: wait for it, or stop it");
+  });
+}
+
+/** The hash of the files that git would commit now, without new files in the root, such as a log of this run. */
 async function hashOfCode(): Promise<string> {
-  const index = join(FOLDER, `index-${process.pid}`);
+  const index = join(FOLDER, `index-${randomUUID()}`);
   const git = new Bun.$.Shell().cwd(root).env({ ...process.env, GIT_INDEX_FILE: index });
   const hash =
-    await git`mkdir -p ${FOLDER} && git read-tree HEAD && git add -A && git write-tree`.text();
+    await git`mkdir -p ${FOLDER} && git read-tree HEAD && git add -u && git add -A "*/*" && git write-tree`.text();
   await Bun.file(index).delete();
   return hash.slice(0, 12);
 }
@@ -56,12 +70,14 @@ async function hashOfCode(): Promise<string> {
 /** Runs the matching jobs once. Returns whether they passed. */
 async function replay(names: readonly string[], text: string, seed: number): Promise<boolean> {
   const logs = join(FOLDER, "replay");
+  const matches = ({ name, files }: TestJob) =>
+    [name, ...files].some((each) => each.includes(text));
   const selected = names
     .map((name) => LONG_RUN[name] as Part)
-    .map((part) => ({ part, jobs: jobsOf(part, seed).filter(({ name }) => name.includes(text)) }))
+    .map((part) => ({ part, jobs: jobsOf(part, seed).filter(matches) }))
     .filter(({ jobs }) => jobs.length > 0);
   if (selected.length === 0)
-    refuse(`no job has ${text} in its name: give a path from test/plan.ts`);
+    refuse(`no file of these parts has ${text} in its path: see test/plan.ts`);
   console.log(`== with the seed ${seed}; the output is in ${logs}`);
   exitOnInterruption(() => {});
   const results = await installTools(
@@ -89,10 +105,19 @@ if (!/^\d+$/.test(flags.seed ?? "0") || seed >= MAX_SEED)
 const modes = (["again", "status", "only"] as const).filter((flag) => flags[flag] !== undefined);
 if (modes.length > 1) refuse(`--${modes.join(" and --")} exclude each other: give one of them`);
 
+if (!flags.status) await lockOutOtherRuns();
 if (flags.only !== undefined) process.exit((await replay(names, flags.only, seed)) ? 0 : 1);
 
-const folder = join(FOLDER, await hashOfCode());
-const run = new LongRun({ parts: LONG_RUN, testFiles: allTestFiles(), folder, seed });
+const code = await hashOfCode();
+const folder = join(FOLDER, code);
+const checkCode = async () => {
+  if ((await hashOfCode()) !== code)
+    refuse("the code has changed during the run: start it again, and edit in another clone");
+};
+const run = new LongRun({ parts: LONG_RUN, testFiles: allTestFiles(), folder, seed, checkCode });
+const begun = names.find((name) => run.hasResults(name));
+if (flags.seed !== undefined && !flags.again && begun !== undefined)
+  refuse(`${begun} has results for this code already: add --again to run it with --seed`);
 exitOnInterruption(() =>
   console.log(`\ninterrupted: the same command continues\n${run.summary()}`),
 );

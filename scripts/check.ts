@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "./bun.ts";
 import { type Generator, GENERATORS, missingProgram } from "./generators.ts";
-import { TEST_TIMEOUT } from "./runner/part.ts";
+import { TEST_TIMEOUT_FLAGS } from "./runner/part.ts";
 
 const bin = (name: string) => join(root, "node_modules/.bin", name);
 const PYTHON_TOOL = [process.execPath, "scripts/python.ts"];
@@ -100,7 +100,7 @@ const STEPS: Readonly<Record<string, () => Promise<Outcome>>> = {
   python: checkPython,
   go: checkGo,
   // Import directions, banned globals, exact dependency versions.
-  house: () => run([process.execPath, "test", ...TEST_TIMEOUT, "test/repo/house"]),
+  house: () => run([process.execPath, "test", ...TEST_TIMEOUT_FLAGS, "test/repo/house"]),
   tests: () => run([process.execPath, "run", "test"]),
 };
 

@@ -14,7 +14,7 @@ import {
   runJob,
   sumOf,
 } from "./runner/job.ts";
-import { formOf, jobsOf, type Part } from "./runner/part.ts";
+import { testVariablesOf, jobsOf, type Part } from "./runner/part.ts";
 import { installTools, toolEnvironment, type ToolName } from "./runner/tools.ts";
 
 interface GatePart {
@@ -36,7 +36,7 @@ function checkJob(step: string): Job {
 const QUICK_JOB: Job = {
   name: "bun run test",
   command: [process.execPath, "run", "test"],
-  env: { ...toolEnvironment(QUICK_NEEDS), ...formOf({}, FIXED_SEED) },
+  env: { ...toolEnvironment(QUICK_NEEDS), ...testVariablesOf({}, FIXED_SEED) },
   hasTests: true,
 };
 

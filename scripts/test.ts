@@ -1,7 +1,7 @@
 // Runs the quick tests, or those on PostgreSQL: `bun scripts/test.ts quick | postgres [FLAG...]`. The flags go to `bun test`.
 import { quickFiles } from "../test/plan.ts";
 import { runBun } from "./bun.ts";
-import { allTestFiles, matchesAny, TEST_TIMEOUT } from "./runner/part.ts";
+import { allTestFiles, matchesAny, TEST_TIMEOUT_FLAGS } from "./runner/part.ts";
 
 const LEFT_OUT = `These were the quick tests. .ci/run adds PostgreSQL, Spanner, the clients, older releases, fuzzing, the manual's
 programs, and the built binary under faults.`;
@@ -10,7 +10,7 @@ const [kind, ...flags] = process.argv.slice(2);
 
 function runTests(files: readonly string[]): void {
   const paths = files.map((file) => `./${file}`);
-  runBun(["test", ...TEST_TIMEOUT, "--parallel=4", "--no-isolate", ...flags, ...paths]);
+  runBun(["test", ...TEST_TIMEOUT_FLAGS, "--parallel=4", "--no-isolate", ...flags, ...paths]);
 }
 
 if (kind === "quick") {

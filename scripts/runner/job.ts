@@ -1,5 +1,5 @@
 // Runs commands in lanes, and reads the results of tests from their output.
-import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, readFileSync, writeSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { root } from "../bun.ts";
@@ -33,22 +33,16 @@ const JOB_LIMIT_MS = 25 * 60_000;
 const NOT_PASSED = /^\((fail|skip|todo)\) .*/gm;
 const MAX_SHOWN_LINES = 300;
 
-/** Process groups of the running jobs. */
-const groups = new Set<number>();
+/**
+ * Runs "$@", and kills its process group when stdin closes. That also happens if this process is killed. The shell
+ * reports a missing program in the log.
+ */
+const GUARDED = 'exec 3<&0 </dev/null; ( (read -r _; kill -KILL 0) <&3 & ); exec "$@" 3<&-';
 
-function signalGroup(group: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(-group, signal);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
-}
-
-/** At Ctrl-C or a similar signal, kills the running jobs, calls `beforeExit`, and exits. */
+/** At Ctrl-C or a similar signal, calls `beforeExit`, and exits. The running jobs end with this process. */
 export function exitOnInterruption(beforeExit: () => void): void {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.on(signal, () => {
-      for (const group of groups) signalGroup(group, "SIGKILL");
       beforeExit();
       process.exit(128 + constants.signals[signal]);
     });
@@ -62,7 +56,12 @@ export async function runJob(job: Job, logs: string): Promise<Result> {
   const startedAt = performance.now();
   const child = await runInGroup(job, log);
   const seconds = Math.round((performance.now() - startedAt) / 1_000);
-  const result = { name: job.name, seconds, log, ...count(job, child.exitCode, readLog(log)) };
+  const result = {
+    name: job.name,
+    seconds,
+    log,
+    ...countResults(job, child.exitCode, readLog(log)),
+  };
   const cpuSeconds = Math.round(Number(child.resourceUsage()?.cpuTime.total) / 1e6);
   const times = `${`${seconds}`.padStart(4)} s, CPU ${`${cpuSeconds}`.padStart(3)} s`;
   console.log(`${result.failed === 0 ? "ok    " : "FAILED"} ${times}  ${job.name}`);
@@ -72,21 +71,23 @@ export async function runJob(job: Job, logs: string): Promise<Result> {
 /** Returns the process when it has ended. */
 async function runInGroup({ command, env }: Job, log: string): Promise<Bun.Subprocess> {
   const output = openSync(log, "w");
-  // The shell reports a missing program in the log.
-  const child = Bun.spawn(["sh", "-c", 'exec "$@"', "sh", ...command], {
+  const child = Bun.spawn(["sh", "-c", GUARDED, "sh", ...command], {
     cwd: root,
     env: { ...process.env, NO_COLOR: "1", ...env },
-    stdio: ["ignore", output, output],
+    stdio: ["pipe", output, output],
     detached: true,
   });
-  closeSync(output);
-  const group = child.pid;
-  groups.add(group);
-  const limit = setTimeout(() => signalGroup(group, "SIGKILL"), JOB_LIMIT_MS);
+  let cause = "";
+  const limit = setTimeout(() => {
+    cause = ` after ${JOB_LIMIT_MS / 60_000} minutes: look for a test that hangs`;
+    child.kill("SIGKILL");
+  }, JOB_LIMIT_MS);
   await child.exited;
   clearTimeout(limit);
-  signalGroup(group, "SIGKILL");
-  groups.delete(group);
+  await child.stdin.end();
+  if (child.signalCode !== null)
+    writeSync(output, `\nerror: ended by ${child.signalCode}${cause}\n`);
+  closeSync(output);
   return child;
 }
 
@@ -94,7 +95,7 @@ function readLog(log: string): string {
   return Bun.stripANSI(readFileSync(log, "utf8"));
 }
 
-function count(
+function countResults(
   { hasTests = false }: Job,
   exitCode: number | null,
   output: string,
@@ -136,10 +137,11 @@ export function failureOutput({ name, log }: Result): string {
   return [`== ${name}: ${log}`, ...shown.slice(-MAX_SHOWN_LINES)].join("\n");
 }
 
-/** One line for each test that failed or was skipped, or else one for the job. */
+/** One line for each test that failed or was skipped, or else the job's first error. */
 export function failureLines({ name, log }: Result): string[] {
-  const tests = new Set(readLog(log).match(NOT_PASSED));
-  return tests.size === 0 ? [`${name} failed`] : [...tests].map((line) => `${name}: ${line}`);
+  const output = readLog(log);
+  const lines = output.match(NOT_PASSED) ?? output.match(/^error: .*/m) ?? ["failed"];
+  return [...new Set(lines)].map((line) => `${name}: ${line}`);
 }
 
 export function sumOf(

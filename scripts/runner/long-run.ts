@@ -31,11 +31,15 @@ export interface LongRunOptions {
   readonly folder: string;
   /** TEST_SEED of the jobs that run now. */
   readonly seed: number;
+  /** Called before a job's result is saved. If it throws, the result is dropped and the run ends. */
+  readonly checkCode?: () => Promise<void>;
 }
 
 export class LongRun {
   readonly #progress: Record<string, PartProgress>;
   readonly #progressFile: string;
+  /** Not saved, so the next run tries them again. */
+  readonly #failedInstallations: Result[] = [];
 
   constructor(private readonly options: LongRunOptions) {
     mkdirSync(options.folder, { recursive: true });
@@ -58,11 +62,13 @@ export class LongRun {
 
     const failedInstallations = await installTools(needs, logs);
     for (const failed of failedInstallations) console.log(failureOutput(failed));
+    this.#failedInstallations.push(...failedInstallations);
     if (failedInstallations.length > 0) return;
 
     await inLanes(lanes, jobs, async (job) => {
       const result = await runJob(job, logs);
       if (result.failed > 0) console.log(failureOutput(result));
+      await this.options.checkCode?.();
       progress.results.push({ ...result, seed });
       progress.seconds = secondsBefore + (performance.now() - startedAt) / 1_000;
       this.#save();
@@ -73,6 +79,10 @@ export class LongRun {
     delete this.#progress[name];
     this.#save();
     rmSync(join(this.options.folder, name), { recursive: true, force: true });
+  }
+
+  hasResults(name: string): boolean {
+    return this.#progressOf(name).results.length > 0;
   }
 
   hasPassed(name: string): boolean {
@@ -89,6 +99,7 @@ export class LongRun {
     const results = names.flatMap((name) => this.#progressOf(name).results);
     const list = (words: readonly string[]) => words.join(", ") || "none";
     return [
+      ...this.#failedInstallations.map(({ name, log }) => `could not ${name}: see ${log}`),
       ...failed.flatMap((name) => this.#describeFailures(name)),
       `passed: ${list(names.filter((name) => this.hasPassed(name)).map(withMinutes))}`,
       `failed: ${list(failed.map(withMinutes))}`,

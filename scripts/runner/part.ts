@@ -22,8 +22,12 @@ export interface Part {
   readonly isOffline?: boolean;
 }
 
+export interface TestJob extends Job {
+  readonly files: readonly string[];
+}
+
 /** Timeout of a test that sets none. It only ends a test that hangs. */
-export const TEST_TIMEOUT = ["--timeout", "120000"];
+export const TEST_TIMEOUT_FLAGS = ["--timeout", "120000"];
 
 const OFFLINE = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
 
@@ -57,7 +61,7 @@ export function filesOf(part: Part, all: readonly string[] = allTestFiles()): st
 }
 
 /** The variables that choose the form of the tests. All are set, since those of the caller's shell must not count. */
-export function formOf(
+export function testVariablesOf(
   { isLong, isTimed }: Pick<Part, "isLong" | "isTimed">,
   seed: number,
 ): Environment {
@@ -65,14 +69,26 @@ export function formOf(
     HEDGEROW_LONG: isLong ? "1" : "0",
     TEST_TIMED: isTimed ? "1" : "0",
     TEST_SEED: `${seed}`,
+    FUZZ_RUNS: "",
+    FUZZ_SEED: "",
   };
 }
 
-export function jobsOf(part: Part, seed: number, all: readonly string[] = allTestFiles()): Job[] {
-  const env = { ...toolEnvironment(part.needs), ...formOf(part, seed) };
-  const bunTest = [...(part.isOffline ? OFFLINE : []), process.execPath, "test", ...TEST_TIMEOUT];
+export function jobsOf(
+  part: Part,
+  seed: number,
+  all: readonly string[] = allTestFiles(),
+): TestJob[] {
+  const env = { ...toolEnvironment(part.needs), ...testVariablesOf(part, seed) };
+  const bunTest = [
+    ...(part.isOffline ? OFFLINE : []),
+    process.execPath,
+    "test",
+    ...TEST_TIMEOUT_FLAGS,
+  ];
   return [...filesByJob(part, all)].map(([name, files]) => ({
     name,
+    files,
     command: [...bunTest, ...files.map((file) => `./${file}`)],
     env,
     hasTests: true,

@@ -63,7 +63,8 @@ function pip(spec: string, variable: string, path: string): FolderTool {
 const TOOLS = {
   "go-programs": bun("test/interop/prebuild.ts"),
   binaries: bun("scripts/build.ts", "--all", "--if-stale"),
-  "python-client": bun("scripts/python.ts"),
+  // prebuild.ts takes the same lock.
+  "python-client": { build: ["flock", "scripts/python.ts", process.execPath, "scripts/python.ts"] },
 
   "arm-libc": debian("libc6-arm64-cross", "/usr/aarch64-linux-gnu/lib/libc.so.6"),
   buildah: debian("buildah"),
@@ -152,7 +153,8 @@ export function toolEnvironment(names: readonly ToolName[]): Environment {
     PATH: process.env.PATH ?? "",
     TEST_POSTGRES_VERSION: names.includes("postgres18") ? "18" : "15",
   };
-  if (hasFreeMemory()) env.TEST_POSTGRES_FOLDER = MEMORY_FOLDER;
+  if (process.env.TEST_POSTGRES_FOLDER === undefined && hasFreeMemory())
+    env.TEST_POSTGRES_FOLDER = MEMORY_FOLDER;
   for (const name of names) {
     const tool: DebianTool | FolderTool | BuiltTool = TOOLS[name];
     if (!("paths" in tool)) continue;

@@ -3,14 +3,21 @@
 import { join } from "node:path";
 import { $ } from "bun";
 import { inFolder } from "../kit/cli/process-kit.ts";
+import { PYTHON_TOOL } from "../kit/python.ts";
 import { ATTACHED_DRIVERS, COUNTING_FROM_RESPONSE } from "./attach-trial/drivers.ts";
 import { DRIVERS, RELEASED_DRIVERS } from "./client-trial/drivers.ts";
-import { buildGoProgram } from "./go-kit.ts";
+import { buildGoProgram, GO_CLIENT } from "./go-kit.ts";
 import { RUNNERS } from "./test-nodes/runners.ts";
 import { UPDATING_DRIVERS } from "./update-trial/drivers.ts";
 import { WATCHING_DRIVERS } from "./watch-trial/programs.ts";
 
 const here = (file: string) => join(import.meta.dir, file);
+
+// The test binaries of go-client.test.ts and test/client-rules, which then only need linking.
+for (const flags of [["-race"], ["-tags", "rules"]])
+  await $`go test -c -vet off ${flags} -o /dev/null`.cwd(GO_CLIENT);
+// The gate may be installing the same environment.
+await $`flock ${PYTHON_TOOL[1]} ${PYTHON_TOOL}`;
 
 const drivers = [
   DRIVERS,

@@ -53,7 +53,7 @@ export async function checkProperty<T>(property: fc.IRawProperty<T>, numRuns = 1
 
 function numberIn(variable: string): number | null {
   const text = process.env[variable];
-  if (text === undefined) return null;
+  if (text === undefined || text === "") return null;
   const number = Number(text);
   if (!(number > 0)) throw new Error(`${variable}=${text}: give a number greater than 0`);
   return number;

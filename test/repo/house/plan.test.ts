@@ -24,7 +24,9 @@ async function missingFrom(
 }
 
 test("the gate runs each test file once, except those that only the long run has", async () => {
-  expect(gate.toSorted()).toEqual(all.filter((file) => !matchesAny(LONG_RUN_ONLY, file)));
+  expect(gate.toSorted(), "give each file a place in test/plan.ts").toEqual(
+    all.filter((file) => !matchesAny(LONG_RUN_ONLY, file)),
+  );
   expect(await missingFrom(longRun, ({ path }) => matchesAny(LONG_RUN_ONLY, path))).toEqual([]);
 });
 

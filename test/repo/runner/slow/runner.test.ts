@@ -73,6 +73,27 @@ test.each([
   expect([exitCode, run.starts()]).toEqual([1, "0:7 1:7"]);
 });
 
+test("a process that a test leaves behind ends with its job", async () => {
+  const leaves = `test("leaves a process", async () => {
+    const child = Bun.spawn(["sleep", "600"]);
+    child.unref();
+    await Bun.write(folder + "/pid", String(child.pid));
+  });`;
+  const waits = `test("waits for its end", async () => {
+    const pid = await Bun.file(folder + "/pid").text();
+    while (require("node:fs").existsSync(\`/proc/\${pid}/cwd\`)) await Bun.sleep(10);
+  });`;
+  expect((await (await longRunOf(leaves, waits)).finish()).exitCode).toBe(0);
+});
+
+test.each([
+  ['throw new Error("at import");', "error: at import"],
+  ['process.kill(process.pid, "SIGKILL");', "error: ended by SIGKILL"],
+])("the last lines give the cause of a failure outside a test: %s", async (source, cause) => {
+  const { output } = await (await longRunOf(source)).finish();
+  expect(output).toContain(`0.test.ts: ${cause}\n  output: `);
+});
+
 test("a file that has failed does not run again, although it would pass", async () => {
   const run = await longRunOf(
     'test("fails once", () => { if (process.env.TEST_SEED === "1") throw new Error(); });',
@@ -81,21 +102,25 @@ test("a file that has failed does not run again, although it would pass", async 
   expect([(await run.finish(2)).exitCode, run.starts()]).toEqual([1, "0:1"]);
 });
 
-test("after an interruption no test process is left, and the next run continues with the interrupted file", async () => {
-  const hangs = `test("hangs once", async () => {
+test.each(["SIGINT", "SIGKILL"] as const)(
+  "after %s no test process is left, and the next run continues with the interrupted file",
+  async (signal) => {
+    const hangs = `test("hangs once", async () => {
     if (process.env.TEST_SEED !== "1") return;
     await Bun.write(folder + "/pid", String(Bun.spawn(["sleep", "600"]).pid));
     await Bun.sleep(600_000);
   });`;
-  const run = await longRunOf(PASSES, hangs, PASSES);
-  const first = run.start(1);
-  const pidFile = join(run.folder, "pid");
-  const pid = await until(() => existsSync(pidFile) && readFileSync(pidFile, "utf8"));
-  first.child.kill("SIGINT");
-  expect(await first.ended()).toBe(130);
-  expect(first.stdout).toContain("failed: none\nstill to run: only\n1 tests passed");
-  // A process that nobody has reaped has no working directory.
-  await until("the test's child has ended", () => !existsSync(`/proc/${pid}/cwd`));
+    const run = await longRunOf(PASSES, hangs, PASSES);
+    const first = run.start(1);
+    const pidFile = join(run.folder, "pid");
+    const pid = await until(() => existsSync(pidFile) && readFileSync(pidFile, "utf8"));
+    first.child.kill(signal);
+    expect(await first.ended()).toBe(signal === "SIGINT" ? 130 : null);
+    if (signal === "SIGINT")
+      expect(first.stdout).toContain("failed: none\nstill to run: only\n1 tests passed");
+    // A process that nobody has reaped has no working directory.
+    await until("the test's child has ended", () => !existsSync(`/proc/${pid}/cwd`));
 
-  expect([(await run.finish(2)).exitCode, run.starts()]).toEqual([0, "0:1 1:1 1:2 2:2"]);
-});
+    expect([(await run.finish(2)).exitCode, run.starts()]).toEqual([0, "0:1 1:1 1:2 2:2"]);
+  },
+);

@@ -33,7 +33,7 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
 
 type Request = Extract<RunnerEvent, { event: "request" }> & DecodedRequest;
 type ClientEvent = Exclude<RunnerEvent, { event: "request" | "abort" }> | Request;
-type StandingRule = Extract<NodeStep, { whenever: Method }>;
+type DefaultResponse = Extract<NodeStep, { whenever: Method }>;
 
 /** Throws at the first step that the client does not follow. The error has all that happened until then. */
 export function play(runner: RunnerProcess, played: Case): Promise<void> {
@@ -43,7 +43,7 @@ export function play(runner: RunnerProcess, played: Case): Promise<void> {
 class Referee {
   readonly #variables = new Variables();
   /** Newest first. */
-  readonly #rules: StandingRule[] = [{ whenever: "Status", respond: STATUS }];
+  readonly #rules: DefaultResponse[] = [{ whenever: "Status", respond: STATUS }];
   /** The name of each call, by its number. */
   readonly #calls: string[] = [];
   readonly #namedRequests = new Map<string, Request>();
@@ -60,17 +60,17 @@ class Referee {
     refuseFields(Object.keys({ ...unknown, ...other }));
     const urls = ["a", "b", "c"].slice(0, addresses).map(urlOf);
     await this.#run({ do: "begin", addresses: urls, timeoutMs, shareRequests });
-    let place = "";
+    let position = "";
     try {
       for (const step of steps.flat()) {
-        place = `the step ${shown(step)}`;
+        position = `the step ${formatJson(step)}`;
         await this.#playStep(step);
       }
-      place = "the end";
+      position = "the end";
       await this.#expectNothingElse();
     } catch (error) {
       const history = this.#history.slice(-40).join("\n");
-      throw new Error(`${(error as Error).message}\nat ${place}\n${history}`);
+      throw new Error(`${(error as Error).message}\nat ${position}\n${history}`);
     }
     await this.#run({ do: "finish" });
   }
@@ -102,7 +102,7 @@ class Referee {
   async #startCall(call: Call, as: string | undefined): Promise<void> {
     await this.#expectNothingElse();
     const name = as ?? ("key" in call ? call.key : "name" in call ? call.name : call.call);
-    this.#record(`the program calls ${shown(call)}`);
+    this.#record(`the program calls ${formatJson(call)}`);
     await this.#run({ do: "call", number: this.#calls.push(name) - 1, call });
   }
 
@@ -125,7 +125,10 @@ class Referee {
   }
 
   /** Waits for an event, and removes it. */
-  async #take(isWanted: (event: ClientEvent) => boolean, afterMs?: number | Range) {
+  async #take(
+    isWanted: (event: ClientEvent) => boolean,
+    afterMs?: number | Range,
+  ): Promise<ClientEvent | undefined> {
     await this.#waitUntil(() => this.#events.some(isWanted), afterMs);
     return this.#events.splice(this.#events.findIndex(isWanted), 1)[0];
   }
@@ -134,12 +137,15 @@ class Referee {
     const since = this.#nowMs;
     while (!isMet()) {
       if (this.#events.length > 0) await this.#applyRule();
-      else if (this.#nowMs >= since + GIVE_UP_MS) throw new Error("it did not happen");
+      else if (this.#nowMs >= since + GIVE_UP_MS)
+        throw new Error(`the expected event did not occur within ${GIVE_UP_MS} simulated ms`);
       else await this.#run({ do: "wait", ms: GIVE_UP_MS });
     }
     const range = typeof afterMs === "number" ? { min: afterMs, max: afterMs } : afterMs;
     if (range !== undefined && !isInRange(range, this.#nowMs - since))
-      throw new Error(`it happened after ${Math.round(this.#nowMs - since)} ms`);
+      throw new Error(
+        `the event came after ${Math.round(this.#nowMs - since)} ms, outside ${formatJson(range)}`,
+      );
   }
 
   /** Leaves the events of the last moment to the next steps. */
@@ -176,7 +182,7 @@ class Referee {
     if (response === "nothing") return;
     const { number } = request;
     const part = await encodeResponse(request, this.#variables.fill(response));
-    this.#record(`the node responds to request ${number} with ${shown(response)}`);
+    this.#record(`the node responds to request ${number} with ${formatJson(response)}`);
     await this.#run({ do: "respond", number, part });
   }
 
@@ -220,10 +226,10 @@ class Referee {
   #describe(event: ClientEvent): string {
     if (event.event === "notice") return `the program notices "${event.text}"`;
     if (event.event === "request")
-      return `request ${event.number} to ${event.address}: ${event.method.name} ${shown(event.fields)}`;
+      return `request ${event.number} to ${event.address}: ${event.method.name} ${formatJson(event.fields)}`;
     const call = `the call "${this.#calls[event.number]}"`;
     return event.event === "return"
-      ? `${call} returns ${shown(event.value)}`
+      ? `${call} returns ${formatJson(event.value)}`
       : `${call} fails with ${event.code}: ${event.message}`;
   }
 
@@ -235,7 +241,7 @@ class Referee {
 /** Throws for an unknown step or field. A misspelled field of a request would always match null. */
 function checkFields(step: Step): void {
   const [kind = "", known] = Object.entries(FIELDS).find(([kind]) => kind in step) ?? [];
-  if (known === undefined) throw new Error("there is no such step");
+  if (known === undefined) throw new Error("unknown step: use one of case.ts");
   refuseFields(Object.keys(step).filter((name) => name !== kind && !known.includes(name)));
   if (!("request" in step || "whenever" in step)) return;
   const { fields } = methodNamed("request" in step ? step.request : step.whenever).input;
@@ -244,10 +250,10 @@ function checkFields(step: Step): void {
 }
 
 function refuseFields(names: readonly string[]): void {
-  if (names.length > 0) throw new Error(`there is no field ${names.join(", ")}`);
+  if (names.length > 0) throw new Error(`unknown field ${names.join(", ")}: see case.ts`);
 }
 
-function shown(data: unknown): string {
+function formatJson(data: unknown): string {
   return JSON.stringify(data, (_, value) =>
     typeof value === "string" && value.length > 60 ? `${value.slice(0, 60)}…` : value,
   );

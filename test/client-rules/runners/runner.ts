@@ -139,7 +139,11 @@ class Session {
     return claim;
   }
 
-  async #work(role: string, grant: { token: string; signal: AbortSignal }, lingerMs = 0) {
+  async #work(
+    role: string,
+    grant: { token: string; signal: AbortSignal },
+    lingerMs = 0,
+  ): Promise<void> {
     this.events.push({ event: "notice", text: `${role} under ${grant.token}` });
     await new Promise((resolve) => grant.signal.addEventListener("abort", resolve));
     this.events.push({ event: "notice", text: `no longer ${role}` });
@@ -201,7 +205,8 @@ function connectionError({ next }: ResponsePart): Error {
 }
 
 function refuseFields(fields: object): void {
-  if (Object.keys(fields).length > 0) throw new Error(`there is no field ${Object.keys(fields)}`);
+  if (Object.keys(fields).length > 0)
+    throw new Error(`unknown field ${Object.keys(fields)}: see case.ts`);
 }
 
 /** Runs the client until it is idle, and then its timers until the first event or `endMs`. */

@@ -160,7 +160,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     lanes: 3,
     needs: ["binaries", "ip", "unshare"],
     isLong: true,
-    // A new seed may make any address.
+    // Random input may contain any address.
     isOffline: true,
   },
   faults: {
@@ -295,6 +295,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
       ...inFolder(
         "unit/store/spanner/emulator",
         "answers",
+        "faults-process",
         "faults-store",
         "lease",
         "sessions",
@@ -306,7 +307,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     isTimed: true,
   },
   measured: {
-    // A test of an older release's Go client gives a node 250 ms.
+    // clients.test.ts is here since one Go test of an older release allows a node only 250 ms.
     files: [MEASURED, "test/process/releases/clients.test.ts"],
     lanes: 1,
     needs: CLIENT_NEEDS,

@@ -11,7 +11,7 @@ import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 import { LONG_RACES, type Race, runRace, SHORT_RACES } from "./client-trial/races.ts";
 
 const TIMEOUT_MS = 600_000;
-/** The released clients share no requests, so they are no controls of the batches. */
+/** The clients of 57a2479a share no requests, so they are no controls of the batches. */
 const UNBATCHED_RACES = { ...SHORT_RACES, ...(LONG && LONG_RACES) };
 const RACES = { ...UNBATCHED_RACES, ...BATCH_RACES };
 

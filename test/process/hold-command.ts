@@ -58,6 +58,14 @@ export class HoldCommand extends Process {
     const claim = await this.printed("claim ", withinMs);
     return { claim, pid: Number(await this.printed("pid ")) };
   }
+
+  /** Like `held`, but returns null if the command still waits after this time. */
+  heldOrNull(withinMs: number): Promise<{ readonly claim: string; readonly pid: number } | null> {
+    return this.held(withinMs).catch((error: unknown) => {
+      if (this.child.exitCode !== null) throw error;
+      return null;
+    });
+  }
 }
 
 /** Number of callers that wait at these nodes. */

@@ -130,7 +130,7 @@ describeOnStores("hedgerow lock", (kind) => {
         expect(await first.ended()).toBe(125);
         expect(first.stderr).toMatch(/^hedgerow lock: .*: lost, SIGTERM to the command \(\w+\)\n$/);
         const next = lock(third, HOLD, "--lease", `${KEPT_LEASE_MS}ms`);
-        const taken = await next.held(kind.takeOverWaitMs).catch(() => null);
+        const taken = await next.heldOrNull(kind.takeOverWaitMs);
         if (taken !== null) {
           expect(Number(taken.claim)).toBeGreaterThan(Number(stale));
           expect(await put(stale, "stale")).toMatchObject({ ok: false });
@@ -157,7 +157,7 @@ describeOnStores("hedgerow lock", (kind) => {
       await until("the node holds it", () => relay.heldBack > 0);
       second.signal("SIGSTOP");
       const next = lock(third, HOLD, "--lease", `${KEPT_LEASE_MS}ms`);
-      const taken = await next.held(kind.takeOverWaitMs).catch(() => null);
+      const taken = await next.heldOrNull(kind.takeOverWaitMs);
       release();
       await Bun.sleep(1_000);
       expect(first.stdout).toBe("");
@@ -207,7 +207,7 @@ describeOnStores("hedgerow lock without protections", (kind) => {
         const { pid } = await first.held();
         second.signal("SIGSTOP");
         const next = lock(third, HOLD, ...ENDING_LEASE);
-        const taken = await next.held(kind.takeOverWaitMs).catch(() => null);
+        const taken = await next.heldOrNull(kind.takeOverWaitMs);
         second.signal("SIGCONT");
         await until("the node answers", () => second.status());
         const both = taken !== null && isAlive(pid) && isAlive(taken.pid);

@@ -139,7 +139,7 @@ describeOnStores("semaphores", (kind) => {
         expect(first.stderr).toMatch(
           /^hedgerow semaphore acquire: .*: lost, SIGTERM to the command \(\w+\)\n$/,
         );
-        const taken = await next.held(kind.takeOverWaitMs).catch(() => null);
+        const taken = await next.heldOrNull(kind.takeOverWaitMs);
         const handOver = sinceLoss.read();
         second.signal("SIGCONT");
         next.signal("SIGTERM");

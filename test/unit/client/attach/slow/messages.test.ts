@@ -86,7 +86,10 @@ test("the sender's cancellation and timeout abort the handler's signal", async (
   await expectCode(canceled, "canceled");
   await until("its signal aborts", () => signals[0]?.aborted);
   // After a stall, a message may time out before its handler begins.
-  while (signals.length < 2) await node.sendToOwner("k", "", { timeoutMs: 1_000 }).catch(() => {});
+  await until("the handler runs again", async () => {
+    await expectCode(node.sendToOwner("k", "", { timeoutMs: 1_000 }), "timeout");
+    return signals.length >= 2;
+  });
   await until("the second signal aborts", () => signals[1]?.aborted);
 });
 

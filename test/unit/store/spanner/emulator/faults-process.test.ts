@@ -3,6 +3,7 @@ import { leaseTiming } from "../../../../../src/lease/timing.ts";
 import { inFolder, Process } from "../../../../kit/cli/process-kit.ts";
 import { until } from "../../../../kit/wait.ts";
 import { freePortRange } from "../../../../kit/ports.ts";
+import { expectWithin, Stopwatch } from "../../../../kit/real-time.ts";
 import {
   type FaultyWorld,
   faultyWorld,
@@ -147,9 +148,9 @@ describeWithEmulator("a node without responses from Spanner", () => {
       world.proxy.blackHole();
       const get = node.call("Get", { key: "k" });
       await until("all calls have come", async () => (await node.callsInFlight()) === 3);
-      const started = performance.now();
+      const stopwatch = new Stopwatch();
       expect(await node.end("SIGTERM")).toBe(0);
-      expect(performance.now() - started).toBeLessThan(STOP_MS);
+      expectWithin("the node stops", stopwatch.read(), STOP_MS);
       // The commit may have been executed.
       expect((await (await under).json()).code).toBe("unknown");
       for (const { status } of await Promise.all([queued, get])) expect(status).toBe(503);

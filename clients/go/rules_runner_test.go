@@ -14,10 +14,14 @@ import (
 	"io"
 	"log"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"os"
+	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -101,6 +105,7 @@ type ruleSession struct {
 	hasEvents chan struct{}
 	// The Held of each ruleFence that the program has got. Only a write with that value can end the claim.
 	fences sync.Map
+	mirror atomic.Pointer[hedgerow.Mirror]
 
 	mu        sync.Mutex
 	client    *hedgerow.Client
@@ -210,6 +215,12 @@ func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
 			}
 		}
 		return count, nil
+	case "mirror":
+		mirror, err := client.Mirror(ctx, c.Key)
+		s.mirror.Store(mirror)
+		return nil, err
+	case "mirroredKeys":
+		return strings.Join(slices.Sorted(maps.Keys(s.mirror.Load().Entries())), " "), nil
 	case "put":
 		return version(client.Put(ctx, c.Key, cmp.Or(c.Value, "v"), options...))
 	case "delete":
@@ -217,11 +228,11 @@ func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
 	case "purge":
 		return version(client.Purge(ctx, c.Key, options...))
 	case "deletePrefix":
-		return client.DeletePrefix(ctx, c.Key)
+		return client.DeletePrefix(ctx, c.Key, options...)
 	case "purgePrefix":
-		return client.PurgePrefix(ctx, c.Key)
+		return client.PurgePrefix(ctx, c.Key, options...)
 	case "transaction":
-		return version(client.Transact(ctx, hedgerow.Txn{If: c.IfVersions, Delete: []string{c.Key}}))
+		return version(client.Transact(ctx, hedgerow.Txn{If: c.IfVersions, Delete: []string{c.Key}}, options...))
 	case "update":
 		change := func(_ context.Context, old string, _ bool) (string, error) { return old + "+", nil }
 		updated, err := client.Update(ctx, c.Key, change, options...)

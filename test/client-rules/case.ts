@@ -107,10 +107,13 @@ export type Response =
   | { readonly gatewayError: string }
   | { readonly proxyStatus: number; readonly page?: string; readonly retryAfter?: string };
 
-interface WriteOptions {
+interface Fenced {
+  readonly fence?: { readonly name: string; readonly token: string };
+}
+
+interface WriteOptions extends Fenced {
   readonly ifVersion?: string;
   readonly id?: string;
-  readonly fence?: { readonly name: string; readonly token: string };
 }
 
 /** The public calls that each runner makes. A write returns its version. */
@@ -118,8 +121,14 @@ export type Call = { readonly timeoutMs?: number } &
   /** Returns the value, or null. */
   (
     | { readonly call: "get"; readonly key: string }
-    /** Returns the number of versions, or of deleted keys. */
-    | { readonly call: "history" | "deletePrefix" | "purgePrefix"; readonly key: string }
+    /** Returns the number of versions. */
+    | { readonly call: "history"; readonly key: string }
+    /** Mirrors the prefix `key`. */
+    | { readonly call: "mirror"; readonly key: string }
+    /** Returns the mirror's keys, sorted and separated by spaces. */
+    | { readonly call: "mirroredKeys" }
+    /** Returns the number of deleted keys. */
+    | (Fenced & { readonly call: "deletePrefix" | "purgePrefix"; readonly key: string })
     | (WriteOptions & {
         readonly call: "put";
         readonly key: string;
@@ -130,9 +139,13 @@ export type Call = { readonly timeoutMs?: number } &
       })
     | (WriteOptions & { readonly call: "delete" | "purge"; readonly key: string })
     /** Deletes the key, on the conditions of `ifVersions`. */
-    | { readonly call: "transaction"; readonly key: string; readonly ifVersions?: Fields }
+    | (Fenced & {
+        readonly call: "transaction";
+        readonly key: string;
+        readonly ifVersions?: Fields;
+      })
     /** Appends "+" to the value, and returns the new value. */
-    | { readonly call: "update"; readonly key: string; readonly ttlMs?: number }
+    | (Fenced & { readonly call: "update"; readonly key: string; readonly ttlMs?: number })
     /** Returns the reply's text. */
     | { readonly call: "send" }
     | { readonly call: "sendToOwner"; readonly key: string }

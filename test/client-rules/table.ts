@@ -2,7 +2,9 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { failureOf } from "../kit/wait.ts";
 import type { Case } from "./case.ts";
 import { ATTACHED_GRANTS } from "./cases/attached-grants.ts";
+import { FENCES } from "./cases/fences.ts";
 import { LOCKS_AND_PERMITS } from "./cases/locks-and-permits.ts";
+import { MIRRORS } from "./cases/mirrors.ts";
 import { RETRIES } from "./cases/retries.ts";
 import { SHARED_REQUESTS } from "./cases/shared-requests.ts";
 import { UNKNOWN_OUTCOMES } from "./cases/unknown-outcomes.ts";
@@ -13,7 +15,9 @@ import { RunnerProcess } from "./runner-process.ts";
 const TABLE: Readonly<Record<string, readonly Case[]>> = {
   retries: RETRIES,
   "unknown outcomes": UNKNOWN_OUTCOMES,
+  fences: FENCES,
   updates: UPDATES,
+  mirrors: MIRRORS,
   "shared requests": SHARED_REQUESTS,
   "locks and permits": LOCKS_AND_PERMITS,
   "grants of an attached process": ATTACHED_GRANTS,

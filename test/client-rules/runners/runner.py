@@ -10,7 +10,7 @@ import random
 import sys
 import threading
 import traceback
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from contextlib import AsyncExitStack, suppress
 from dataclasses import dataclass, field
 from types import SimpleNamespace
@@ -55,6 +55,7 @@ class Session:
         self._cluster: Any = connect(addresses, **self._settings)
         self._cancels: dict[int, Callable[[], object]] = {}
         self._blocks: dict[str, AsyncExitStack] = {}
+        self._mirror: Mapping[str, hedgerow.Entry] = {}
 
     def start(self, number: int, call: Json) -> None:
         self._cancels[number] = spawn(self._report(number, Call(**snake_case(call))))
@@ -87,9 +88,8 @@ class Session:
     async def _call(self, call: Call) -> object:
         cluster, key, name = self._cluster, call.key, call.name
         timeout, ttl = (ms and ms / 1000 for ms in (call.timeout_ms, call.ttl_ms))
-        write: Json = {"timeout": timeout, "if_version": call.if_version, "id": call.id}
-        if call.fence:
-            write["fence"] = SimpleNamespace(**call.fence)
+        fenced: Json = {"timeout": timeout, "fence": call.fence and SimpleNamespace(**call.fence)}
+        write: Json = {**fenced, "if_version": call.if_version, "id": call.id}
         wait = 0 if call.call.startswith("try") else timeout
         match call.call:
             case "get":
@@ -97,6 +97,10 @@ class Session:
                 return entry and entry.value
             case "history":
                 return len(await result_of(cluster.history(key, timeout=timeout)))
+            case "mirror":
+                self._mirror = await result_of(cluster.mirror(key, timeout=timeout))
+            case "mirroredKeys":
+                return " ".join(sorted(self._mirror))
             case "put":
                 return (
                     await result_of(cluster.put(key, call.value, no_append=call.no_append, ttl=ttl, **write))
@@ -104,14 +108,12 @@ class Session:
             case "delete" | "purge":
                 return (await result_of(cluster.delete(key, purge=call.call == "purge", **write))).version
             case "deletePrefix" | "purgePrefix":
-                return await result_of(cluster.delete_prefix(key, purge=call.call == "purgePrefix", timeout=timeout))
+                return await result_of(cluster.delete_prefix(key, purge=call.call == "purgePrefix", **fenced))
             case "transaction":
-                written = cluster.transaction(if_versions=call.if_versions, delete=[key], timeout=timeout)
+                written = cluster.transaction(if_versions=call.if_versions, delete=[key], **fenced)
                 return (await result_of(written)).version
             case "update":
-                return (
-                    await result_of(cluster.update(key, lambda old: f"{old or ''}+", ttl=ttl, timeout=timeout))
-                ).value
+                return (await result_of(cluster.update(key, lambda old: f"{old or ''}+", ttl=ttl, **fenced))).value
             case "send":
                 return (await result_of(cluster.send("hello", timeout=timeout))).decode()
             case "sendToOwner":

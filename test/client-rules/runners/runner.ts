@@ -41,6 +41,7 @@ class Session {
   readonly responders: ((part: ResponsePart) => void)[] = [];
   readonly cancels = new Map<number, AbortController>();
   readonly #releases = new Map<string, () => Promise<void>>();
+  #mirror: ReadonlyMap<string, unknown> = new Map();
   readonly #platform: Platform = {
     ...WEB_PLATFORM,
     openHttp: () => ({ send: (request) => this.#send(request), close() {} }),
@@ -69,27 +70,33 @@ class Session {
     refuseFields(other);
     const cluster = this.#cluster as AttachedNode;
     const limits = { timeoutMs, signal };
-    const write = { ...limits, ifVersion, id, fence };
+    const fenced = { ...limits, fence };
+    const write = { ...fenced, ifVersion, id };
     switch (call) {
       case "get":
         return (await cluster.get(key, limits))[0]?.value;
       case "history":
         return (await cluster.get(key, { ...limits, limit: -1 })).length;
+      case "mirror":
+        this.#mirror = await cluster.mirror(key, limits);
+        return null;
+      case "mirroredKeys":
+        return [...this.#mirror.keys()].sort().join(" ");
       case "put":
         return (await cluster.put(key, value, { ...write, noAppend, ttl: ttlMs })).version;
       case "delete":
       case "purge":
         return (await cluster[call](key, write)).version;
       case "deletePrefix":
-        return cluster.delete({ prefix: key }, limits);
+        return cluster.delete({ prefix: key }, fenced);
       case "purgePrefix":
-        return cluster.purge({ prefix: key }, limits);
+        return cluster.purge({ prefix: key }, fenced);
       case "transaction": {
         const conditions = Object.entries(ifVersions).map(([key, version]) => ({ key, version }));
-        return (await cluster.transaction({ if: conditions, delete: [key] }, limits)).version;
+        return (await cluster.transaction({ if: conditions, delete: [key] }, fenced)).version;
       }
       case "update":
-        return (await cluster.update(key, (old = "") => `${old}+`, { ...limits, ttl: ttlMs }))
+        return (await cluster.update(key, (old = "") => `${old}+`, { ...fenced, ttl: ttlMs }))
           .value;
       case "send":
         return Buffer.from(await cluster.send("hello", limits)).toString();

@@ -64,6 +64,8 @@ def test_after_a_restart_of_the_node_a_key_keeps_its_turn(server: Node, caplog: 
         assert old.lost.wait(LONG)
         assert int(until_owned(node, "k").token) > int(old.token)
         until(lambda: len(gaps) > 1)
+        with pytest.raises(hedgerow.HedgerowError):
+            node.send_to_owner("k", "abandoned in the queue", timeout=1)
         second = senders.submit(node.send_to_owner, "k", "second")
         time.sleep(1)
         gate.set()

@@ -419,6 +419,10 @@ describe("the stored state", () => {
     story.leap(-HOUR_MS);
     story.pass(MINUTE_MS);
     expect(story.attempts).toEqual(["22:14 #1"]);
+    story.leapTo("22:13");
+    story.untilCalls(2);
+    expect(story.attempts).toEqual(["22:14 #1", "22:15 #1"]);
+    expect(story.messages).toEqual([]);
   });
 });
 

@@ -86,6 +86,14 @@ const FAIL_OVER_TIMES = inFolder(
   "rolling-restart",
   "watch-failover",
 );
+/** Slow files whose subjects also have faster tests in the gate. */
+const SLOW_SIBLINGS = [
+  ...inFolder("process", "semaphore", "dev-terminal", "released-holds", "releases/shared-requests"),
+  "test/interop/test-nodes.test.ts",
+  "test/repo/package/attach.test.ts",
+  "test/unit/cli/slow/doctor-cluster.test.ts",
+];
+const QUERY_PLANS = "test/unit/store/postgres/plans.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
 export const LONG_RUN_ONLY: readonly string[] = [
@@ -102,6 +110,8 @@ export const LONG_RUN_ONLY: readonly string[] = [
   MEASURED,
   FAIL_OVER_TIMES,
   ATTACH_TIMES,
+  SLOW_SIBLINGS,
+  QUERY_PLANS,
 ].flat();
 
 const SIMULATIONS = [
@@ -110,17 +120,8 @@ const SIMULATIONS = [
   "test/unit/members/slow/",
 ];
 const FUZZING = "test/fuzz/*.test.ts";
-/** Rounds of faults. Their clusters have leases of 2 s, and make no progress with a fifth of a core each. */
-const TRIALS = [
-  ...inFolder(
-    "interop",
-    "{client,attach}-trial",
-    "{client,attach}-controls",
-    "client-races",
-    "{update,watch}-trial",
-  ),
-  "test/process/faults/*.test.ts",
-];
+/** Each of these runs several clusters with leases of 2 s, which make no progress with a tenth of a core each. */
+const TRIALS = inFolder("interop", "{client,attach}-trial", "attach-controls");
 
 /** The parts of the gate that follow the checks and the quick tests. */
 export const GATE = {
@@ -128,11 +129,13 @@ export const GATE = {
   trials: { files: TRIALS, lanes: 2, needs: CLIENT_NEEDS },
   clusters: {
     files: [
-      ...inFolder("interop", "go-client", "python-client"),
+      ...inFolder("interop", "go-client", "python-client", "client-controls"),
       "test/unit/store/postgres/",
       "test/unit/node/postgres/",
       "test/unit/attach/slow/",
       "test/process/releases/data.test.ts",
+      "test/repo/docs/owners.test.ts",
+      "test/unit/client/slow/",
       "test/{interop,process,client-rules}/**",
       "test/repo/{docs,package}/**",
       "test/**/{postgres,emulator,slow}/**",
@@ -140,6 +143,7 @@ export const GATE = {
     except: [...LONG_RUN_ONLY, ...SIMULATIONS, ...TRIALS],
     lanes: 4,
     needs: [...CLIENT_NEEDS, "chromium"],
+    usesBinary: true,
   },
 } as const satisfies Record<string, Part>;
 
@@ -201,7 +205,11 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     isLong: true,
   },
   stores: {
-    files: [...SPANNER, ...inFolder("unit/store/postgres", "faults", "migration", "table-order")],
+    files: [
+      ...SPANNER,
+      QUERY_PLANS,
+      ...inFolder("unit/store/postgres", "faults", "migration", "table-order"),
+    ],
     // The emulator compares each key of a lookup with each row. With a part of a core, that outlasts a read's deadline.
     lanes: 1,
     needs: CLUSTER_NEEDS,

@@ -1,4 +1,5 @@
 // Turns a part of test/plan.ts into jobs.
+import { join } from "node:path";
 import { root } from "../bun.ts";
 import type { Environment, Job } from "./job.ts";
 import { toolEnvironment, type ToolName } from "./tools.ts";
@@ -18,6 +19,8 @@ export interface Part {
   readonly isLong?: boolean;
   /** Whether the tests judge time: `TIMED` of test/kit/real-time.ts. Such a part has one lane. */
   readonly isTimed?: boolean;
+  /** Whether tests start the built binary in place of the source. That needs a quarter of the processor time. */
+  readonly usesBinary?: boolean;
   /** Whether each job gets a network of its own, with nothing but loopback. Needs `ip` and `unshare`. */
   readonly isOffline?: boolean;
 }
@@ -62,13 +65,14 @@ export function filesOf(part: Part, all: readonly string[] = allTestFiles()): st
 
 /** The variables that choose the form of the tests. All are set, since those of the caller's shell must not count. */
 export function testVariablesOf(
-  { isLong, isTimed }: Pick<Part, "isLong" | "isTimed">,
+  { isLong, isTimed, usesBinary }: Pick<Part, "isLong" | "isTimed" | "usesBinary">,
   seed: number,
 ): Environment {
   return {
     HEDGEROW_LONG: isLong ? "1" : "0",
     TEST_TIMED: isTimed ? "1" : "0",
     TEST_SEED: `${seed}`,
+    TEST_BINARY: usesBinary ? join(root, "dist/hedgerow") : "",
     FUZZ_RUNS: "",
     FUZZ_SEED: "",
   };

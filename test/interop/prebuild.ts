@@ -7,7 +7,6 @@ import { PYTHON_TOOL } from "../kit/python.ts";
 import { ATTACHED_DRIVERS, COUNTING_FROM_RESPONSE } from "./attach-trial/drivers.ts";
 import { DRIVERS, RELEASED_DRIVERS } from "./client-trial/drivers.ts";
 import { buildGoProgram, GO_CLIENT } from "./go-kit.ts";
-import { RUNNERS } from "./test-nodes/runners.ts";
 import { UPDATING_DRIVERS } from "./update-trial/drivers.ts";
 import { WATCHING_DRIVERS } from "./watch-trial/programs.ts";
 
@@ -31,10 +30,3 @@ for (const prepare of drivers.flatMap((each) => Object.values(each))) await inFo
 await buildGoProgram(here("go/default-zone.go"));
 const manualPrograms = here("../repo/docs/go-programs.ts");
 await $`flock ${manualPrograms} ${process.execPath} ${manualPrograms}`;
-
-// Fills Go's caches for test-nodes.test.ts, which runs `go test` in new modules.
-await inFolder(async (folder) => {
-  const runner = RUNNERS["go test"];
-  const cases = await Bun.file(here(`test-nodes/${runner.cases}`)).text();
-  await $`${await runner.prepare(folder, cases)} -c`.cwd(folder);
-});

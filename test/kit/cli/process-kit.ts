@@ -5,10 +5,12 @@ import { messageOf } from "../../../src/errors.ts";
 import { atEnd } from "../at-end.ts";
 import { until } from "../wait.ts";
 
-const MAIN = join(import.meta.dir, "../../../src/main.ts");
+export const MAIN = join(import.meta.dir, "../../../src/main.ts");
 
-/** The command that runs the program from its source. */
-export const PROGRAM = [process.execPath, MAIN];
+/** The command that runs the program: the binary in TEST_BINARY, or else the source. */
+export const PROGRAM = process.env.TEST_BINARY
+  ? [process.env.TEST_BINARY]
+  : [process.execPath, MAIN];
 
 /** The program in a real process, with its output so far. */
 export class Process {

@@ -8,7 +8,7 @@ import { NodeReportSchema } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts
 import type { Finding } from "../../../../src/observe/finding.ts";
 import { RELEASE_3CA1CB9 } from "../../../kit/released.ts";
 import { cli } from "../../../kit/cli/cli-kit.ts";
-import { PROGRAM, testFolder } from "../../../kit/cli/process-kit.ts";
+import { MAIN, testFolder } from "../../../kit/cli/process-kit.ts";
 import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
 import { PostgresServer } from "../../../kit/postgres/server.ts";
 import { TcpProxy } from "../../../kit/tcp-proxy.ts";
@@ -16,7 +16,6 @@ import { until } from "../../../kit/wait.ts";
 import { serve, SHORT_LEASE } from "../../../kit/cli/serve-kit.ts";
 import { describeTimed } from "../../../kit/real-time.ts";
 
-const MAIN = PROGRAM.at(-1) as string;
 const FAST_CLOCK = join(import.meta.dir, "../children/fast-clock.ts");
 
 /** Checks the node with this URL and its cluster. Returns the failed checks and the others, as texts. */

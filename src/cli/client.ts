@@ -204,7 +204,7 @@ export class OpenServers implements AsyncDisposable {
       const fix = `if this repeats, check that the URL names a node's HTTP listener, with https if it uses TLS`;
       return say(`${message}: ${fix}`);
     }
-    if (code !== "unavailable" || new URL(cause.url).origin !== this.url) return error;
+    if (code !== "unavailable" || cause.origin !== this.url) return error;
     const fix = this.url.startsWith("https:")
       ? `${message}: check that it runs, and that --ca names its authority`
       : `no server answers at ${this.url}: start one with "hedgerow dev", or name another with --server`;

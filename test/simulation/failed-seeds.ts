@@ -14,5 +14,7 @@ export const FAILED_SEEDS = {
   spill: [],
 } satisfies Record<string, number[]>;
 
-/** By file of test/fuzz, as in `"http1.test.ts": [731001]`. */
-export const FAILED_FUZZ_SEEDS: Readonly<Record<string, readonly number[]>> = {};
+/** By file of test/fuzz. */
+export const FAILED_FUZZ_SEEDS: Readonly<Record<string, readonly number[]>> = {
+  "passwords.test.ts": [1931565539],
+};

@@ -148,12 +148,13 @@ async function* onlyChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 
 /** The `cause` of a call's error if its connection failed. The call's code is `unavailable` if nothing was sent. */
 export class FetchFailure extends Error {
-  /** `url`: the node's listener. `cause`: the runtime's error. */
-  constructor(
-    readonly url: string,
-    cause: unknown,
-  ) {
+  /** Origin of the node's listener. The whole URL may have a password, and programs log causes. */
+  readonly origin: string;
+
+  /** `cause`: the runtime's error. */
+  constructor(url: string, cause: unknown) {
     super("fetch failed", { cause });
+    this.origin = new URL(url).origin;
   }
 }
 

@@ -1204,10 +1204,10 @@ async function* onlyChunk(bytes) {
 }
 
 class FetchFailure extends Error {
-  url;
+  origin;
   constructor(url, cause) {
     super("fetch failed", { cause });
-    this.url = url;
+    this.origin = new URL(url).origin;
   }
 }
 

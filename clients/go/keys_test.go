@@ -141,6 +141,7 @@ func TestBrokenWatchContinuesWithoutGapOrRepetition(t *testing.T) {
 func TestWatchYieldsOnlyNewVersionsAndEndsWithContext(t *testing.T) {
 	ctx, client := begin(t)
 	must(client.Put(ctx, "news", "old"))
+	must(client.Put(ctx, "news", "old, and sent again by each stream", hedgerow.NoAppend()))
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {

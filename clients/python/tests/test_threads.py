@@ -75,6 +75,10 @@ def test_a_watch_begins_at_its_call_and_ends_with_close(cluster: Cluster) -> Non
         assert list(versions) == []
     assert next(cluster.watch("w", from_id="")).id == old.id
     assert next(cluster.watch("w", from_id=old.id)).value == "new"
+    cluster.put("w", "old, and sent again by each stream", no_append=True)
+    with cluster.watch("w") as versions:
+        cluster.put("w", "newest")
+        assert next(versions).value == "newest"
 
 
 def test_a_plain_event_ends_a_blocked_watch_and_one_with_unread_versions(cluster: Cluster) -> None:

@@ -16,6 +16,15 @@ export const UPDATES: readonly Case[] = [
     ],
   },
   {
+    name: "after a noAppend put, an update's condition is the version, since all such puts have one id",
+    steps: [
+      UPDATE,
+      { request: "Get", respond: found("a", "v0", { id: "-" }) },
+      { request: "Put", with: { ifVersion: "v0" }, respond: WRITTEN },
+      { returns: "a+" },
+    ],
+  },
+  {
     name: "an update creates a key on condition that it is absent",
     steps: [
       UPDATE,

@@ -5,6 +5,7 @@ import {
   AcquirePermitRequestSchema,
   AcquirePermitResponse_Outcome as Outcome,
 } from "../../../src/gen/hedgerow/v1/claims_pb.ts";
+import { revokeLock } from "../../../src/lock/revoke-lock.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { EXPIRY_MS, HOLD_MS, SemaphoreStory, timing } from "./semaphore-kit.ts";
@@ -132,4 +133,18 @@ test("a node that repeats its request after a lost grant and a revocation waits 
   expect(ask()).toBe(Outcome.OTHER_LIMIT);
   story.pass(EXPIRY_MS);
   expect(ask()).toBe(Outcome.ACQUIRED);
+});
+
+test("a revoked lock stays locked for its holder's lease, although the waiter's is shorter", () => {
+  const [, holder, other] = nodes;
+  const request = { name: "jobs", leaseMs: 60_000, waitMs: 0, waitedMs: 0 };
+  story.value(holder.core.locks.leases.acquire(request, {}));
+  const operator = {
+    store: story.cluster.database.connect().lock,
+    runtime: { clock: other.machine, random: story.cluster.prng.fork() },
+    shutdown: new AbortController().signal,
+  };
+  story.value(revokeLock(operator, "jobs", {}));
+  const next = story.waiter(other, "lock", other.core.locks.lock("jobs").acquire());
+  expect(story.untilHeld(next, 70_000)).toBeGreaterThan(request.leaseMs);
 });

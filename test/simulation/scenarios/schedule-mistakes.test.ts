@@ -254,3 +254,21 @@ test.each(Object.entries(TASK_STARTS))(
     ]);
   },
 );
+
+test("the record of a client's result is slow: its lock stays held until then, and the time runs once", () => {
+  const story = new ScheduleStory();
+  const [node, other] = [story.follower(0), story.follower(1)];
+  const definition = defineSchedule("job", "* * * * *", { timeZone: "UTC" });
+  const request = { definition, worker: "client", isDeclared: false, waitMs: MINUTE_MS };
+  const { leased } = story.value(node.core.schedules.clients.acquire(request, {}));
+  const { lock, token } = leased ?? expect.unreachable();
+  story.declare({}, [other]);
+  const store = story.cluster.database.connect().lock;
+  story.cluster.storeFaults.lateMs = (_, what) => (what === "commit" ? 500 : 0);
+  const finishing = node.core.schedules.clients.finish("job", token, { outcome: "ok" }, {});
+  story.pass(400);
+  expect(story.value(store.read(lock))?.ageMs).toBeLessThan(Infinity);
+  story.value(finishing);
+  story.pass(20_000);
+  expect([story.history(), story.attempts]).toEqual([["22:14 #1 ok"], []]);
+});

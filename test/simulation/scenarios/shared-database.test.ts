@@ -65,9 +65,10 @@ test("permits of a cluster that has ended are revoked after their lease", () => 
   const held = story.taken(beta);
   const waiter = story.waiting(alpha);
   for (const node of story.cluster.nodes.slice(2)) story.cluster.crash(node);
-  story.pass(timing.revokeAfterMs);
+  // A leader that is only cut off from the database renews permits for one more lease.
+  story.pass(LEASE_MS + timing.revokeAfterMs);
   expect(waiter.claim).toBeNull();
-  story.untilHeld(waiter, timing.revokeAfterMs + 4 * LEASE_MS);
+  story.untilHeld(waiter, timing.revokeAfterMs + 3 * LEASE_MS);
   expect(held.held).toBe(false);
 });
 

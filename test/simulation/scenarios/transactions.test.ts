@@ -60,6 +60,22 @@ describe.each(["any", "rising-ids", "one"] as const)("versions per key: %s", (ve
     ]);
   });
 
+  test.each([false, true])(
+    "two transactions expect a key to be absent, and to have its version: only one is written (reversed: %p)",
+    (isReversed) => {
+      const [leader, node] = start();
+      const { version } = story.value(node.core.log.put("k", "1", { directWrite: true }));
+      const versions = isReversed ? [version, ""] : ["", version];
+      const calls = versions.map((version) =>
+        transact(leader, {
+          if: [{ key: "k", version }],
+          put: [{ key: `if ${version}`, value: "v" }],
+        }),
+      );
+      expect(codesOf(calls)).toEqual(versions.map((each) => (each === "" ? "conflict" : "ok")));
+    },
+  );
+
   test("a transaction is repeated beside its original, and after a successor: it is written once", () => {
     const [, node] = start();
     const first = {

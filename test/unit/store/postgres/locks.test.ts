@@ -43,12 +43,16 @@ describeWithPostgres("locks on PostgreSQL", () => {
     const { lock } = store;
     for (const name of ["a", "b", "c"])
       await lock.release(name, (await takeFence(store, name)).token);
+    const earlier = await takeFence(store, "d");
     await server.sql("UPDATE ahead_locks SET token = token + 86400000000 WHERE name = 'b'");
     const listed = await lock.listReleased(null, 10);
     expect(await lock.remove(listed)).toBe(3);
     expect(
       await server.sql("SELECT name FROM ahead_locks_last WHERE name IN ('a', 'b', 'c')"),
     ).toHaveLength(0);
+    // A later removal of a smaller token must not lower the limit.
+    await lock.release("d", earlier.token);
+    expect(await lock.remove([earlier])).toBe(1);
     expect((await takeFence(store, "b")).token).toBeGreaterThan(listed[1]?.token as number);
     const [token] = await takeFree(store, "a");
     expect(token).toBeGreaterThan(listed[1]?.token as number);

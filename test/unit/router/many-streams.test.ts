@@ -7,6 +7,8 @@ import { twoNodes } from "./cluster.ts";
 
 const CONNECTIONS = 5;
 const STREAMS = 1_000;
+/** With more, a stream may exceed the time limit for opening on a busy machine. */
+const STREAMS_PER_STEP = 50;
 
 test("more streams than the application allows on a connection, and than a link between nodes carries, are open at once", async () => {
   expect(CONNECTIONS * STREAMS).toBeGreaterThan(DEFAULT_STREAM_LIMITS.maxStreams);
@@ -28,7 +30,8 @@ test("more streams than the application allows on a connection, and than a link 
         const stream = session.request(headers).on("error", reject);
         stream.on("response", (head) => resolve(statuses.add(head[":status"])));
       });
-    await Promise.all(Array.from({ length: STREAMS }, watch));
+    for (let opened = 0; opened < STREAMS; opened += STREAMS_PER_STEP)
+      await Promise.all(Array.from({ length: STREAMS_PER_STEP }, watch));
   }
   expect([...statuses]).toEqual([200]);
 });

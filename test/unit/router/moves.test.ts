@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { EventSource } from "eventsource";
 import { atEnd, runtime } from "../../kit/rpc/nodes.ts";
 import { stallFreeClock } from "../../kit/manual-clock.ts";
+import { until } from "../../kit/wait.ts";
 import {
   LOCAL,
   portOf,
@@ -85,11 +86,21 @@ test("event streams follow their key: no event is lost or repeated, and the clie
       let opened = 0;
       source.addEventListener("open", () => opened++);
       source.addEventListener("message", ({ data }) => seen.push(Number(data)));
-      return { source, seen, opened: () => opened };
+      return { owner, source, seen, opened: () => opened };
     }),
   );
   while (clients.some(({ seen }) => seen.length === 0)) await Bun.sleep(5);
-  for (const node of [a, b]) await moveThereAndBack(cluster, node, 400);
+  for (const node of [a, b]) {
+    const moved = clients.filter(({ owner }) => owner === node);
+    for (const may of [false, true]) {
+      const openedBefore = moved.map(({ opened }) => opened());
+      await node.owners.participate(may);
+      await until("the moved streams are open again", () =>
+        moved.every(({ opened }, i) => opened() > (openedBefore[i] as number)),
+      );
+    }
+    await cluster.settled();
+  }
   const end = log.length;
   while (clients.some(({ seen }) => (seen.at(-1) ?? 0) < end)) await Bun.sleep(5);
   for (const { source, seen, opened } of clients) {

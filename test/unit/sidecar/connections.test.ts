@@ -1,7 +1,18 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { sign } from "../../../src/sidecar/signature.ts";
-import { atEnd, bytes, callback, context, OK, problemOf, rawService, service } from "./kit.ts";
+import { stallFreeClock } from "../../kit/manual-clock.ts";
+import {
+  atEnd,
+  bytes,
+  callback,
+  context,
+  OK,
+  problemOf,
+  rawService,
+  runtime,
+  service,
+} from "./kit.ts";
 
 test("a connection that was idle for a second is not reused, since services close those", async () => {
   const ports: (number | undefined)[] = [];
@@ -88,7 +99,10 @@ test("200 messages at once share 12 connections", async () => {
     },
   });
   atEnd(() => server.stop(true));
-  const { handle } = callback(new URL(`http://127.0.0.1:${server.port}/`));
+  // After a stall of a second, the connections would count as idle.
+  const { handle } = callback(new URL(`http://127.0.0.1:${server.port}/`), {
+    runtime: { ...runtime, clock: stallFreeClock() },
+  });
   await Promise.all(Array.from({ length: 200 }, () => handle(bytes("x"), context())));
   expect(most).toBe(12);
   expect(connections.size).toBeLessThanOrEqual(12);

@@ -23,6 +23,8 @@ const QUIET_MS = 65_000;
 /** A holder outlasts the leader's crash and a stall. A permit's lease is twice the nodes' lease plus 2 s. */
 const NODE_LEASE_S = 15;
 const CLAIM_LEASE_S = 2 * NODE_LEASE_S + 2;
+/** The warning of a command whose call has taken longer than SHORT_IDLE_S, as without a leader or in a stall. */
+const PROXY_TIMED_OUT = /^hedgerow: HTTP status 504 .*: raise its time-out.*: trying again\n/gm;
 const WAIT_MS = 90_000;
 const TIMEOUT_MS = 600_000;
 
@@ -113,8 +115,8 @@ async function checkClaimsAndWatch(name: ProxyName): Promise<void> {
   await write();
   await Bun.sleep(CLAIM_LEASE_S * 1e3); // only renewals after the faults keep the claims for so long
   await Bun.write(end, "");
-  expect([await lock.ended(), lock.stderr]).toEqual([0, ""]);
-  expect([await permit.ended(), permit.stderr]).toEqual([0, ""]);
+  for (const holder of [lock, permit])
+    expect([await holder.ended(), holder.stderr.replace(PROXY_TIMED_OUT, "")]).toEqual([0, ""]);
   expect([lock.stdout, permit.stdout]).toEqual(["begun\ndone\n", "begun\ndone\n"]);
   // The lock is free long before its lease would end.
   const next = new HoldCommand(proxy, [...lockWords, "--wait", "10s"], "true");

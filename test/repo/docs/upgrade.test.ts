@@ -26,7 +26,11 @@ test.skipIf(findPostgres() === null || Bun.which("kubectl") === null).each(DEPLO
   "the steps of operate/upgrade.md update a Deployment of $name and roll it back, and its keys stay",
   async (release) => {
     const olderVersion: string = JSON.parse(release.text("package.json")).version;
-    const olderFlags = release === LAST_RELEASE ? {} : { "--store-secret hedgerow-store": "" };
+    // The older release has neither that flag nor that parameter.
+    const lacking =
+      release === LAST_RELEASE
+        ? {}
+        : { "--store-secret hedgerow-store": "", "?schema=hedgerow": "" };
     const namespace = await LoopbackNamespace.create();
     const older = await release.extract(join(namespace.folder, "older"));
     namespace.images.set(`registry.example/hedgerow:${olderVersion}`, [process.execPath, older]);
@@ -34,9 +38,9 @@ test.skipIf(findPostgres() === null || Bun.which("kubectl") === null).each(DEPLO
     await admin(blockWith(DEPLOY, "CREATE ROLE"));
     await namespace.run(
       `hedgerow() { '${process.execPath}' '${older}' "$@"; }
-      ${blockWith(DEPLOY, "export HEDGEROW_STORE", examples)}
+      ${blockWith(DEPLOY, "export HEDGEROW_STORE", { ...examples, ...lacking })}
       ${blockWith(DEPLOY, "secret generic hedgerow-clients")}
-      ${blockWith(DEPLOY, "my-namespace --image", { [version]: olderVersion, ...olderFlags })}
+      ${blockWith(DEPLOY, "my-namespace --image", { [version]: olderVersion, ...lacking })}
       kubectl -n my-namespace rollout status deployment/hedgerow
       ${IN_POD} put before old ${TOKEN}`,
     );

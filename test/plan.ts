@@ -78,6 +78,7 @@ const SPANNER = [
 const ATTACH_STOPS = "test/interop/attach-stops.test.ts";
 const OLDEST_BUN = "test/repo/long/oldest-bun.test.ts";
 const MEASURED = "test/process/measured/*.test.ts";
+const LONG_LOADS = inFolder("process/measured", "expiring-keys", "steady-load", "transfer");
 const FAIL_OVER_TIMES = inFolder(
   "process",
   "drill",
@@ -317,9 +318,11 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
   measured: {
     // clients.test.ts is here since one Go test of an older release allows a node only 250 ms.
     files: [MEASURED, "test/process/releases/clients.test.ts"],
+    except: LONG_LOADS,
     lanes: 1,
     needs: CLIENT_NEEDS,
     isLong: true,
     isTimed: true,
   },
+  loads: { files: LONG_LOADS, lanes: 1, needs: CLIENT_NEEDS, isLong: true, isTimed: true },
 };

@@ -73,9 +73,11 @@ test("while connections break, no message is handled twice, and no two of a key 
 
 test("the sender's cancellation and timeout abort the handler's signal", async () => {
   const signals: AbortSignal[] = [];
+  // The handler's timeout is rounded down, so a reply at the abort could still reach the sender in time.
+  const mayReply = Promise.withResolvers<string>();
   const node = await attachTo((await serveAlone()).url, {
     onKey(_, { signal }) {
-      signals.push(signal);
+      if (signals.push(signal) > 1) return mayReply.promise;
       return new Promise((resolve) => signal.addEventListener("abort", () => resolve("")));
     },
   });
@@ -91,6 +93,7 @@ test("the sender's cancellation and timeout abort the handler's signal", async (
     return signals.length >= 2;
   });
   await until("the second signal aborts", () => signals[1]?.aborted);
+  mayReply.resolve("");
 });
 
 test("a handler that awaits a message to its own key learns of the cycle", async () => {

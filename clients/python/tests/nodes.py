@@ -1,6 +1,7 @@
 """Real nodes and programs on loopback, and waits for conditions."""
 
 import atexit
+import os
 import random
 import signal
 import socket
@@ -16,7 +17,7 @@ import pytest
 import hedgerow
 
 ROOT = Path(__file__).parents[3]
-BINARY = ROOT / "dist/hedgerow"
+BINARY = Path(os.environ.get("TEST_BINARY") or ROOT / "dist/hedgerow")
 
 LONG = 120
 """Seconds for the leases and timeouts that a test does not test. A busy machine stalls for less."""

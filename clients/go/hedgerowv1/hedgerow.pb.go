@@ -8093,7 +8093,9 @@ type RenewAttachmentRequest struct {
 	// confirms its end, if `applied` has reached the first response that listed the grant.
 	InUse *Grants `protobuf:"bytes,4,opt,name=in_use,json=inUse,proto3" json:"in_use,omitempty"`
 	// The work that the process offers. Absent: none, as when the process closes.
-	Roles         *ProcessRoles `protobuf:"bytes,5,opt,name=roles,proto3" json:"roles,omitempty"`
+	Roles *ProcessRoles `protobuf:"bytes,5,opt,name=roles,proto3" json:"roles,omitempty"`
+	// The failures of the process's tasks. Absent: none. An older node ignores them.
+	TaskFailures  *TaskFailures `protobuf:"bytes,6,opt,name=task_failures,json=taskFailures,proto3" json:"task_failures,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8163,6 +8165,87 @@ func (x *RenewAttachmentRequest) GetRoles() *ProcessRoles {
 	return nil
 }
 
+func (x *RenewAttachmentRequest) GetTaskFailures() *TaskFailures {
+	if x != nil {
+		return x.TaskFailures
+	}
+	return nil
+}
+
+// How often the tasks of an attached process have failed. The first three fields count from the start of the attachment,
+// so a repeated or lost request changes nothing.
+type TaskFailures struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Failures of `whileLeader` tasks.
+	Leader uint64 `protobuf:"varint,1,opt,name=leader,proto3" json:"leader,omitempty"`
+	// Failures of `whileOwner` tasks.
+	Owner uint64 `protobuf:"varint,2,opt,name=owner,proto3" json:"owner,omitempty"`
+	// Failures of `whileLocked` tasks.
+	Lock uint64 `protobuf:"varint,3,opt,name=lock,proto3" json:"lock,omitempty"`
+	// Whether a `whileLeader` task keeps failing under the leadership in `in_use`. Another process then gets its turn.
+	LeaderKeepsFailing bool `protobuf:"varint,4,opt,name=leader_keeps_failing,json=leaderKeepsFailing,proto3" json:"leader_keeps_failing,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
+}
+
+func (x *TaskFailures) Reset() {
+	*x = TaskFailures{}
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TaskFailures) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TaskFailures) ProtoMessage() {}
+
+func (x *TaskFailures) ProtoReflect() protoreflect.Message {
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TaskFailures.ProtoReflect.Descriptor instead.
+func (*TaskFailures) Descriptor() ([]byte, []int) {
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
+}
+
+func (x *TaskFailures) GetLeader() uint64 {
+	if x != nil {
+		return x.Leader
+	}
+	return 0
+}
+
+func (x *TaskFailures) GetOwner() uint64 {
+	if x != nil {
+		return x.Owner
+	}
+	return 0
+}
+
+func (x *TaskFailures) GetLock() uint64 {
+	if x != nil {
+		return x.Lock
+	}
+	return 0
+}
+
+func (x *TaskFailures) GetLeaderKeepsFailing() bool {
+	if x != nil {
+		return x.LeaderKeepsFailing
+	}
+	return false
+}
+
 type RenewAttachmentResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The grants that the process holds. An omitted grant is lost, and no later response lists its token.
@@ -8181,7 +8264,7 @@ type RenewAttachmentResponse struct {
 
 func (x *RenewAttachmentResponse) Reset() {
 	*x = RenewAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8193,7 +8276,7 @@ func (x *RenewAttachmentResponse) String() string {
 func (*RenewAttachmentResponse) ProtoMessage() {}
 
 func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[124]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8206,7 +8289,7 @@ func (x *RenewAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*RenewAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{124}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RenewAttachmentResponse) GetHeld() *Grants {
@@ -8257,7 +8340,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8269,7 +8352,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[125]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8282,7 +8365,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{125}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Grants) GetLeaderToken() string {
@@ -8318,7 +8401,7 @@ type ProcessRoles struct {
 
 func (x *ProcessRoles) Reset() {
 	*x = ProcessRoles{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8330,7 +8413,7 @@ func (x *ProcessRoles) String() string {
 func (*ProcessRoles) ProtoMessage() {}
 
 func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[126]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8343,7 +8426,7 @@ func (x *ProcessRoles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProcessRoles.ProtoReflect.Descriptor instead.
 func (*ProcessRoles) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{126}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ProcessRoles) GetLeads() bool {
@@ -8396,7 +8479,7 @@ type WatchAttachmentRequest struct {
 
 func (x *WatchAttachmentRequest) Reset() {
 	*x = WatchAttachmentRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8408,7 +8491,7 @@ func (x *WatchAttachmentRequest) String() string {
 func (*WatchAttachmentRequest) ProtoMessage() {}
 
 func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[127]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8421,7 +8504,7 @@ func (x *WatchAttachmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentRequest.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{127}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *WatchAttachmentRequest) GetAttachment() string {
@@ -8463,7 +8546,7 @@ type WatchAttachmentResponse struct {
 
 func (x *WatchAttachmentResponse) Reset() {
 	*x = WatchAttachmentResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8475,7 +8558,7 @@ func (x *WatchAttachmentResponse) String() string {
 func (*WatchAttachmentResponse) ProtoMessage() {}
 
 func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[128]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8488,7 +8571,7 @@ func (x *WatchAttachmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchAttachmentResponse.ProtoReflect.Descriptor instead.
 func (*WatchAttachmentResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{128}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *WatchAttachmentResponse) GetDeliveries() []*Delivery {
@@ -8560,7 +8643,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8572,7 +8655,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[129]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8585,7 +8668,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{129}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -8691,7 +8774,7 @@ type FinishDeliveriesRequest struct {
 
 func (x *FinishDeliveriesRequest) Reset() {
 	*x = FinishDeliveriesRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8703,7 +8786,7 @@ func (x *FinishDeliveriesRequest) String() string {
 func (*FinishDeliveriesRequest) ProtoMessage() {}
 
 func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[130]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8716,7 +8799,7 @@ func (x *FinishDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{130}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *FinishDeliveriesRequest) GetAttachment() string {
@@ -8749,7 +8832,7 @@ type DeliveryResult struct {
 
 func (x *DeliveryResult) Reset() {
 	*x = DeliveryResult{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8761,7 +8844,7 @@ func (x *DeliveryResult) String() string {
 func (*DeliveryResult) ProtoMessage() {}
 
 func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[131]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8774,7 +8857,7 @@ func (x *DeliveryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryResult.ProtoReflect.Descriptor instead.
 func (*DeliveryResult) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{131}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *DeliveryResult) GetNumber() uint64 {
@@ -8851,7 +8934,7 @@ type FinishDeliveriesResponse struct {
 
 func (x *FinishDeliveriesResponse) Reset() {
 	*x = FinishDeliveriesResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8863,7 +8946,7 @@ func (x *FinishDeliveriesResponse) String() string {
 func (*FinishDeliveriesResponse) ProtoMessage() {}
 
 func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[132]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8876,7 +8959,7 @@ func (x *FinishDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*FinishDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{132}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
 }
 
 type DetachRequest struct {
@@ -8891,7 +8974,7 @@ type DetachRequest struct {
 
 func (x *DetachRequest) Reset() {
 	*x = DetachRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8903,7 +8986,7 @@ func (x *DetachRequest) String() string {
 func (*DetachRequest) ProtoMessage() {}
 
 func (x *DetachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[133]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8916,7 +8999,7 @@ func (x *DetachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachRequest.ProtoReflect.Descriptor instead.
 func (*DetachRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{133}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *DetachRequest) GetAttachment() string {
@@ -8941,7 +9024,7 @@ type DetachResponse struct {
 
 func (x *DetachResponse) Reset() {
 	*x = DetachResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8953,7 +9036,7 @@ func (x *DetachResponse) String() string {
 func (*DetachResponse) ProtoMessage() {}
 
 func (x *DetachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[134]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8966,7 +9049,7 @@ func (x *DetachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetachResponse.ProtoReflect.Descriptor instead.
 func (*DetachResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{134}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
 }
 
 type LookUpSharderRequest struct {
@@ -8982,7 +9065,7 @@ type LookUpSharderRequest struct {
 
 func (x *LookUpSharderRequest) Reset() {
 	*x = LookUpSharderRequest{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8994,7 +9077,7 @@ func (x *LookUpSharderRequest) String() string {
 func (*LookUpSharderRequest) ProtoMessage() {}
 
 func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[135]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9007,7 +9090,7 @@ func (x *LookUpSharderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderRequest.ProtoReflect.Descriptor instead.
 func (*LookUpSharderRequest) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{135}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *LookUpSharderRequest) GetKey() string {
@@ -9041,7 +9124,7 @@ type LookUpSharderResponse struct {
 
 func (x *LookUpSharderResponse) Reset() {
 	*x = LookUpSharderResponse{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9053,7 +9136,7 @@ func (x *LookUpSharderResponse) String() string {
 func (*LookUpSharderResponse) ProtoMessage() {}
 
 func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[136]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9066,7 +9149,7 @@ func (x *LookUpSharderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookUpSharderResponse.ProtoReflect.Descriptor instead.
 func (*LookUpSharderResponse) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{136}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *LookUpSharderResponse) GetMembers() []*MemberStatus {
@@ -9102,7 +9185,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9114,7 +9197,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[137]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9127,7 +9210,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{137}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ErrorDetail) GetCode() string {
@@ -9199,7 +9282,7 @@ type LostRecords struct {
 
 func (x *LostRecords) Reset() {
 	*x = LostRecords{}
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9211,7 +9294,7 @@ func (x *LostRecords) String() string {
 func (*LostRecords) ProtoMessage() {}
 
 func (x *LostRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[138]
+	mi := &file_hedgerow_v1_hedgerow_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9224,7 +9307,7 @@ func (x *LostRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostRecords.ProtoReflect.Descriptor instead.
 func (*LostRecords) Descriptor() ([]byte, []int) {
-	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{138}
+	return file_hedgerow_v1_hedgerow_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *LostRecords) GetFrom() uint64 {
@@ -9841,7 +9924,7 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"leaderLock\x12\x16\n" +
 	"\x06shards\x18\x06 \x01(\rR\x06shards\x12*\n" +
 	"\x11shard_lock_prefix\x18\a \x01(\tR\x0fshardLockPrefix\x12*\n" +
-	"\x11max_message_bytes\x18\b \x01(\rR\x0fmaxMessageBytes\"\xcb\x01\n" +
+	"\x11max_message_bytes\x18\b \x01(\rR\x0fmaxMessageBytes\"\x8b\x02\n" +
 	"\x16RenewAttachmentRequest\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
@@ -9849,7 +9932,13 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x18\n" +
 	"\aapplied\x18\x03 \x01(\x04R\aapplied\x12*\n" +
 	"\x06in_use\x18\x04 \x01(\v2\x13.hedgerow.v1.GrantsR\x05inUse\x12/\n" +
-	"\x05roles\x18\x05 \x01(\v2\x19.hedgerow.v1.ProcessRolesR\x05roles\"\x92\x02\n" +
+	"\x05roles\x18\x05 \x01(\v2\x19.hedgerow.v1.ProcessRolesR\x05roles\x12>\n" +
+	"\rtask_failures\x18\x06 \x01(\v2\x19.hedgerow.v1.TaskFailuresR\ftaskFailures\"\x82\x01\n" +
+	"\fTaskFailures\x12\x16\n" +
+	"\x06leader\x18\x01 \x01(\x04R\x06leader\x12\x14\n" +
+	"\x05owner\x18\x02 \x01(\x04R\x05owner\x12\x12\n" +
+	"\x04lock\x18\x03 \x01(\x04R\x04lock\x120\n" +
+	"\x14leader_keeps_failing\x18\x04 \x01(\bR\x12leaderKeepsFailing\"\x92\x02\n" +
 	"\x17RenewAttachmentResponse\x12'\n" +
 	"\x04held\x18\x01 \x01(\v2\x13.hedgerow.v1.GrantsR\x04held\x12<\n" +
 	"\fleader_lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\vleaderLease\x12<\n" +
@@ -10021,7 +10110,7 @@ func file_hedgerow_v1_hedgerow_proto_rawDescGZIP() []byte {
 }
 
 var file_hedgerow_v1_hedgerow_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 143)
+var file_hedgerow_v1_hedgerow_proto_msgTypes = make([]protoimpl.MessageInfo, 144)
 var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(DeliveryKind)(0),                // 0: hedgerow.v1.DeliveryKind
 	(*StatusRequest)(nil),            // 1: hedgerow.v1.StatusRequest
@@ -10148,118 +10237,119 @@ var file_hedgerow_v1_hedgerow_proto_goTypes = []any{
 	(*AttachRequest)(nil),            // 122: hedgerow.v1.AttachRequest
 	(*AttachResponse)(nil),           // 123: hedgerow.v1.AttachResponse
 	(*RenewAttachmentRequest)(nil),   // 124: hedgerow.v1.RenewAttachmentRequest
-	(*RenewAttachmentResponse)(nil),  // 125: hedgerow.v1.RenewAttachmentResponse
-	(*Grants)(nil),                   // 126: hedgerow.v1.Grants
-	(*ProcessRoles)(nil),             // 127: hedgerow.v1.ProcessRoles
-	(*WatchAttachmentRequest)(nil),   // 128: hedgerow.v1.WatchAttachmentRequest
-	(*WatchAttachmentResponse)(nil),  // 129: hedgerow.v1.WatchAttachmentResponse
-	(*Delivery)(nil),                 // 130: hedgerow.v1.Delivery
-	(*FinishDeliveriesRequest)(nil),  // 131: hedgerow.v1.FinishDeliveriesRequest
-	(*DeliveryResult)(nil),           // 132: hedgerow.v1.DeliveryResult
-	(*FinishDeliveriesResponse)(nil), // 133: hedgerow.v1.FinishDeliveriesResponse
-	(*DetachRequest)(nil),            // 134: hedgerow.v1.DetachRequest
-	(*DetachResponse)(nil),           // 135: hedgerow.v1.DetachResponse
-	(*LookUpSharderRequest)(nil),     // 136: hedgerow.v1.LookUpSharderRequest
-	(*LookUpSharderResponse)(nil),    // 137: hedgerow.v1.LookUpSharderResponse
-	(*ErrorDetail)(nil),              // 138: hedgerow.v1.ErrorDetail
-	(*LostRecords)(nil),              // 139: hedgerow.v1.LostRecords
-	nil,                              // 140: hedgerow.v1.NodeCondition.SettingsEntry
-	nil,                              // 141: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
-	nil,                              // 142: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
-	nil,                              // 143: hedgerow.v1.Grants.ShardTokensEntry
-	(*timestamppb.Timestamp)(nil),    // 144: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),      // 145: google.protobuf.Duration
+	(*TaskFailures)(nil),             // 125: hedgerow.v1.TaskFailures
+	(*RenewAttachmentResponse)(nil),  // 126: hedgerow.v1.RenewAttachmentResponse
+	(*Grants)(nil),                   // 127: hedgerow.v1.Grants
+	(*ProcessRoles)(nil),             // 128: hedgerow.v1.ProcessRoles
+	(*WatchAttachmentRequest)(nil),   // 129: hedgerow.v1.WatchAttachmentRequest
+	(*WatchAttachmentResponse)(nil),  // 130: hedgerow.v1.WatchAttachmentResponse
+	(*Delivery)(nil),                 // 131: hedgerow.v1.Delivery
+	(*FinishDeliveriesRequest)(nil),  // 132: hedgerow.v1.FinishDeliveriesRequest
+	(*DeliveryResult)(nil),           // 133: hedgerow.v1.DeliveryResult
+	(*FinishDeliveriesResponse)(nil), // 134: hedgerow.v1.FinishDeliveriesResponse
+	(*DetachRequest)(nil),            // 135: hedgerow.v1.DetachRequest
+	(*DetachResponse)(nil),           // 136: hedgerow.v1.DetachResponse
+	(*LookUpSharderRequest)(nil),     // 137: hedgerow.v1.LookUpSharderRequest
+	(*LookUpSharderResponse)(nil),    // 138: hedgerow.v1.LookUpSharderResponse
+	(*ErrorDetail)(nil),              // 139: hedgerow.v1.ErrorDetail
+	(*LostRecords)(nil),              // 140: hedgerow.v1.LostRecords
+	nil,                              // 141: hedgerow.v1.NodeCondition.SettingsEntry
+	nil,                              // 142: hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	nil,                              // 143: hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	nil,                              // 144: hedgerow.v1.Grants.ShardTokensEntry
+	(*timestamppb.Timestamp)(nil),    // 145: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 146: google.protobuf.Duration
 }
 var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	12,  // 0: hedgerow.v1.StatusResponse.members:type_name -> hedgerow.v1.MemberStatus
 	11,  // 1: hedgerow.v1.StatusResponse.settings:type_name -> hedgerow.v1.NodeSettings
 	6,   // 2: hedgerow.v1.StatusResponse.cluster:type_name -> hedgerow.v1.ClusterReport
-	144, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
+	145, // 3: hedgerow.v1.StatusResponse.log_time:type_name -> google.protobuf.Timestamp
 	3,   // 4: hedgerow.v1.StatusResponse.attach:type_name -> hedgerow.v1.AttachReport
 	4,   // 5: hedgerow.v1.AttachReport.nodes:type_name -> hedgerow.v1.NodeProcesses
 	5,   // 6: hedgerow.v1.NodeProcesses.processes:type_name -> hedgerow.v1.ProcessStatus
 	7,   // 7: hedgerow.v1.ClusterReport.nodes:type_name -> hedgerow.v1.NodeReport
 	8,   // 8: hedgerow.v1.NodeReport.condition:type_name -> hedgerow.v1.NodeCondition
-	140, // 9: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
+	141, // 9: hedgerow.v1.NodeCondition.settings:type_name -> hedgerow.v1.NodeCondition.SettingsEntry
 	10,  // 10: hedgerow.v1.NodeCondition.limits:type_name -> hedgerow.v1.ProcessLimits
 	9,   // 11: hedgerow.v1.NodeCondition.role:type_name -> hedgerow.v1.NodeRole
-	145, // 12: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
+	146, // 12: hedgerow.v1.NodeSettings.lease:type_name -> google.protobuf.Duration
 	12,  // 13: hedgerow.v1.WatchMembersResponse.members:type_name -> hedgerow.v1.MemberStatus
 	16,  // 14: hedgerow.v1.PutRequest.fence:type_name -> hedgerow.v1.Fence
-	144, // 15: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
-	144, // 16: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
+	145, // 15: hedgerow.v1.PutRequest.valid_until:type_name -> google.protobuf.Timestamp
+	145, // 16: hedgerow.v1.PutResponse.timestamp:type_name -> google.protobuf.Timestamp
 	19,  // 17: hedgerow.v1.TransactRequest.conditions:type_name -> hedgerow.v1.KeyCondition
 	20,  // 18: hedgerow.v1.TransactRequest.puts:type_name -> hedgerow.v1.KeyPut
 	16,  // 19: hedgerow.v1.TransactRequest.fence:type_name -> hedgerow.v1.Fence
-	144, // 20: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
-	145, // 21: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
-	144, // 22: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
+	145, // 20: hedgerow.v1.TransactRequest.valid_until:type_name -> google.protobuf.Timestamp
+	146, // 21: hedgerow.v1.KeyPut.ttl:type_name -> google.protobuf.Duration
+	145, // 22: hedgerow.v1.TransactResponse.timestamp:type_name -> google.protobuf.Timestamp
 	16,  // 23: hedgerow.v1.DeleteRequest.fence:type_name -> hedgerow.v1.Fence
-	144, // 24: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
-	144, // 25: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
+	145, // 24: hedgerow.v1.DeleteRequest.valid_until:type_name -> google.protobuf.Timestamp
+	145, // 25: hedgerow.v1.DeleteResponse.timestamp:type_name -> google.protobuf.Timestamp
 	16,  // 26: hedgerow.v1.PurgeRequest.fence:type_name -> hedgerow.v1.Fence
-	144, // 27: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
-	144, // 28: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
+	145, // 27: hedgerow.v1.PurgeRequest.valid_until:type_name -> google.protobuf.Timestamp
+	145, // 28: hedgerow.v1.PurgeResponse.timestamp:type_name -> google.protobuf.Timestamp
 	28,  // 29: hedgerow.v1.GetResponse.entries:type_name -> hedgerow.v1.Entry
-	144, // 30: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
-	145, // 31: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
+	145, // 30: hedgerow.v1.Entry.timestamp:type_name -> google.protobuf.Timestamp
+	146, // 31: hedgerow.v1.Entry.ttl:type_name -> google.protobuf.Duration
 	28,  // 32: hedgerow.v1.ListResponse.entries:type_name -> hedgerow.v1.Entry
 	33,  // 33: hedgerow.v1.KeysResponse.keys:type_name -> hedgerow.v1.KeyInfo
-	144, // 34: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
-	144, // 35: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
+	145, // 34: hedgerow.v1.KeyInfo.oldest:type_name -> google.protobuf.Timestamp
+	145, // 35: hedgerow.v1.KeyInfo.newest:type_name -> google.protobuf.Timestamp
 	43,  // 36: hedgerow.v1.StreamToLeaderRequest.open:type_name -> hedgerow.v1.StreamToLeaderOpen
-	141, // 37: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
+	142, // 37: hedgerow.v1.StreamToLeaderOpen.metadata:type_name -> hedgerow.v1.StreamToLeaderOpen.MetadataEntry
 	46,  // 38: hedgerow.v1.StreamBroadcastRequest.open:type_name -> hedgerow.v1.StreamBroadcastOpen
-	142, // 39: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
+	143, // 39: hedgerow.v1.StreamBroadcastOpen.metadata:type_name -> hedgerow.v1.StreamBroadcastOpen.MetadataEntry
 	48,  // 40: hedgerow.v1.StreamBroadcastResponse.failure:type_name -> hedgerow.v1.StreamFailure
 	28,  // 41: hedgerow.v1.WatchLogResponse.entry:type_name -> hedgerow.v1.Entry
 	28,  // 42: hedgerow.v1.WatchPrefixResponse.entries:type_name -> hedgerow.v1.Entry
 	48,  // 43: hedgerow.v1.WatchPrefixResponse.outage:type_name -> hedgerow.v1.StreamFailure
-	145, // 44: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
-	145, // 45: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
-	145, // 46: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
-	145, // 47: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	145, // 48: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	145, // 49: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
-	145, // 50: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
-	145, // 51: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
-	145, // 52: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
-	145, // 53: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
-	145, // 54: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
-	145, // 55: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
-	145, // 56: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
+	146, // 44: hedgerow.v1.WatchPrefixResponse.elapsed:type_name -> google.protobuf.Duration
+	146, // 45: hedgerow.v1.HoldLockRequest.wait:type_name -> google.protobuf.Duration
+	146, // 46: hedgerow.v1.HoldLockResponse.lease:type_name -> google.protobuf.Duration
+	146, // 47: hedgerow.v1.HoldSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	146, // 48: hedgerow.v1.HoldSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	146, // 49: hedgerow.v1.KeepHoldResponse.lease:type_name -> google.protobuf.Duration
+	146, // 50: hedgerow.v1.AcquireLockRequest.wait:type_name -> google.protobuf.Duration
+	146, // 51: hedgerow.v1.AcquireLockRequest.waited:type_name -> google.protobuf.Duration
+	146, // 52: hedgerow.v1.AcquireLockResponse.lease:type_name -> google.protobuf.Duration
+	146, // 53: hedgerow.v1.AcquireSemaphoreRequest.wait:type_name -> google.protobuf.Duration
+	146, // 54: hedgerow.v1.AcquireSemaphoreRequest.waited:type_name -> google.protobuf.Duration
+	146, // 55: hedgerow.v1.AcquireSemaphoreResponse.lease:type_name -> google.protobuf.Duration
+	146, // 56: hedgerow.v1.ClaimsResponse.lease_left:type_name -> google.protobuf.Duration
 	71,  // 57: hedgerow.v1.ClaimsResponse.locks:type_name -> hedgerow.v1.ClaimStatus
 	71,  // 58: hedgerow.v1.ClaimsResponse.semaphores:type_name -> hedgerow.v1.ClaimStatus
 	72,  // 59: hedgerow.v1.ClaimStatus.holders:type_name -> hedgerow.v1.Claimant
 	72,  // 60: hedgerow.v1.ClaimStatus.waiters:type_name -> hedgerow.v1.Claimant
-	145, // 61: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
-	145, // 62: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
-	144, // 63: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
+	146, // 61: hedgerow.v1.ClaimStatus.lease_left:type_name -> google.protobuf.Duration
+	146, // 62: hedgerow.v1.Claimant.waited:type_name -> google.protobuf.Duration
+	145, // 63: hedgerow.v1.Claimant.since:type_name -> google.protobuf.Timestamp
 	72,  // 64: hedgerow.v1.RevokeLockResponse.holder:type_name -> hedgerow.v1.Claimant
-	145, // 65: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
+	146, // 65: hedgerow.v1.RevokeLockResponse.free_in:type_name -> google.protobuf.Duration
 	72,  // 66: hedgerow.v1.RevokePermitResponse.holder:type_name -> hedgerow.v1.Claimant
-	145, // 67: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
+	146, // 67: hedgerow.v1.RevokePermitResponse.free_in:type_name -> google.protobuf.Duration
 	81,  // 68: hedgerow.v1.ShardsResponse.owners:type_name -> hedgerow.v1.ShardOwner
 	84,  // 69: hedgerow.v1.SchedulesResponse.schedules:type_name -> hedgerow.v1.ScheduleStatus
-	144, // 70: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
-	144, // 71: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
+	145, // 70: hedgerow.v1.ScheduleStatus.next:type_name -> google.protobuf.Timestamp
+	145, // 71: hedgerow.v1.ScheduleStatus.last_success:type_name -> google.protobuf.Timestamp
 	85,  // 72: hedgerow.v1.ScheduleStatus.runs:type_name -> hedgerow.v1.RunStatus
-	144, // 73: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
-	144, // 74: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
-	144, // 75: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
-	144, // 76: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
+	145, // 73: hedgerow.v1.ScheduleStatus.paused_at:type_name -> google.protobuf.Timestamp
+	145, // 74: hedgerow.v1.RunStatus.time:type_name -> google.protobuf.Timestamp
+	145, // 75: hedgerow.v1.RunStatus.began:type_name -> google.protobuf.Timestamp
+	145, // 76: hedgerow.v1.RunStatus.ended:type_name -> google.protobuf.Timestamp
 	85,  // 77: hedgerow.v1.ScheduleRunsResponse.runs:type_name -> hedgerow.v1.RunStatus
 	85,  // 78: hedgerow.v1.RunScheduleResponse.run:type_name -> hedgerow.v1.RunStatus
 	84,  // 79: hedgerow.v1.PauseScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
 	84,  // 80: hedgerow.v1.ResumeScheduleResponse.schedule:type_name -> hedgerow.v1.ScheduleStatus
-	145, // 81: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
-	145, // 82: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
+	146, // 81: hedgerow.v1.AcquireRunRequest.timeout:type_name -> google.protobuf.Duration
+	146, // 82: hedgerow.v1.AcquireRunRequest.wait:type_name -> google.protobuf.Duration
 	85,  // 83: hedgerow.v1.AcquireRunResponse.run:type_name -> hedgerow.v1.RunStatus
-	145, // 84: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
-	145, // 85: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
+	146, // 84: hedgerow.v1.AcquireRunResponse.lease:type_name -> google.protobuf.Duration
+	146, // 85: hedgerow.v1.RenewRunResponse.lease:type_name -> google.protobuf.Duration
 	85,  // 86: hedgerow.v1.FinishRunResponse.run:type_name -> hedgerow.v1.RunStatus
 	103, // 87: hedgerow.v1.SpillWriteRequest.limits:type_name -> hedgerow.v1.SpillLimits
-	145, // 88: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
+	146, // 88: hedgerow.v1.SpillLimits.expiry:type_name -> google.protobuf.Duration
 	105, // 89: hedgerow.v1.SpillWriteResponse.store:type_name -> hedgerow.v1.SpillStatus
 	106, // 90: hedgerow.v1.SpillStatus.local_memory:type_name -> hedgerow.v1.SpillTier
 	106, // 91: hedgerow.v1.SpillStatus.local_disk:type_name -> hedgerow.v1.SpillTier
@@ -10274,130 +10364,131 @@ var file_hedgerow_v1_hedgerow_proto_depIdxs = []int32{
 	119, // 100: hedgerow.v1.BatchClaimsRequest.calls:type_name -> hedgerow.v1.BatchedCall
 	120, // 101: hedgerow.v1.BatchClaimsResponse.results:type_name -> hedgerow.v1.BatchedResult
 	121, // 102: hedgerow.v1.BatchedResult.error:type_name -> hedgerow.v1.BatchedError
-	138, // 103: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
-	145, // 104: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
-	126, // 105: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
-	127, // 106: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
-	126, // 107: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
-	145, // 108: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
-	145, // 109: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
-	145, // 110: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
-	143, // 111: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
-	130, // 112: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
-	12,  // 113: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
-	0,   // 114: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
-	132, // 115: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
-	12,  // 116: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
-	139, // 117: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
-	1,   // 118: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
-	15,  // 119: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
-	18,  // 120: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
-	22,  // 121: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
-	24,  // 122: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
-	26,  // 123: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
-	31,  // 124: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
-	29,  // 125: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
-	34,  // 126: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
-	36,  // 127: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
-	38,  // 128: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
-	40,  // 129: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
-	42,  // 130: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
-	45,  // 131: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
-	13,  // 132: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
-	49,  // 133: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
-	51,  // 134: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
-	53,  // 135: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
-	55,  // 136: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
-	57,  // 137: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
-	59,  // 138: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
-	61,  // 139: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
-	63,  // 140: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
-	65,  // 141: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
-	67,  // 142: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
-	69,  // 143: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
-	73,  // 144: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
-	75,  // 145: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
-	77,  // 146: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
-	79,  // 147: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
-	82,  // 148: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
-	86,  // 149: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
-	88,  // 150: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
-	90,  // 151: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
-	92,  // 152: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
-	94,  // 153: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
-	96,  // 154: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
-	98,  // 155: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
-	100, // 156: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
-	102, // 157: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
-	107, // 158: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
-	109, // 159: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
-	111, // 160: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
-	113, // 161: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
-	115, // 162: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
-	117, // 163: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
-	122, // 164: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
-	124, // 165: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
-	128, // 166: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
-	131, // 167: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
-	134, // 168: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
-	136, // 169: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
-	2,   // 170: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
-	17,  // 171: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
-	21,  // 172: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
-	23,  // 173: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
-	25,  // 174: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
-	27,  // 175: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
-	32,  // 176: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
-	30,  // 177: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
-	35,  // 178: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
-	37,  // 179: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
-	39,  // 180: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
-	41,  // 181: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
-	44,  // 182: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
-	47,  // 183: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
-	14,  // 184: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
-	50,  // 185: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
-	52,  // 186: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
-	54,  // 187: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
-	56,  // 188: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
-	58,  // 189: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
-	60,  // 190: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
-	62,  // 191: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
-	64,  // 192: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
-	66,  // 193: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
-	68,  // 194: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
-	70,  // 195: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
-	74,  // 196: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
-	76,  // 197: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
-	78,  // 198: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
-	80,  // 199: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
-	83,  // 200: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
-	87,  // 201: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
-	89,  // 202: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
-	91,  // 203: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
-	93,  // 204: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
-	95,  // 205: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
-	97,  // 206: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
-	99,  // 207: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
-	101, // 208: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
-	104, // 209: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
-	108, // 210: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
-	110, // 211: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
-	112, // 212: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
-	114, // 213: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
-	116, // 214: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
-	118, // 215: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
-	123, // 216: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
-	125, // 217: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
-	129, // 218: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
-	133, // 219: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
-	135, // 220: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
-	137, // 221: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
-	170, // [170:222] is the sub-list for method output_type
-	118, // [118:170] is the sub-list for method input_type
-	118, // [118:118] is the sub-list for extension type_name
-	118, // [118:118] is the sub-list for extension extendee
-	0,   // [0:118] is the sub-list for field type_name
+	139, // 103: hedgerow.v1.BatchedError.detail:type_name -> hedgerow.v1.ErrorDetail
+	146, // 104: hedgerow.v1.AttachResponse.lease:type_name -> google.protobuf.Duration
+	127, // 105: hedgerow.v1.RenewAttachmentRequest.in_use:type_name -> hedgerow.v1.Grants
+	128, // 106: hedgerow.v1.RenewAttachmentRequest.roles:type_name -> hedgerow.v1.ProcessRoles
+	125, // 107: hedgerow.v1.RenewAttachmentRequest.task_failures:type_name -> hedgerow.v1.TaskFailures
+	127, // 108: hedgerow.v1.RenewAttachmentResponse.held:type_name -> hedgerow.v1.Grants
+	146, // 109: hedgerow.v1.RenewAttachmentResponse.leader_lease:type_name -> google.protobuf.Duration
+	146, // 110: hedgerow.v1.RenewAttachmentResponse.shards_lease:type_name -> google.protobuf.Duration
+	146, // 111: hedgerow.v1.RenewAttachmentResponse.renew_after:type_name -> google.protobuf.Duration
+	144, // 112: hedgerow.v1.Grants.shard_tokens:type_name -> hedgerow.v1.Grants.ShardTokensEntry
+	131, // 113: hedgerow.v1.WatchAttachmentResponse.deliveries:type_name -> hedgerow.v1.Delivery
+	12,  // 114: hedgerow.v1.WatchAttachmentResponse.members:type_name -> hedgerow.v1.MemberStatus
+	0,   // 115: hedgerow.v1.Delivery.kind:type_name -> hedgerow.v1.DeliveryKind
+	133, // 116: hedgerow.v1.FinishDeliveriesRequest.results:type_name -> hedgerow.v1.DeliveryResult
+	12,  // 117: hedgerow.v1.LookUpSharderResponse.members:type_name -> hedgerow.v1.MemberStatus
+	140, // 118: hedgerow.v1.ErrorDetail.lost:type_name -> hedgerow.v1.LostRecords
+	1,   // 119: hedgerow.v1.HedgerowService.Status:input_type -> hedgerow.v1.StatusRequest
+	15,  // 120: hedgerow.v1.HedgerowService.Put:input_type -> hedgerow.v1.PutRequest
+	18,  // 121: hedgerow.v1.HedgerowService.Transact:input_type -> hedgerow.v1.TransactRequest
+	22,  // 122: hedgerow.v1.HedgerowService.Delete:input_type -> hedgerow.v1.DeleteRequest
+	24,  // 123: hedgerow.v1.HedgerowService.Purge:input_type -> hedgerow.v1.PurgeRequest
+	26,  // 124: hedgerow.v1.HedgerowService.Get:input_type -> hedgerow.v1.GetRequest
+	31,  // 125: hedgerow.v1.HedgerowService.Keys:input_type -> hedgerow.v1.KeysRequest
+	29,  // 126: hedgerow.v1.HedgerowService.List:input_type -> hedgerow.v1.ListRequest
+	34,  // 127: hedgerow.v1.HedgerowService.Send:input_type -> hedgerow.v1.SendRequest
+	36,  // 128: hedgerow.v1.HedgerowService.Owner:input_type -> hedgerow.v1.OwnerRequest
+	38,  // 129: hedgerow.v1.HedgerowService.SendToOwner:input_type -> hedgerow.v1.SendToOwnerRequest
+	40,  // 130: hedgerow.v1.HedgerowService.Broadcast:input_type -> hedgerow.v1.BroadcastRequest
+	42,  // 131: hedgerow.v1.HedgerowService.StreamToLeader:input_type -> hedgerow.v1.StreamToLeaderRequest
+	45,  // 132: hedgerow.v1.HedgerowService.StreamBroadcast:input_type -> hedgerow.v1.StreamBroadcastRequest
+	13,  // 133: hedgerow.v1.HedgerowService.WatchMembers:input_type -> hedgerow.v1.WatchMembersRequest
+	49,  // 134: hedgerow.v1.HedgerowService.WatchLog:input_type -> hedgerow.v1.WatchLogRequest
+	51,  // 135: hedgerow.v1.HedgerowService.WatchPrefix:input_type -> hedgerow.v1.WatchPrefixRequest
+	53,  // 136: hedgerow.v1.HedgerowService.HoldLock:input_type -> hedgerow.v1.HoldLockRequest
+	55,  // 137: hedgerow.v1.HedgerowService.HoldSemaphore:input_type -> hedgerow.v1.HoldSemaphoreRequest
+	57,  // 138: hedgerow.v1.HedgerowService.KeepHold:input_type -> hedgerow.v1.KeepHoldRequest
+	59,  // 139: hedgerow.v1.HedgerowService.AcquireLock:input_type -> hedgerow.v1.AcquireLockRequest
+	61,  // 140: hedgerow.v1.HedgerowService.ReleaseLock:input_type -> hedgerow.v1.ReleaseLockRequest
+	63,  // 141: hedgerow.v1.HedgerowService.AcquireSemaphore:input_type -> hedgerow.v1.AcquireSemaphoreRequest
+	65,  // 142: hedgerow.v1.HedgerowService.ReleaseSemaphore:input_type -> hedgerow.v1.ReleaseSemaphoreRequest
+	67,  // 143: hedgerow.v1.HedgerowService.CancelWait:input_type -> hedgerow.v1.CancelWaitRequest
+	69,  // 144: hedgerow.v1.HedgerowService.Claims:input_type -> hedgerow.v1.ClaimsRequest
+	73,  // 145: hedgerow.v1.HedgerowService.RevokeLock:input_type -> hedgerow.v1.RevokeLockRequest
+	75,  // 146: hedgerow.v1.HedgerowService.RevokePermit:input_type -> hedgerow.v1.RevokePermitRequest
+	77,  // 147: hedgerow.v1.HedgerowService.StepDown:input_type -> hedgerow.v1.StepDownRequest
+	79,  // 148: hedgerow.v1.HedgerowService.Shards:input_type -> hedgerow.v1.ShardsRequest
+	82,  // 149: hedgerow.v1.HedgerowService.Schedules:input_type -> hedgerow.v1.SchedulesRequest
+	86,  // 150: hedgerow.v1.HedgerowService.ScheduleRuns:input_type -> hedgerow.v1.ScheduleRunsRequest
+	88,  // 151: hedgerow.v1.HedgerowService.RunSchedule:input_type -> hedgerow.v1.RunScheduleRequest
+	90,  // 152: hedgerow.v1.HedgerowService.PauseSchedule:input_type -> hedgerow.v1.PauseScheduleRequest
+	92,  // 153: hedgerow.v1.HedgerowService.ResumeSchedule:input_type -> hedgerow.v1.ResumeScheduleRequest
+	94,  // 154: hedgerow.v1.HedgerowService.DeleteSchedule:input_type -> hedgerow.v1.DeleteScheduleRequest
+	96,  // 155: hedgerow.v1.HedgerowService.AcquireRun:input_type -> hedgerow.v1.AcquireRunRequest
+	98,  // 156: hedgerow.v1.HedgerowService.RenewRun:input_type -> hedgerow.v1.RenewRunRequest
+	100, // 157: hedgerow.v1.HedgerowService.FinishRun:input_type -> hedgerow.v1.FinishRunRequest
+	102, // 158: hedgerow.v1.HedgerowService.SpillWrite:input_type -> hedgerow.v1.SpillWriteRequest
+	107, // 159: hedgerow.v1.HedgerowService.SpillRead:input_type -> hedgerow.v1.SpillReadRequest
+	109, // 160: hedgerow.v1.HedgerowService.SpillClose:input_type -> hedgerow.v1.SpillCloseRequest
+	111, // 161: hedgerow.v1.HedgerowService.SpillStats:input_type -> hedgerow.v1.SpillStatsRequest
+	113, // 162: hedgerow.v1.HedgerowService.BatchReads:input_type -> hedgerow.v1.BatchReadsRequest
+	115, // 163: hedgerow.v1.HedgerowService.BatchWrites:input_type -> hedgerow.v1.BatchWritesRequest
+	117, // 164: hedgerow.v1.HedgerowService.BatchClaims:input_type -> hedgerow.v1.BatchClaimsRequest
+	122, // 165: hedgerow.v1.HedgerowService.Attach:input_type -> hedgerow.v1.AttachRequest
+	124, // 166: hedgerow.v1.HedgerowService.RenewAttachment:input_type -> hedgerow.v1.RenewAttachmentRequest
+	129, // 167: hedgerow.v1.HedgerowService.WatchAttachment:input_type -> hedgerow.v1.WatchAttachmentRequest
+	132, // 168: hedgerow.v1.HedgerowService.FinishDeliveries:input_type -> hedgerow.v1.FinishDeliveriesRequest
+	135, // 169: hedgerow.v1.HedgerowService.Detach:input_type -> hedgerow.v1.DetachRequest
+	137, // 170: hedgerow.v1.HedgerowService.LookUpSharder:input_type -> hedgerow.v1.LookUpSharderRequest
+	2,   // 171: hedgerow.v1.HedgerowService.Status:output_type -> hedgerow.v1.StatusResponse
+	17,  // 172: hedgerow.v1.HedgerowService.Put:output_type -> hedgerow.v1.PutResponse
+	21,  // 173: hedgerow.v1.HedgerowService.Transact:output_type -> hedgerow.v1.TransactResponse
+	23,  // 174: hedgerow.v1.HedgerowService.Delete:output_type -> hedgerow.v1.DeleteResponse
+	25,  // 175: hedgerow.v1.HedgerowService.Purge:output_type -> hedgerow.v1.PurgeResponse
+	27,  // 176: hedgerow.v1.HedgerowService.Get:output_type -> hedgerow.v1.GetResponse
+	32,  // 177: hedgerow.v1.HedgerowService.Keys:output_type -> hedgerow.v1.KeysResponse
+	30,  // 178: hedgerow.v1.HedgerowService.List:output_type -> hedgerow.v1.ListResponse
+	35,  // 179: hedgerow.v1.HedgerowService.Send:output_type -> hedgerow.v1.SendResponse
+	37,  // 180: hedgerow.v1.HedgerowService.Owner:output_type -> hedgerow.v1.OwnerResponse
+	39,  // 181: hedgerow.v1.HedgerowService.SendToOwner:output_type -> hedgerow.v1.SendToOwnerResponse
+	41,  // 182: hedgerow.v1.HedgerowService.Broadcast:output_type -> hedgerow.v1.BroadcastResponse
+	44,  // 183: hedgerow.v1.HedgerowService.StreamToLeader:output_type -> hedgerow.v1.StreamToLeaderResponse
+	47,  // 184: hedgerow.v1.HedgerowService.StreamBroadcast:output_type -> hedgerow.v1.StreamBroadcastResponse
+	14,  // 185: hedgerow.v1.HedgerowService.WatchMembers:output_type -> hedgerow.v1.WatchMembersResponse
+	50,  // 186: hedgerow.v1.HedgerowService.WatchLog:output_type -> hedgerow.v1.WatchLogResponse
+	52,  // 187: hedgerow.v1.HedgerowService.WatchPrefix:output_type -> hedgerow.v1.WatchPrefixResponse
+	54,  // 188: hedgerow.v1.HedgerowService.HoldLock:output_type -> hedgerow.v1.HoldLockResponse
+	56,  // 189: hedgerow.v1.HedgerowService.HoldSemaphore:output_type -> hedgerow.v1.HoldSemaphoreResponse
+	58,  // 190: hedgerow.v1.HedgerowService.KeepHold:output_type -> hedgerow.v1.KeepHoldResponse
+	60,  // 191: hedgerow.v1.HedgerowService.AcquireLock:output_type -> hedgerow.v1.AcquireLockResponse
+	62,  // 192: hedgerow.v1.HedgerowService.ReleaseLock:output_type -> hedgerow.v1.ReleaseLockResponse
+	64,  // 193: hedgerow.v1.HedgerowService.AcquireSemaphore:output_type -> hedgerow.v1.AcquireSemaphoreResponse
+	66,  // 194: hedgerow.v1.HedgerowService.ReleaseSemaphore:output_type -> hedgerow.v1.ReleaseSemaphoreResponse
+	68,  // 195: hedgerow.v1.HedgerowService.CancelWait:output_type -> hedgerow.v1.CancelWaitResponse
+	70,  // 196: hedgerow.v1.HedgerowService.Claims:output_type -> hedgerow.v1.ClaimsResponse
+	74,  // 197: hedgerow.v1.HedgerowService.RevokeLock:output_type -> hedgerow.v1.RevokeLockResponse
+	76,  // 198: hedgerow.v1.HedgerowService.RevokePermit:output_type -> hedgerow.v1.RevokePermitResponse
+	78,  // 199: hedgerow.v1.HedgerowService.StepDown:output_type -> hedgerow.v1.StepDownResponse
+	80,  // 200: hedgerow.v1.HedgerowService.Shards:output_type -> hedgerow.v1.ShardsResponse
+	83,  // 201: hedgerow.v1.HedgerowService.Schedules:output_type -> hedgerow.v1.SchedulesResponse
+	87,  // 202: hedgerow.v1.HedgerowService.ScheduleRuns:output_type -> hedgerow.v1.ScheduleRunsResponse
+	89,  // 203: hedgerow.v1.HedgerowService.RunSchedule:output_type -> hedgerow.v1.RunScheduleResponse
+	91,  // 204: hedgerow.v1.HedgerowService.PauseSchedule:output_type -> hedgerow.v1.PauseScheduleResponse
+	93,  // 205: hedgerow.v1.HedgerowService.ResumeSchedule:output_type -> hedgerow.v1.ResumeScheduleResponse
+	95,  // 206: hedgerow.v1.HedgerowService.DeleteSchedule:output_type -> hedgerow.v1.DeleteScheduleResponse
+	97,  // 207: hedgerow.v1.HedgerowService.AcquireRun:output_type -> hedgerow.v1.AcquireRunResponse
+	99,  // 208: hedgerow.v1.HedgerowService.RenewRun:output_type -> hedgerow.v1.RenewRunResponse
+	101, // 209: hedgerow.v1.HedgerowService.FinishRun:output_type -> hedgerow.v1.FinishRunResponse
+	104, // 210: hedgerow.v1.HedgerowService.SpillWrite:output_type -> hedgerow.v1.SpillWriteResponse
+	108, // 211: hedgerow.v1.HedgerowService.SpillRead:output_type -> hedgerow.v1.SpillReadResponse
+	110, // 212: hedgerow.v1.HedgerowService.SpillClose:output_type -> hedgerow.v1.SpillCloseResponse
+	112, // 213: hedgerow.v1.HedgerowService.SpillStats:output_type -> hedgerow.v1.SpillStatsResponse
+	114, // 214: hedgerow.v1.HedgerowService.BatchReads:output_type -> hedgerow.v1.BatchReadsResponse
+	116, // 215: hedgerow.v1.HedgerowService.BatchWrites:output_type -> hedgerow.v1.BatchWritesResponse
+	118, // 216: hedgerow.v1.HedgerowService.BatchClaims:output_type -> hedgerow.v1.BatchClaimsResponse
+	123, // 217: hedgerow.v1.HedgerowService.Attach:output_type -> hedgerow.v1.AttachResponse
+	126, // 218: hedgerow.v1.HedgerowService.RenewAttachment:output_type -> hedgerow.v1.RenewAttachmentResponse
+	130, // 219: hedgerow.v1.HedgerowService.WatchAttachment:output_type -> hedgerow.v1.WatchAttachmentResponse
+	134, // 220: hedgerow.v1.HedgerowService.FinishDeliveries:output_type -> hedgerow.v1.FinishDeliveriesResponse
+	136, // 221: hedgerow.v1.HedgerowService.Detach:output_type -> hedgerow.v1.DetachResponse
+	138, // 222: hedgerow.v1.HedgerowService.LookUpSharder:output_type -> hedgerow.v1.LookUpSharderResponse
+	171, // [171:223] is the sub-list for method output_type
+	119, // [119:171] is the sub-list for method input_type
+	119, // [119:119] is the sub-list for extension type_name
+	119, // [119:119] is the sub-list for extension extendee
+	0,   // [0:119] is the sub-list for field type_name
 }
 
 func init() { file_hedgerow_v1_hedgerow_proto_init() }
@@ -10446,19 +10537,19 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[131].OneofWrappers = []any{
+	file_hedgerow_v1_hedgerow_proto_msgTypes[132].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),
 		(*DeliveryResult_Refused)(nil),
 	}
-	file_hedgerow_v1_hedgerow_proto_msgTypes[137].OneofWrappers = []any{}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[138].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hedgerow_v1_hedgerow_proto_rawDesc), len(file_hedgerow_v1_hedgerow_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   143,
+			NumMessages:   144,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

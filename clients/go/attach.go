@@ -32,6 +32,10 @@ type AttachConfig struct {
 	// Called when this process may have missed a broadcast: drop what broadcasts keep current, such as a cache. Calls do
 	// not overlap. The context ends when the node closes.
 	OnGap func(context.Context, *AttachedNode)
+	// Makes [Attach] return at once, so a program can start during an outage. Until it is attached, the process leads
+	// nothing and owns nothing, but tasks and observers can be added. A refusal, such as that of a node without --attach, is
+	// logged and tried again. Tasks and observers that the node does not support are logged, and go on waiting.
+	Background bool
 }
 
 // AttachedNode is a client whose process leads, owns keys and handles messages in the place of one node. It outlasts
@@ -76,7 +80,7 @@ type AttachedNode struct {
 // --attach. Give the address of one node, not that of a load balancer.
 //
 // Attach waits for a node that is starting: until the deadline of ctx, by default for a minute. ctx limits only that
-// wait, and the attachment lasts until [Client.Close].
+// wait, and the attachment lasts until [Client.Close]. With [AttachConfig.Background] it does not wait.
 func Attach(ctx context.Context, address string, config AttachConfig) (*AttachedNode, error) {
 	if len(config.Addresses) > 0 {
 		return nil, usageError("AttachConfig has Addresses: remove them, since a process attaches only to the node at address")
@@ -88,6 +92,9 @@ func Attach(ctx context.Context, address string, config AttachConfig) (*Attached
 	}
 	n := newAttachedNode(client, config)
 	go n.stayAttached()
+	if config.Background {
+		return n, nil
+	}
 
 	ctx, cancel := withDefaultTimeout(ctx, defaultAttachTimeout)
 	defer cancel()
@@ -115,6 +122,7 @@ func newAttachedNode(client *Client, config AttachConfig) *AttachedNode {
 	n.grants = newGrantSet(n.requestRenewal, &serialQueue{gate: &n.work})
 	n.members.notifications.gate, n.gaps.gate = &n.work, &n.work
 	n.outages.logger = client.logger
+	n.leads.unsupportedError, n.owns.unsupportedError = leadingError, owningError
 	if config.OnSend != nil {
 		n.assume(&n.leads)
 	}
@@ -125,11 +133,16 @@ func newAttachedNode(client *Client, config AttachConfig) *AttachedNode {
 	return n
 }
 
-// Name returns the node's name. It is the node's address unless the node has --name.
-func (n *AttachedNode) Name() string { return n.grants.attached().Name }
+// Name returns the node's name. It is the node's address unless the node has --name, and empty before the first
+// attachment.
+func (n *AttachedNode) Name() string { return n.grants.attached().GetName() }
 
-// Address returns the host:port of the node's peer listener, by which members know the node.
-func (n *AttachedNode) Address() string { return n.grants.attached().Node }
+// Address returns the host:port of the node's peer listener, by which members know the node. It is empty before the
+// first attachment.
+func (n *AttachedNode) Address() string { return n.grants.attached().GetNode() }
+
+// hasStarted reports whether Attach no longer waits for the node.
+func (n *AttachedNode) hasStarted() bool { return n.config.Background || isClosed(n.established) }
 
 // stayAttached makes one attachment after another, until Close.
 func (n *AttachedNode) stayAttached() {
@@ -154,12 +167,6 @@ func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
 		}
 		return nil, failure
 	}
-	if failure := leadingError("OnSend", settings); failure != nil && n.config.OnSend != nil {
-		n.report(attaching, failure)
-	}
-	if failure := owningError("OnKey", settings); failure != nil && n.config.OnKey != nil {
-		n.report(attaching, failure)
-	}
 	return settings, nil
 }
 
@@ -167,7 +174,7 @@ func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
 func (n *AttachedNode) report(source outageSource, failure *Error) {
 	switch {
 	case n.leaving.Err() != nil: // Close reports a failed Detach
-	case isClosed(n.established) || failure.isTransient() || failure.Code == ErrClaimLost:
+	case n.hasStarted() || failure.isTransient() || failure.Code == ErrClaimLost:
 		n.outages.fail(source, failure)
 	default:
 		offer(n.refused, failure)

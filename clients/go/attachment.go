@@ -29,10 +29,13 @@ type attachment struct {
 	requests   gate
 	// Whether a stream has responded.
 	hasStreamed atomic.Bool
+	// The roles that were reported as unsupported. Only keepRenewing uses it.
+	unsupported map[*role]bool
 }
 
 func newAttachment(process *AttachedNode, settings *pb.AttachResponse) *attachment {
 	a := &attachment{process: process, node: process.nodes[0], settings: settings, renewed: make(chan struct{})}
+	a.unsupported = map[*role]bool{}
 	a.ctx, a.end = context.WithCancelCause(context.Background())
 	a.results = &resultSender{attachment: a}
 	if process.transport != nil { // a transport of the user's gets all requests
@@ -147,7 +150,26 @@ func (a *attachment) keepRenewing() {
 	}
 }
 
+// checkRole reports once that the process needs a role which this node cannot grant. That fails a waiting Attach.
+func (a *attachment) checkRole(r *role, users string) {
+	n := a.process
+	if r.users.Load() == 0 || a.unsupported[r] {
+		return
+	}
+	failure := r.unsupportedError(users, a.settings)
+	if failure == nil {
+		return
+	}
+	if a.unsupported[r] = true; n.hasStarted() {
+		n.logger.Error("the node cannot give this process its work", "error", failure)
+	} else {
+		offer(n.refused, failure)
+	}
+}
+
 func (a *attachment) startRenewal(sequence uint64, renewals chan<- renewal) {
+	a.checkRole(&a.process.leads, "OnSend or WhileLeader")
+	a.checkRole(&a.process.owns, "OnKey, WhileOwner or ObserveOwned")
 	request := &pb.RenewAttachmentRequest{Attachment: a.settings.Attachment, Sequence: sequence, Roles: a.process.roles(a.settings)}
 	request.Applied, request.InUse = a.process.grants.inUse()
 	a.requests.spawn(func() {
@@ -213,7 +235,7 @@ func (a *attachment) read(ctx context.Context, sequence uint64) (hasResponded bo
 			if len(response.Members) > 0 {
 				n.members.update(response.Members)
 			}
-			if response.Gap || (isFirst && isClosed(n.established)) {
+			if response.Gap || (isFirst && n.hasStarted()) {
 				n.reportGap()
 			}
 			if isFirst {

@@ -110,7 +110,7 @@ func (s *grantSet) begin(settings *pb.AttachResponse) {
 	s.settings, s.table, s.isDropped = settings, grantTable{}, s.isClosed
 }
 
-// attached returns the node's response to the last Attach.
+// attached returns the node's response to the last Attach, or nil.
 func (s *grantSet) attached() *pb.AttachResponse {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -184,7 +184,7 @@ func theShardOf(key string) subjectFunc {
 func (s *grantSet) find(subject subjectFunc) *attachedGrant {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if g := s.findLocked(subject(s.settings.Shards)); g != nil && isClosed(g.usable) {
+	if g := s.findLocked(subject(s.settings.GetShards())); g != nil && isClosed(g.usable) {
 		return g
 	}
 	return nil
@@ -195,7 +195,7 @@ func (s *grantSet) find(subject subjectFunc) *attachedGrant {
 func (s *grantSet) use(subject subjectFunc) (*attachedGrant, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	g := s.findLocked(subject(s.settings.Shards))
+	g := s.findLocked(subject(s.settings.GetShards()))
 	if g == nil {
 		return nil, s.gained.next()
 	}
@@ -345,7 +345,7 @@ func (s *grantSet) confirmLocked(g *attachedGrant) {
 }
 
 func (s *grantSet) keysLocked(subjects []grantSubject) KeySet {
-	keys := KeySet{shards: s.settings.Shards, subjects: map[grantSubject]bool{}}
+	keys := KeySet{shards: s.settings.GetShards(), subjects: map[grantSubject]bool{}}
 	for _, subject := range subjects {
 		if subject != leadership {
 			keys.subjects[subject] = true

@@ -36,10 +36,10 @@ func (n *AttachedNode) Leader() string {
 // after a pause. Runs never overlap.
 //
 // WhileLeader blocks, and continues through outages. It returns nil after ctx has ended or the node has closed. It
-// returns and logs [ErrNotSupported] if the node has no store.
+// returns and logs [ErrNotSupported] if the node has no store, except with [AttachConfig.Background].
 func (n *AttachedNode) WhileLeader(ctx context.Context, task func(context.Context, Held) error) error {
 	logger := n.logger.With("task", "WhileLeader")
-	failure := leadingError("WhileLeader", n.grants.attached())
+	failure := n.refusalOf(&n.leads, "WhileLeader")
 	if task == nil {
 		failure = usageError("WhileLeader: task is nil: give a function")
 	}

@@ -13,7 +13,8 @@ import (
 )
 
 // Members returns the members that the node knows, sorted by address. Do not change them. Unlike [Client.Members] it
-// needs no I/O, and fails only after Close: during an outage it returns the last list.
+// needs no I/O, and fails only after Close: during an outage it returns the last list, which is empty before the first
+// attachment.
 func (n *AttachedNode) Members(context.Context) ([]*pb.MemberStatus, error) {
 	if isClosed(n.detached) {
 		return nil, closedError()
@@ -132,6 +133,8 @@ func (l *memberList) notifyAll() {
 
 func (o *membersObserver) hasSeen(latest membership) bool {
 	switch {
+	case len(latest.all) == 0: // the process has not attached yet
+		return true
 	case o.seen == nil:
 		return false
 	case o.participantsOnly:

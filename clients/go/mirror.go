@@ -2,12 +2,12 @@ package hedgerow
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 )
 
 // Timeout of a mirror's first copy, if the context has no deadline.
@@ -16,16 +16,17 @@ const firstCopyTimeout = 30 * time.Second
 // Mirror is a live copy of the keys with a prefix. Its entries always form a consistent snapshot. It is safe for
 // concurrent use.
 type Mirror struct {
-	onChange func([]Change)
-	stop     context.CancelFunc
-	ctx      context.Context
-	logError func(error)
+	onChange     func([]Change)
+	inBackground bool
+	stop         context.CancelFunc
+	ctx          context.Context
+	logError     func(error)
 	// Fires at freshUntil.
 	lagTimer *time.Timer
 
 	mu      sync.RWMutex
 	entries map[string]Entry // nil before the first copy
-	err     error
+	err     *Error
 	// Time at which the entries are too old, unless another batch is synced.
 	freshUntil time.Time
 }
@@ -39,13 +40,23 @@ type Change struct {
 // MirrorOption changes a mirror.
 type MirrorOption func(*Mirror)
 
-// OnChange calls f after each update of the mirror, except for the first copy. The next update waits until f returns,
-// so the mirror falls behind while f blocks.
+// OnChange calls f after each update of the mirror, and for the first copy only with [InBackground]. The next update waits
+// until f returns, so the mirror falls behind while f blocks.
 func OnChange(f func([]Change)) MirrorOption { return func(m *Mirror) { m.onChange = f } }
 
-// Mirror returns a live copy of the keys with a prefix, once the first copy is complete. ctx limits only that wait. The
-// mirror follows the keys until it or the client is closed.
+// InBackground makes [Client.Mirror] return at once, so a program can start during an outage. Until its first copy the
+// mirror is empty, and [Mirror.Err] says why. A refusal, such as that of a wrong token, is logged and tried again.
+func InBackground() MirrorOption { return func(m *Mirror) { m.inBackground = true } }
+
+// Mirror returns a live copy of the keys with a prefix, once the first copy is complete, or at once with [InBackground].
+// ctx limits only that wait. The mirror follows the keys until it or the client is closed.
 func (c *Client) Mirror(ctx context.Context, prefix string, options ...MirrorOption) (*Mirror, error) {
+	switch {
+	case !utf8.ValidString(prefix):
+		return nil, encodingError()
+	case c.closed.Err() != nil:
+		return nil, closedError()
+	}
 	ctx, cancel := withDefaultTimeout(ctx, firstCopyTimeout)
 	defer cancel()
 	m := &Mirror{logError: func(err error) {
@@ -58,13 +69,16 @@ func (c *Client) Mirror(ctx context.Context, prefix string, options ...MirrorOpt
 	m.ctx, m.stop = untilStopped(context.WithoutCancel(ctx), c.closed)
 	opened := make(chan error, 1)
 	go m.follow(c, prefix, opened)
+	if m.inBackground {
+		return m, nil
+	}
 	var err error
 	select {
 	case err = <-opened:
 	case <-ctx.Done():
-		var last *Error
-		errors.As(m.Err(), &last)
-		err = contextError(ctx, "Mirror", last)
+		m.mu.RLock()
+		err = contextError(ctx, "Mirror", m.err)
+		m.mu.RUnlock()
 	}
 	if err != nil {
 		m.Close()
@@ -85,21 +99,28 @@ func (m *Mirror) Get(key string) (entry Entry, found bool) {
 func (m *Mirror) Entries() map[string]Entry {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return maps.Clone(m.entries)
+	entries := make(map[string]Entry, len(m.entries))
+	maps.Copy(entries, m.entries)
+	return entries
 }
 
 // Err returns nil while the mirror is at most 5 seconds behind the cluster, and otherwise the reason. The mirror then
-// keeps its last entries.
+// keeps its last entries. Before the first copy of a mirror [InBackground] it has none.
 func (m *Mirror) Err() error {
 	if m.ctx.Err() != nil {
 		return newError(ErrStopped, nil, "the mirror is closed")
 	}
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	if m.hasJustGoneStale() { // the timer has not run yet, as after a pause
+	switch {
+	case m.err != nil:
+		return m.err
+	case m.entries == nil:
+		return newError(ErrUnavailable, nil, "Mirror: the first copy has not arrived yet: try again soon")
+	case m.hasJustGoneStale(): // the timer has not run yet, as after a pause
 		return lagError()
 	}
-	return m.err
+	return nil
 }
 
 // hasJustGoneStale requires m.mu.
@@ -143,15 +164,19 @@ func (m *Mirror) follow(c *Client, prefix string, opened chan<- error) {
 		cursor     string
 		pending    = map[string]Entry{}
 		isSnapshot = true
-		isOpen     bool
+		isOpen     = m.inBackground
 		failures   int
+		// The refusals that this outage has logged.
+		refusals = map[Code]bool{}
 	)
 	fail := func(failure *Error) {
 		m.mu.Lock()
 		isFirstFailure := m.err == nil
 		m.err = failure
 		m.mu.Unlock()
-		if isFirstFailure && isOpen {
+		isNewRefusal := failure.needsCorrection() && !refusals[failure.Code]
+		refusals[failure.Code] = true
+		if isOpen && (isFirstFailure || isNewRefusal) {
 			m.logError(failure)
 		}
 	}
@@ -163,6 +188,7 @@ func (m *Mirror) follow(c *Client, prefix string, opened chan<- error) {
 		} else if batch.Synced {
 			changes := m.apply(pending, isSnapshot, freshUntil)
 			pending, isSnapshot, failures = map[string]Entry{}, false, 0
+			clear(refusals)
 			if !isOpen {
 				isOpen = true
 				opened <- nil
@@ -173,7 +199,7 @@ func (m *Mirror) follow(c *Client, prefix string, opened chan<- error) {
 		return nil
 	}
 	for ; ; failures++ {
-		w := prefixWatch{prefix: prefix, cursor: cursor, timed: true, onOutage: fail}
+		w := prefixWatch{prefix: prefix, cursor: cursor, timed: true, onOutage: fail, isEstablished: m.inBackground}
 		failure := asError(c.followPrefix(m.ctx, w, receive))
 		if failure.Code == ErrExpired {
 			cursor, pending, isSnapshot = "", map[string]Entry{}, true

@@ -15,6 +15,17 @@ type role struct {
 	users atomic.Int32
 	// Warns of a program that waits for a grant without the role.
 	warning sync.Once
+	// Returns nil if a node with these settings can grant the role. what names the role's user.
+	unsupportedError func(what string, settings *pb.AttachResponse) *Error
+}
+
+// refusalOf returns the error of a new user of a role that the node cannot grant, or nil. In the background the result would
+// depend on whether the process has attached yet, so there the attachment logs the error.
+func (n *AttachedNode) refusalOf(r *role, what string) *Error {
+	if n.config.Background {
+		return nil
+	}
+	return r.unsupportedError(what, n.grants.attached())
 }
 
 // assume gives the process a role until the returned function is called.

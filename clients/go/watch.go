@@ -70,8 +70,9 @@ type prefixWatch struct {
 	prefix, cursor string
 	// Whether the node reports when it sent each response.
 	timed bool
-	// See watch.onOutage.
-	onOutage func(*Error)
+	// See the fields of watch.
+	onOutage      func(*Error)
+	isEstablished bool
 }
 
 // followPrefix passes whole batches to receive, including heartbeats, with the time at which each is too old for a mirror.
@@ -80,7 +81,7 @@ func (c *Client) followPrefix(ctx context.Context, w prefixWatch, receive func(B
 	var freshness streamFreshness
 	outages := 0
 	return follow(ctx, c, watch[pb.WatchPrefixResponse]{
-		onOutage: w.onOutage,
+		onOutage: w.onOutage, isEstablished: w.isEstablished,
 		open: func(ctx context.Context, node api) (*connect.ServerStreamForClient[pb.WatchPrefixResponse], error) {
 			collected, outages, freshness = nil, 0, streamFreshness{}
 			return node.WatchPrefix(ctx, &pb.WatchPrefixRequest{Prefix: w.prefix, Cursor: w.cursor, Heartbeats: true, Timed: &w.timed})

@@ -1,0 +1,98 @@
+package hedgerow_test
+
+import (
+	"context"
+	"net/http"
+	"testing"
+
+	"hedgerow"
+	pb "hedgerow/hedgerowv1"
+)
+
+func TestMirrorInBackgroundStartsInAnOutageAndCatchesUpAfterARefusal(t *testing.T) {
+	ctx, other := begin(t)
+	must(other.Put(ctx, "background/a", "1"))
+	proxy := newNodeProxy(t, addresses[0])
+	proxy.set("WatchPrefix", func(_ http.ResponseWriter, r *http.Request, _ http.Handler) { <-r.Context().Done() })
+	var log logRecorder
+	client := must(hedgerow.Connect(hedgerow.Config{Addresses: []string{proxy.URL}, Token: token, Logger: log.config().Logger}))
+	defer client.Close()
+	expectError(t, errOf(client.Mirror(ctx, "\xff", hedgerow.InBackground())), hedgerow.ErrInvalidArgument, "UTF-8")
+
+	changes := make(chan []hedgerow.Change, 1)
+	mirror := must(client.Mirror(ctx, "background/", hedgerow.InBackground(), hedgerow.OnChange(func(all []hedgerow.Change) { changes <- all })))
+	expectError(t, mirror.Err(), hedgerow.ErrUnavailable, "")
+	expect(t, len(mirror.Entries()), 0)
+
+	proxy.set("WatchPrefix", respondWith(http.StatusServiceUnavailable))
+	proxy.cut("WatchPrefix")
+	until(t, "the outage is logged", func() bool { return log.count("out of date") > 0 })
+	proxy.set("WatchPrefix", respondWith(http.StatusForbidden))
+	until(t, "the refusal is logged", func() bool { return log.count("(forbidden)") > 0 })
+	expectError(t, mirror.Err(), hedgerow.ErrForbidden, "403")
+
+	proxy.set("WatchPrefix", nil)
+	first := receive(t, changes)
+	expect(t, []any{len(first), first[0].Key, first[0].Entry.Value, log.count("(forbidden)")}, "[1 background/a 1 1]")
+	until(t, "the mirror is synced", func() bool { return mirror.Err() == nil })
+	client.Close()
+	expectError(t, errOf(client.Mirror(ctx, "background/", hedgerow.InBackground())), hedgerow.ErrStopped, "closed")
+}
+
+func TestProcessInBackgroundTakesUpItsWorkAfterAnOutageAndARefusal(t *testing.T) {
+	ctx, proxy := beginAttached(t)
+	proxy.set("Attach", respondWith(http.StatusServiceUnavailable))
+	var log logRecorder
+	events := make(chan string, 100)
+	node := attach(t, proxy.URL, hedgerow.AttachConfig{
+		Config: log.config(), Background: true, OnGap: func(context.Context, *hedgerow.AttachedNode) { events <- "gap" },
+	})
+	task := func(event string) func(context.Context, hedgerow.Held) error {
+		return func(context.Context, hedgerow.Held) error { events <- event; return nil }
+	}
+	go node.WhileLeader(ctx, task("leads"))
+	go node.WhileOwner(ctx, "a", task("owns"))
+	expect(t, node.ObserveOwned(ctx, func(hedgerow.OwnedChange) { events <- "gains" }), nil)
+	expect(t, node.Observe(ctx, func([]*pb.MemberStatus) { events <- "members" }), nil)
+
+	until(t, "the outage is logged", func() bool { return log.count("does not respond") > 0 })
+	proxy.set("Attach", respondWith(http.StatusForbidden))
+	until(t, "the refusal is logged", func() bool { return log.count("(forbidden)") > 0 })
+	_, isOwned := node.Owned("a")
+	expect(t, []any{node.IsLeader(), isOwned, node.Leader() + node.Name() + node.Address(), len(events)}, "[false false  0]")
+	expect(t, len(must(node.Members(ctx))), 0)
+
+	proxy.set("Attach", nil)
+	for seen := map[string]bool{}; len(seen) < 5; {
+		seen[receive(t, events)] = true
+	}
+	expect(t, node.Address() != "", true)
+}
+
+func TestProcessInBackgroundLogsWorkThatItsNodeCannotGive(t *testing.T) {
+	t.Parallel()
+	urls, _ := startAttachable(t, 1, "--store", "none", "--tls", "none")
+	var log logRecorder
+	node := attach(t, urls[0], hedgerow.AttachConfig{Config: log.config(), Background: true, OnKey: echo})
+	leading := inBackground(func() error {
+		return node.WhileLeader(t.Context(), func(context.Context, hedgerow.Held) error { return nil })
+	})
+	until(t, "both are logged", func() bool { return log.count("with --store") > 0 && log.count("with --shards") > 0 })
+	node.Close()
+	expect(t, receive(t, leading), nil)
+}
+
+func TestScheduleThatBeginsInAnOutageIsDeclaredAfterIt(t *testing.T) {
+	ctx, other := begin(t)
+	proxy := newNodeProxy(t, addresses[0])
+	proxy.set("AcquireRun", func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+		w.Header().Set("Retry-After", "60") // ends the call at once
+		w.WriteHeader(http.StatusServiceUnavailable)
+	})
+	client, ran := connect(t, hedgerow.Config{Addresses: []string{proxy.URL}}), make(chan bool, 100)
+	go client.Schedule(ctx, "late-start", "30 2 29 2 *", func(context.Context, hedgerow.Run) error { ran <- true; return nil })
+	until(t, "a call has failed", func() bool { return len(proxy.seen("AcquireRun")) > 1 })
+	proxy.set("AcquireRun", nil)
+	until(t, "the run begins", func() bool { return errOf(other.RunSchedule(ctx, "late-start")) == nil })
+	receive(t, ran)
+}

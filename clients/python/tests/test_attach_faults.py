@@ -183,4 +183,6 @@ def test_on_loopback_results_skip_the_transport_and_carry_the_token(
 
 
 async def close_shortcut(node: hedgerow.AttachedCluster) -> None:
-    node._async._process.attachment._shortcut.close()
+    attachment = node._async._process.attachment
+    assert attachment is not None
+    attachment._shortcut.close()

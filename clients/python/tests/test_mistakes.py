@@ -71,6 +71,8 @@ def test_a_wrong_option_raises_at_connect(addresses: Any, options: Any, error: t
         (lambda c: c.send({}), TypeError, "bytes or str"),
         (lambda c: c.semaphore("s", 0).__enter__(), ValueError, "pass 1 to"),
         (lambda c: c.watch("k", until=5), TypeError, "`lost` of a lock"),
+        (lambda c: c.mirror("k", background=True, timeout=5), ValueError, "remove one"),
+        (lambda _: hedgerow.attach(URL, background=True, attach_timeout=5), ValueError, "remove one"),
         (lambda c: c.while_locked("l", None), TypeError, "without calling it"),
         (lambda c: c.while_locked("l", coroutine), TypeError, "connect_async"),
         (lambda c: c.schedule("s", "@daily", generator), TypeError, "without yield"),
@@ -113,8 +115,8 @@ FIRST_CALLS: list[Callable[[hedgerow.Cluster], object]] = [
     lambda cluster: cluster.mirror("k"),
     lambda cluster: cluster.watch("k"),
     lambda cluster: cluster.broadcast("m"),
-    lambda cluster: cluster.schedule("s", "@daily", print),
 ]
+REFUSED_CALLS = [*FIRST_CALLS, lambda cluster: cluster.schedule("s", "@daily", print)]
 
 
 def test_an_address_without_a_node_is_unavailable() -> None:
@@ -145,7 +147,7 @@ def test_another_server_is_named_as_no_node(status: int, body: bytes, code: str,
         threading.Thread(target=server.serve_forever).start()
         try:
             with connect(f"http://127.0.0.1:{server.server_port}") as cluster:
-                for call in FIRST_CALLS:
+                for call in REFUSED_CALLS:
                     with raises(code, fix):
                         call(cluster)
         finally:
@@ -164,7 +166,7 @@ def test_a_node_with_tls_and_tokens_needs_both(tmp_path: Path) -> None:
         with hedgerow.connect(url, ca_file=cert, token=lambda: TOKEN, timeout=LONG) as cluster:
             cluster.put("k", "v")
         with hedgerow.connect(url, ca_file=cert, token="wrong", timeout=LONG) as cluster:
-            for call in FIRST_CALLS:
+            for call in REFUSED_CALLS:
                 with raises("unauthenticated", "token"):
                     call(cluster)
         with hedgerow.connect(url) as cluster, raises("unavailable", "ca_file"):

@@ -40,6 +40,13 @@ def check_callable(**arguments: object) -> None:
             raise TypeError(f"{name} is a generator function, so its body would not run: pass one without yield")
 
 
+def check_background(background: bool, **waits: Seconds | None) -> None:
+    check_type(bool, background=background)
+    for name, wait in waits.items():
+        if background and wait is not None:
+            raise ValueError(f"{name} has no effect with background=True, which returns at once: remove one of them")
+
+
 def seconds_of(name: str, value: Seconds, minimum: float = 0.001, maximum: float = _MAX_SECONDS) -> float:
     if isinstance(value, bool) or not isinstance(value, int | float | timedelta):
         raise TypeError(f"{name} is {type(value).__name__}: pass seconds as a number, or a timedelta")

@@ -11,7 +11,17 @@ from typing import Self, TypeVar
 
 from protobuf.wkt import Duration
 
-from ._arguments import Seconds, bytes_of, check_callable, check_count, check_text, check_type, seconds_of, texts_of
+from ._arguments import (
+    Seconds,
+    bytes_of,
+    check_background,
+    check_callable,
+    check_count,
+    check_text,
+    check_type,
+    seconds_of,
+    texts_of,
+)
 from ._calls import Calls
 from ._claim import Claim
 from ._claims import DEFAULT_LEASE, Claims, lease_ms_of, worker_name
@@ -52,6 +62,8 @@ _write_numbers = itertools.count()
 
 _TASK_STOP_TIMEOUT = 1
 """Seconds that `close` waits for background work that holds no lock."""
+_DECLARATION_SHARE = 0.2
+"""Share of the client's timeout for which `schedule` waits for a silent node."""
 
 
 def connect_async(
@@ -95,6 +107,8 @@ class AsyncCluster:
         self._updates = Updates(self, calls)
         self._tasks = BackgroundGroup()
         self._schedules = BackgroundGroup()
+        self._last_schedule: Schedule | None = None
+        """The schedule that `schedule` has returned last."""
         self._support = BackgroundGroup()
         """Mirrors and the report of lost ephemeral keys. They stop last, since tasks and jobs may need them."""
         self._ephemeral_lock = EphemeralLock(self._claims, self._support, on_ephemeral_lost)
@@ -331,13 +345,21 @@ class AsyncCluster:
         check_type(str, prefix=prefix, cursor=cursor)
         return AsyncWatch(PrefixWatch(self._calls, prefix, cursor).batches, self._calls, until)
 
-    async def mirror(self, prefix: str, *, timeout: Seconds | None = None) -> Mirror:
+    async def mirror(self, prefix: str, *, timeout: Seconds | None = None, background: bool = False) -> Mirror:
         """Returns a live copy of the keys with a prefix, once the first copy is complete.
 
         Example:
             flags = cluster.mirror("flags/")
+
+        Args:
+            background: Returns at once, and catches up through any outage. Until its first copy the mirror is empty and
+                not `synced`, and its `error` says why. A refusal is logged, and the mirror tries again.
         """
         check_type(str, prefix=prefix)
+        check_background(background, timeout=timeout)
+        if background:
+            await enter_loop()
+            return Mirror(self._calls, prefix, self._support, in_background=True)
         # The additional second lets the watch's own error come first.
         seconds = self._calls.timeout + 1 if timeout is None else seconds_of("timeout", timeout)
         await enter_loop()
@@ -411,7 +433,7 @@ class AsyncCluster:
     ) -> Background:
         """Declares a schedule, and runs `job` in the background. Each run happens in only one process.
 
-        `run.lost` cancels the job. The options are those of `Cluster.schedule`.
+        `run.lost` cancels the job. The options and errors are those of `Cluster.schedule`.
 
         Example:
             await cluster.schedule("report", "30 2 * * *", write_report, time_zone="Europe/Berlin")
@@ -434,11 +456,14 @@ class AsyncCluster:
         )
         schedule = Schedule(self._calls, request, job, seconds_of("grace", grace, 0))
         background = self._schedules.start(schedule.run)
+        # A program with many schedules waits only once in an outage.
+        is_outage = self._last_schedule is not None and self._last_schedule.awaits_node
         try:
-            await schedule.declared
+            await schedule.declaration(0 if is_outage else self._calls.timeout * _DECLARATION_SHARE)
         except BaseException:
             background.stop()
             raise
+        self._last_schedule = schedule
         return background
 
     async def schedules(self, *, timeout: Seconds | None = None) -> builtins.list[ScheduleInfo]:

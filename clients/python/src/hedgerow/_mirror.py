@@ -22,7 +22,9 @@ from ._watches import PrefixWatch
 class Mirror(Mapping[str, Entry]):
     """A read-only mapping from whole keys to their newest versions. Any thread may read it, without a request."""
 
-    def __init__(self, calls: Calls, prefix: str, group: BackgroundGroup) -> None:
+    def __init__(self, calls: Calls, prefix: str, group: BackgroundGroup, *, in_background: bool = False) -> None:
+        self._has_copy = False
+        self._in_background = in_background
         self._error: HedgerowError | None = None
         self._fresh_until = math.inf
         """Time at which the copy is too old, unless another batch is synced."""
@@ -32,6 +34,9 @@ class Mirror(Mapping[str, Entry]):
         self._entries: dict[str, Entry] = {}
         self._lock = threading.Lock()  # no reader sees half a transaction
         self._opened = asyncio.get_running_loop().create_future()
+        """Done when no caller waits for the first copy."""
+        if in_background:
+            self._opened.set_result(None)
         self._background = group.start(self._run)
 
     @property
@@ -42,6 +47,9 @@ class Mirror(Mapping[str, Entry]):
     @property
     def error(self) -> HedgerowError | None:
         """The reason why the copy is not synced."""
+        if not self._has_copy:
+            problem = f"the mirror of {self._prefix!r} has no copy yet"
+            return self._error or HedgerowError("unavailable", f"{problem}: wait until it is synced")
         is_late = now() >= self._fresh_until  # no timer has run yet after a pause
         return self._error or (self._lag_error() if is_late else None)
 
@@ -109,7 +117,7 @@ class Mirror(Mapping[str, Entry]):
         """Watches without a cursor. The first synced state replaces all entries."""
         changes: dict[str, Entry] = {}
         is_first = True
-        watch = PrefixWatch(self._calls, self._prefix, "", timed=True)
+        watch = PrefixWatch(self._calls, self._prefix, "", timed=True, is_established=self._in_background)
         async with aclosing(await watch.batches()) as batches:
             async for batch in batches:
                 for entry in batch.entries:  # at most one change for each key
@@ -141,6 +149,7 @@ class Mirror(Mapping[str, Entry]):
         if self._error is None or fresh_until - now() >= MAX_LAG / 2:
             self._set_fresh_until(fresh_until)
             self._error = None
+        self._has_copy = True
         if not self._opened.done():
             self._opened.set_result(None)
 
@@ -157,7 +166,8 @@ class Mirror(Mapping[str, Entry]):
 
     def _fail(self, error: HedgerowError) -> None:
         if self._error is None or self._error.code != error.code:
-            logger.warning("the mirror of %r is out of date, and tries again: %s", self._prefix, error)
+            state = "is out of date" if self._has_copy else "has no copy yet"
+            logger.warning("the mirror of %r %s, and tries again: %s", self._prefix, state, error)
         self._error = error
         self._set_fresh_until(math.inf)
 
@@ -172,6 +182,6 @@ async def open_mirror(calls: Calls, prefix: str, group: BackgroundGroup, timeout
         mirror.close()
         if isinstance(error, TimeoutError):
             message = f"the mirror of {prefix!r} was not synced in time: check that the node runs, or raise the timeout"
-            raise mirror.error or HedgerowError("timeout", message) from None
+            raise mirror._error or HedgerowError("timeout", message) from None
         raise
     return mirror

@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+import math
 import uuid
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
@@ -12,7 +13,7 @@ from ._calls import Calls
 from ._cancel_wait import cancel_wait
 from ._claim import Claim, Grant, logger
 from ._clock import backoff, now
-from ._errors import HedgerowError
+from ._errors import HedgerowError, is_transient
 from ._from_wire import time_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._service import Service
@@ -38,11 +39,13 @@ def local_time_zone() -> str:
 
 
 class Schedule:
-    """One declared schedule. Start `run`, then await `declared`."""
+    """One schedule of this process. Start `run`, then await `declaration`."""
 
     def __init__(
         self, calls: Calls, request: pb.AcquireRunRequest, job: Callable[[Run[asyncio.Event]], object], grace: float
     ) -> None:
+        self.awaits_node = True
+        """Whether the schedule runs, and no node has accepted or refused it yet."""
         self._calls = calls
         self._request = request
         self._job = job
@@ -50,49 +53,78 @@ class Schedule:
         self._what = f"schedule {request.name!r}"
         self._overruled_by = ""
         self._started_attempt: tuple[pb.AcquireRunResponse, pb.RunStatus, float] | None = None
-        self.declared: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        """The result of the first request."""
+        self._settled: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        """Done when the caller of `declaration` no longer waits."""
+        self._warned_code = ""
+        self._warn_at = 0.0
+
+    async def declaration(self, timeout: float) -> None:
+        """Raises a node's refusal. Returns when a node has accepted, each address has failed, or the time is over."""
+        try:
+            await asyncio.wait([self._settled], timeout=timeout)
+        finally:
+            is_late = self._settled.cancel()
+        if not is_late:
+            self._settled.result()
 
     async def run(self, stopping: Signal) -> None:
-        """Retries after every error, except one of the first request."""
+        """Retries after every error, except a refusal that `declaration` raises."""
+        self._request.wait = Duration()
         try:
-            await self._declare(stopping)
-            stopping.raise_if_set()
-            if not self.declared.cancelled():
-                self.declared.set_result(None)
+            await self._keep_requesting(stopping)
         except Exception as error:
-            if not self.declared.cancelled():
-                self.declared.set_exception(stopping.reason.copy() if stopping.reason else error)
-            if self._started_attempt is None:
-                return
-        failures, warn_at = 0, 0.0
+            if not self._settled.done():
+                self._settled.set_exception(stopping.reason.copy() if stopping.reason else error)
+            elif not stopping.is_set():
+                raise
+        finally:
+            self.awaits_node = False
+
+    async def _keep_requesting(self, stopping: Signal) -> None:
+        """Ends with the error of the stop, or with a refusal for `declaration`."""
+        failures, responded_at = 0, now()
         while True:
+            try:
+                await self._request_attempt(stopping)
+            except HedgerowError as error:
+                if stopping.is_set() or not (is_transient(error) or self._settled.done()):
+                    raise
+                delay = self._calls.retry_delay(error, failures)
+                if not is_transient(error) or math.isinf(delay):
+                    self.awaits_node, delay = False, backoff(failures, 1, 2)
+                    self._warn(error)
+                elif delay > 0 and (self.awaits_node or now() > responded_at + _REQUEST_TIMEOUT):
+                    self._warn(error)
+                if delay > 0:  # each address has failed
+                    self._settle()
+                failures += 1
+                await pause(delay, stopping)
+                continue
+            self.awaits_node, self._request.wait = False, None
+            if not stopping.is_set():
+                self._settle()
             if started := self._started_attempt:
                 self._started_attempt = None
                 await self._attempt(*started, stopping)
-            try:
-                await self._request_attempt(_REQUEST_TIMEOUT, stopping)
-                failures = 0
-            except (HedgerowError, TimeoutError) as error:
-                if stopping.is_set():
-                    return
-                if now() >= warn_at:
-                    warn_at = now() + _WARNING_INTERVAL
-                    logger.warning("%s cannot run, and tries again: %s", self._what, error)
-                await pause(backoff(failures, 1, 2), stopping)
-                failures += 1
+            failures, responded_at = 0, now()
 
-    async def _declare(self, stopping: Signal) -> None:
-        self._request.wait = Duration()
-        await self._request_attempt(None, stopping)
-        self._request.wait = None
+    def _settle(self) -> None:
+        if not self._settled.done():
+            self._settled.set_result(None)
 
-    async def _request_attempt(self, timeout: float | None, stopping: Signal) -> None:
+    def _warn(self, error: HedgerowError) -> None:
+        """A new refusal is logged at once, also directly after the warning of an outage."""
+        if now() >= self._warn_at or (not is_transient(error) and error.code != self._warned_code):
+            self._warn_at, self._warned_code = now() + _WARNING_INTERVAL, error.code
+            logger.warning("%s cannot run, and tries again: %s", self._what, error)
+
+    async def _request_attempt(self, stopping: Signal) -> None:
         """Reads the response even after a stop. It may contain an attempt, which counts as crashed unless reported."""
         stopping.raise_if_set()
         sent_at = now()
         self._request.wait_id = wait_id = str(uuid.uuid4())
-        request = asyncio.create_task(self._calls.call(Service.acquire_run, self._request, "read", timeout))
+        timeout = self._calls.attempt_timeout(_REQUEST_TIMEOUT if self._request.wait is None else self._calls.timeout)
+        request = asyncio.create_task(self._calls.attempt(Service.acquire_run, self._request, timeout))
         try:
             with suppress(HedgerowError):  # the stop
                 async with interrupted_by(stopping):

@@ -7,7 +7,7 @@ from contextlib import aclosing, nullcontext
 from typing import Generic, Self, TypeVar
 
 from ._calls import Calls
-from ._errors import HedgerowError
+from ._errors import HedgerowError, is_transient
 from ._freshness import StreamFreshness
 from ._from_wire import entry_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
@@ -157,11 +157,14 @@ class KeyWatch:
 class PrefixWatch:
     """The position in the changes under a prefix."""
 
-    def __init__(self, calls: Calls, prefix: str, cursor: str, *, timed: bool = False) -> None:
-        """A `timed` watch also yields heartbeats."""
+    def __init__(
+        self, calls: Calls, prefix: str, cursor: str, *, timed: bool = False, is_established: bool = False
+    ) -> None:
+        """A `timed` watch also yields heartbeats. An established one outlasts any outage, as after a first batch."""
         self.fresh_until = 0.0
         """Time at which the last batch is too old for a mirror."""
         self._timed = timed
+        self._is_established = is_established
         self._freshness = StreamFreshness()
         self._calls = calls
         self._prefix = prefix
@@ -180,7 +183,7 @@ class PrefixWatch:
         stream = self._calls.resume(
             Service.watch_prefix,
             self._request,
-            is_established=self._state is not None,
+            is_established=self._is_established,
             responds_immediately=not self._cursor,
             error_of=self._outage_error_of,
         )
@@ -188,7 +191,7 @@ class PrefixWatch:
             async for response in stream:
                 if isinstance(response, HedgerowError):
                     entries, breaks = [], breaks + 1
-                    if breaks == 1 or self._state is None:
+                    if breaks == 1 or not self._is_established or (self._state is None and not is_transient(response)):
                         continue
                     batch = Batch([], self._cursor, False, HedgerowError("unavailable", response.message))
                 else:
@@ -202,7 +205,7 @@ class PrefixWatch:
                     batch, entries = Batch(entries, response.cursor, response.synced, error), []
                 state = (batch.cursor, batch.synced, batch.error is None)
                 if batch.entries or state != self._state or self._timed:
-                    self._cursor, self._state = batch.cursor, state
+                    self._cursor, self._state, self._is_established = batch.cursor, state, True
                     yield batch
 
     def _request(self) -> pb.WatchPrefixRequest:

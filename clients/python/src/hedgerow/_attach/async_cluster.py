@@ -6,7 +6,7 @@ import inspect
 from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
 from typing import Any, Self
 
-from .._arguments import Seconds, bytes_of, check_callable, check_count, check_type, seconds_of
+from .._arguments import Seconds, bytes_of, check_background, check_callable, check_count, check_type, seconds_of
 from .._async_cluster import AsyncCluster
 from .._calls import Calls
 from .._connection import Connection, File, Token
@@ -26,6 +26,7 @@ from .types import KeyMessage, Message, Owned, OwnedChange, Term
 
 HandlerReply = bytes | str | None
 
+_DEFAULT_ATTACH_TIMEOUT = 60
 _KINDS = {"on_send": pb.DeliveryKind.SEND, "on_broadcast": pb.DeliveryKind.BROADCAST, "on_key": pb.DeliveryKind.KEY}
 
 
@@ -36,7 +37,8 @@ def attach_async(
     on_broadcast: Callable[[bytes, Message[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
     on_key: Callable[[bytes, KeyMessage[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
     on_gap: Callable[[], object] | None = None,
-    attach_timeout: Seconds = 60,
+    attach_timeout: Seconds | None = None,
+    background: bool = False,
     token: Token = None,
     timeout: Seconds = 10,
     ca_file: File | None = None,
@@ -60,7 +62,16 @@ def attach_async(
         if not is_async(handler):
             raise TypeError(f"{name} is a plain function, which blocks the loop: use async def, or hedgerow.attach()")
     connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
-    return AsyncAttachedCluster(connection, timeout, attach_timeout, handlers, on_gap, on_ephemeral_lost, TaskRunner())
+    wait = attach_wait_of(attach_timeout, background)
+    return AsyncAttachedCluster(connection, timeout, wait, handlers, on_gap, on_ephemeral_lost, TaskRunner())
+
+
+def attach_wait_of(attach_timeout: Seconds | None, background: bool) -> float | None:
+    """Seconds to wait for the first attachment. None in the background."""
+    check_background(background, attach_timeout=attach_timeout)
+    if background:
+        return None
+    return _DEFAULT_ATTACH_TIMEOUT if attach_timeout is None else seconds_of("attach_timeout", attach_timeout)
 
 
 def given(**functions: Any) -> dict[str, Any]:
@@ -97,7 +108,7 @@ class AsyncAttachedCluster(AsyncCluster):
         self,
         connection: Connection,
         timeout: Seconds,
-        attach_timeout: Seconds,
+        attach_timeout: float | None,
         handlers: Mapping[str, Callable[[bytes, Any], object]],
         on_gap: Callable[[], object] | None,
         on_ephemeral_lost: Callable[[], object] | None,
@@ -106,7 +117,7 @@ class AsyncAttachedCluster(AsyncCluster):
     ) -> None:
         """`facade` is the client that the handlers get, if it is not this one."""
         super().__init__(Calls([connection], timeout), on_ephemeral_lost)
-        self._attach_timeout = seconds_of("attach_timeout", attach_timeout)
+        self._attach_timeout = attach_timeout
         self._facade = facade or self
         by_kind = {_KINDS[name]: Handler(name, function) for name, function in handlers.items()}
         self._process = AttachedProcess(self._facade, self._calls, connection, by_kind, on_gap, runner)
@@ -132,13 +143,15 @@ class AsyncAttachedCluster(AsyncCluster):
 
     @property
     def name(self) -> str:
-        """Name of the node."""
-        return self._process.attachment.node.name
+        """Name of the node. Empty until a process in the background has attached."""
+        attachment = self._process.attachment
+        return "" if attachment is None else attachment.node.name
 
     @property
     def address(self) -> str:
-        """`host:port` of the node's peer listener, as in `members`."""
-        return self._process.attachment.node.node
+        """`host:port` of the node's peer listener, as in `members`. Empty as long as `name`."""
+        attachment = self._process.attachment
+        return "" if attachment is None else attachment.node.node
 
     @property
     def is_leader(self) -> bool:
@@ -149,7 +162,8 @@ class AsyncAttachedCluster(AsyncCluster):
     @property
     def leader(self) -> str | None:
         """Address of the node that leads, or None if none is known. Needs no I/O."""
-        return self._process.attachment.leader
+        attachment = self._process.attachment
+        return None if attachment is None else attachment.leader
 
     def members(self) -> builtins.list[Member]:
         """Returns the members that the node has reported last, sorted by address. Needs no I/O.
@@ -295,7 +309,8 @@ class AsyncAttachedCluster(AsyncCluster):
 
     def _invalidate(self, fence: Fence) -> None:
         super()._invalidate(fence)
-        self._process.attachment.grants.invalidate(fence.name, fence.token)
+        if (attachment := self._process.attachment) is not None:
+            attachment.grants.invalidate(fence.name, fence.token)
 
     async def _close(self) -> None:
         if not is_forked():  # a child must not detach its parent

@@ -17,7 +17,7 @@ from .grants import Grants
 from .result_sender import ResultSender
 from .socket_shortcut import SocketShortcut
 
-_ENDING_CODES = ("claim_lost", "wrong_node")
+ENDING_CODES = ("claim_lost", "wrong_node")
 _MIN_RENEWAL_INTERVAL = 0.01
 
 
@@ -124,7 +124,7 @@ class Attachment:
         try:
             response = await self._calls.attempt(Service.renew_attachment, request, self.lease / 2)
         except HedgerowError as error:
-            if error.code in _ENDING_CODES or (error.code != "conflict" and request.sequence > self.grants.applied):
+            if error.code in ENDING_CODES or (error.code != "conflict" and request.sequence > self.grants.applied):
                 self.renew_soon()
                 self._on_error(error)
             return
@@ -192,7 +192,7 @@ class Attachment:
             await self._calls.attempt(Service.finish_deliveries, request, self.lease / 2)
 
     def _on_error(self, error: HedgerowError) -> None:
-        if error.code in _ENDING_CODES:
+        if error.code in ENDING_CODES:
             self.end(error)
         else:
             self._listener.on_error(error)

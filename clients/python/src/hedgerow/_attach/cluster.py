@@ -17,7 +17,7 @@ from .._loop_thread import call_in_thread
 from .._tasks import Background
 from .._threads import has_greenlets
 from .._types import Member
-from .async_cluster import AsyncAttachedCluster, HandlerReply, connection_to, given
+from .async_cluster import AsyncAttachedCluster, HandlerReply, attach_wait_of, connection_to, given
 from .fences import refusing_none_fence
 from .runners import ThreadRunner
 from .sigterm import handling_sigterm
@@ -35,7 +35,8 @@ def attach(
     on_broadcast: Callable[[bytes, Message[threading.Event]], HandlerReply] | None = None,
     on_key: Callable[[bytes, KeyMessage[threading.Event]], HandlerReply] | None = None,
     on_gap: Callable[[], object] | None = None,
-    attach_timeout: Seconds = 60,
+    attach_timeout: Seconds | None = None,
+    background: bool = False,
     max_handler_threads: int = 256,
     token: Token = None,
     timeout: Seconds = 10,
@@ -61,16 +62,17 @@ def attach(
         on_broadcast: Handles the broadcasts. Each attached process gets them.
         on_key: Handles the messages to the keys that this process owns, one of a key at a time.
         on_gap: Called when the process may have missed a broadcast: drop your cache.
-        attach_timeout: Maximum wait for a node that is starting.
+        attach_timeout: Maximum wait for a node that is starting. Default: 60 seconds.
+        background: Returns at once, and attaches through any outage. Until then the process leads nothing and owns
+            nothing. A refusal is logged, and the process tries again.
         max_handler_threads: Maximum handlers that run at once. Further messages wait. Tasks have their own threads.
     """
     handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
     _check_blocking(**handlers, **given(on_gap=on_gap, on_ephemeral_lost=on_ephemeral_lost))
     check_count(1, max_handler_threads=max_handler_threads)
     connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
-    node = AttachedCluster(
-        connection, timeout, attach_timeout, max_handler_threads, handlers, on_gap, on_ephemeral_lost
-    )
+    wait = attach_wait_of(attach_timeout, background)
+    node = AttachedCluster(connection, timeout, wait, max_handler_threads, handlers, on_gap, on_ephemeral_lost)
     node._attach()
     return node
 
@@ -94,7 +96,7 @@ class AttachedCluster(Cluster):
         self,
         connection: Connection,
         timeout: Seconds,
-        attach_timeout: Seconds,
+        attach_timeout: float | None,
         max_handler_threads: int,
         handlers: dict[str, Callable[[bytes, Any], object]],
         on_gap: Callable[[], object] | None,
@@ -119,12 +121,12 @@ class AttachedCluster(Cluster):
 
     @property
     def name(self) -> str:
-        """Name of the node."""
+        """Name of the node. Empty until a process in the background has attached."""
         return self._async.name
 
     @property
     def address(self) -> str:
-        """`host:port` of the node's peer listener, as in `members`."""
+        """`host:port` of the node's peer listener, as in `members`. Empty as long as `name`."""
         return self._async.address
 
     @property

@@ -17,7 +17,7 @@ from .._service import Service
 from .._signal import Signal, any_signal, interrupted_by
 from .._tasks import Background, BackgroundGroup, run_until_success
 from .._types import Member
-from .attachment import Attachment, wait_for_event
+from .attachment import ENDING_CODES, Attachment, wait_for_event
 from .dispatcher import Dispatcher
 from .grant import LEADERSHIP, WORK_STOP_TIMEOUT, Grant
 from .handler_call import Handler
@@ -76,7 +76,7 @@ class AttachedProcess:
         self._attachment: Attachment | None = None
         self._attaching: asyncio.Task[None] | None = None
         self._settled = asyncio.Event()
-        """Set when the first attachment is complete, or was refused."""
+        """Set when the first attachment is complete or was refused, or when no caller waits for it."""
         self._refusal: HedgerowError | None = None
         """The error that has failed the first attachment."""
         self._may_handle = asyncio.Event()
@@ -84,19 +84,22 @@ class AttachedProcess:
         self._closed = Signal()
 
     @property
-    def attachment(self) -> Attachment:
-        """The newest attachment, which may have ended."""
-        if self._attachment is None:
+    def attachment(self) -> Attachment | None:
+        """The newest attachment, which may have ended. None until a process in the background has its first."""
+        if self._attaching is None:
             raise RuntimeError("the client is not attached yet: use `async with` or `await` on attach_async()")
         return self._attachment
 
-    async def attach(self, timeout: float) -> None:
-        """Waits for the first attachment. Its deliveries wait for `start_handlers`."""
+    async def attach(self, timeout: float | None) -> None:
+        """Waits for the first attachment, or for None attaches in the background. Deliveries await `start_handlers`."""
         self._closed.raise_if_set()
         if self._attaching is None:
             self._attaching = asyncio.create_task(self._keep_attached())
             if (on_gap := self._on_gap) is not None:
                 self._gap_observers.add(lambda _: on_gap())
+        if timeout is None:
+            self._settled.set()
+            return
         await wait_for_event(self._settled, timeout)
         if self._attaching.done() and not self._attaching.cancelled():
             self._attaching.result()
@@ -113,13 +116,17 @@ class AttachedProcess:
 
     def grant_of(self, key: str | None) -> Grant | None:
         """Returns the grant of a key, or for None the leadership. Any thread may call it."""
-        attachment = self.attachment
+        if (attachment := self.attachment) is None:
+            return None
         if key is None:
             return attachment.grants.get(LEADERSHIP)
         return attachment.grants.get(shard_of(key, attachment.node.shards)) if attachment.node.shards else None
 
     def check_supports(self, role: Role, what: str) -> None:
-        node, address = self.attachment.node, self._connection.address
+        """Without an attachment it checks nothing. `_attach_once` then logs the error."""
+        if (attachment := self.attachment) is None:
+            return
+        node, address = attachment.node, self._connection.address
         if role == "leads" and not node.leader_lock:
             raise HedgerowError("not_supported", f"{what} needs a leader, and {address} has no store: set its --store")
         if role == "owns" and not node.shards:
@@ -169,9 +176,9 @@ class AttachedProcess:
         await self._observing.close(WORK_STOP_TIMEOUT)
 
     def roles(self) -> pb.ProcessRoles:
-        if self._closed.is_set():
+        if self._closed.is_set() or self._attachment is None:
             return pb.ProcessRoles()
-        node = self.attachment.node
+        node = self._attachment.node
         leads, owns = (
             bool(self._role_users["leads"] and node.leader_lock),
             bool(self._role_users["owns"] and node.shards),
@@ -185,7 +192,8 @@ class AttachedProcess:
         )
 
     def on_grants(self, gained: Sequence[Grant], lost: Sequence[Grant]) -> None:
-        self._owned_notifier.notify(gained, lost, self.attachment.node.shards)
+        if self._attachment is not None:
+            self._owned_notifier.notify(gained, lost, self._attachment.node.shards)
 
     def on_members(self, members: Sequence[pb.MemberStatus]) -> None:
         current = tuple(Member(each.name, each.address, each.state) for each in members)
@@ -219,7 +227,7 @@ class AttachedProcess:
             self._outages.add(error)
 
     def on_renewed(self) -> None:
-        if self.attachment.is_stream_open:
+        if self._attachment is not None and self._attachment.is_stream_open:
             self._outages.end_outage()
 
     async def _keep_attached(self) -> None:
@@ -236,7 +244,8 @@ class AttachedProcess:
                     attachment.ended.raise_if_set()
                 except HedgerowError as error:
                     self.on_error(error)
-                await asyncio.sleep(backoff(failures, 0.05, 1))
+                    is_refusal = not is_transient(error) and error.code not in ENDING_CODES
+                    await asyncio.sleep(backoff(failures, 1, 10) if is_refusal else backoff(failures, 0.05, 1))
                 failures += 1
         finally:
             self._settled.set()  # `attach` raises an unexpected error
@@ -280,8 +289,8 @@ class AttachedProcess:
         def count(change: int) -> None:
             had_role = self._role_users[role] > 0
             self._role_users[role] += change
-            if had_role != (self._role_users[role] > 0):
-                self.attachment.renew_soon()
+            if had_role != (self._role_users[role] > 0) and self._attachment is not None:
+                self._attachment.renew_soon()
 
         count(1)
         background._task.add_done_callback(lambda _: count(-1))

@@ -145,7 +145,7 @@ export class HedgerowError extends Error {
    * });
    */
   static is(error: unknown, ...codes: ErrorCode[]): error is HedgerowError {
-    return error instanceof HedgerowError && (codes.length === 0 || codes.includes(error.code));
+    return isInstance(error, HedgerowError) && (codes.length === 0 || codes.includes(error.code));
   }
 
   /**
@@ -155,7 +155,7 @@ export class HedgerowError extends Error {
    * await node.send("hello").catch((error) => console.log(HedgerowError.from(error).code));
    */
   static from(error: unknown): HedgerowError {
-    if (error instanceof HedgerowError) return error;
+    if (HedgerowError.is(error)) return error;
     return new HedgerowError("internal", messageOf(error), { cause: error });
   }
 }
@@ -178,14 +178,31 @@ export function isOutcomeUnknown(error: unknown): boolean {
   return HedgerowError.is(error) && "isOutcomeUnknown" in ERROR_CODES[error.code];
 }
 
-/** Whether the value is an Error, including an Error of another realm, as in tests under Jest. */
-export function isError(thrown: unknown): thrown is Error {
-  return thrown instanceof Error || Object.prototype.toString.call(thrown) === "[object Error]";
+/** Like `instanceof`, which throws for a revoked proxy. A program may throw any value. */
+function isInstance<T>(value: unknown, type: new (...parts: never[]) => T): value is T {
+  try {
+    return value instanceof type;
+  } catch {
+    return false;
+  }
 }
 
-/** The error's message in one line. */
-export function messageOf(error: unknown): string {
-  return isError(error) ? error.message || error.name : String(error);
+/** Whether the value is an Error, including an Error of another realm, as in tests under Jest. Never throws. */
+export function isError(thrown: unknown): thrown is Error {
+  try {
+    return thrown instanceof Error || Object.prototype.toString.call(thrown) === "[object Error]";
+  } catch {
+    return false; // a revoked proxy
+  }
+}
+
+/** The message of an error, or the text of any other thrown value. Never throws. */
+export function messageOf(thrown: unknown): string {
+  try {
+    return String(isError(thrown) ? thrown.message || thrown.name : thrown);
+  } catch {
+    return "an object that cannot be printed";
+  }
 }
 
 /** Fields of a log line about a failed call. */

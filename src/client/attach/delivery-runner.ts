@@ -11,7 +11,7 @@ import {
 import { checkBytes } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
 import { inProgramTrace } from "../../observe/program-sdk.ts";
-import { failedResult } from "../../portable/call-job.ts";
+import { thrownFields } from "../../observe/thrown-fields.ts";
 import { isAbortError } from "../../portable/held-task.ts";
 import { checkOnRead } from "../../runtime/abort.ts";
 import { AsyncContext } from "../../runtime/async-context.ts";
@@ -129,9 +129,8 @@ export class DeliveryRunner {
   #logFailure({ delivery, operation }: OpenDelivery, thrown: unknown): void {
     if (operation.signal.aborted && isAbortError(operation.signal, thrown)) return;
     const { kind, key, id } = delivery;
-    const { error, stack } = failedResult(thrown);
-    const fields = { handler: HANDLER_NAMES[kind], ...(key && { key }), id, error };
-    this.logger.warn("a handler has failed", { ...fields, ...(stack && { stack }) });
+    const fields = { handler: HANDLER_NAMES[kind], ...(key && { key }), id };
+    this.logger.warn("a handler has failed", { ...fields, ...thrownFields(thrown) });
   }
 
   /** Waits until the key's previous handler has ended. Returns null if the delivery ends first, or too many wait. */

@@ -588,6 +588,12 @@ export class Hedgerow implements api.HedgerowNode {
     this.parts.route?.checkReady();
   }
 
+  async serving(): Promise<void> {
+    if (this.#stopping !== null) throw stoppedError();
+    this.core.checkServing();
+    this.parts.route?.checkReady();
+  }
+
   /**
    * Releases the lease first, then waits up to 2 s for calls in progress. With `http` the node serves for 0.2 s more before
    * that, and asks its clients to close their connections.

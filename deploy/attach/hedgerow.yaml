@@ -126,9 +126,10 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 2
             failureThreshold: 3
+          # Unlike /readyz, this probe keeps your service in its Service while the database is away.
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /servingz
               port: http
             periodSeconds: 5
             timeoutSeconds: 2

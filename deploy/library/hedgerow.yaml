@@ -101,7 +101,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 2
             failureThreshold: 3
-          # Returns 200 if node.ready() resolves, otherwise 503.
+          # Returns 200 if node.serving() resolves, otherwise 503. With node.ready() all pods are unready while the database is away.
           readinessProbe:
             httpGet:
               path: /readyz

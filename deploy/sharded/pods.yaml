@@ -30,6 +30,10 @@ spec:
           ports:
             - name: route
               containerPort: 3000
+          # Unlike /readyz, this probe keeps your service in its Service while the database is away.
+          readinessProbe:
+            httpGet:
+              path: /servingz
           lifecycle:
             preStop:
               # Gateways that use DNS notice the stop within 10 s.

@@ -217,6 +217,18 @@ export interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
    */
   ready(options?: CallOptions): Promise<void>;
   /**
+   * Checks whether your service should get requests: use it for your pod's readiness probe. Rejects until the node has
+   * joined for the first time, while it stops, and while `route.health` fails. Unlike `ready`, it ignores later outages
+   * of the store, which would take all pods out of their Service at once. Needs no I/O.
+   *
+   * @example
+   * const isServing = await node.serving().then(
+   *   () => true,
+   *   () => false,
+   * );
+   */
+  serving(): Promise<void>;
+  /**
    * Leaves the cluster, releases the lease, ends calls and closes all resources. Idempotent.
    *
    * @example

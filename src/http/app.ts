@@ -57,7 +57,7 @@ export interface HttpApp {
 }
 
 const ROUTES =
-  "there are /put /get /send /broadcast /streamsend /streambroadcast /sos /livez /readyz /metrics and POST /hedgerow.v1.HedgerowService/METHOD";
+  "there are /put /get /send /broadcast /streamsend /streambroadcast /sos /livez /readyz /servingz /metrics and POST /hedgerow.v1.HedgerowService/METHOD";
 
 /** Demo paths with side effects. */
 const ACTING_PATHS = ["/put", "/send", "/broadcast", "/streamsend", "/streambroadcast", "/sos"];
@@ -175,7 +175,7 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
     const { metricsPage } = await import("./metrics-page.ts");
     return metricsPage(node, c.req.header("accept"));
   });
-  for (const path of ["/livez", "/readyz", "/metrics"]) {
+  for (const path of ["/livez", "/readyz", "/servingz", "/metrics"]) {
     app.all(path, (c) =>
       c.text(`${path} takes no ${c.req.method}: use GET\n`, 405, { allow: "GET, HEAD" }),
     );

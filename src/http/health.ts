@@ -21,7 +21,7 @@ export async function checkReadiness(
   await operation.race(node.ready({ timeoutMs: CHECK_TIMEOUT_MS }));
 }
 
-/** `/livez`: 200 while the process runs. `/readyz`: 200, or 503 with the missing condition. */
+/** `/livez`: 200 while the process runs. `/readyz` and `/servingz`: 200, or 503 with the missing condition. */
 export function healthRoutes(node: HedgerowNode, clock: Clock): Hono {
   const app = new Hono();
   app.get("/livez", () => line(200, "ok"));
@@ -35,5 +35,11 @@ export function healthRoutes(node: HedgerowNode, clock: Clock): Hono {
       return line(503, messageOf(error));
     }
   });
+  app.get("/servingz", () =>
+    node.serving().then(
+      () => line(200, "ok"),
+      (error: unknown) => line(503, messageOf(error)),
+    ),
+  );
   return app;
 }

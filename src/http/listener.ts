@@ -125,7 +125,8 @@ export class HttpListener {
   async #fetchEarly(request: Request, server: Server): Promise<Response> {
     const path = pathOfUrl(request.url);
     if (path === "/livez") return line(200, "ok");
-    if (path === "/readyz") return line(503, "the node is starting: try again");
+    if (path === "/readyz" || path === "/servingz")
+      return line(503, "the node is starting: try again");
     const served = await this.#startup.wait();
     if (!(served instanceof HedgerowError)) return served.fetch(request, server);
     const { refuse } = await import("./error-responses.ts"); // a large module that is rarely needed before the start

@@ -61,6 +61,7 @@ export class Election {
   readonly #monitor: LeaderMonitor;
   #recheckedAt = Number.NEGATIVE_INFINITY;
   #isAskedToYield = false;
+  #hasJoined = false;
   #firstAttempt: PromiseWithResolvers<void> | null = null;
 
   constructor(private readonly options: ElectionOptions) {
@@ -88,8 +89,9 @@ export class Election {
       leadership: this.lease,
       release: () => this.release("asked to step down"),
     });
-    // A node contends at once when it learns that the lease is free.
     directory.onChange(() => {
+      this.#hasJoined ||= this.#isJoined;
+      // A node contends at once when it learns that the lease is free.
       if (directory.newest?.released === true) this.lease.checkNow();
     });
     this.discovery = new GoTermDiscovery({
@@ -159,12 +161,28 @@ export class Election {
    * hedge never becomes a member, and a rolling update replaces it only if the new nodes are ready.
    */
   checkReady(): void {
-    if (this.options.directory.goLeader !== null) return;
+    if (this.#isJoined) return;
     const { leader } = this;
     if (leader === null) throw new HedgerowError("no_leader", "no leader is known yet");
-    const { address } = leader;
-    if (address === this.options.self || this.options.members().includes(address)) return;
-    throw new HedgerowError("unavailable", `not joined yet: the leader is ${address}`);
+    throw new HedgerowError("unavailable", `not joined yet: the leader is ${leader.address}`);
+  }
+
+  /** Throws as `checkReady`, but only until this node has been joined once. */
+  checkFirstJoin(): void {
+    if (!this.#hasJoined) this.checkReady();
+    this.#hasJoined = true;
+  }
+
+  get #isJoined(): boolean {
+    const { directory, self, members } = this.options;
+    if (directory.goLeader !== null) return true;
+    const address = this.leader?.address;
+    return address !== undefined && (address === self || members().includes(address));
+  }
+
+  /** Called when a member joins, which may be the leader. */
+  memberJoined(): void {
+    this.#hasJoined ||= this.#isJoined;
   }
 
   /** Called when the database rejected a write with this fence. If it is this node's term, the term ends. */

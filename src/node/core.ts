@@ -225,7 +225,7 @@ export class Core {
         onNodeFound: (node) => gossip.rejoin(node, false),
         onLeaderChange: (leads) => this.#onLeaderChange(leads),
       });
-    this.election = election;
+    this.election = election && this.#add(election);
     this.handover = election === null ? missingPart("a leader") : this.#add(election.handover);
     const leadership = election?.lease ?? NO_LEADERSHIP;
     const leaderTimeoutMs = leaderCallTimeoutMs(leaseMs);
@@ -577,10 +577,25 @@ export class Core {
 
   /** Rejects with the missing condition. */
   async ready({ timeoutMs = READY_TIMEOUT_MS, signal }: CallOptions = {}): Promise<void> {
-    if (!this.#running || this.#stopping !== null)
-      throw new HedgerowError("stopped", "the node is stopping");
+    this.#checkRunning();
     await this.dependencies.store?.ping({ timeoutMs, signal });
     this.election?.checkReady();
+    this.#checkSeedsJoined();
+  }
+
+  /** Throws the missing condition before the first join, and during a stop. Needs no I/O. */
+  checkServing(): void {
+    this.#checkRunning();
+    this.election?.checkFirstJoin();
+    this.#checkSeedsJoined();
+  }
+
+  #checkRunning(): void {
+    if (!this.#running || this.#stopping !== null)
+      throw new HedgerowError("stopped", "the node is stopping");
+  }
+
+  #checkSeedsJoined(): void {
     if (this.#hasJoined) return;
     const awaited = this.joining.awaited.join();
     throw new HedgerowError("unavailable", `not joined yet: no response from ${awaited}`);

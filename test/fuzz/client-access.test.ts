@@ -16,7 +16,13 @@ const WRITER = "0123456789abcdef0123456789abcdef";
 const READER = "fedcba9876543210fedcba9876543210";
 const TOKENS = tokensOf(parseTokens(`rw ${WRITER}\nro ${READER}\n`, "tokens"));
 
-const OPEN = ["/livez", "/readyz", "/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch"];
+const OPEN = [
+  "/livez",
+  "/readyz",
+  "/servingz",
+  "/grpc.health.v1.Health/Check",
+  "/grpc.health.v1.Health/Watch",
+];
 const SERVICE = "/hedgerow.v1.HedgerowService";
 const READ = ["/", "/get", "/metrics", `${SERVICE}/Get`, `${SERVICE}/WatchLog`, `${SERVICE}/List`];
 const WRITE = [

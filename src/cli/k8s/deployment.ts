@@ -141,7 +141,7 @@ ${port("peer", PORTS.peer)}
 ${port("http", PORTS.http)}${config.grpc ? `\n${port("grpc", PORTS.grpc)}` : ""}
 ${startupProbe("http")}
 ${probe("liveness", "http")}
-${probe("readiness", "http")}
+${config.mode === "binary" ? probe("readiness", "http") : SERVING_PROBE}
 ${config.mode === "attach" ? NATIVE_SIDECAR : PRE_STOP}
 ${RESOURCES}
           securityContext:
@@ -165,7 +165,7 @@ ${port("service", 3000)}
 ${startupProbe("service")}
           # Returns 200 while the process runs. Do not check the database here: Kubernetes restarts pods that fail.
 ${probe("liveness", "service")}
-          # Returns 200 if node.ready() resolves, otherwise 503.
+          # Returns 200 if node.serving() resolves, otherwise 503. With node.ready() all pods are unready while the database is away.
 ${probe("readiness", "service")}
 ${PRE_STOP}
 ${RESOURCES}
@@ -188,7 +188,7 @@ ${port("http", PORTS.http)}
 ${port("service", 3000)}
 ${startupProbe("http")}
 ${probe("liveness", "http")}
-${probe("readiness", "http")}
+${SERVING_PROBE}
 ${PRE_STOP}
 ${RESOURCES}
 ${SERVICE_RIGHTS}
@@ -281,16 +281,20 @@ function port(name: string, number: number): string {
               containerPort: ${number}`;
 }
 
-function probe(kind: "liveness" | "readiness", port: string): string {
+function probe(kind: "liveness" | "readiness", port: string, path?: string): string {
   const isLive = kind === "liveness";
   return `          ${kind}Probe:
             httpGet:
-              path: ${isLive ? "/livez" : "/readyz"}
+              path: ${path ?? (isLive ? "/livez" : "/readyz")}
               port: ${port}
             periodSeconds: ${isLive ? 10 : 5}
             timeoutSeconds: 2
             failureThreshold: ${isLive ? 3 : 2}`;
 }
+
+/** The node's readiness probe in a pod that also has the user's service. */
+const SERVING_PROBE = `          # Unlike /readyz, this probe keeps your service in its Service while the database is away.
+${probe("readiness", "http", "/servingz")}`;
 
 /** A TCP probe, which also passes if a user has patched the path or the scheme of the other probes. */
 function startupProbe(port: string): string {

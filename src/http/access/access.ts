@@ -94,6 +94,7 @@ const REFLECTION = /^\/grpc\.reflection\.v1(alpha)?\.ServerReflection\//;
 const OPEN_PATHS: ReadonlySet<string> = new Set([
   "/livez",
   "/readyz",
+  "/servingz",
   "/grpc.health.v1.Health/Check",
   "/grpc.health.v1.Health/Watch",
 ]);

@@ -79,7 +79,7 @@ export interface HedgerowOptions {
    */
   readonly network?: MemoryNetwork | undefined;
   /**
-   * Serves the dashboard, the client API, `/livez`, `/readyz` and `/metrics`, as `hedgerow serve` does: an address such as
+   * Serves the dashboard, the client API, the probes and `/metrics`, as `hedgerow serve` does: an address such as
    * "127.0.0.1:9090", or an address with tokens and host names. Default: no listener for clients.
    */
   readonly http?: string | HttpOptions | undefined;
@@ -183,7 +183,7 @@ export interface HedgerowOptions {
         readonly header?: string | undefined;
         /**
          * Path at `to`, such as `/healthz`. The node owns keys and is ready only while it returns 2xx, so its handler
-         * must not call `ready()`. Default: the application only has to accept connections.
+         * must not call `ready()` or `serving()`. Default: the application only has to accept connections.
          */
         readonly health?: string | undefined;
         /**

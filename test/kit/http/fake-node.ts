@@ -126,6 +126,7 @@ export function fakeNode(replaced: FakeMethods = {}): api.HedgerowNode {
     metrics: async () =>
       "# HELP hedgerow_faked Faked.\n# TYPE hedgerow_faked gauge\nhedgerow_faked 1\n",
     ready: async () => {},
+    serving: async () => {},
     stop: async () => {},
     [Symbol.asyncDispose]: async () => {},
   };

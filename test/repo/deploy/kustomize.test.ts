@@ -139,6 +139,13 @@ describe.skipIf(missing !== null)("kustomize", () => {
     },
   );
 
+  test("in deploy/sharded, the pod's readiness does not depend on the database", async () => {
+    const resources = Bun.YAML.parse(await kustomize(join(root, "deploy/sharded"))) as Kinds[];
+    const deployment = resources.find(({ kind }) => kind === "Deployment") as unknown;
+    const { readinessProbe } = nodeOf((deployment as Resources["Deployment"]).spec.template.spec);
+    expect(readinessProbe.httpGet).toEqual({ path: "/servingz", port: "http" });
+  });
+
   test("an earlier manual's kustomization still reads the Secret, removes Spanner's account, and admits another namespace", async () => {
     const example = Bun.file(join(import.meta.dir, "older-postgres-kustomization.yaml"));
     await Bun.write(join(folder, "postgres/kustomization.yaml"), example);

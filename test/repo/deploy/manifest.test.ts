@@ -140,14 +140,23 @@ test("--mode library runs the service alone, with the peer port closed to others
   ]);
 });
 
-test("--mode library --http has the client port, tokens, probes and monitor of the binary", async () => {
+test.each(["attach", "sidecar", "library --http"])(
+  "with --mode %s, the pod's readiness does not depend on the database",
+  async (mode) => {
+    const { Deployment } = await manifest("--mode", ...mode.split(" "), ...SERVICE);
+    const { readinessProbe } = nodeOf(Deployment.spec.template.spec);
+    expect(readinessProbe.httpGet).toEqual({ path: "/servingz", port: "http" });
+  },
+);
+
+test("--mode library --http has the client port, tokens, liveness probe and monitor of the binary", async () => {
   const flags = ["--store", STORE, "--new-tokens", "--service-monitor"];
   const binary = await manifest(...flags);
   const library = await manifest("--mode", "library", "--http", ...SERVICE, ...flags);
   const { pod, container, env } = podOf(library);
   const expected = podOf(binary);
-  const { livenessProbe, readinessProbe, ports, volumeMounts } = expected.container;
-  expect(container).toMatchObject({ livenessProbe, readinessProbe });
+  const { livenessProbe, ports, volumeMounts } = expected.container;
+  expect(container).toMatchObject({ livenessProbe });
   expect(container.ports).toEqual(expect.arrayContaining([...ports]));
   expect(container.volumeMounts).toEqual(volumeMounts.filter(({ name }) => name === "clients"));
   expect(pod.volumes).toEqual(expected.pod.volumes.filter(({ name }) => name === "clients"));

@@ -56,13 +56,16 @@ describe("accessRefusal", () => {
     expect(accessRefusal(null, { path: "/put", authorization: null })).toBeNull();
   });
 
-  test.each(["/livez", "/readyz", "/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch"])(
-    "the probe %s needs no token",
-    (path) => {
-      expect(judged(path, null)).toBe("let in");
-      expect(judged(path, "Bearer wrong")).toBe("let in");
-    },
-  );
+  test.each([
+    "/livez",
+    "/readyz",
+    "/servingz",
+    "/grpc.health.v1.Health/Check",
+    "/grpc.health.v1.Health/Watch",
+  ])("the probe %s needs no token", (path) => {
+    expect(judged(path, null)).toBe("let in");
+    expect(judged(path, "Bearer wrong")).toBe("let in");
+  });
 
   test.each([
     null,

@@ -23,6 +23,7 @@ test("until the node has started, the listener is alive but not ready", async ()
   expect((await fetch(`${url}livez`)).status).toBe(200);
   const early = await fetch(`${url}readyz`);
   expect([early.status, await early.text()]).toEqual([503, "the node is starting: try again\n"]);
+  expect(await (await fetch(`${url}servingz`)).text()).toBe("the node is starting: try again\n");
   listener.serve(answering(() => new Response("served")));
   expect(await (await fetch(url)).text()).toBe("served");
   await listener.stop();

@@ -23,6 +23,12 @@ test.each([
   expect(await response.text()).toMatch(text);
 });
 
+test("/servingz reports whether the node serves, whatever its readiness", async () => {
+  expect((await appKit({ ready: fail }).ask("/servingz")).status).toBe(200);
+  const response = await appKit({ serving: fail }).ask("/servingz");
+  expect([response.status, await response.text()]).toEqual([503, "no leader is known yet\n"]);
+});
+
 test("gRPC's health service reports the same as /readyz", async () => {
   let ready: () => Promise<void> = async () => {};
   const { call } = appKit({ ready: () => ready() });

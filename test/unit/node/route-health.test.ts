@@ -51,12 +51,14 @@ test.each([
   expect(await get()).toBe("200 b");
   expect(failing.warnings).toContainEqual(expect.stringContaining(problem));
   await expect(failing.node.ready()).rejects.toThrow(problem);
+  await expect(failing.node.serving()).rejects.toThrow(problem);
   expect(await metricOf(failing, "hedgerow_route_service_up")).toBe(0);
 
   isFailing = false;
   await keysShared([failing, healthy]);
   expect(await get()).toBe("200 a");
   await failing.node.ready();
+  await failing.node.serving();
   expect(await metricOf(failing, "hedgerow_route_service_up")).toBe(1);
 });
 

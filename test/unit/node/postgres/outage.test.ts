@@ -35,7 +35,7 @@ describeWithPostgres("a node whose PostgreSQL server is gone", () => {
     expect(warnings).toEqual([expect.stringContaining("the database does not answer")]);
   });
 
-  test("/readyz names the database if it is silent", async () => {
+  test("/readyz names the database if it is silent, and /servingz stays 200", async () => {
     const { port } = await sharedPostgres();
     await using relay = await TcpProxy.before(`127.0.0.1:${port}`);
     await using node = await Hedgerow.start({
@@ -50,7 +50,9 @@ describeWithPostgres("a node whose PostgreSQL server is gone", () => {
     const passOn = relay.holdBack();
     const response = await appFor(node).fetch(new Request("http://127.0.0.1:9090/readyz"));
     const text = await response.text();
+    const serving = await appFor(node).fetch(new Request("http://127.0.0.1:9090/servingz"));
     passOn();
+    expect(serving.status).toBe(200);
     expect([response.status, text]).toEqual([503, expect.stringContaining(relay.host)]);
   });
 

@@ -5,6 +5,7 @@ import type { Logger } from "../observe/logger.ts";
 import type { Owners } from "../owners/owners.ts";
 import type { Sharding } from "../owners/sharding.ts";
 import type { StreamLimits } from "../peers/link/limits.ts";
+import type { Semaphores } from "../semaphore/semaphores.ts";
 
 /** The parts of a node that serve its attached processes. `Core` has them. */
 export interface AttachNode {
@@ -28,6 +29,8 @@ export interface AttachNode {
   readonly leader: string | null;
   /** Its members throw `not_supported` without a store. */
   readonly log: Pick<Log, "expiry">;
+  /** Its members throw `not_supported` without a store. */
+  readonly semaphores: Pick<Semaphores, "server">;
   /** Announces to the members whether an attached process offers to lead here. */
   announceProcess(hasProcess: boolean): void;
   /** Releases the leadership and the shards for a stop, after the end of their grants. Idempotent. */

@@ -32,9 +32,11 @@ export class Attachment {
   readonly process: string;
   readonly leaseMs: number;
   readonly outbox: Outbox;
+  /** By the node's clock, like all times here. */
+  readonly attachedAt: number;
   #roles = NO_ROLES;
   #sequence = 0n;
-  #expiresAt = 0;
+  #renewedAt: number;
   #expiry: Timer | null = null;
 
   constructor(private readonly options: AttachmentOptions) {
@@ -42,7 +44,9 @@ export class Attachment {
     this.process = options.process;
     this.leaseMs = options.leaseMs;
     this.outbox = new Outbox(options.clock);
-    this.#extendLease();
+    this.attachedAt = options.clock.now();
+    this.#renewedAt = this.attachedAt;
+    this.#scheduleExpiry();
   }
 
   /** The roles in the newest renewal. */
@@ -50,9 +54,23 @@ export class Attachment {
     return this.#roles;
   }
 
-  /** End of the lease, by the node's clock. */
+  /** Time of the newest renewal, or of the attachment's start. */
+  get renewedAt(): number {
+    return this.#renewedAt;
+  }
+
+  /** End of the lease. */
   get expiresAt(): number {
-    return this.#expiresAt;
+    return this.#renewedAt + this.leaseMs;
+  }
+
+  /**
+   * Whether the process has closed its stream since its last renewal, or a renewal is overdue. This is only a hint: it
+   * ends no grant.
+   */
+  get seemsDead(): boolean {
+    const hasClosed = (this.outbox.streamClosedAt ?? -Infinity) > this.#renewedAt;
+    return hasClosed || this.options.clock.now() - this.#renewedAt > this.leaseMs / 2;
   }
 
   /** Extends the lease, and replaces the roles. Throws `conflict` for a request that another one has overtaken. */
@@ -64,7 +82,8 @@ export class Attachment {
     this.#sequence = sequence;
     const { leads, owns, handlesSend, handlesBroadcast, handlesKey } = roles;
     this.#roles = { leads, owns, handlesSend, handlesBroadcast, handlesKey };
-    this.#extendLease();
+    this.#renewedAt = this.options.clock.now();
+    this.#scheduleExpiry();
   }
 
   /** Asks the process to renew at once. Without an open stream, the next stream asks. */
@@ -78,10 +97,9 @@ export class Attachment {
     this.outbox.close(reason, received);
   }
 
-  #extendLease(): void {
+  #scheduleExpiry(): void {
     const { clock, onExpired } = this.options;
     this.#expiry?.cancel();
-    this.#expiresAt = clock.now() + this.leaseMs;
     this.#expiry = clock.schedule(this.leaseMs, onExpired);
   }
 }

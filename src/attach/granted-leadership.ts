@@ -24,6 +24,8 @@ export interface GrantedLeadershipOptions extends Omit<GrantLedgerOptions, "onEn
   readonly announce: (hasProcess: boolean) => void;
   /** Does the due expiry and erasure before a short term ends. Returns null if there is nothing to wait for. */
   readonly finishTerm: () => Promise<void> | null;
+  /** Whether a permit would expire if the term lasted long enough. */
+  readonly hasUnrenewedPermit: () => boolean;
 }
 
 /**
@@ -50,7 +52,7 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
   constructor(private readonly options: GrantedLeadershipOptions) {
     const { directory } = options.election;
     this.ledger = new GrantLedger({ ...options, onEnded: () => this.#onGrantEnded() });
-    this.#pacer = new TermPacer(options.clock, options.leaseMs);
+    this.#pacer = new TermPacer(options.clock, options.leaseMs, options.hasUnrenewedPermit);
     directory.onChange(() => {
       this.#pacer.observe(directory.newest?.token ?? 0);
       if (directory.newest?.address !== options.self) this.#backOff = { ms: 0, until: 0 };
@@ -64,6 +66,10 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
 
   get heldForMs(): number {
     return this.options.election.lease.heldForMs;
+  }
+
+  get isOfferedElsewhere(): boolean {
+    return this.options.election.hasSuccessorWithProcess;
   }
 
   /** The term under which messages are delivered; null if this node does not lead, or its term is ending. */

@@ -13,6 +13,8 @@ export interface GrantedRole<Process> {
   readonly active: Process | null;
   /** Milliseconds until the node's claims expire unless it renews them. */
   readonly heldForMs: number;
+  /** Whether another node can do the role's work. */
+  readonly isOfferedElsewhere: boolean;
   /** The claims that the node may grant now. */
   claims(): readonly GrantableClaim[];
   /** Makes another process the active one. The caller withdraws the grants of the previous one. */

@@ -6,7 +6,7 @@ import type { GrantedRole, Grantee } from "./granted-role.ts";
 export interface GrantedShardsOptions extends Omit<GrantLedgerOptions, "onEnded"> {
   /** `host:port` of this node's peer listener. */
   readonly self: string;
-  readonly owners: Pick<Owners, "shardHolder" | "observe" | "setEndpoint">;
+  readonly owners: Pick<Owners, "shardHolder" | "observe" | "setEndpoint" | "hasOtherParticipant">;
 }
 
 /**
@@ -36,6 +36,10 @@ export class GrantedShards<Process extends Grantee> implements GrantedRole<Proce
 
   get heldForMs(): number {
     return this.options.owners.shardHolder.sessionHeldForMs;
+  }
+
+  get isOfferedElsewhere(): boolean {
+    return this.options.owners.hasOtherParticipant;
   }
 
   claim(shard: number): ShardClaim | null {

@@ -8,6 +8,7 @@ import type { Runtime } from "../runtime/runtime.ts";
 import type { AttachNode } from "./attach-node.ts";
 import type { Attachment, AttachmentEnd } from "./attachment.ts";
 import type { Attachments } from "./attachments.ts";
+import { CrashHistory, isStable } from "./crash-history.ts";
 import { type GrantableClaim, MIN_CLOCK_RATE } from "./grant-ledger.ts";
 import { GrantedLeadership } from "./granted-leadership.ts";
 import type { GrantedRole } from "./granted-role.ts";
@@ -58,11 +59,15 @@ export class Grants {
   readonly #roles = new Map<RoleName, GrantedRole<Attachment>>();
   /** Roles whose processes were found to have different handlers. */
   readonly #warned = new Set<RoleName>();
+  readonly #crashes: CrashHistory;
+  /** Whether the log already says that a crash loop keeps a role from this node's processes. */
+  #hasWarnedOfCrashes = false;
   #change: PromiseWithResolvers<void> | null = null;
 
   constructor(private readonly options: GrantsOptions) {
     const { node, runtime, attachments } = options;
     const { election, config } = node;
+    this.#crashes = new CrashHistory(runtime.clock);
     const shared = {
       clock: runtime.clock,
       protections: config.protections,
@@ -78,6 +83,7 @@ export class Grants {
         election,
         announce: (hasProcess) => node.announceProcess(hasProcess),
         finishTerm: () => node.log.expiry?.finishTerm() ?? null,
+        hasUnrenewedPermit: () => node.semaphores.server.hasUnrenewedPermit,
       });
     const hasShards = election !== null && config.sharding !== undefined;
     this.#shards = hasShards ? new GrantedShards({ ...shared, owners: node.owners }) : null;
@@ -120,6 +126,7 @@ export class Grants {
 
   /** Called once, when an attachment has ended. Only "detached" confirms the end of its grants. */
   end(attachment: Attachment, how: AttachmentEnd): void {
+    this.#crashes.onEnd(attachment, how);
     this.#chooseActive(null);
     if (how !== "detached") return;
     for (const { ledger } of this.#roles.values()) ledger.confirmAll(attachment);
@@ -160,11 +167,11 @@ export class Grants {
     return { leader, shard: this.#shards?.ledger.expired ?? 0 };
   }
 
-  /** A process stays active while it has the role. Then the oldest one follows. `renewing` is about to get a response. */
+  /** A process stays active while it has the role. `renewing` is about to get a response. */
   #chooseActive(renewing: Attachment | null): void {
     for (const [name, role] of this.#roles) {
       const able = [...this.options.attachments.all().filter(({ roles }) => roles[name])];
-      const active = able.find((each) => each === role.active) ?? able[0] ?? null;
+      const active = able.find((each) => each === role.active) ?? this.#successor(role, able);
       if (active !== null) this.#compareHandlers(name, active, able);
       if (active === role.active) continue;
       role.activate(active);
@@ -172,6 +179,25 @@ export class Grants {
       if (active !== renewing) active?.requestRenewal();
       this.#signalChange();
     }
+  }
+
+  /** The oldest process that seems alive. In a crash loop it must be stable, unless no other node can do the work. */
+  #successor(role: GrantedRole<Attachment>, able: readonly Attachment[]): Attachment | null {
+    const { attachments, node } = this.options;
+    const oldest = able.find(({ seemsDead }) => !seemsDead);
+    if (oldest === undefined) return null;
+    if (isStable(oldest) || !this.#crashes.isLooping([...attachments.all()])) {
+      this.#hasWarnedOfCrashes = false;
+      return oldest;
+    }
+    if (!role.isOfferedElsewhere) return oldest;
+    if (!this.#hasWarnedOfCrashes) {
+      const problem = "attached processes keep crashing here";
+      const effect = "other nodes do their work until one has run for a minute";
+      node.config.logger.warn(`${problem}, so ${effect}: see its log`, { process: oldest.process });
+    }
+    this.#hasWarnedOfCrashes = true;
+    return null;
   }
 
   #compareHandlers(role: RoleName, active: Attachment, able: readonly Attachment[]): void {

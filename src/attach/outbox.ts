@@ -67,11 +67,17 @@ export class Outbox {
   #gap = false;
   #stream: OpenStream | null = null;
   #streamSequence = -1n;
+  #streamClosedAt: number | null = null;
 
   constructor(private readonly clock: Clock) {}
 
   get hasStream(): boolean {
     return this.#stream !== null;
+  }
+
+  /** When the process closed its newest stream, as a crash does; null if it has not. */
+  get streamClosedAt(): number | null {
+    return this.#streamClosedAt;
   }
 
   /** Hands a message to the process. Resolves only at the outcome, even if the sender leaves before. */
@@ -135,9 +141,11 @@ export class Outbox {
     this.#canceled = abandoned.map(({ number }) => number).toArray();
     const stream: OpenStream = { wake: null, error: null };
     this.#stream = stream;
+    this.#streamClosedAt = null;
     const end = () => {
-      if (this.#stream === stream)
-        this.#endStream(new HedgerowError("canceled", "the caller left"));
+      if (this.#stream !== stream) return;
+      this.#streamClosedAt = this.clock.now();
+      this.#endStream(new HedgerowError("canceled", "the caller left"));
     };
     if (signal.aborted) end();
     else signal.addEventListener("abort", end, { once: true });

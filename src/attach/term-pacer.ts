@@ -7,8 +7,8 @@ const REVOKE_MS = 1_000;
 const SHORT_TERMS_RATIO = 10;
 
 /**
- * Makes some terms long while processes keep restarting. Each term gives all permits a new lease, so the permit of a
- * crashed holder expires only in a term that outlasts it.
+ * Makes a term long if a permit must expire while processes keep restarting. Each term gives all permits a new lease,
+ * so the permit of a crashed holder expires only in a term that outlasts it.
  */
 export class TermPacer {
   readonly #longMs: number;
@@ -19,6 +19,7 @@ export class TermPacer {
   constructor(
     private readonly clock: Clock,
     leaseMs: number,
+    private readonly hasUnrenewedPermit: () => boolean,
   ) {
     this.#longMs = permitTiming(leaseMs).revokeAfterMs + REVOKE_MS;
     this.#shortSince = clock.now();
@@ -28,7 +29,7 @@ export class TermPacer {
   /** Whether the current term may end for the sake of a process. */
   get mayEndTerm(): boolean {
     const isLongDue = this.#term.since - this.#shortSince >= SHORT_TERMS_RATIO * this.#longMs;
-    return !isLongDue || this.#isLong;
+    return !isLongDue || this.#isLong || !this.hasUnrenewedPermit();
   }
 
   /** Called with the token of each term, of this node or another. */

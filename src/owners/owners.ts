@@ -141,6 +141,11 @@ export class Owners {
     return this.participate(this.#mayOwn);
   }
 
+  /** Whether the placement has a node other than this one. */
+  get hasOtherParticipant(): boolean {
+    return this.#placement.participants.some(({ address }) => address !== this.options.address);
+  }
+
   /** The node that should own a key; null if none is known. */
   ownerOf(key: string): Participant | null {
     return this.shardHolder.ownerOf(this.keyShards.shardOf(key));

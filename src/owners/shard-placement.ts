@@ -58,6 +58,10 @@ export class ShardPlacement {
     this.#owners = Array.from({ length }, (_, shard) => this.#ownerOf(shard));
   }
 
+  get participants(): readonly Participant[] {
+    return this.#participants;
+  }
+
   /** The node that should hold a shard; null without participants. */
   ownerOf(shard: number): Participant | null {
     return this.#owners[shard] ?? null;

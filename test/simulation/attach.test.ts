@@ -21,12 +21,13 @@ test("with attached processes equal seeds give equal histories, and different se
 
 test("six runs with attached processes break no promise, and cover all their faults, hand-overs, replies and fenced writes", () => {
   const runs = [1, 2, 3, 4, 5, 6].map((seed) => cleanRun("attach", runAttachSeed(seed)));
-  const total = (field: "acknowledged" | "refused" | "replies" | "gains") =>
+  const total = (field: "acknowledged" | "refused" | "replies" | "gains" | "crashLoops") =>
     runs.reduce((sum, run) => sum + run[field], 0);
   expect(total("acknowledged")).toBeGreaterThan(300);
   expect(total("refused")).toBeGreaterThan(0);
   expect(total("replies")).toBeGreaterThan(300);
   expect(total("gains")).toBeGreaterThan(100);
+  expect(total("crashLoops")).toBeGreaterThan(0);
   const seen = new Set(runs.flatMap((run) => [...run.faults.keys()]));
   expect(PROCESS_FAULT_KINDS.filter((kind) => !seen.has(kind))).toEqual([]);
 });

@@ -55,6 +55,11 @@ export class SemaphoreServer {
     return this.options.store === null ? new Map() : this.#current().semaphores;
   }
 
+  /** See `SemaphoreTerm.hasUnrenewedPermit`; false while this node does not lead. */
+  get hasUnrenewedPermit(): boolean {
+    return this.#term?.hasUnrenewedPermit ?? false;
+  }
+
   async serveAcquire(request: AcquirePermitRequest) {
     const { clock } = this.options.runtime;
     const arrivedAt = clock.now();

@@ -200,6 +200,13 @@ export class SemaphoreTerm implements AllocatorTerm {
     return new Map(states.filter(([, { taken, waiting }]) => taken + waiting > 0));
   }
 
+  /** Whether a semaphore in use has a permit from an earlier term that its holder has not renewed in this one. */
+  get hasUnrenewedPermit(): boolean {
+    const firstExpiry = this.#since + this.options.timing.revokeAfterMs;
+    const held = this.#allocators.values().flatMap(({ state }) => state.holders(Infinity));
+    return held.some(({ expiresAt }) => expiresAt !== null && expiresAt <= firstExpiry);
+  }
+
   /** Called when a member joins. A new process may run at its address, which frees the permits of the old one. */
   memberJoined(address: string): void {
     const held = this.#allocators.values().flatMap(({ state }) => state.holders(Infinity));

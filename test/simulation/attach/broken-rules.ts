@@ -1,5 +1,7 @@
 /** Each function breaks one rule in all simulated nodes or processes, until its result is disposed. */
 import { spyOn } from "bun:test";
+import { Attachment } from "../../../src/attach/attachment.ts";
+import { CrashHistory } from "../../../src/attach/crash-history.ts";
 import { GrantLedger } from "../../../src/attach/grant-ledger.ts";
 import { Outbox } from "../../../src/attach/outbox.ts";
 import { GrantTable } from "../../../src/client/attach/grant-table.ts";
@@ -72,6 +74,22 @@ export function ignoreFences(): Disposable {
 /** A node takes no new token for a shard whose grant has ended. */
 export function keepSpentTokens(): Disposable {
   return spyOn(ShardHolder.prototype, "replaceTokens").mockImplementation(() => {});
+}
+
+/** A node makes its oldest attachment the active one, even if that process has crashed. */
+export function chooseCrashedProcesses(): Disposable {
+  const spies = new DisposableStack();
+  spies.use(ignoreCrashLoops());
+  const { prototype } = Attachment;
+  const original = Object.getOwnPropertyDescriptor(prototype, "seemsDead") as PropertyDescriptor;
+  Object.defineProperty(prototype, "seemsDead", { get: () => false });
+  spies.defer(() => void Object.defineProperty(prototype, "seemsDead", original));
+  return spies;
+}
+
+/** A node gives its grants to each new process of a crash loop. */
+export function ignoreCrashLoops(): Disposable {
+  return spyOn(CrashHistory.prototype, "isLooping").mockReturnValue(false);
 }
 
 /** No node tells the others that it has a process. */

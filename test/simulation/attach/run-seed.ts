@@ -1,25 +1,23 @@
 import { CommitChecker, checkSingleLeader } from "../world/checkers.ts";
-import { SimulatedCluster, type SimulatedNode } from "../world/cluster.ts";
+import { SimulatedCluster } from "../world/cluster.ts";
 import { injectFaults } from "../world/faults.ts";
 import type { Prng } from "../world/prng.ts";
 import { type RunOptions, readAll } from "../world/run-seed.ts";
 import { Tempo } from "../world/tempo.ts";
-import { GRANTS, nameOf, SHARDS } from "./grant-checker.ts";
+import { SHARDS } from "./grant-checker.ts";
 import { injectProcessFaults } from "./process-faults.ts";
+import { ProgressChecker, RECOVERY_MS } from "./progress-checker.ts";
 import { Services } from "./services.ts";
 
 const LEASE_MS = 2_000;
-/** Time from the last fault until the service must lead and own all keys. */
-const RECOVERY_MS = 20_000;
-/** Maximum time of the last messages. */
-const LAST_MESSAGES_MS = 10_000;
 
 export type AttachRunOptions = Pick<RunOptions, "faultsMs" | "protections" | "keepLines">;
 
 /**
  * Runs nodes and their attached processes with faults, then without. Three nodes begin, or one in every fifth seed, each
  * with up to two processes. In every third seed the second and the fourth node run without `--attach`.
- * In every fourth seed only processes and their links have faults, so their grants last longer.
+ * In every fourth seed only processes and their links have faults, so their grants last longer. Every second seed ends
+ * with a crash loop.
  */
 export function runAttachSeed(seed: number, options: AttachRunOptions = {}) {
   const { faultsMs = 30_000, protections = true, keepLines = false } = options;
@@ -56,8 +54,11 @@ export function runAttachSeed(seed: number, options: AttachRunOptions = {}) {
   cluster.heal();
   endSomeServices(cluster, services, prng);
   scheduler.runUntil(faultsMs + RECOVERY_MS);
+  const progress = new ProgressChecker(cluster, services);
+  const stalls = progress.checkRecovery();
+  if (stalls.length === 0 && seed % 2 === 0) stalls.push(...progress.checkBesideCrashLoop(prng));
   violations.push(
-    ...checkRecovery(cluster, services),
+    ...stalls,
     ...observer.violations,
     ...grants.violations,
     ...messages.check(),
@@ -79,6 +80,7 @@ export function runAttachSeed(seed: number, options: AttachRunOptions = {}) {
     gets: counters.gets,
     replies: messages.replies,
     gains: grants.gains,
+    crashLoops: progress.crashLoops,
     takeOvers: observer.tokens.length,
   };
 }
@@ -91,28 +93,4 @@ function endSomeServices(cluster: SimulatedCluster, services: Services, prng: Pr
     if (process.isRunning && prng.chance(0.5)) process.close();
     else process.crash();
   }
-}
-
-/** Checks that a node leads. If the service runs anywhere, it must hold every grant, and reply. */
-function checkRecovery(cluster: SimulatedCluster, services: Services): string[] {
-  const { scheduler, nodes } = cluster;
-  const { grantees, processes, messages, counters } = services;
-  const when = `${RECOVERY_MS} ms after the last fault`;
-  if (cluster.leaders().length === 0) return [`no node leads ${when}`];
-  const stuck = processes.filter(({ isRunning }) => !isRunning);
-  if (stuck.length > 0) return stuck.map(({ name }) => `${name} still attaches or closes ${when}`);
-  if (grantees.length === 0) return [];
-  const holders = GRANTS.map((grant) => grantees.find((each) => each.token(grant) !== null));
-  const free = GRANTS.filter((_, index) => holders[index] === undefined);
-  if (free.length > 0) return free.map((grant) => `no process holds ${nameOf(grant)} ${when}`);
-
-  const handled = GRANTS.filter(
-    (_, index) => !processes.some((each) => each === holders[index] && !each.hasHandlers),
-  );
-  counters.timeoutMs = LAST_MESSAGES_MS; // a commit from the time of the faults may still delay writes
-  const sent = messages.sendToEach((nodes[0] as SimulatedNode).core, handled);
-  const haveEnded = () => sent.values().every(({ outcome }) => outcome !== null);
-  scheduler.runUntilDone(scheduler.now + LAST_MESSAGES_MS, haveEnded);
-  const failed = [...sent].filter(([, { outcome }]) => outcome !== "ok");
-  return failed.map(([grant, { outcome }]) => `a message to ${nameOf(grant)} ${when}: ${outcome}`);
 }

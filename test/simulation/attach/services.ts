@@ -38,7 +38,7 @@ export class Services {
     return [...this.processes.filter(({ isRunning }) => isRunning), ...this.#embeddedServices()];
   }
 
-  start(node: SimulatedNode): void {
+  start(node: SimulatedNode): ServiceProcess {
     const { cluster, messages, counters } = this;
     const name = `process ${++this.#started} at ${node.address}`;
     cluster.trace.add(cluster.scheduler.now, `start ${name}`);
@@ -48,6 +48,7 @@ export class Services {
       onError: (message) => this.errors.push(`${name}: ${message}`),
     });
     this.#processes.push(process);
+    return process;
   }
 
   /** The handlers of a node without `--attach`. */

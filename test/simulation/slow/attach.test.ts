@@ -18,12 +18,19 @@ testSeeds(
 
 test.each([
   ["a node grants a token twice", broken.grantTokensTwice, [2], /gains .* with token \d+ after/],
-  ["a process skips the turns of keys", broken.skipTurnsOfKeys, [1], /^two handlers of key/],
+  ["a process skips the turns of keys", broken.skipTurnsOfKeys, [61], /^two handlers of key/],
   ["a node delivers again after a loss", broken.redeliverAfterLoss, [1], /is handed over twice$/],
   ["a node denies a delivery after a loss", broken.redeliverAfterLoss, [1], /, and was handled$/],
-  ["nodes ignore fences", broken.ignoreFences, [1], /^acknowledged .* is overwritten/],
-  ["a node keeps a spent token", broken.keepSpentTokens, [1], /^no process holds shard/],
+  ["nodes ignore fences", broken.ignoreFences, [61], /^acknowledged .* is overwritten/],
+  ["a node keeps a spent token", broken.keepSpentTokens, [61], /^no process holds shard/],
   ["nodes hide their processes", broken.hideProcesses, [4], /^no process holds the leadership/],
+  [
+    "a node chooses a crashed process",
+    broken.chooseCrashedProcesses,
+    [4],
+    /^no healthy process keeps the leadership/,
+  ],
+  ["a node ignores a crash loop", broken.ignoreCrashLoops, [4], /^no healthy process keeps shard/],
 ])("control: if %s, the checkers find it", (_, breakRule, seeds, violation) => {
   using _broken = breakRule();
   expectFound(seeds, violationsOf, violation);

@@ -49,6 +49,7 @@ export class AttachedProcess {
   /** Grants in the last applied response, as "what token". */
   #listed = new Set<string>();
   readonly #inUse = new Set<Grant>();
+  readonly #connections = new AbortController();
   #timer: Timer | null = null;
 
   constructor(
@@ -105,6 +106,12 @@ export class AttachedProcess {
     this.machine.kill();
   }
 
+  /** Ends the process. Its kernel closes the stream. */
+  crash(): void {
+    this.#send(this.node.machine, () => this.#connections.abort());
+    this.machine.kill();
+  }
+
   #live(): Grant[] {
     const now = this.machine.now();
     return this.machine.alive ? [...this.#inUse].filter(({ deadline }) => now < deadline) : [];
@@ -142,7 +149,7 @@ export class AttachedProcess {
   async #watch(server: AttachServer, attachment: string): Promise<void> {
     const request = create(wire.WatchAttachmentRequestSchema, { attachment });
     try {
-      const responses = server.watch(request, new AbortController().signal);
+      const responses = server.watch(request, this.#connections.signal);
       for await (const { renewNow, deliveries = [] } of responses) {
         this.deliveries.push(...deliveries.map(({ number = 0n }) => number));
         if (renewNow === true) this.#send(this.machine, () => this.#renewIn(0));

@@ -13,6 +13,7 @@ import type { Operation } from "../runtime/operation.ts";
 import { backoffMs, type Clock, type Runtime } from "../runtime/runtime.ts";
 import type { LeaderDirectory } from "./directory.ts";
 import { goLeaderError } from "./go-leader.ts";
+import { CUT_OFF_FIX, cutOffProblem } from "./network-problems.ts";
 import type { Leadership } from "../lease/lease.ts";
 
 /** The dependencies of a component that does the leader's work. */
@@ -152,6 +153,7 @@ export async function callLeader<T>(
       if (hasEffect && failure === operation.ended)
         failure = interruptedError(operation.what, failure);
       directory.learn(failure.leader);
+      if (leader.address === directory.cutOffAddress) failure = withCutOffCause(failure, leader);
       const isUnknown = isOutcomeUnknown(failure);
       if (!isRetryable(failure, repeatable)) {
         // This attempt did nothing, but an earlier one may still take effect. No refusal of these calls is permanent.
@@ -221,6 +223,14 @@ export function notLeaderError(
   const leader = role?.directory.leader ?? undefined;
   const elsewhere = leader?.address === role?.self ? undefined : leader;
   return new HedgerowError("not_leader", message, { leader: elsewhere });
+}
+
+/** Adds the cause to the error of a call that has not reached a leader that is cut off. */
+function withCutOffCause(error: HedgerowError, { address }: LeaderHint): HedgerowError {
+  const isFromTransport = HedgerowError.is(error, "timeout", "unavailable", "outcome_unknown");
+  if (!isFromTransport || error.retryDelayMs !== undefined) return error;
+  const message = `${cutOffProblem(address)} (${error.message}): ${CUT_OFF_FIX}`;
+  return new HedgerowError(error.code, message, { cause: error });
 }
 
 function noLeaderError(what: string): HedgerowError {

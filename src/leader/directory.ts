@@ -16,6 +16,8 @@ export class LeaderDirectory {
       return {};
     }),
   ];
+  /** Address of a leader that renews its lease, but does not respond to this node. The `LeaderMonitor` sets it. */
+  cutOffAddress: string | null = null;
   #known: LeaderHint | null = null;
   readonly #goTerms: GoTermTracker;
   readonly #listeners = new Set<() => void>();
@@ -39,6 +41,11 @@ export class LeaderDirectory {
     if (goTerm !== null) return { address: goTerm.writer, token: goTerm.token, released: false };
     const { newest } = this;
     return newest?.released === false ? newest : null;
+  }
+
+  /** Whether the current leader renews its lease, but this node cannot reach it. */
+  get isCutOff(): boolean {
+    return this.cutOffAddress === this.leader?.address;
   }
 
   /** The newest hint, released or not. Gossip passes it on. */

@@ -13,7 +13,15 @@ import type { LeaderDirectory } from "./directory.ts";
 import { LeaderHandover, type LeaderHandoverOptions } from "./leader-handover.ts";
 import { LeaderMonitor } from "./leader-monitor.ts";
 import { GoTermDiscovery } from "./go-term-discovery.ts";
-import { mustYield, readAskers } from "./yield-requests.ts";
+import {
+  CUT_OFF_FIX,
+  cutOffProblem,
+  SHARED_ADDRESS_FIX,
+  sharedAddressProblem,
+} from "./network-problems.ts";
+import { SharedAddressDetector } from "./shared-address-detector.ts";
+import { YieldRequestLog } from "./yield-request-log.ts";
+import { countedAskers, mustYield, readYieldRequests } from "./yield-requests.ts";
 
 const ANNOUNCE_TIMEOUT_MS = 500;
 /** Minimum milliseconds between two reads of the lock row for callers that cannot reach the leader. */
@@ -34,7 +42,7 @@ export interface ElectionOptions extends Omit<LeaderHandoverOptions, "leadership
   readonly reached: () => readonly Address[];
   /** Called after each read of the row while another node leads. `isCertain`: the row itself names that node. */
   readonly onOtherLeader: (address: Address, isCertain: boolean) => void;
-  /** Called with the address of a Hedgerow node that the store names, while Go's hedge leads. */
+  /** Called with the address of a Hedgerow node that the store names, while this node can join no leader. */
   readonly onNodeFound: (address: Address) => void;
   /** Milliseconds for which this node must leave a free lock to members with an attached process. Default 0. */
   readonly stayOutMs?: (() => number) | undefined;
@@ -59,6 +67,8 @@ export class Election {
   readonly handover: LeaderHandover;
   readonly discovery: GoTermDiscovery;
   readonly #monitor: LeaderMonitor;
+  readonly #sharedAddress: SharedAddressDetector;
+  readonly #requestLog: YieldRequestLog;
   #recheckedAt = Number.NEGATIVE_INFINITY;
   #isAskedToYield = false;
   #hasJoined = false;
@@ -105,6 +115,8 @@ export class Election {
       members: options.members,
       onNodeFound: options.onNodeFound,
     });
+    this.#sharedAddress = new SharedAddressDetector(self, runtime.clock, leaseTiming(leaseMs));
+    this.#requestLog = new YieldRequestLog(runtime.clock, logger, leaseTiming(leaseMs));
     this.#monitor = new LeaderMonitor({
       store,
       runtime,
@@ -114,7 +126,10 @@ export class Election {
       lockName,
       peers: options.peers,
       onLeaderUnreachable: options.onLeaderUnreachable,
+      reached: options.reached,
+      onNodeFound: options.onNodeFound,
       discovery: this.discovery,
+      sharedAddress: this.#sharedAddress,
       timing: leaseTiming(leaseMs),
     });
   }
@@ -129,9 +144,14 @@ export class Election {
     return candidates().some(({ address, lacksProcess }) => address !== self && !lacksProcess);
   }
 
-  /** Whether any node asked this one to yield, as of its last renewal as the leader. */
+  /** Whether any node reported that it cannot reach this one, as of its last renewal as the leader. */
   get isAskedToYield(): boolean {
     return this.#isAskedToYield;
+  }
+
+  /** Whether another running node leads with this node's address. */
+  get isAddressShared(): boolean {
+    return this.#sharedAddress.isShared;
   }
 
   /** The known leader. A hint that names this node while it does not lead is from an earlier process at its address. */
@@ -163,7 +183,13 @@ export class Election {
   checkReady(): void {
     if (this.#isJoined) return;
     const { leader } = this;
+    if (this.isAddressShared) {
+      const problem = sharedAddressProblem(this.options.self);
+      throw new HedgerowError("no_leader", `${problem}: ${SHARED_ADDRESS_FIX}`);
+    }
     if (leader === null) throw new HedgerowError("no_leader", "no leader is known yet");
+    if (this.directory.isCutOff)
+      throw new HedgerowError("unavailable", `${cutOffProblem(leader.address)}: ${CUT_OFF_FIX}`);
     throw new HedgerowError("unavailable", `not joined yet: the leader is ${leader.address}`);
   }
 
@@ -236,13 +262,16 @@ export class Election {
   /** Whether the nodes that ask this one to yield outnumber the nodes that it reaches. */
   async #mustYield(call: CallOptions): Promise<boolean> {
     const { store, lockName, self, leaseMs, reached } = this.options;
-    const askers = await readAskers(store, { lockName, holder: self }, leaseTiming(leaseMs), call);
-    this.#isAskedToYield = askers.size > 0;
-    return mustYield(self, reached(), askers);
+    const asked = { lockName, holder: self };
+    const requests = await readYieldRequests(store, asked, leaseTiming(leaseMs), call);
+    this.#isAskedToYield = requests.length > 0;
+    this.#requestLog.update(this.isLeader ? requests : []);
+    return mustYield(self, reached(), countedAskers(requests));
   }
 
   #onRow(row: LockRow): void {
     this.#monitor.onRow(row);
+    this.#sharedAddress.onRow(row);
     this.learnRow(row);
     const { leader } = this.options.directory;
     if (leader === null || leader.address === this.options.self) return;
@@ -253,6 +282,8 @@ export class Election {
     const { logger, self, directory, onLeaderChange } = this.options;
     if (leads) logger.info("leading", { token });
     else logger.info("no longer leading", { token, why });
+    if (leads) this.#sharedAddress.onOwnTerm(token);
+    else this.#requestLog.update([]);
     const hint = { address: self, token, released: !leads };
     if (leads) directory.learnOwnTerm(hint);
     else directory.learn(hint);

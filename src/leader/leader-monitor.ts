@@ -1,24 +1,25 @@
 import { messageOf } from "../errors.ts";
 import { PeerService } from "../gen/hedgerow/v1/peer_pb.ts";
 import { sleep } from "../runtime/operation.ts";
-import type { LockRow, LockStore } from "../store/ports.ts";
+import type { LockRow } from "../store/ports.ts";
 import type { LeaderAccess } from "./call-leader.ts";
-import type { Lease } from "../lease/lease.ts";
-import type { LeaseTiming } from "../lease/timing.ts";
 import type { GoTermDiscovery } from "./go-term-discovery.ts";
-import { holdYieldRequest } from "./yield-requests.ts";
+import {
+  CUT_OFF_FIX,
+  cutOffProblem,
+  SHARED_ADDRESS_FIX,
+  sharedAddressProblem,
+} from "./network-problems.ts";
+import type { SharedAddressDetector } from "./shared-address-detector.ts";
+import { YieldRequester, type YieldRequesterOptions } from "./yield-requester.ts";
 
 /** Consecutive pings that a leader must miss before it is asked to yield. There is one ping per third of a lease. */
 const MISSED_PINGS = 3;
 
-export interface LeaderMonitorOptions extends Pick<
-  LeaderAccess,
-  "runtime" | "logger" | "directory" | "self" | "peers" | "onLeaderUnreachable"
-> {
-  readonly store: LockStore;
-  readonly timing: LeaseTiming;
-  readonly lockName: string;
+export interface LeaderMonitorOptions
+  extends YieldRequesterOptions, Pick<LeaderAccess, "directory" | "peers" | "onLeaderUnreachable"> {
   readonly discovery: GoTermDiscovery;
+  readonly sharedAddress: SharedAddressDetector;
 }
 
 /** A leader that does not respond to this node. */
@@ -27,14 +28,12 @@ interface SilentLeader {
   /** Time of the first ping without a response. */
   readonly since: number;
   missed: number;
-  /** The lock row that asks the leader to yield. */
-  request: Lease | null;
 }
 
 /**
  * Pings the leader. If the leader does not respond but still renews its lease, it is cut off from this node. The
- * monitor then asks the leader, through the store, to yield, until this node reaches a leader. While Go's hedge leads,
- * the monitor runs the `GoTermDiscovery` instead.
+ * monitor then asks the leader, through the store, to yield, until this node reaches a leader. It also reports a leader
+ * that has this node's address. While Go's hedge leads, the monitor runs the `GoTermDiscovery` instead.
  */
 export class LeaderMonitor {
   #silent: SilentLeader | null = null;
@@ -44,8 +43,11 @@ export class LeaderMonitor {
   #checkedToken: number | null = null;
   readonly #stopped = new AbortController();
   #running: Promise<void> | null = null;
+  readonly #requester: YieldRequester;
 
-  constructor(private readonly options: LeaderMonitorOptions) {}
+  constructor(private readonly options: LeaderMonitorOptions) {
+    this.#requester = new YieldRequester(options);
+  }
 
   start(): void {
     this.#running ??= this.#run();
@@ -74,13 +76,15 @@ export class LeaderMonitor {
   }
 
   async #check(): Promise<void> {
-    const { self, directory, discovery, onLeaderUnreachable } = this.options;
+    const { self, directory, discovery, sharedAddress, onLeaderUnreachable } = this.options;
     const { goLeader, newest } = directory;
     if (goLeader !== null) {
       await this.#withdraw();
       return discovery.step(goLeader);
     }
     void discovery.stop();
+    if (sharedAddress.isShared) return this.#reportSharedAddress();
+    if (sharedAddress.isUndecided) onLeaderUnreachable();
     const leader = newest?.address ?? self; // whether or not it still leads
     if (this.#silent?.address !== leader) await this.#withdraw();
     const since = this.#now();
@@ -91,9 +95,9 @@ export class LeaderMonitor {
       this.#checkedToken = newest.token;
       return this.#withdraw();
     }
-    this.#silent ??= { address: leader, since, missed: 0, request: null };
+    this.#silent ??= { address: leader, since, missed: 0 };
     this.#silent.missed++;
-    if (this.#isCutOff(this.#silent)) this.#silent.request ??= this.#askToYield(leader);
+    if (this.#isCutOff(this.#silent)) await this.#askToYield(leader);
     onLeaderUnreachable(); // reads the lock's row, which shows whether the leader still renews its lease
   }
 
@@ -118,17 +122,27 @@ export class LeaderMonitor {
     return missed >= MISSED_PINGS && isAlive && !this.#stopped.signal.aborted;
   }
 
-  #askToYield(leader: string): Lease {
-    const { logger, lockName, self } = this.options;
-    logger.warn("cannot reach the leader, but it renews its lease: asking it to yield", { leader });
-    return holdYieldRequest(this.options, { lockName, holder: leader, asker: self });
+  async #askToYield(leader: string): Promise<void> {
+    const { logger, directory } = this.options;
+    if (this.#requester.holder !== leader)
+      logger.warn(`${cutOffProblem(leader)}: ${CUT_OFF_FIX}`, { leader });
+    directory.cutOffAddress = leader;
+    await this.#requester.ask(leader);
   }
 
-  /** Resolves when the request is deleted from the store, or when the store has not responded for some seconds. */
+  /** The request tells the leader and `doctor`, since neither can see a second node at the address. */
+  async #reportSharedAddress(): Promise<void> {
+    const { logger, self } = this.options;
+    if (this.#requester.holder === self) return;
+    await this.#withdraw();
+    logger.error(`${sharedAddressProblem(self)}: ${SHARED_ADDRESS_FIX}`);
+    await this.#requester.ask(self);
+  }
+
   async #withdraw(): Promise<void> {
-    const request = this.#silent?.request;
     this.#silent = null;
-    await request?.stop();
+    this.options.directory.cutOffAddress = null;
+    await this.#requester.withdraw();
   }
 
   #now(): number {

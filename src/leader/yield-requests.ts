@@ -17,19 +17,27 @@ export function mustYield(
   return askers.size > reached.size;
 }
 
-/**
- * Request of a node that reaches the store, but not the holder. It asks the holder to yield. All fields except the
- * lock's name are addresses.
- */
+/** Request of a node that reaches the store, but not the holder. `holder` and `asker` are addresses. */
 export interface YieldRequest {
   readonly lockName: string;
   readonly holder: string;
+  /** Equals `holder` if two nodes have one address. */
   readonly asker: string;
+  /** Whether the asker reaches no other node either. Default false. */
+  readonly isIsolated?: boolean;
 }
 
+/** A request as read from the store. */
+export interface StoredYieldRequest extends YieldRequest {
+  readonly heartbeatId: string;
+}
+
+/** The leader whose requests are read. */
+export type AskedHolder = Pick<YieldRequest, "lockName" | "holder">;
+
 /** Name of the lock row that the asking node holds until it withdraws the request. */
-export function yieldRequestRow({ lockName, holder, asker }: YieldRequest): string {
-  return `${YIELD_ROW_PREFIX}${holder}/${asker}/${lockName}`;
+export function yieldRequestRow({ lockName, holder, asker, isIsolated }: YieldRequest): string {
+  return `${YIELD_ROW_PREFIX}${holder}/${isIsolated ? "isolated/" : ""}${asker}/${lockName}`;
 }
 
 /** Starts the lease of the request's row. The request counts until the lease is stopped. */
@@ -44,17 +52,39 @@ export function holdYieldRequest(
   return lease;
 }
 
-/** Addresses of the nodes that currently ask the holder to yield. */
-export async function readAskers(
+/** The requests to the holder that have not expired. */
+export async function readYieldRequests(
   store: Pick<LockStore, "list">,
-  { lockName, holder }: Omit<YieldRequest, "asker">,
+  { lockName, holder }: AskedHolder,
   { takeOverAgeMs }: LeaseTiming,
   options: CallOptions,
-): Promise<Set<string>> {
+): Promise<StoredYieldRequest[]> {
   const rows = await store.list(`${YIELD_ROW_PREFIX}${holder}/`, options);
-  const current = rows.filter(({ name, row: { writer, ageMs } }) => {
-    const isOfLock = name === yieldRequestRow({ lockName, holder, asker: writer });
-    return isOfLock && writer !== holder && ageMs !== null && ageMs < takeOverAgeMs;
+  return rows.flatMap(({ name, row: { writer: asker, ageMs, heartbeatId } }) => {
+    if (ageMs === null || ageMs >= takeOverAgeMs) return [];
+    return [false, true]
+      .map((isIsolated) => ({ lockName, holder, asker, isIsolated, heartbeatId }))
+      .filter((request) => yieldRequestRow(request) === name);
   });
-  return new Set(current.map(({ row }) => row.writer));
+}
+
+/**
+ * Addresses of the nodes whose requests count against the holder. An isolated node, or one with the holder's address,
+ * would be no better leader.
+ */
+export function countedAskers(requests: readonly YieldRequest[]): Set<string> {
+  const counted = requests.filter(
+    ({ holder, asker, isIsolated }) => asker !== holder && !isIsolated,
+  );
+  return new Set(counted.map(({ asker }) => asker));
+}
+
+/** Reads the `countedAskers` of the holder. */
+export async function readAskers(
+  store: Pick<LockStore, "list">,
+  asked: AskedHolder,
+  timing: LeaseTiming,
+  options: CallOptions,
+): Promise<Set<string>> {
+  return countedAskers(await readYieldRequests(store, asked, timing, options));
 }

@@ -4,6 +4,7 @@ import type {
   NodeReport,
   ProcessLimits,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { sharedAddressProblem } from "../../leader/network-problems.ts";
 import { flagName } from "../flag.ts";
 import { failed, passed, type Finding } from "../../observe/finding.ts";
 
@@ -28,12 +29,16 @@ export function checkCluster(
   const responses = nodes.flatMap(({ address, condition }): NodeResponse[] =>
     condition === undefined ? [] : [{ ...condition, address }],
   );
+  // Such a node knows no leader, and its line `ready` has the cause.
+  const isAddressShared = responses.some(({ address, problem }) =>
+    problem.startsWith(sharedAddressProblem(address)),
+  );
   return [
     ...checkReach(asked.address, nodes),
     ...responses.flatMap(({ address, problem }) =>
       problem === "" ? [] : [{ check: "ready", ok: false, says: `${address}: ${problem}` }],
     ),
-    ...(holder === undefined ? [] : [checkLeaders(responses, holder)]),
+    ...(holder === undefined || isAddressShared ? [] : [checkLeaders(responses, holder)]),
     checkClocks(asked.address, nodes),
     checkSettings(responses),
     ...checkHedgePeers(responses),

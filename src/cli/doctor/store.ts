@@ -4,7 +4,6 @@ import { otherClustersWarning } from "../../lease/other-clusters.ts";
 import { lockRowName } from "../../lease/row-name.ts";
 import { leaseTiming, maxRoundTripMs } from "../../lease/timing.ts";
 import { GO_LEADER_FIX, goLeaderProblem } from "../../leader/go-leader.ts";
-import { readAskers } from "../../leader/yield-requests.ts";
 import { failed, passed, type Finding } from "../../observe/finding.ts";
 import { isAddress } from "../../runtime/hosts.ts";
 import { sleep } from "../../runtime/operation.ts";
@@ -15,6 +14,7 @@ import type { LockRow, Store } from "../../store/ports.ts";
 import { durationText } from "../values.ts";
 import { checkLogFormat } from "./log-format.ts";
 import { isNodeAt, takesConnections } from "./network.ts";
+import { checkYieldRequests } from "./yield-requests.ts";
 
 const PING_TIMEOUT_MS = 2_000;
 
@@ -85,15 +85,17 @@ async function inspectStore(
     const goLeader = failed("leader", goLeaderProblem(holder.writer), GO_LEADER_FIX);
     return { pingMs, leader: null, lease: [goLeader, ...slow] };
   }
-  const lease =
-    isAddress(holder.writer) && !(await takesConnections(holder.writer, runtime.clock))
+  const leader = holder.writer;
+  const checkHolder = async () =>
+    isAddress(leader) && !(await takesConnections(leader, runtime.clock))
       ? [await checkSilentHolder(store, holder, found, runtime.clock)]
       : checkLease(holder, target.leaseMs);
-  const leader = holder.writer;
   const timing = leaseTiming(leaseOf(holder, target));
-  const call = { timeoutMs: PING_TIMEOUT_MS };
-  const askers = await readAskers(store.lock, { lockName, holder: leader }, timing, call);
-  return { pingMs, leader, lease: [...lease, ...checkAskers(leader, askers), ...slow] };
+  const [lease, requests] = await Promise.all([
+    checkHolder(),
+    checkYieldRequests(store.lock, { lockName, holder: leader }, timing, runtime.clock),
+  ]);
+  return { pingMs, leader, lease: [...lease, ...requests, ...slow] };
 }
 
 /**
@@ -117,14 +119,6 @@ async function checkSilentHolder(
   const end = leftMs === 0 ? "now" : `in ${(leftMs / 1e3).toFixed(1)} s`;
   const problem = `${writer} held it, no longer renews it, and accepts no connections`;
   return failed("lease", problem, `wait: another node may take over ${end}`);
-}
-
-/** Reports a leader that renews its lease, but that other nodes do not reach. */
-function checkAskers(leader: string, askers: ReadonlySet<string>): Finding[] {
-  if (askers.size === 0) return [];
-  const who = [...askers].sort().join(", ");
-  const problem = `${leader} leads, but ${who} cannot reach it, and asked it through the store to yield`;
-  return [failed("leader", problem, "open the peer port between these nodes")];
 }
 
 /** Empty if the store is fast enough for a leader to renew its lease in time. */

@@ -39,7 +39,8 @@ interface Request {
  * The writes of one turn of the event loop travel to the leader in one request. The leader only batches writes: the
  * database judges and orders each commit. So while `LeaderProbe` finds no leader that responds, this node commits its
  * writes by itself. Their ids make that safe, since the later of two copies finds the rows of the earlier. A `-` row
- * has no id, and waits for a leader. A leader of Go's hedge neither orders nor fences writes, so no write waits for it.
+ * has no id, and waits for a leader, unless a running leader is cut off from this node: that may last. A leader of Go's
+ * hedge neither orders nor fences writes, so no write waits for it.
  */
 export class WriteSender {
   /** Writes for the next turn, and writes that wait for the end of a pause. */
@@ -107,13 +108,14 @@ export class WriteSender {
     const leads = leadership.heldLease() !== null;
     const isGoLed = !leads && directory.goLeader !== null;
     const leader = leads || isGoLed || directory.leader?.address === self ? null : directory.leader;
+    const isCutOff = !leads && directory.isCutOff;
     const validUntil = logClock.validUntil();
     const now = runtime.clock.now();
     const forLeader: PendingWrite[] = [];
     for (const open of writes) {
       if (!open.begin(validUntil, now)) continue;
       const { write } = open;
-      if (open.isDirect || isGoLed) this.#commitHere(direct, open);
+      if (open.isDirect || isGoLed || isCutOff) this.#commitHere(direct, open);
       else if (leads) this.#commitHere(fenced, open);
       else if (leader === null && !isRepeatable(write)) this.#awaitLeader(open);
       else if (leader !== null && this.#accepts(leader, write)) forLeader.push(open);

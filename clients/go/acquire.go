@@ -37,6 +37,8 @@ func (c *Client) acquire(ctx context.Context, what string, waits bool, request r
 	ctx, stop := untilStopped(ctx, c.jobsEnded)
 	defer stop()
 	if !waits {
+		confirming, cancel := withDefaultTimeout(ctx, c.timeout)
+		defer cancel()
 		granted, err := c.awaitGrant(ctx, what, func(requestCtx context.Context, waitID string) (grant, error) {
 			if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
 				var cancel context.CancelFunc
@@ -48,7 +50,7 @@ func (c *Client) acquire(ctx context.Context, what string, waits bool, request r
 		if err != nil {
 			return nil, err
 		}
-		return c.confirm(ctx, what, granted)
+		return c.confirm(confirming, what, granted)
 	}
 
 	since := time.Now()
@@ -151,9 +153,16 @@ func (c *Client) awaitGrant(ctx context.Context, what string, request func(conte
 	close(abandoned)
 	go c.cancelWait(requestCtx, waitID)
 	time.AfterFunc(canceledOpenTime, cancel)
-	c.canceled.Store(what, abandoned)
-	time.AfterFunc(canceledQueuedTime, func() { c.canceled.CompareAndDelete(what, abandoned) })
+	time.AfterFunc(canceledQueuedTime, c.markCanceled(what))
 	return grant{}, contextError(ctx, what, nil)
+}
+
+// markCanceled lets the next waits for a lock or semaphore outlast ErrAlreadyHeld, until forget is called. The owner may
+// still have the permit of a wait that has ended.
+func (c *Client) markCanceled(what string) (forget func()) {
+	mark := new(byte)
+	c.canceled.Store(what, mark)
+	return func() { c.canceled.CompareAndDelete(what, mark) }
 }
 
 type abandonedKey struct{}

@@ -2,6 +2,7 @@ package hedgerow
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -50,7 +51,6 @@ type AttachedNode struct {
 	*Client
 
 	config      AttachConfig
-	grants      *grantSet
 	members     memberList
 	turns       keyTurns
 	outages     outageLog
@@ -119,10 +119,11 @@ func newAttachedNode(client *Client, config AttachConfig) *AttachedNode {
 		established: make(chan struct{}), workEnded: make(chan struct{}), detached: make(chan struct{}),
 	}
 	n.leaving, n.startLeaving = context.WithCancelCause(context.Background())
-	n.grants = newGrantSet(n.requestRenewal, &serialQueue{gate: &n.work})
+	n.grants = newGrantSet(n.requestRenewal, n.reportExpiry, &serialQueue{gate: &n.work})
 	n.members.notifications.gate, n.gaps.gate = &n.work, &n.work
 	n.outages.logger = client.logger
 	n.leads.unsupportedError, n.owns.unsupportedError = leadingError, owningError
+	n.leads.taskFailures, n.owns.taskFailures = &client.taskFailures.leader, &client.taskFailures.owner
 	if config.OnSend != nil {
 		n.assume(&n.leads)
 	}
@@ -181,6 +182,21 @@ func (n *AttachedNode) report(source outageSource, failure *Error) {
 	}
 }
 
+// reportExpiry logs the loss of grants by time, and returns its reason. It runs under the lock of the grants.
+func (n *AttachedNode) reportExpiry(subjects []grantSubject) (reason string) {
+	blocked, shards, leads := n.blocks.recent(), len(subjects), slices.Contains(subjects, leadership)
+	if leads {
+		shards--
+	}
+	reason = expiryReason(blocked)
+	fields := []any{"leadership", leads, "shards", shards, "reason", reason}
+	if blocked > 0 {
+		fields = append(fields, "blocked", blocked)
+	}
+	go n.logger.Warn("this process has lost grants that were not renewed in time", fields...)
+	return reason
+}
+
 func (n *AttachedNode) requestRenewal() { offer(n.renewNow, struct{}{}) }
 
 func (n *AttachedNode) reportGap() {
@@ -189,7 +205,7 @@ func (n *AttachedNode) reportGap() {
 	}
 	n.gaps.add(func() {
 		n.isGapQueued.Store(false)
-		n.config.OnGap(n.leaving, n)
+		notifyApart(n.logger, "OnGap", func() { n.config.OnGap(n.leaving, n) })
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"connectrpc.com/connect"
+	"google.golang.org/protobuf/proto"
 
 	pb "hedgerow/hedgerowv1"
 )
@@ -31,11 +32,13 @@ type attachment struct {
 	hasStreamed atomic.Bool
 	// The roles that were reported as unsupported. Only keepRenewing uses it.
 	unsupported map[*role]bool
+	// The failures of the process's tasks before this attachment.
+	earlierFailures *pb.TaskFailures
 }
 
 func newAttachment(process *AttachedNode, settings *pb.AttachResponse) *attachment {
 	a := &attachment{process: process, node: process.nodes[0], settings: settings, renewed: make(chan struct{})}
-	a.unsupported = map[*role]bool{}
+	a.unsupported, a.earlierFailures = map[*role]bool{}, process.taskFailures.since(nil)
 	a.ctx, a.end = context.WithCancelCause(context.Background())
 	a.results = &resultSender{attachment: a}
 	if process.transport != nil { // a transport of the user's gets all requests
@@ -171,7 +174,12 @@ func (a *attachment) startRenewal(sequence uint64, renewals chan<- renewal) {
 	a.checkRole(&a.process.leads, "OnSend or WhileLeader")
 	a.checkRole(&a.process.owns, "OnKey, WhileOwner or ObserveOwned")
 	request := &pb.RenewAttachmentRequest{Attachment: a.settings.Attachment, Sequence: sequence, Roles: a.process.roles(a.settings)}
-	request.Applied, request.InUse = a.process.grants.inUse()
+	failures := a.process.taskFailures.since(a.earlierFailures)
+	request.Applied, request.InUse, failures.LeaderKeepsFailing = a.process.grants.inUse()
+	if proto.Size(failures) > 0 {
+		request.TaskFailures = failures
+	}
+	a.process.blocks.watchFor(a.settings.Lease.AsDuration())
 	a.requests.spawn(func() {
 		sentAt := time.Now()
 		response, failure := callOnce(a.ctx, a.node, a.settings.Lease.AsDuration()/2, api.RenewAttachment, request)

@@ -37,8 +37,8 @@ type policy struct {
 	writes bool
 	// The conditions of a write, which decide whether a conflict is permanent.
 	conditions []*pb.KeyCondition
-	// The call counts towards maxKeyCalls.
-	limited bool
+	// The client's readCalls or writeCalls, if the call counts towards maxKeyCalls. Else nil.
+	limit callLimit
 	// A closing client still makes the call: it renews or releases a claim, or is part of a call in progress.
 	allowedInClose bool
 	// Time for which the node may wait before it responds. Such a call tries each node once, while a whole wait fits.
@@ -64,11 +64,11 @@ func call[Request, Response any](
 	if !hasDeadline {
 		deadline = cmp.Or(p.deadline, time.Now().Add(c.timeout))
 	}
-	if p.limited {
-		if err := c.enterKeyCall(ctx, p.what, deadline); err != nil {
+	if p.limit != nil {
+		if err := p.limit.enter(ctx, p.what, deadline); err != nil {
 			return response, err
 		}
-		defer func() { <-c.keyCalls }()
+		defer p.limit.leave()
 	}
 
 	var last *Error
@@ -117,19 +117,24 @@ func call[Request, Response any](
 	return response, contextError(ctx, p.what, last)
 }
 
-func (c *Client) enterKeyCall(ctx context.Context, what string, deadline time.Time) error {
+// callLimit has an item for each call in progress.
+type callLimit chan struct{}
+
+func (l callLimit) leave() { <-l }
+
+func (l callLimit) enter(ctx context.Context, what string, deadline time.Time) error {
 	select {
-	case c.keyCalls <- struct{}{}:
+	case l <- struct{}{}:
 		return nil
 	default:
 	}
 	select {
-	case c.keyCalls <- struct{}{}:
+	case l <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return contextError(ctx, what, nil)
 	case <-time.After(time.Until(deadline) / 10 * 9):
-		return newError(ErrOverloaded, nil, "%s: not sent, since %d calls are in progress: make fewer at once", what, maxKeyCalls)
+		return newError(ErrOverloaded, nil, "%s: not sent, since %d calls of its kind are in progress: make fewer at once", what, cap(l))
 	}
 }
 
@@ -141,7 +146,7 @@ func (c *Client) attemptTime(p policy, remaining time.Duration) time.Duration {
 	share := min(remaining, c.timeout)
 	if len(c.nodes) > 1 {
 		share /= 2
-		if p.writes && p.limited {
+		if p.writes && p.limit != nil {
 			share = min(share, maxWriteAttemptTime)
 		}
 	}

@@ -23,6 +23,8 @@ const (
 type grant struct {
 	// Fencing token of a lock, or owner of a permit.
 	id string
+	// Name of the lock. Empty for a permit.
+	lock string
 	// The grant lasts for lease from sentAt, the time at which its request was sent.
 	lease  time.Duration
 	sentAt time.Time
@@ -64,7 +66,7 @@ type claim struct {
 }
 
 // confirm returns when a grant's lease is known to be valid. If the grant is lost or ctx ends before that, it
-// releases the grant.
+// releases the grant. The caller must be in c.waits or c.jobs.
 func (c *Client) confirm(ctx context.Context, what string, g grant) (*claim, error) {
 	cl := &claim{client: c, what: what, grant: g, confirmed: make(chan struct{}), lease: g.lease}
 	cl.ctx, cl.cancel = context.WithCancelCause(context.Background())
@@ -85,12 +87,26 @@ func (c *Client) confirm(ctx context.Context, what string, g grant) (*claim, err
 		err = contextError(ctx, what, nil)
 	}
 	if err != nil {
-		cl.release()
+		cl.releaseUnconfirmed(ctx)
 		return nil, err
 	}
 	c.claims.Store(cl, nil)
 	cl.forgetIfLost()
 	return cl, nil
+}
+
+// releaseUnconfirmed waits for the release only until ctx ends, since the node may be silent. Close waits for its end.
+func (cl *claim) releaseUnconfirmed(ctx context.Context) {
+	c, released := cl.client, make(chan struct{})
+	forget := c.markCanceled(cl.what)
+	c.waits.join()
+	go func() {
+		defer c.waits.leave()
+		defer close(released)
+		cl.release()
+		time.AfterFunc(canceledQueuedTime, forget)
+	}()
+	await(ctx, released)
 }
 
 // keepAlive sends a renewal when one is due, and more until one succeeds. Renewals overlap, since a proxy may delay one
@@ -108,6 +124,7 @@ func (cl *claim) keepAlive() {
 		go cl.renew(max(minRenewalInterval, cl.lease/4))
 	}
 	pause := min(cl.deadline.Sub(now), max(cl.renewAt.Sub(now), cl.retryAt.Sub(now)), maxCheckInterval)
+	cl.client.blocks.watchFor(pause + blockCheckInterval)
 	if cl.timer == nil {
 		cl.timer = time.AfterFunc(pause, cl.keepAlive)
 	} else {
@@ -165,7 +182,12 @@ func (cl *claim) err() error {
 
 func (cl *claim) errLocked() error {
 	if cl.ctx.Err() == nil && hasPassed(cl.deadline) {
-		cl.lose("not renewed in time")
+		blocked := cl.client.blocks.recent()
+		cl.lose(expiryReason(blocked))
+		if blocked > 0 {
+			// The user's logger must not run under the lock.
+			go cl.client.logger.Warn(cl.what+" is lost, since this process was blocked", "blocked", blocked, "error", context.Cause(cl.ctx))
+		}
 	}
 	return context.Cause(cl.ctx)
 }
@@ -266,7 +288,7 @@ func (cl *claim) run(ctx context.Context, work func(context.Context) error) erro
 	defer stop()
 	ctx, cancel := cl.bind(ctx)
 	defer cancel(nil)
-	err := work(ctx)
+	err := usableError(work(ctx))
 	ended := cl.err()
 	switch {
 	case ended == nil || errors.Is(ended, ErrCanceled): // work itself may release the claim
@@ -282,6 +304,24 @@ type claimContext struct {
 	context.Context
 	cancel context.CancelCauseFunc
 	claim  interface{ err() error }
+}
+
+// childOf returns a child of ctx that compares the clock if ctx does.
+func childOf(ctx context.Context) claimContext {
+	child, cancel := context.WithCancelCause(ctx)
+	return claimContext{child, cancel, parentContext{ctx}}
+}
+
+type parentContext struct{ context.Context }
+
+func (p parentContext) err() error { return causeOf(p.Context) }
+
+// causeOf is like context.Cause, and lets a claimContext compare the clock first.
+func causeOf(ctx context.Context) error {
+	if ctx.Err() == nil {
+		return nil
+	}
+	return context.Cause(ctx)
 }
 
 func (c claimContext) Done() <-chan struct{} {

@@ -20,7 +20,7 @@ import (
 
 const (
 	defaultTimeout = 10 * time.Second
-	// Maximum concurrent calls for keys. Each may take a connection, and further calls queue.
+	// Maximum concurrent reads of keys, and as many writes. Each may take a connection, and further calls queue.
 	maxKeyCalls = 256
 	// Maximum times that Close waits for work under a lock or permit, and for calls in progress.
 	closeWorkTimeout  = 5 * time.Second
@@ -62,7 +62,6 @@ type Client struct {
 	timeout   time.Duration
 	logger    *slog.Logger
 	worker    string // HOST/PID
-	keyCalls  chan struct{}
 	waiters   keyedMutex
 	updates   keyedMutex
 	pacer     updatePacer
@@ -71,14 +70,20 @@ type Client struct {
 	claims    sync.Map // the set of each *claim that is neither lost nor released
 	canceled  sync.Map // has a key for each lock or semaphore whose request was canceled within canceledQueuedTime
 
+	// Writes that wait for a leader must not delay reads, which need none.
+	readCalls, writeCalls callLimit
+	taskFailures          taskFailures
+	blocks                blockDetector
+
 	// closing ends when Close starts, and ends tasks and schedules. jobsEnded ends the other waits and work, since a job
 	// may use locks until its grace is over. closed ends last, and ends all requests.
 	closing, jobsEnded, closed         context.Context
 	startClose, endClaims, finishClose context.CancelFunc
 	jobs, waits, calls                 gate
 	closeOnce                          sync.Once
-	// First step of Close, for the client of an AttachedNode. Else nil.
+	// For the client of an AttachedNode: the first step of Close, and the grants. Else nil.
 	detach func()
+	grants *grantSet
 }
 
 // Connect checks the configuration, and returns a client. The first call opens the first connection.
@@ -88,18 +93,19 @@ func Connect(config Config) (*Client, error) {
 	}
 	host, _ := os.Hostname() // the name is only a label
 	c := &Client{
-		timeout:   cmp.Or(config.Timeout, defaultTimeout),
-		logger:    cmp.Or(config.Logger, slog.Default()),
-		worker:    fmt.Sprintf("%s/%d", cmp.Or(strings.Join(strings.Fields(host), ""), "client"), os.Getpid()),
-		keyCalls:  make(chan struct{}, maxKeyCalls),
-		ephemeral: ephemeralLock{turn: make(chan struct{}, 1), onLost: config.OnEphemeralLost},
+		timeout:    cmp.Or(config.Timeout, defaultTimeout),
+		logger:     cmp.Or(config.Logger, slog.Default()),
+		worker:     fmt.Sprintf("%s/%d", cmp.Or(strings.Join(strings.Fields(host), ""), "client"), os.Getpid()),
+		readCalls:  make(callLimit, maxKeyCalls),
+		writeCalls: make(callLimit, maxKeyCalls),
+		ephemeral:  ephemeralLock{turn: make(chan struct{}, 1), onLost: config.OnEphemeralLost},
 	}
 	if config.Transport == nil {
 		c.transport = newTransport(config.TLS)
 		config.Transport = c.transport
 	}
 	for _, address := range config.Addresses {
-		node, err := newNode(address, config)
+		node, err := newNode(address, config, &c.blocks)
 		if err != nil {
 			return nil, err
 		}

@@ -24,6 +24,13 @@ func (g *gate) enter() bool {
 	return true
 }
 
+// join is like enter, but also passes a closed gate that is not empty yet. The caller must know that it is open or not empty.
+func (g *gate) join() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.active++
+}
+
 func (g *gate) leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -67,6 +67,8 @@ type Error struct {
 	hasCurrent bool
 	// HTTP status of a response that no node has sent. Else 0.
 	proxyStatus int
+	// Whether a request has missed its deadline because this process was blocked.
+	isBlock bool
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("hedgerow: %s (%s)", e.Message, e.Code) }

@@ -28,6 +28,8 @@ type attachedGrant struct {
 	usable <-chan struct{}
 	// Number of handlers, tasks and notifications in progress. Guarded by set.mu.
 	users int
+	// The tasks that have begun under this grant, and not yet left it. Guarded by set.mu.
+	tasks []*heldTask
 	// For a lost grant with users: closes when the grant is no longer in use.
 	confirmed chan struct{}
 }
@@ -57,6 +59,18 @@ func (g *attachedGrant) lose(reason string) {
 	}
 }
 
+// addTask lists a task until the returned function is called.
+func (g *attachedGrant) addTask(task *heldTask) (remove func()) {
+	g.set.mu.Lock()
+	defer g.set.mu.Unlock()
+	g.tasks = append(g.tasks, task)
+	return func() {
+		g.set.mu.Lock()
+		defer g.set.mu.Unlock()
+		g.tasks = slices.DeleteFunc(g.tasks, func(each *heldTask) bool { return each == task })
+	}
+}
+
 // leave ends a use that grantSet.use has begun.
 func (g *attachedGrant) leave() {
 	g.set.mu.Lock()
@@ -71,6 +85,8 @@ func (g *attachedGrant) leave() {
 type grantSet struct {
 	// Called when the grants in use have changed.
 	onChange func()
+	// Called under the lock with the grants whose time is over. Returns the reason of their loss.
+	onExpiry func([]grantSubject) string
 	// Runs the observers.
 	notifications *serialQueue
 
@@ -96,9 +112,9 @@ type ownedObserver struct {
 	notify func(OwnedChange)
 }
 
-func newGrantSet(onChange func(), notifications *serialQueue) *grantSet {
+func newGrantSet(onChange func(), onExpiry func([]grantSubject) string, notifications *serialQueue) *grantSet {
 	return &grantSet{
-		onChange: onChange, notifications: notifications, held: map[grantSubject]*attachedGrant{},
+		onChange: onChange, onExpiry: onExpiry, notifications: notifications, held: map[grantSubject]*attachedGrant{},
 		ending: map[grantSubject]*attachedGrant{}, lossObserved: map[grantSubject]chan struct{}{},
 	}
 }
@@ -155,8 +171,9 @@ func (s *grantSet) close() {
 	s.dropLocked(func(grantSubject) error { return closedError() })
 }
 
-// inUse returns the fields of a renewal that confirm the end of grants.
-func (s *grantSet) inUse() (applied uint64, grants *pb.Grants) {
+// inUse returns the fields of a renewal that confirm the end of grants, and whether a task keeps failing under the
+// leadership among them.
+func (s *grantSet) inUse() (applied uint64, grants *pb.Grants, leaderKeepsFailing bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.expireLocked()
@@ -168,7 +185,10 @@ func (s *grantSet) inUse() (applied uint64, grants *pb.Grants) {
 			grants.ShardTokens[uint32(g.subject)] = g.held.Token
 		}
 	}
-	return s.table.applied, grants
+	if g := s.held[leadership]; g != nil {
+		leaderKeepsFailing = slices.ContainsFunc(g.tasks, (*heldTask).keepsFailing)
+	}
+	return s.table.applied, grants, leaderKeepsFailing
 }
 
 // subjectFunc chooses a subject by the number of shards, which may change with each attachment.
@@ -186,6 +206,18 @@ func (s *grantSet) find(subject subjectFunc) *attachedGrant {
 	defer s.mu.Unlock()
 	if g := s.findLocked(subject(s.settings.GetShards())); g != nil && isClosed(g.usable) {
 		return g
+	}
+	return nil
+}
+
+// findFence returns the held grant with this lock's name and token, or nil.
+func (s *grantSet) findFence(name, token string) *attachedGrant {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, g := range s.held {
+		if g.held.Name == name && g.held.Token == token {
+			return g
+		}
 	}
 	return nil
 }
@@ -241,7 +273,9 @@ func (s *grantSet) expireLocked() {
 	if s.isDropped {
 		return
 	}
-	s.loseLocked(s.table.expire(), lostGrantError("not renewed in time"))
+	if expired := s.table.expire(); len(expired) > 0 {
+		s.loseLocked(expired, lostGrantError(s.onExpiry(expired)))
+	}
 	if len(s.held) == 0 {
 		return
 	}

@@ -118,14 +118,14 @@ func (d *dispatcher) start(delivery *pb.Delivery) bool {
 	d.cancels[delivery.Number] = cancel
 	d.mu.Unlock()
 	go func() {
-		result := failureResult(delivery.Number, "the handler has not returned") // as after runtime.Goexit
-		defer func() { d.finish(h, result) }()
 		ctx, stop := context.WithDeadline(ctx, deadline)
 		defer stop()
 		if h.grant != nil {
 			ctx = claimContext{ctx, cancel, h.grant}
 		}
-		result = d.handle(ctx, h)
+		callWatched(n.logger, handlerNames[delivery.Kind],
+			func() { d.finish(h, d.handle(ctx, h)) },
+			func() { d.finish(h, failureResult(delivery.Number, errGoexit.Error())) })
 	}()
 	return true
 }
@@ -157,6 +157,7 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 		ctx = context.WithValue(ctx, callersKey{}, &delivery.Callers)
 	}
 	reply, err := h.handler(ctx, message)
+	err = usableError(err)
 	if limit := int(d.attachment.settings.MaxMessageBytes); err == nil && len(reply) > limit {
 		err = newError(ErrTooLarge, nil, "the reply has %d bytes: return at most %d", len(reply), limit)
 	}

@@ -33,7 +33,8 @@ func (n *AttachedNode) Leader() string {
 // WhileLeader makes this process a candidate for the leadership, and runs task in each of its terms. The task's context
 // ends with the term, before another process can lead. The task then has a second to return, and [Fence] refuses its
 // writes once another process leads. The process keeps the leadership when task returns nil, and calls a failed task again
-// after a pause. Runs never overlap.
+// after a pause. A failure ends the context of its attempt, and attempts never overlap. After five failures in a row the
+// node gives another candidate its turn, at most once in five minutes.
 //
 // WhileLeader blocks, and continues through outages. It returns nil after ctx has ended or the node has closed. It
 // returns and logs [ErrNotSupported] if the node has no store, except with [AttachConfig.Background].

@@ -3,9 +3,7 @@ package hedgerow
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"math"
-	"slices"
 	"strconv"
 	"time"
 
@@ -13,6 +11,9 @@ import (
 
 	pb "hedgerow/hedgerowv1"
 )
+
+// Minimum time between two releases of its lock by a task that keeps failing.
+const yieldInterval = 5 * time.Minute
 
 // Held is a lock that this client has acquired, and renews until it is released or lost. For an [AttachedNode] it is also
 // the leadership, or the ownership of a key.
@@ -26,11 +27,17 @@ type Held struct {
 	// At most one is set.
 	claim *claim
 	grant *attachedGrant
+	// For the argument of a task: the context of its attempt.
+	attempt *claimContext
 }
 
 // Context ends when the lock is released, and when it is lost, before another process can have it. Its cause is the
-// error of [Held.Err]. It also ends when the client closes: [Client.Close] then waits for [Held.Release].
+// error of [Held.Err]. It also ends when the client closes: [Client.Close] then waits for [Held.Release]. For the Held
+// of a task it also ends when that attempt fails.
 func (h Held) Context() context.Context {
+	if h.attempt != nil {
+		return *h.attempt
+	}
 	if h.grant != nil {
 		return h.grant.context()
 	}
@@ -40,6 +47,9 @@ func (h Held) Context() context.Context {
 // Err returns nil while the lock is held, and [ErrClaimLost] after a loss. It is correct right after a pause of the
 // process.
 func (h Held) Err() error {
+	if h.attempt != nil {
+		return causeOf(h.attempt)
+	}
 	if h.grant != nil {
 		return h.grant.err()
 	}
@@ -54,11 +64,27 @@ func (h Held) Release() {
 	}
 }
 
-func (h Held) lose(reason string) {
-	if h.claim != nil {
-		h.claim.lose(reason)
-	} else if h.grant != nil {
-		h.grant.lose(reason)
+// loseFenced ends the lock or grant whose fence the database has refused. A Held that the program has built from a name
+// and a token ends it too.
+func (c *Client) loseFenced(fence Held) {
+	const reason = "another caller has taken it"
+	switch {
+	case fence.claim != nil:
+		fence.claim.lose(reason)
+	case fence.grant != nil:
+		fence.grant.lose(reason)
+	default:
+		for each := range c.claims.Range {
+			if cl := each.(*claim); cl.grant.lock == fence.Name && cl.grant.id == fence.Token {
+				cl.lose(reason)
+			}
+		}
+		if c.grants == nil {
+			return
+		}
+		if g := c.grants.findFence(fence.Name, fence.Token); g != nil {
+			g.lose(reason)
+		}
 	}
 }
 
@@ -103,7 +129,9 @@ func (c *Client) WithLock(ctx context.Context, name string, work func(context.Co
 }
 
 // WhileLocked runs task in one process at a time: the one that holds the lock. It keeps the lock when task returns nil,
-// and calls a failed task again after a pause. After a loss it waits for task to return, then for the lock.
+// and calls a failed task again after a pause. A failure ends the context of its attempt. After five failures in a row
+// it releases the lock for other waiters, at most once in five minutes. After a loss it waits for task to return, then
+// for the lock.
 //
 // WhileLocked blocks, and continues through outages. It returns nil after ctx has ended or the client has closed. It
 // returns and logs an error if its arguments or token are refused before it has held the lock.
@@ -114,18 +142,29 @@ func (c *Client) WhileLocked(ctx context.Context, name string, task func(context
 	}
 	ctx, stop := untilStopped(ctx, c.closing)
 	defer stop()
-	hasHeld := false
+	var (
+		hasHeld, yields bool
+		mayYieldAt      time.Time
+	)
+	running := heldTask{task: task, logger: logger, total: &c.taskFailures.lock, mayYield: func() bool { return !time.Now().Before(mayYieldAt) }}
 	runWhileHeld := func(ctx context.Context, held Held) error {
 		hasHeld = true
-		repeatTask(ctx, logger, task, held)
-		<-ctx.Done()
+		if yields = running.repeat(ctx, held); yields {
+			logger.Warn("a task keeps failing: releasing its lock for other waiters")
+		} else {
+			<-ctx.Done()
+			running.pauses = 0
+		}
 		return nil
 	}
-	for failures := 0; ; {
+	for failures := 0; ; yields = false {
 		err := c.WithLock(ctx, name, runWhileHeld, options...)
 		switch {
 		case hasEnded(ctx) || c.closing.Err() != nil:
 			return nil
+		case yields:
+			mayYieldAt, failures = time.Now().Add(yieldInterval), 0
+			running.pause(ctx)
 		case err == nil: // the task has released the lock
 		case errors.Is(err, ErrClaimLost):
 			logger.Warn("a task has lost its lock: waiting for it again", "error", err)
@@ -139,28 +178,6 @@ func (c *Client) WhileLocked(ctx context.Context, name string, task func(context
 			failures++
 		}
 	}
-}
-
-// repeatTask calls task until it returns nil or ctx ends.
-func repeatTask(ctx context.Context, logger *slog.Logger, task func(context.Context, Held) error, held Held) {
-	for failures := 0; ctx.Err() == nil; failures++ {
-		err := task(ctx, held)
-		if err == nil || isInterruption(ctx, err) {
-			break
-		}
-		if ctx.Err() != nil {
-			logger.Error("a task has failed after its context ended", "error", err)
-			break
-		}
-		logger.Error("a task has failed: calling it again", "error", err)
-		sleep(ctx, backoff(failures, 200*time.Millisecond, 10*time.Second))
-	}
-}
-
-// isInterruption reports whether ctx has ended, and err only reports that, or the end of the claim.
-func isInterruption(ctx context.Context, err error) bool {
-	ends := []error{ctx.Err(), context.Cause(ctx), ErrCanceled, ErrStopped, ErrClaimLost, ErrFenced, ErrOutcomeUnknown}
-	return ctx.Err() != nil && slices.ContainsFunc(ends, func(end error) bool { return errors.Is(err, end) })
 }
 
 func (c *Client) lock(ctx context.Context, name string, waits bool, options []LockOption) (Held, error) {
@@ -183,7 +200,7 @@ func (c *Client) lock(ctx context.Context, name string, waits bool, options []Lo
 		})
 		token := response.GetToken()
 		return grant{
-			id: token, lease: response.GetLease().AsDuration(), sentAt: sentAt,
+			id: token, lock: name, lease: response.GetLease().AsDuration(), sentAt: sentAt,
 			renew: func(ctx context.Context) (time.Duration, error) {
 				response, err := call(ctx, c, holding, api.AcquireLock, &pb.AcquireLockRequest{Name: name, LeaseMs: leaseMs, Token: token})
 				return response.GetLease().AsDuration(), err

@@ -67,7 +67,7 @@ func (c *Client) validUntil(ctx context.Context, write policy) (*timestamppb.Tim
 	if known := c.logTime.validUntil(); known != nil {
 		return known, nil
 	}
-	read := policy{what: write.what, deadline: write.deadline, allowedInClose: write.allowedInClose, limited: true}
+	read := policy{what: write.what, deadline: write.deadline, allowedInClose: write.allowedInClose, limit: write.limit}
 	status, err := call(ctx, c, read, api.Status, &pb.StatusRequest{AskLogTime: proto.Bool(true)})
 	// A proxy may allow only writes. After a permanent error, the write reports its own.
 	if err != nil && (asError(err).isTransient() || errors.Is(err, ErrCanceled)) {

@@ -37,7 +37,9 @@ func (n *AttachedNode) Observe(ctx context.Context, observer func([]*pb.MemberSt
 	if n.leaving.Err() != nil {
 		return closedError()
 	}
-	o := &membersObserver{ctx: ctx, notify: observer}
+	o := &membersObserver{ctx: ctx, notify: func(members []*pb.MemberStatus) {
+		notifyApart(n.logger, "an observer of members", func() { observer(members) })
+	}}
 	for _, option := range options {
 		option(o)
 	}

@@ -166,17 +166,16 @@ func (m *Mirror) follow(c *Client, prefix string, opened chan<- error) {
 		isSnapshot = true
 		isOpen     = m.inBackground
 		failures   int
-		// The refusals that this outage has logged.
-		refusals = map[Code]bool{}
+		outage     failureFilter
 	)
 	fail := func(failure *Error) {
 		m.mu.Lock()
 		isFirstFailure := m.err == nil
 		m.err = failure
 		m.mu.Unlock()
-		isNewRefusal := failure.needsCorrection() && !refusals[failure.Code]
-		refusals[failure.Code] = true
-		if isOpen && (isFirstFailure || isNewRefusal) {
+		// checkLag has logged an outage that began with a lag, and the watch logs a limit.
+		isNews := outage.admit(failure) && (isFirstFailure || failure.needsCorrection())
+		if isOpen && isNews && failure.Code != ErrOverloaded {
 			m.logError(failure)
 		}
 	}
@@ -187,13 +186,12 @@ func (m *Mirror) follow(c *Client, prefix string, opened chan<- error) {
 			fail(asError(batch.Outage))
 		} else if batch.Synced {
 			changes := m.apply(pending, isSnapshot, freshUntil)
-			pending, isSnapshot, failures = map[string]Entry{}, false, 0
-			clear(refusals)
+			pending, isSnapshot, failures, outage = map[string]Entry{}, false, 0, nil
 			if !isOpen {
 				isOpen = true
 				opened <- nil
 			} else if len(changes) > 0 && m.onChange != nil && m.ctx.Err() == nil {
-				m.onChange(changes)
+				notifyApart(c.logger, "OnChange", func() { m.onChange(changes) })
 			}
 		}
 		return nil

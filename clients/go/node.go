@@ -45,6 +45,7 @@ type node struct {
 	transport http.RoundTripper
 	token     string
 	tokenFunc func(context.Context) (string, error)
+	blocks    *blockDetector
 	// The attachment of this process to the node, or nil.
 	attachment atomic.Pointer[pb.AttachResponse]
 }
@@ -58,14 +59,14 @@ func newTransport(config *tls.Config) *http.Transport {
 		TLSHandshakeTimeout: dialTimeout,
 		ForceAttemptHTTP2:   true,
 		HTTP2:               &http.HTTP2Config{SendPingTimeout: 5 * time.Second, PingTimeout: 5 * time.Second},
-		MaxIdleConnsPerHost: maxKeyCalls,
+		MaxIdleConnsPerHost: 2 * maxKeyCalls,
 		IdleConnTimeout:     idleConnectionTimeout,
 		DisableCompression:  true,
 		WriteBufferSize:     writeBufferSize,
 	}
 }
 
-func newNode(address string, config Config) (*node, error) {
+func newNode(address string, config Config, blocks *blockDetector) (*node, error) {
 	if strings.Contains(address, "@") {
 		return nil, usageError("an address has a user or password: give the token as Config.Token")
 	}
@@ -78,6 +79,7 @@ func newNode(address string, config Config) (*node, error) {
 		return nil, usageError("Config.TLS has no effect on %s: use https", address)
 	}
 	n := &node{url: strings.TrimRight(address, "/"), transport: config.Transport, token: config.Token, tokenFunc: config.TokenFunc}
+	n.blocks = blocks
 	n.api = pb.NewHedgerowServiceClient(n, n.url,
 		connect.WithAcceptCompression("gzip", nil, nil), connect.WithReadMaxBytes(maxResponse))
 	return n, nil
@@ -105,7 +107,7 @@ func (n *node) tokenFor(ctx context.Context) (string, error) {
 		return token, nil
 	}
 	token, err := n.tokenFunc(ctx)
-	if err != nil {
+	if err = usableError(err); err != nil {
 		return "", newError(ErrUnauthenticated, err, "Config.TokenFunc failed: %v", err)
 	}
 	return token, checkToken(token)
@@ -165,28 +167,52 @@ func (n *node) openWatch(request *http.Request) (*http.Response, error) {
 		timeout = attachment.Lease.AsDuration()
 	}
 	ctx, cancel := context.WithCancelCause(request.Context())
-	silence := time.AfterFunc(timeout, func() {
-		cancel(newError(ErrUnavailable, nil, "%s has been silent for %v: check that the node runs", n.url, timeout))
+	silence := &silenceTimer{timeout: timeout}
+	silence.timer = time.AfterFunc(never, func() {
+		failure := newError(ErrUnavailable, nil, "%s has been silent for %v: check that the node runs", n.url, timeout)
+		cancel(n.unlessBlocked(failure, *silence.dueAt.Load()))
 	})
-	defer silence.Stop()
+	silence.start()
+	defer silence.timer.Stop()
 	response, err := n.transport.RoundTrip(request.WithContext(ctx))
 	if err != nil {
 		return nil, err
 	}
-	response.Body = watchBody{response.Body, silence, timeout}
+	response.Body = watchBody{response.Body, silence}
 	return response, nil
+}
+
+// silenceTimer ends a stream without bytes.
+type silenceTimer struct {
+	timer   *time.Timer
+	timeout time.Duration
+	dueAt   atomic.Pointer[time.Time]
+}
+
+func (s *silenceTimer) start() {
+	dueAt := time.Now().Add(s.timeout)
+	s.dueAt.Store(&dueAt)
+	s.timer.Reset(s.timeout)
+}
+
+// unlessBlocked returns failure, which blames the node for a missed deadline. If this process was blocked, it first
+// replaces the message.
+func (n *node) unlessBlocked(failure *Error, deadline time.Time) *Error {
+	if blocked := n.blocks.causeOfMissed(deadline); blocked > 0 {
+		failure.Message, failure.isBlock = "no response of "+n.url+" was read in time, since "+blockedText(blocked), true
+	}
+	return failure
 }
 
 // watchBody runs its timer only during a read, so a slow consumer does not break the watch.
 type watchBody struct {
 	io.ReadCloser
-	silence *time.Timer
-	timeout time.Duration
+	silence *silenceTimer
 }
 
 func (b watchBody) Read(p []byte) (int, error) {
-	b.silence.Reset(b.timeout)
-	defer b.silence.Stop()
+	b.silence.start()
+	defer b.silence.timer.Stop()
 	return b.ReadCloser.Read(p)
 }
 
@@ -210,7 +236,11 @@ func (n *node) failure(ctx context.Context, err error) *Error {
 	var own *Error
 	isHedgerowError := errors.As(err, &own)
 	if hasEnded(ctx) && (!isHedgerowError || own.Code == ErrOutcomeUnknown) {
-		return newError(ErrTimeout, context.DeadlineExceeded, "%s did not respond in time: check that the node runs", n.url)
+		failure := newError(ErrTimeout, context.DeadlineExceeded, "%s did not respond in time: check that the node runs", n.url)
+		if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
+			return n.unlessBlocked(failure, deadline)
+		}
+		return failure
 	}
 	if isHedgerowError {
 		return own

@@ -40,6 +40,10 @@ var addresses []string
 var needsNodes = true
 
 func TestMain(m *testing.M) {
+	if os.Getenv(blockedProgramVariable) != "" {
+		runBlockedProgram()
+		return
+	}
 	if !needsNodes {
 		m.Run()
 		return

@@ -5,6 +5,26 @@ import (
 	"sync"
 )
 
+// failureFilter has the kinds of one outage's failures. The zero value is empty.
+type failureFilter map[string]bool
+
+// admit reports whether a failure is the first of its kind, and so worth a log line. The kinds are each refusal, a limit,
+// a block of this process, and all other transient failures together.
+func (f *failureFilter) admit(failure *Error) bool {
+	kind := string(failure.Code)
+	if failure.isBlock {
+		kind = "block"
+	} else if failure.isTransient() && failure.Code != ErrOverloaded {
+		kind = "transient"
+	}
+	if *f == nil {
+		*f = failureFilter{}
+	}
+	isNew := !(*f)[kind]
+	(*f)[kind] = true
+	return isNew
+}
+
 // outageSource is a set of the kinds of requests that an attached process makes by itself.
 type outageSource uint8
 
@@ -15,33 +35,37 @@ const (
 	finishing
 )
 
-// outageLog logs each outage of the node once, and each kind of refusal once in an outage. An outage lasts while any
-// source fails.
+// outageLog logs each outage of the node once, and each kind of refusal or limit once in an outage. An outage lasts
+// while any source fails.
 type outageLog struct {
 	logger *slog.Logger
 
-	mu       sync.Mutex
-	failing  outageSource
-	last     *Error
-	refusals map[Code]bool
+	mu      sync.Mutex
+	failing outageSource
+	last    *Error
+	filter  failureFilter
 }
 
 func (l *outageLog) fail(source outageSource, failure *Error) {
 	l.mu.Lock()
-	isNewOutage := l.failing == 0
-	if isNewOutage {
-		l.refusals = map[Code]bool{}
+	if l.failing == 0 {
+		l.filter = nil
 	}
-	isNewRefusal := !failure.isTransient() && !l.refusals[failure.Code]
-	l.failing, l.last, l.refusals[failure.Code] = l.failing|source, failure, true
+	isNews := l.filter.admit(failure)
+	l.failing, l.last = l.failing|source, failure
 	l.mu.Unlock()
 
 	switch {
-	case isNewRefusal && failure.Code == ErrClaimLost:
+	case !isNews:
+	case failure.Code == ErrClaimLost:
 		l.logger.Warn("the attachment has ended: attaching again", "error", failure)
-	case isNewRefusal:
+	case failure.Code == ErrOverloaded:
+		l.logger.Warn("this process is refused at a limit: trying again", "error", failure)
+	case failure.isBlock:
+		l.logger.Warn("a request has ended while this process was blocked: trying again", "error", failure)
+	case !failure.isTransient():
 		l.logger.Error("the node refuses this process: trying again", "error", failure)
-	case isNewOutage:
+	default:
 		l.logger.Warn("the node does not respond to this process: trying again", "error", failure)
 	}
 }

@@ -84,7 +84,9 @@ func (n *AttachedNode) ObserveOwned(ctx context.Context, observer func(OwnedChan
 	if failure := n.refusalOf(&n.owns, "ObserveOwned"); failure != nil {
 		return failure
 	}
-	n.grants.observe(ctx, observer)
+	n.grants.observe(ctx, func(change OwnedChange) {
+		notifyApart(n.logger, "an observer of keys", func() { observer(change) })
+	})
 	context.AfterFunc(ctx, n.assume(&n.owns))
 	return nil
 }

@@ -48,7 +48,7 @@ func entriesOf(wire []*pb.Entry) []Entry {
 
 // Get returns the newest version of a key. found is false if the key is absent or deleted.
 func (c *Client) Get(ctx context.Context, key string) (entry Entry, found bool, err error) {
-	response, err := call(ctx, c, policy{what: "Get", limited: true}, api.Get, &pb.GetRequest{Key: key})
+	response, err := call(ctx, c, policy{what: "Get", limit: c.readCalls}, api.Get, &pb.GetRequest{Key: key})
 	if err != nil || len(response.Entries) == 0 {
 		return Entry{}, false, err
 	}
@@ -59,7 +59,7 @@ func (c *Client) Get(ctx context.Context, key string) (entry Entry, found bool, 
 func (c *Client) History(ctx context.Context, key string) iter.Seq2[Entry, error] {
 	return paged(func(token string) ([]Entry, string, error) {
 		request := &pb.GetRequest{Key: key, Limit: -1, PageToken: &token}
-		page, err := call(ctx, c, policy{what: "History", limited: true}, api.Get, request)
+		page, err := call(ctx, c, policy{what: "History", limit: c.readCalls}, api.Get, request)
 		if err == nil {
 			err = checkContinuesPages(token, page)
 		}
@@ -70,7 +70,7 @@ func (c *Client) History(ctx context.Context, key string) iter.Seq2[Entry, error
 // List yields the keys with a prefix and their values, all as of one moment. An error is the last item.
 func (c *Client) List(ctx context.Context, prefix string) iter.Seq2[Entry, error] {
 	return paged(func(token string) ([]Entry, string, error) {
-		page, err := call(ctx, c, policy{what: "List", limited: true}, api.List, &pb.ListRequest{Prefix: prefix, PageToken: token})
+		page, err := call(ctx, c, policy{what: "List", limit: c.readCalls}, api.List, &pb.ListRequest{Prefix: prefix, PageToken: token})
 		return entriesOf(page.GetEntries()), page.GetNextPageToken(), err
 	})
 }
@@ -78,7 +78,7 @@ func (c *Client) List(ctx context.Context, prefix string) iter.Seq2[Entry, error
 // Keys yields the keys with a prefix. It may miss a key that is written meanwhile. An error is the last item.
 func (c *Client) Keys(ctx context.Context, prefix string) iter.Seq2[string, error] {
 	return paged(func(token string) (keys []string, next string, err error) {
-		page, err := call(ctx, c, policy{what: "Keys", limited: true}, api.Keys, &pb.KeysRequest{Prefix: prefix, PageToken: token})
+		page, err := call(ctx, c, policy{what: "Keys", limit: c.readCalls}, api.Keys, &pb.KeysRequest{Prefix: prefix, PageToken: token})
 		for _, each := range page.GetKeys() {
 			keys = append(keys, each.Key)
 		}

@@ -17,6 +17,8 @@ type role struct {
 	warning sync.Once
 	// Returns nil if a node with these settings can grant the role. what names the role's user.
 	unsupportedError func(what string, settings *pb.AttachResponse) *Error
+	// Counts the failures of the role's tasks.
+	taskFailures *atomic.Uint64
 }
 
 // refusalOf returns the error of a new user of a role that the node cannot grant, or nil. In the background the result would
@@ -76,20 +78,21 @@ func (n *AttachedNode) whileGranted(
 			await(ctx, nextGain)
 			continue
 		}
-		runUnder(ctx, g, logger, task)
+		runUnder(ctx, g, &heldTask{task: task, logger: logger, total: r.taskFailures})
 		await(ctx, g.ctx.Done())
 	}
 }
 
 // runUnder repeats task until it returns nil, or ctx or the grant ends. Then it leaves the grant.
-func runUnder(ctx context.Context, g *attachedGrant, logger *slog.Logger, task func(context.Context, Held) error) {
+func runUnder(ctx context.Context, g *attachedGrant, task *heldTask) {
 	defer g.leave()
+	defer g.addTask(task)()
 	ctx, cancel := context.WithCancelCause(ctx)
 	// The context outlasts a task that has returned nil, for the goroutines that it has started.
 	stopFollowing := context.AfterFunc(g.ctx, func() { cancel(context.Cause(g.ctx)) })
 	context.AfterFunc(ctx, func() { stopFollowing() })
 	ctx = claimContext{ctx, cancel, g}
 	if await(ctx, g.usable) {
-		repeatTask(ctx, logger, task, g.held)
+		task.repeat(ctx, g.held)
 	}
 }

@@ -103,9 +103,7 @@ type ruleSession struct {
 	cancels map[int]context.CancelFunc
 	// Has an item while there are events.
 	hasEvents chan struct{}
-	// The Held of each ruleFence that the program has got. Only a write with that value can end the claim.
-	fences sync.Map
-	mirror atomic.Pointer[hedgerow.Mirror]
+	mirror    atomic.Pointer[hedgerow.Mirror]
 
 	mu        sync.Mutex
 	client    *hedgerow.Client
@@ -198,7 +196,6 @@ func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
 	version := func(result hedgerow.Result, err error) (any, error) { return result.Version, err }
 	text := func(reply []byte, err error) (any, error) { return string(reply), err }
 	lock := func(held hedgerow.Held, err error) (any, error) {
-		s.fences.Store(ruleFence{held.Name, held.Token}, held)
 		return held.Token, s.hold(c.Name, held, err)
 	}
 	permit := func(held hedgerow.Permit, err error) (any, error) { return held.Owner, s.hold(c.Name, held, err) }
@@ -282,8 +279,7 @@ func (s *ruleSession) writeOptions(c ruleCall) (options []hedgerow.WriteOption) 
 		options = append(options, hedgerow.ID(c.ID))
 	}
 	if c.Fence != nil {
-		held, _ := s.fences.LoadOrStore(*c.Fence, hedgerow.Held{Name: c.Fence.Name, Token: c.Fence.Token})
-		options = append(options, hedgerow.Fence(held.(hedgerow.Held)))
+		options = append(options, hedgerow.Fence(hedgerow.Held{Name: c.Fence.Name, Token: c.Fence.Token}))
 	}
 	if c.NoAppend {
 		options = append(options, hedgerow.NoAppend())
@@ -327,7 +323,6 @@ func (s *ruleSession) hold(name string, claim interface {
 
 func (s *ruleSession) task(role string, linger milliseconds) func(context.Context, hedgerow.Held) error {
 	return func(ctx context.Context, held hedgerow.Held) error {
-		s.fences.Store(ruleFence{held.Name, held.Token}, held)
 		s.notice(role + " under " + held.Token)
 		<-ctx.Done()
 		s.notice("no longer " + role)

@@ -123,7 +123,7 @@ func (s *schedule) check() error {
 // run requests one attempt after another.
 func (s *schedule) run(ctx context.Context) error {
 	var previous *pb.AcquireRunResponse
-	isFailing := false
+	var outage failureFilter
 	for !hasEnded(ctx) {
 		sentAt := time.Now()
 		response, err := s.requestAttempt(ctx, previous)
@@ -132,7 +132,7 @@ func (s *schedule) run(ctx context.Context) error {
 			if overruled := response.OverruledBy; overruled != "" && overruled != previous.GetOverruledBy() {
 				s.logger.Warn("a process that started later has declared other times: following it", "declared", overruled)
 			}
-			previous, isFailing = response, false
+			previous, outage = response, nil
 			if response.Run != nil {
 				s.attempt(ctx, response, sentAt)
 			}
@@ -140,10 +140,9 @@ func (s *schedule) run(ctx context.Context) error {
 		case previous == nil && asError(err).needsCorrection():
 			return err
 		default:
-			if !isFailing {
+			if outage.admit(asError(err)) {
 				s.logger.Warn("a schedule cannot run: trying again", "error", err)
 			}
-			isFailing = true
 			sleep(ctx, scheduleRetryDelay)
 		}
 	}
@@ -177,7 +176,7 @@ func (s *schedule) attempt(ctx context.Context, granted *pb.AcquireRunResponse, 
 	run := Run{Time: granted.Run.Time.AsTime(), Attempt: int(granted.Run.Attempt)}
 	logger := s.logger.With("due", run.Time, "attempt", run.Attempt)
 	claim, err := c.confirm(ctx, "the attempt of "+s.what, grant{
-		id: token, lease: granted.Lease.AsDuration(), sentAt: sentAt,
+		id: token, lock: granted.Lock, lease: granted.Lease.AsDuration(), sentAt: sentAt,
 		renew: func(ctx context.Context) (time.Duration, error) {
 			response, err := call(ctx, c, holding, api.RenewRun, &pb.RenewRunRequest{Name: s.name, Token: token})
 			return response.GetLease().AsDuration(), err
@@ -223,7 +222,9 @@ func (s *schedule) callJob(ctx context.Context, run Run) (outcome string, err er
 	}
 
 	returned := make(chan error, 1)
-	go func() { returned <- s.job(jobCtx, run) }()
+	go callWatched(s.logger, "a scheduled job",
+		func() { returned <- usableError(s.job(jobCtx, run)) },
+		func() { returned <- errGoexit })
 	select {
 	case err = <-returned:
 	case <-jobCtx.Done():

@@ -2,13 +2,14 @@ package hedgerow
 
 import (
 	"context"
+	"log/slog"
 	"testing"
 	"time"
 )
 
 func TestLeaseThatEndsDuringSuspendWakesBlockedWork(t *testing.T) {
 	t.Parallel()
-	held, err := (&Client{}).confirm(t.Context(), "lock", grant{
+	held, err := (&Client{logger: slog.New(slog.DiscardHandler)}).confirm(t.Context(), "lock", grant{
 		lease: time.Hour, sentAt: time.Now(), release: func(context.Context) error { return nil },
 	})
 	if err != nil {

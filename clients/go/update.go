@@ -115,7 +115,7 @@ func (u update) attempt(ctx context.Context) (updated Updated, conflict *Error, 
 		return Updated{}, nil, err
 	}
 	value, err := u.change(context.WithValue(ctx, changing{u.client, u.key}, true), entry.Value, found)
-	if errors.Is(err, ErrNoChange) {
+	if err = usableError(err); errors.Is(err, ErrNoChange) {
 		return Updated{Value: entry.Value, Version: entry.Version}, nil, nil
 	}
 	if err != nil {

@@ -194,6 +194,7 @@ func follow[Response any](ctx context.Context, c *Client, w watch[Response]) err
 	ctx, stop := untilStopped(ctx, c.closed)
 	defer stop()
 	giveUpAt := time.Now().Add(c.timeout)
+	isLimitLogged := false
 	for failures, refusals := 0, 0; ; failures++ {
 		node := c.current.Load()
 		hasResponded, err := w.read(ctx, node)
@@ -205,7 +206,11 @@ func follow[Response any](ctx context.Context, c *Client, w watch[Response]) err
 		}
 		failure := asError(err)
 		if hasResponded {
-			w.isEstablished, failures, refusals = true, 0, 0
+			w.isEstablished, failures, refusals, isLimitLogged = true, 0, 0, false
+		}
+		if failure.Code == ErrOverloaded && !isLimitLogged {
+			isLimitLogged = true
+			c.logger.Warn("a watch is refused at a limit: trying again", "error", failure)
 		}
 		if failure.Code == ErrUnauthenticated && refusals < maxUnauthenticatedReopens && sleep(ctx, initialBackoff) {
 			refusals++

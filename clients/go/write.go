@@ -153,7 +153,7 @@ func sendWrite[Request any, Response versioned](
 		return response, closedError()
 	}
 	defer c.calls.leave()
-	p := policy{what: w.what, atMostOnce: w.id == "", writes: true, conditions: w.conditions(request), limited: true}
+	p := policy{what: w.what, atMostOnce: w.id == "", writes: true, conditions: w.conditions(request), limit: c.writeCalls}
 	p.allowedInClose, p.deadline = true, time.Now().Add(c.timeout)
 	for range maxExpiredWrites {
 		var validUntil *timestamppb.Timestamp
@@ -169,7 +169,7 @@ func sendWrite[Request any, Response versioned](
 	}
 	c.logTime.update(response.GetTimestamp())
 	if errors.Is(err, ErrFenced) && w.held != nil {
-		w.held.lose("another caller has taken it")
+		c.loseFenced(*w.held)
 	}
 	return response, err
 }

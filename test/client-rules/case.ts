@@ -116,6 +116,20 @@ interface WriteOptions extends Fenced {
   readonly id?: string;
 }
 
+/**
+ * A call that adds a task, and returns at once. Each attempt notices "ROLE under TOKEN", where ROLE is "leading",
+ * "owning" or "holding". It then waits for its signal, and notices "no longer ROLE".
+ */
+interface TaskOptions {
+  /** Milliseconds between the signal and the task's return. Default 0. */
+  readonly lingerMs?: number;
+  /**
+   * Number of first attempts that throw right after their first notice, under any claims. When the signal of such an
+   * attempt aborts, the program notices "failed attempt: CODE", with the code of the signal's reason. Default 0.
+   */
+  readonly failures?: number;
+}
+
 /** The public calls that each runner makes. A write returns its version. */
 export type Call = { readonly timeoutMs?: number } &
   /** Returns the value, or null. */
@@ -124,9 +138,11 @@ export type Call = { readonly timeoutMs?: number } &
     /** Returns the number of versions. */
     | { readonly call: "history"; readonly key: string }
     /** Mirrors the prefix `key`. */
-    | { readonly call: "mirror"; readonly key: string }
+    | { readonly call: "mirror"; readonly key: string; readonly background?: true }
     /** Returns the mirror's keys, sorted and separated by spaces. */
     | { readonly call: "mirroredKeys" }
+    /** Returns true if the mirror is synced, and false if it is not and has an error. */
+    | { readonly call: "mirrorIsSynced" }
     /** Returns the number of deleted keys. */
     | (Fenced & { readonly call: "deletePrefix" | "purgePrefix"; readonly key: string })
     | (WriteOptions & {
@@ -156,13 +172,11 @@ export type Call = { readonly timeoutMs?: number } &
     | { readonly call: "permit" | "tryPermit"; readonly name: string }
     | { readonly call: "release"; readonly name: string }
     /** Later calls go to the attached client. */
-    | { readonly call: "attach" | "isLeader" | "close" }
+    | { readonly call: "attach"; readonly background?: true }
+    | { readonly call: "isLeader" | "close" }
     /** Returns the token, or null. */
     | { readonly call: "owned"; readonly key: string }
-    /**
-     * Adds a task, and returns at once. The program notices "leading under TOKEN" and "no longer leading", or the same
-     * with "owning". The task returns `lingerMs` after its signal.
-     */
-    | { readonly call: "whileLeader"; readonly lingerMs?: number }
-    | { readonly call: "whileOwner"; readonly key: string; readonly lingerMs?: number }
+    | (TaskOptions & { readonly call: "whileLeader" })
+    | (TaskOptions & { readonly call: "whileOwner"; readonly key: string })
+    | (TaskOptions & { readonly call: "whileLocked"; readonly name: string })
   );

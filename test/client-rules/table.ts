@@ -7,6 +7,7 @@ import { LOCKS_AND_PERMITS } from "./cases/locks-and-permits.ts";
 import { MIRRORS } from "./cases/mirrors.ts";
 import { RETRIES } from "./cases/retries.ts";
 import { SHARED_REQUESTS } from "./cases/shared-requests.ts";
+import { TASKS } from "./cases/tasks.ts";
 import { UNKNOWN_OUTCOMES } from "./cases/unknown-outcomes.ts";
 import { UPDATES } from "./cases/updates.ts";
 import { play } from "./referee.ts";
@@ -21,6 +22,7 @@ const TABLE: Readonly<Record<string, readonly Case[]>> = {
   "shared requests": SHARED_REQUESTS,
   "locks and permits": LOCKS_AND_PERMITS,
   "grants of an attached process": ATTACHED_GRANTS,
+  tasks: TASKS,
 };
 
 const CONTROLS: readonly (Case & { readonly problem: string })[] = [

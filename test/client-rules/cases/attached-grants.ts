@@ -1,38 +1,7 @@
 // Rules 1 and 3 to 9 of "Attaching" in src/client/DESIGN.md. The cluster has one shard, and renewals are due every 4 s.
-import type { Case, Fields, Step, Success } from "../case.ts";
+import type { Case, Fields, Step } from "../case.ts";
+import { ATTACHMENT, listing, NODE, RENEWAL } from "./attached-node.ts";
 import { DONE } from "./responses.ts";
-
-const ATTACHMENT: Fields = {
-  attachment: "first",
-  node: "10.0.0.1:8080",
-  name: "node",
-  lease: "600s",
-  leaderLock: "leader",
-  shards: 1,
-  shardLockPrefix: "shard/",
-  maxMessageBytes: 65_536,
-};
-
-/** A renewal's response that lists these tokens. By default their leases last for 10 s. */
-function listing(tokens: { leader?: string; shard?: string }, leases: Fields = {}): Success {
-  const held = {
-    leaderToken: tokens.leader ?? "",
-    shardTokens: tokens.shard ? { 0: tokens.shard } : {},
-  };
-  return { message: { held, leaderLease: "10s", shardsLease: "10s", renewAfter: "4s", ...leases } };
-}
-
-const NODE: Step[] = [
-  { whenever: "Attach", respond: { message: ATTACHMENT } },
-  { whenever: "RenewAttachment", respond: listing({}) },
-  {
-    whenever: "WatchAttachment",
-    respond: {
-      message: { members: [{ address: "10.0.0.1:8080", state: "participant" }] },
-      next: "nothing",
-    },
-  },
-];
 
 /** An attached process with a task for each role, and no grant. No further renewal gets a response by itself. */
 function attached(lingerMs = 0): Step[] {
@@ -45,8 +14,6 @@ function attached(lingerMs = 0): Step[] {
     { whenever: "RenewAttachment", respond: "nothing" },
   ];
 }
-
-const RENEWAL = { request: "RenewAttachment" } as const;
 
 /** The two kinds of grant. `inUse` has the fields of a renewal that lists this token, or none. */
 const ROLES = [
@@ -315,6 +282,55 @@ export const ATTACHED_GRANTS: readonly Case[] = [
       { call: "attach" },
       { request: "Attach", respond: { error: "forbidden" } },
       { fails: "forbidden", afterMs: 0 },
+    ],
+  },
+  {
+    name: "attach in the background returns at once, takes tasks, and holds nothing until any outage is over",
+    steps: [
+      { whenever: "Attach", respond: "connection refused" },
+      [
+        { call: "attach", background: true },
+        { returns: null, afterMs: 0 },
+      ],
+      { call: "whileLeader", returns: null },
+      { call: "whileOwner", key: "k", returns: null },
+      { call: "isLeader", returns: false },
+      { call: "owned", key: "k", returns: null },
+      { passMs: 70_000 },
+      NODE,
+      { whenever: "RenewAttachment", respond: listing({ leader: "7", shard: "3" }) },
+      {
+        ...RENEWAL,
+        with: { sequence: "1", roles: { leads: true, owns: true } },
+        respond: listing({ leader: "7", shard: "3" }),
+      },
+      { notices: "leading under 7" },
+      { notices: "owning under 3" },
+    ],
+  },
+  {
+    name: "in the background, a refused attach is repeated slowly",
+    steps: [
+      { whenever: "Attach", respond: { error: "forbidden" } },
+      { call: "attach", background: true, returns: null },
+      { call: "whileLeader", returns: null },
+      { passMs: 5_000 },
+      { request: "Attach", respond: { error: "not_supported" } },
+      { request: "Attach", afterMs: { min: 500, max: 30_000 }, respond: { error: "forbidden" } },
+      NODE,
+      { whenever: "RenewAttachment", respond: listing({ leader: "7" }) },
+      { notices: "leading under 7" },
+    ],
+  },
+  {
+    name: "a process that has never attached closes at once, and sends no more requests",
+    steps: [
+      { whenever: "Attach", respond: "connection refused" },
+      { call: "attach", background: true, returns: null },
+      { passMs: 1_000 },
+      [{ call: "close" }, { returns: null, afterMs: { min: 0, max: 100 } }],
+      { whenever: "Attach", respond: { message: ATTACHMENT } }, // a renewal would fail the case
+      { passMs: 5_000 },
     ],
   },
   {

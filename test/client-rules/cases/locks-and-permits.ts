@@ -221,6 +221,15 @@ function counting({
     { whenever: acquire, with: renewal, respond: "nothing" },
     { whenever: release, with: held, respond: DONE },
   ];
+  /** The claim is granted after a wait of 1.1 s, and the node has not responded to its first renewal. */
+  const unconfirmed = (limit: { timeoutMs?: number } = {}): Step[] => [
+    { call: kind, name, ...limit },
+    { request: acquire, with: wanted, as: "wait", respond: "nothing" },
+    { whenever: acquire, with: renewal, respond: "nothing" },
+    { passMs: 1_100 },
+    { respondTo: "wait", respond: granted },
+    { request: acquire, with: renewal, afterMs: 0, as: "confirmation", respond: "nothing" },
+  ];
   return [
     {
       name: `the lease of a ${kind} counts from its request, not from the response`,
@@ -282,17 +291,41 @@ function counting({
     {
       name: `a ${kind} that is granted after a long wait counts only once a renewal succeeds`,
       steps: [
-        { call: kind, name },
-        { request: acquire, with: wanted, as: "wait", respond: "nothing" },
-        { whenever: acquire, with: renewal, respond: "nothing" },
         { whenever: release, with: held, respond: DONE },
-        { passMs: 1_100 },
-        { respondTo: "wait", respond: granted },
-        { request: acquire, with: renewal, afterMs: 0, as: "confirmation", respond: "nothing" },
+        unconfirmed(),
         { passMs: 400 },
         { respondTo: "confirmation", respond: granted },
         { returns, afterMs: 0 },
         { notices: LOST, afterMs: 7_600 },
+      ],
+    },
+    {
+      name: `the renewal that confirms a ${kind} may take almost a quarter of the lease`,
+      steps: [
+        { whenever: release, with: held, respond: DONE },
+        unconfirmed(),
+        { passMs: 1_900 },
+        { respondTo: "confirmation", respond: granted },
+        { returns, afterMs: 0 },
+        { notices: LOST, afterMs: 6_100 },
+      ],
+    },
+    {
+      name: `if the node falls silent before it confirms a ${kind}, the wait ends 250 ms after its timeout, and the release follows`,
+      steps: [
+        unconfirmed({ timeoutMs: 2_000 }),
+        { fails: "timeout", afterMs: { min: 900, max: 1_150 } },
+        { request: release, with: held, respond: DONE },
+      ],
+    },
+    {
+      name: `if the node falls silent before it confirms a ${kind}, a canceled wait ends at once, and the release follows`,
+      steps: [
+        unconfirmed(),
+        { passMs: 600 },
+        { cancel: name },
+        { fails: "canceled", afterMs: { min: 0, max: 250 } },
+        { request: release, with: held, respond: DONE },
       ],
     },
     {

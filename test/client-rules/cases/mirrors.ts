@@ -27,7 +27,53 @@ const OPENED: readonly Step[] = [
 
 const mirrorHas = (keys: string): Step => ({ call: "mirroredKeys", returns: keys });
 
+const isSynced = (synced: boolean): Step => ({ call: "mirrorIsSynced", returns: synced });
+
+/** The causes for which a node does not serve a stream. */
+const UNSERVED: readonly (readonly [cause: string, respond: Response])[] = [
+  ["an outage", "connection refused"],
+  ["a refusal", { error: "forbidden" }],
+  ["a limit of streams", { error: "overloaded" }],
+];
+
 export const MIRRORS: readonly Case[] = [
+  ...UNSERVED.map(([cause, respond]): Case => ({
+    name: `a mirror in the background returns at once, and is empty and not synced until ${cause} is over`,
+    steps: [
+      { whenever: "WatchPrefix", respond },
+      [
+        { call: "mirror", key: "k/", background: true },
+        { returns: null, afterMs: 0 },
+      ],
+      isSynced(false),
+      { passMs: 40_000 },
+      [mirrorHas(""), isSynced(false)],
+      streamAfter(null, batch(["k/a"], "c1", "nothing")),
+      [mirrorHas("k/a"), isSynced(true)],
+    ],
+  })),
+  {
+    name: "a mirror in the background is not synced while its first stream has no response",
+    steps: [
+      { call: "mirror", key: "k/", background: true, returns: null },
+      streamAfter(null, "nothing"),
+      [mirrorHas(""), isSynced(false)],
+    ],
+  },
+  {
+    name: "a mirror that a node refuses with overloaded goes on trying, before and after its first copy",
+    steps: [
+      { whenever: "WatchPrefix", respond: { error: "overloaded" } },
+      { call: "mirror", key: "k/", timeoutMs: 60_000 },
+      { passMs: 25_000 },
+      streamAfter(null, batch(["k/a"], "c1", "connection breaks")),
+      { returns: null },
+      { passMs: 25_000 },
+      isSynced(false),
+      streamAfter("c1", batch(["k/b"], "c2", "nothing")),
+      [mirrorHas("k/a k/b"), isSynced(true)],
+    ],
+  },
   {
     name: "after a broken connection, a mirror continues at its cursor and keeps its entries",
     steps: [OPENED, streamAfter("c1", batch(["k/c"], "c2", "nothing")), mirrorHas("k/a k/b k/c")],

@@ -152,7 +152,12 @@ export const GATE = {
 export const LONG_RUN: Readonly<Record<string, Part>> = {
   simulations: {
     files: [
-      ...inFolder("simulation", "slow/{cluster,attach,postgres,schedules}", "late-requests"),
+      ...inFolder(
+        "simulation",
+        "slow/{cluster,attach,postgres,schedules}",
+        "late-requests",
+        "pool",
+      ),
       ...inFolder("simulation/scenarios/slow", "spill-random", "rolling-restart", "ttl"),
       "test/unit/owners/shard-holder.test.ts",
     ],

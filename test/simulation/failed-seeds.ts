@@ -7,6 +7,7 @@ export const FAILED_SEEDS = {
   cluster: [],
   lateRequests: [],
   owners: [],
+  pool: [],
   postgresAsynchronous: [],
   postgresSynchronous: [],
   schedulePauses: [],

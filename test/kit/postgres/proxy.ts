@@ -22,6 +22,8 @@ interface Link {
 export class PostgresProxy implements AsyncDisposable {
   /** All that clients have sent after their startup messages, a text for each chunk. */
   readonly sent: string[] = [];
+  /** Forgets each connection whose client sends a chunk that matches. The server does not get that chunk. */
+  forgetsAt: ((sent: string) => boolean) | null = null;
   readonly #links = new Set<Link>();
   #onSent: ((sent: string) => void) | null = null;
 
@@ -66,6 +68,11 @@ export class PostgresProxy implements AsyncDisposable {
   resetClients(): void {
     this.forget();
     for (const { client } of this.#links) if (!client.destroyed) client.resetAndDestroy();
+  }
+
+  /** Stops reading the responses on the open connections, like a pooler whose clients accept no data. */
+  stopReading(): void {
+    for (const { server } of this.#links) server.pause();
   }
 
   /** Forgets the open connections when a client next sends this text, which the server then does not get. */
@@ -127,6 +134,7 @@ export class PostgresProxy implements AsyncDisposable {
       const sent = chunk.toString("latin1");
       this.sent.push(sent);
       if (link.state === "open") this.#onSent?.(sent);
+      if (link.state === "open" && this.forgetsAt?.(sent)) link.state = "silent";
       if (link.state === "open") server.write(chunk);
       else if (link.state === "reset") client.resetAndDestroy();
     });

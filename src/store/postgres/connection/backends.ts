@@ -54,14 +54,17 @@ export class Backends {
 
   /**
    * Ends the backends of closed connections that would otherwise linger: those that wait for a lock or for their
-   * client. Behind a pooler, the client is the pooler. A backend that waits for a replica stays, since ending it would
-   * make its commit visible.
+   * client. A backend that waits for a pooler's next statement stays, since it serves other clients. So does a backend
+   * that waits for a replica, since ending it would make its commit visible.
    */
   async end(closed: readonly Connection[]): Promise<void> {
     const pids = closed.flatMap((connection) =>
       this.#of(connection)
         .filter(
-          ({ wait_type: type }) => type === "Lock" || (type === "Client" && !connection.isPooled),
+          ({ wait_type: type, wait }) =>
+            type === "Lock" ||
+            wait === "ClientWrite" ||
+            (type === "Client" && !connection.isPooled),
         )
         .map(({ pid }) => pid),
     );

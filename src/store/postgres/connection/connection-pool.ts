@@ -146,6 +146,14 @@ export class ConnectionPool {
     return this.#idle.length + this.#checkouts.size + this.#attempts.size;
   }
 
+  /**
+   * Whether only an inspection may start. Only an inspection ends the checkout of a lost connection, so the pool would
+   * never recover if another statement lost the connection beyond the size.
+   */
+  isFull(): boolean {
+    return this.#checkouts.size >= this.size;
+  }
+
   /** Assigns idle connections to waiters, and checks or opens connections for the others. */
   #dispatch(): void {
     if (this.closed.aborted) return;
@@ -161,10 +169,7 @@ export class ConnectionPool {
       for (const waiter of queue) {
         const { request } = waiter;
         if (!this.limits.allows(request, running)) break;
-        // The log leaves one open connection to renewals, since the server may refuse another one.
-        const spare = Math.max(1, this.#idle.length + this.#checkouts.size - 1);
-        const mayTake = !isLog(request) || running.filter(isLog).length < spare;
-        const idle = mayTake ? this.#idle.at(-1) : undefined;
+        const idle = this.#mayTake(request, running) ? this.#idle.at(-1) : undefined;
         running.push(request);
         if (idle !== undefined && !this.#needsCheck(idle, request)) {
           queue.delete(waiter);
@@ -187,9 +192,20 @@ export class ConnectionPool {
     return [...this.#attempts].filter(({ startedAt }) => startedAt > since).length;
   }
 
-  #needsCheck(connection: Connection, { isWrite }: ConnectionRequest): boolean {
+  /** Whether a request may take an idle connection. */
+  #mayTake(request: ConnectionRequest, running: readonly ConnectionRequest[]): boolean {
+    if (request === INSPECTION) return true;
+    if (this.isFull()) return false;
+    // The log leaves one open connection to renewals, since the server may refuse another one.
+    const spare = Math.max(1, this.#idle.length + this.#checkouts.size - 1);
+    return !isLog(request) || running.filter(isLog).length < spare;
+  }
+
+  #needsCheck(connection: Connection, request: ConnectionRequest): boolean {
+    if (request === INSPECTION) return false; // it needs no timeline
     const now = this.#clock.now();
-    return (isWrite && now - connection.usedAt > TRUSTED_MS) || connection.isTimelineOld(now);
+    const isUntrusted = request.isWrite && now - connection.usedAt > TRUSTED_MS;
+    return isUntrusted || connection.isTimelineOld(now);
   }
 
   #mayConnect(request: ConnectionRequest): boolean {
@@ -268,7 +284,7 @@ export class ConnectionPool {
     const { connection } = checkout;
     this.#checkouts.delete(checkout);
     connection.usedAt = this.#clock.now();
-    // An inspection's connection beyond the size replaces a silent one, if there is any.
+    // A connection beyond the size stays for inspections until it can replace a silent one, if there is any.
     const isSurplus = this.#count >= this.size && !this.#checkouts.values().some(isSilent);
     if (this.closed.aborted || isSurplus) connection.close();
     else this.#idle.push(connection);
@@ -318,7 +334,7 @@ export class ConnectionPool {
     const { orphans } = this.connector;
     const now = this.#clock.now();
     const sweeper = this.#findSweeper();
-    if (sweeper === undefined || now < orphans.sweepAt) return;
+    if (sweeper === undefined || now < orphans.sweepAt || this.isFull()) return;
     const hasNewLoss = this.#checkouts.values().some((each) => isSilent(each) && !each.isLingering);
     if (this.#isInspecting || hasNewLoss) return; // the retries of lost statements come first
     const checkout = this.#start(sweeper, null, now + SWEEP_TIMEOUT_MS);
@@ -334,7 +350,7 @@ export class ConnectionPool {
     for (const checkout of overdue) checkout.isAwaited = false;
     const since = Math.max(...overdue.map(({ startedAt }) => startedAt));
     for (const connection of this.#idle.filter(({ usedAt }) => usedAt <= since)) {
-      this.#check(connection, false);
+      if (!this.isFull()) this.#check(connection, false);
     }
     if (!this.#isInspecting) void this.#inspect();
   }

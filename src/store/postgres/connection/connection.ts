@@ -1,4 +1,4 @@
-import { SQL } from "bun";
+import type { SQL } from "bun";
 import { HedgerowError } from "../../../errors.ts";
 import type { Operation } from "../../../runtime/operation.ts";
 import type { Clock, Runtime } from "../../../runtime/runtime.ts";
@@ -37,7 +37,18 @@ const INSPECT_AFTER = { minMs: 250, maxMs: 2_000, roundTrips: 4 };
 /** Milliseconds after which a timeline from the lock table's rows is read again. */
 const ROWS_TIMELINE_MS = 2_000;
 
+/** The part of Bun's client that a connection uses. */
+export interface SqlClient {
+  connect(): Promise<unknown>;
+  unsafe(text: string, values?: Value[]): PromiseLike<unknown> & { simple(): PromiseLike<unknown> };
+  close(options: { timeout: number }): Promise<void>;
+}
+
+/** Creates the client of one connection. The simulation replaces Bun's. */
+export type SqlClientFactory = (url: string, options: SQL.PostgresOrMySQLOptions) => SqlClient;
+
 export interface PostgresConnectOptions {
+  readonly createClient: SqlClientFactory;
   readonly address: PostgresAddress;
   readonly host: PostgresHost;
   readonly password: string;
@@ -61,7 +72,7 @@ export class Connection {
   usedAt = 0;
   /** Milliseconds within which a quick statement has its response. */
   inspectAfterMs = INSPECT_AFTER.maxMs;
-  readonly #client: SQL;
+  readonly #client: SqlClient;
   readonly #clock: Clock;
   readonly #reader: ServerReader;
   /** The statements as they are sent, by their texts. */
@@ -72,6 +83,7 @@ export class Connection {
   #onClose: PostgresConnectOptions["onClose"] | null = null;
 
   private constructor({
+    createClient,
     address,
     host,
     password,
@@ -86,7 +98,7 @@ export class Connection {
     this.#reader = reader;
     const query = new URLSearchParams({ ...address.tls });
     // An explicit URL, since Bun would otherwise use DATABASE_URL.
-    this.#client = new SQL(`postgres://localhost?${query}`, {
+    this.#client = createClient(`postgres://localhost?${query}`, {
       hostname: host.host,
       port: host.port,
       ...(host.tlsName !== undefined && { tls: { serverName: host.tlsName } }),

@@ -1,9 +1,10 @@
+import { SQL } from "bun";
 import { HedgerowError } from "../../../errors.ts";
 import type { Logger } from "../../../observe/logger.ts";
 import { Operation } from "../../../runtime/operation.ts";
 import type { Runtime, Timer } from "../../../runtime/runtime.ts";
 import { addressName, type PostgresAddress, type PostgresHost } from "./address.ts";
-import { Connection, type PostgresConnectOptions } from "./connection.ts";
+import { Connection, type PostgresConnectOptions, type SqlClientFactory } from "./connection.ts";
 import { isRefusedParameter, isTransient, isRefusedAnyway } from "../errors.ts";
 import { OrphanedBackends } from "./orphaned-backends.ts";
 import type { PrimaryServer, ServerReader } from "./server-reader.ts";
@@ -32,6 +33,7 @@ export class Connector {
     private readonly reader: ServerReader,
     readonly runtime: Runtime,
     readonly logger: Logger,
+    private readonly createClient: SqlClientFactory = (url, options) => new SQL(url, options),
   ) {
     this.name = addressName(address);
     this.#hosts = address.hosts;
@@ -95,12 +97,21 @@ export class Connector {
   }
 
   async #open(host: PostgresHost, closed: AbortSignal): Promise<Connection> {
-    const { address, runtime, reader } = this;
+    const { createClient, address, runtime, reader } = this;
     using operation = new Operation(runtime.clock, "connect", {}, address.connectTimeoutMs, closed);
     try {
       const password = await operation.race(askPassword(address));
       const onClose = this.orphans.onClose.bind(this.orphans);
-      const options = { address, host, password, runtime, reader, operation, onClose };
+      const options = {
+        createClient,
+        address,
+        host,
+        password,
+        runtime,
+        reader,
+        operation,
+        onClose,
+      };
       return this.#accept(host, await this.#openDirectOrPooled(options));
     } catch (error) {
       if (error !== operation.ended) throw error;

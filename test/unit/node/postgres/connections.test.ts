@@ -118,6 +118,51 @@ describeWithPostgres("connections to PostgreSQL that end while they are idle", (
   });
 });
 
+describeWithPostgres("connections to PostgreSQL that fall silent under load", () => {
+  /** Texts of the statements that start or check a connection, or that ask the server about others. */
+  const POOL_STATEMENT =
+    /pg_is_in_recovery|plan_cache_mode|END\) AS timeline\0|pg_stat_activity|pg_terminate_backend/;
+
+  test("if each new connection falls silent at its first ordinary statement, the node writes again afterwards", async () => {
+    const { server, options } = await ownTables("silenced");
+    await using nat = await PostgresProxy.listen(server);
+    const { node } = await startLeader(`${urlOf(nat, "silenced")}?pool_size=2`, options);
+    await burst(node);
+    let silenced = 0;
+    nat.forget();
+    nat.forgetsAt = (sent) => {
+      const isOrdinary = sent.includes("/* hedgerow:") && !POOL_STATEMENT.test(sent);
+      if (isOrdinary) silenced++;
+      return isOrdinary;
+    };
+    const load: Promise<unknown>[] = [];
+    await until("the node has replaced its connections several times", async () => {
+      const key = `k${load.length}`;
+      const calls = [
+        node.get(key, { limit: 2 }),
+        node.put(key, "v"),
+        node.put(key, "v", { directWrite: true }),
+        node.lock(key).tryAcquire(),
+        node.locks(),
+        node.ready(),
+      ];
+      load.push(Promise.allSettled(calls));
+      await Bun.sleep(100);
+      return silenced > 12;
+    });
+    nat.forgetsAt = null;
+    nat.resetClients();
+    const put = () =>
+      node.put("afterwards", "v").then(
+        () => true,
+        () => false,
+      );
+    await until("a put succeeds", put);
+    await node.stop();
+    await Promise.all(load);
+  });
+});
+
 test.each(["1", "11", "2.5", "", "many"])("pool_size=%s is refused", async (size) => {
   const started = startNode(`postgres://127.0.0.1:1/postgres?pool_size=${size}`);
   await expect(started).rejects.toThrow("pool_size must be a number from 2 to 10");

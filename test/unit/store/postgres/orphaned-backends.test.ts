@@ -129,6 +129,25 @@ describeWithPostgres("backends whose connections a NAT has forgotten", () => {
     expect(await isSleeping()).toBe(true);
   });
 
+  test("behind a pooler, a backend that cannot send its response to a closed connection ends", async () => {
+    const { server, nat, lane } = await poolBehindNat("orphan_sending", "drop");
+    const sender =
+      "SELECT FROM pg_stat_activity WHERE usename = 'orphan_sending' AND wait_event = 'ClientWrite'";
+    const isSending = async () => (await server.sql(sender)).length === 1;
+    const caller = new AbortController();
+    const options = { timeoutMs: 60_000, signal: caller.signal };
+    const large = "SELECT repeat('x', 100000) FROM generate_series(1, 10000)";
+    nat.stopReading();
+    const failure = failureOf(lane.read("read", options, large));
+    await until("the backend waits for the pooler", isSending);
+    caller.abort();
+    await failure;
+    nat.resetClients();
+    const backend =
+      "SELECT FROM pg_stat_activity WHERE usename = 'orphan_sending' AND query ~ 'repeat'";
+    await until("the backend ends", async () => (await server.sql(backend)).length === 0);
+  });
+
   test("behind a pooler, which may reuse them, idle backends stay", async () => {
     const { nat, connect, read } = await poolBehindNat("orphan_pooled", "drop");
     (await connect()).close();

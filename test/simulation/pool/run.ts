@@ -1,0 +1,91 @@
+// One run of a node's PostgreSQL connections, with their real code on a simulated clock, network and server.
+import { silentLogger } from "../../../src/observe/logger.ts";
+import { parseAddress } from "../../../src/store/postgres/connection/address.ts";
+import { ConnectionPool } from "../../../src/store/postgres/connection/connection-pool.ts";
+import { Connector } from "../../../src/store/postgres/connection/connector.ts";
+import { ServerReader } from "../../../src/store/postgres/connection/server-reader.ts";
+import { Machine } from "../world/machine.ts";
+import { Prng } from "../world/prng.ts";
+import { Scheduler } from "../world/scheduler.ts";
+import { PoolLoad } from "./load.ts";
+import { FAILURES, SERVER_KINDS, type ServerKind, SimulatedServer } from "./server.ts";
+
+const HEALTHY_MS = 300;
+/** Milliseconds after the faults within which each caller succeeds again. A silent connection attempt takes 5 s. */
+const RECOVERY_MS = 10_000;
+/** Milliseconds after the last call within which the pool is at rest. */
+const REST_MS = 15_000;
+const IDLE_CONNECTIONS = 2;
+
+export interface PoolScenario {
+  readonly size: number;
+  readonly kind: ServerKind;
+  /** The faults of connections that open after the first ones have fallen silent. */
+  readonly failureAt: SimulatedServer["failureAt"];
+  readonly faultMs: number;
+  /** Whether the silent connections are reset when the faults end. Otherwise they stay silent. */
+  readonly endsWithReset: boolean;
+}
+
+/** A scenario in which each request may fail in any way. */
+export function randomScenario(seed: number): PoolScenario {
+  const prng = new Prng(seed).fork();
+  const probability = prng.pick([0.02, 0.1, 0.3]);
+  return {
+    size: prng.pick([2, 3, 4, 6, 10]),
+    kind: prng.pick(SERVER_KINDS),
+    failureAt: () => (prng.chance(probability) ? prng.pick(FAILURES) : null),
+    faultMs: prng.between(0, 15_000),
+    endsWithReset: prng.chance(0.5),
+  };
+}
+
+/** Silences the connections of a pool under load, and lets new ones fail for a while. Returns the violations. */
+export function runPool(seed: number, scenario: PoolScenario): string[] {
+  const { size, kind, failureAt, faultMs, endsWithReset } = scenario;
+  const scheduler = new Scheduler();
+  const prng = new Prng(seed);
+  const server = new SimulatedServer(scheduler, prng.fork(), kind);
+  const connector = new Connector(
+    parseAddress("postgres://hedgerow@simulated/hedgerow?sslmode=disable&connect_timeout=5"),
+    new ServerReader({ lockTable: "locktable", logTable: "logtable" }, null),
+    { clock: new Machine(scheduler), random: prng.fork() },
+    silentLogger,
+    (_, options) => server.createClient(options),
+  );
+  const load = new PoolLoad(new ConnectionPool(connector, size), prng.fork());
+  const violations = new Set<string>();
+  scheduler.afterEach = () => {
+    if (server.clients.size > size + 1) violations.add(`the pool has over ${size + 1} connections`);
+  };
+
+  scheduler.runUntil(HEALTHY_MS);
+  for (const client of server.clients) client.isSilent = true;
+  server.failureAt = failureAt;
+  scheduler.runUntil(scheduler.now + faultMs);
+  server.failureAt = () => null;
+  for (const client of server.clients) if (endsWithReset && client.isSilent) client.reset();
+
+  const healedAt = scheduler.now;
+  const waiting = () => load.withoutSuccessSince(healedAt);
+  scheduler.runUntilDone(healedAt + RECOVERY_MS, () => waiting().length === 0);
+  for (const name of waiting())
+    violations.add(`no ${name} succeeds within ${RECOVERY_MS} ms after the faults`);
+
+  load.stop();
+  scheduler.runUntil(scheduler.now + REST_MS);
+  return [...violations, ...load.violations, ...server.violations, ...checkRest(server)];
+}
+
+/** Checks that an unused pool has few connections and no timer, and has left no backend behind. */
+function checkRest({ scheduler, clients, backends, kind }: SimulatedServer): string[] {
+  const { events } = scheduler;
+  scheduler.runUntil(scheduler.now + REST_MS);
+  const maySweep = kind !== "no activity" && clients.values().some(({ isPooled }) => !isPooled);
+  const hasOrphans = maySweep && backends.size > clients.size;
+  return [
+    ...(scheduler.events > events ? ["the pool is busy without calls"] : []),
+    ...(clients.size > IDLE_CONNECTIONS ? [`${clients.size} connections stay open`] : []),
+    ...(hasOrphans ? [`${backends.size} backends stay for ${clients.size} connections`] : []),
+  ];
+}

@@ -57,14 +57,15 @@ export class LiveClient {
     const used = this.#current;
     used.calls++;
     this.#unansweredSince ??= this.clock.now();
+    let channel: Channel | null = null;
     try {
-      const stub = (await used.client.initialize()) as unknown as Client;
-      await this.#connect(stub.getChannel(), operation);
+      channel = ((await used.client.initialize()) as unknown as Client).getChannel();
+      await this.#connect(channel, operation);
       const response = await call(used.client);
       if (used === this.#current) this.#answered();
       return response;
     } catch (error) {
-      if (used === this.#current && isServerResponse(error)) this.#answered();
+      if (used === this.#current && isServerResponse(error, channel)) this.#answered();
       throw error;
     } finally {
       used.calls--;
@@ -125,8 +126,12 @@ export class LiveClient {
   }
 }
 
-/** Whether the server has responded with this error. */
-function isServerResponse(error: unknown): boolean {
+/**
+ * Whether the server has responded with this error. After a failed connection attempt gRPC itself ends all calls with
+ * UNAVAILABLE until an attempt succeeds, and waits forever for a silent one.
+ */
+function isServerResponse(error: unknown, channel: Channel | null): boolean {
   const code = grpcCode(error);
+  if (code === Grpc.UNAVAILABLE) return channel?.getConnectivityState(false) === State.READY;
   return code !== null && code !== Grpc.DEADLINE_EXCEEDED && code !== Grpc.CANCELLED;
 }

@@ -129,6 +129,30 @@ describe("a connection", () => {
     expect(world.spanner.closed).toBe(true);
   });
 
+  test("that stays failed is replaced, since gRPC's next attempt may be silent", async () => {
+    const next = new FakeSpanner();
+    const world = new ConnectingWorld({ another: async () => next.client });
+    world.become(State.TRANSIENT_FAILURE);
+    world.spanner.onCall = () => ({ code: Grpc.UNAVAILABLE });
+    const failing = expectCode(world.query(), "unavailable");
+    await world.pass(1_500);
+    await failing;
+    expect(await outcome(world.query())).toBe(1);
+    expect(world.spanner.closed).toBe(true);
+  });
+
+  test("that is ready stays if Spanner itself responds with UNAVAILABLE", async () => {
+    const world = new ConnectingWorld({ another: async () => new FakeSpanner().client });
+    world.become(State.READY);
+    world.spanner.onCall = () => ({ code: Grpc.UNAVAILABLE });
+    for (let i = 0; i < 3; i++) {
+      const failing = expectCode(world.query(), "unavailable");
+      await world.pass(1_500);
+      await failing;
+    }
+    expect(world.spanner.closed).toBe(false);
+  });
+
   test("that has failed does not delay a call, which then reports the reason", async () => {
     const world = new ConnectingWorld();
     world.become(State.TRANSIENT_FAILURE);

@@ -170,6 +170,23 @@ describeWithEmulator("faults between the store and Spanner", () => {
     );
   });
 
+  test("if connections are refused and the next one is silent, reads succeed again afterwards", async () => {
+    const { proxy } = world;
+    const read = () => store.log.read("k", 0, { timeoutMs: 1_000 });
+    await proxy.refuse();
+    await expectCode(read(), "unavailable");
+    proxy.blackHole();
+    const { connections } = proxy;
+    await proxy.accept();
+    await until("the log connects again", async () => {
+      await expectCode(read(), "unavailable");
+      await expectCode(store.lock.read(ROW, { timeoutMs: 1_000 }), "unavailable");
+      return proxy.connections >= connections + 2;
+    });
+    proxy.heal();
+    await untilSuccess(read);
+  });
+
   describe("the response to a commit is lost", () => {
     test.each(["with a fence", "directly"])(
       "the outcome of a commit %s is unknown, a repetition is refused, and its rows exist once",

@@ -1,7 +1,6 @@
 import type { MessageContext } from "../api/messages.ts";
 import type { OwnedKey } from "../api/owners.ts";
 import { CallGate } from "../concurrency/call-gate.ts";
-import { CallLimiter } from "../concurrency/call-limiter.ts";
 import { HedgerowError } from "../errors.ts";
 import { DeliveryKind } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import { notLeaderError } from "../leader/call-leader.ts";
@@ -10,7 +9,6 @@ import { MAX_ERROR_CHARACTERS, SERVICE_BOUNDS } from "../messaging/service-bound
 import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { currentCallersField } from "../owners/callers.ts";
 import { onAbort } from "../runtime/abort.ts";
-import { Operation } from "../runtime/operation.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import type { AttachNode } from "./attach-node.ts";
 import type { Attachment } from "./attachment.ts";
@@ -37,7 +35,6 @@ interface Destination {
   readonly what: string;
   readonly handler: string;
   readonly role: "handlesSend" | "handlesKey";
-  readonly calls: CallLimiter;
   /** Counts the messages that a process has. A shard's claim counts those of its keys by itself. */
   readonly deliveries?: CallGate | undefined;
   /** The grant to deliver under; null if no process uses one. Throws if this node has lost the claim. */
@@ -51,7 +48,8 @@ type Handled = Exclude<DeliveryOutcome, { case: "undelivered" | "refused" }>;
 
 /**
  * The node's handlers with `--attach`: they hand each message to the process that must handle it. A handler settles
- * only at the process's result or the end of its attachment, so the key's turn lasts that long.
+ * only at the process's result or the end of its attachment, so the key's turn lasts that long. Messages to the
+ * leader and to owners have only the limits of the library's handlers, since a handler may wait for another message.
  */
 export class MessageRelay {
   readonly #toLeader: Destination;
@@ -63,14 +61,11 @@ export class MessageRelay {
   readonly #openBroadcasts = new WeakMap<Attachment, { count: number; bytes: number }>();
 
   constructor(private readonly options: MessageRelayOptions) {
-    const { node, runtime, grants } = options;
-    const limiter = () =>
-      new CallLimiter(runtime.clock, new AbortController().signal, SERVICE_BOUNDS);
+    const { node, grants } = options;
     this.#toLeader = {
       what: "send",
       handler: "onSend",
       role: "handlesSend",
-      calls: limiter(),
       deliveries: grants.leadership?.deliveries,
       grant() {
         if (node.election?.isLeader !== true) throw notLeaderError("send: this node does not lead");
@@ -82,7 +77,6 @@ export class MessageRelay {
       what: "sendToOwner",
       handler: "onKey",
       role: "handlesKey",
-      calls: limiter(),
       // The loss of the shard aborts the message's signal.
       grant: ({ fields }) => grants.shardGrant(fields.shard ?? 0),
       refusedError: () =>
@@ -151,21 +145,20 @@ export class MessageRelay {
 
   async #relay(to: Destination, message: OutgoingMessage): Promise<Uint8Array> {
     const { clock } = this.options.runtime;
-    const { deadline, signal, fields } = message;
+    const { deadline, signal } = message;
     const timeoutMs = deadline - clock.now();
     const waitsUntil = deadline - (1 - MAX_WAIT_SHARE) * timeoutMs;
-    using operation = new Operation(clock, to.what, { signal }, timeoutMs);
     const leave = this.#inProgress.enter();
     try {
       for (;;) {
         signal.throwIfAborted();
-        if (this.#reachableGrant(to, message) === null) {
+        const grant = this.#reachableGrant(to, message);
+        if (grant === null) {
           await this.#waitForChange(to, message, waitsUntil);
           continue;
         }
-        const outcome = await to.calls.run(operation, fields.data.length, () =>
-          this.#deliver(to, message),
-        );
+        const deliver = () => grant.attachment.outbox.deliver(message, grant.token);
+        const outcome = await (to.deliveries?.run(deliver) ?? deliver());
         if (outcome.case === "refused") throw to.refusedError();
         if (outcome.case !== "undelivered") return this.#replyOf(to.what, outcome);
       }
@@ -174,14 +167,6 @@ export class MessageRelay {
     } finally {
       leave();
     }
-  }
-
-  /** Looks up the grant again, since the message may have been queued. */
-  #deliver(to: Destination, message: OutgoingMessage): Promise<DeliveryOutcome> {
-    const grant = this.#reachableGrant(to, message);
-    if (grant === null) return Promise.resolve({ case: "undelivered" });
-    const deliver = () => grant.attachment.outbox.deliver(message, grant.token);
-    return to.deliveries?.run(deliver) ?? deliver();
   }
 
   /** The grant of a process that has an open stream; null if there is none. Throws `no_handler`. */

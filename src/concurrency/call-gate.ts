@@ -34,10 +34,7 @@ export class CallGate {
   /** Counts a call until the caller calls the returned function. A request without calls always passes. */
   enter(load: Load = ONE_CALL): () => void {
     const isFull = this.#count >= this.maxCalls || (load.bytes > 0 && this.#bytes >= MAX_BYTES);
-    if (isFull && load.calls > 0) {
-      const message = `${this.#count} calls are in progress here already: try again later`;
-      throw new HedgerowError("overloaded", message);
-    }
+    if (isFull && load.calls > 0) throw this.#overloadedError();
     this.#count += load.calls;
     this.#bytes += load.bytes;
     return load === ONE_CALL ? this.#leaveOne : () => this.#leave(load);
@@ -72,6 +69,15 @@ export class CallGate {
         resolve();
       };
     });
+  }
+
+  #overloadedError(): HedgerowError {
+    const problem = `${this.#count} calls are in progress here already`;
+    const message =
+      this.#count >= this.maxCalls
+        ? `${problem}: try again later, or raise maxCalls (--max-calls)`
+        : `${problem}, with the maximum of ${MAX_BYTES / 2 ** 20} MiB: try again later`;
+    return new HedgerowError("overloaded", message);
   }
 
   readonly #leaveOne = (): void => this.#leave(ONE_CALL);

@@ -62,8 +62,9 @@ const ROUTES =
 /** Demo paths with side effects. */
 const ACTING_PATHS = ["/put", "/send", "/broadcast", "/streamsend", "/streambroadcast", "/sos"];
 
-/** Paths that count towards the limit of concurrent calls. */
-const DEMO_PATHS = ["/get", ...ACTING_PATHS];
+/** Demo paths by the limit of concurrent calls towards which they count. */
+const KEY_PATHS = ["/get", "/put"];
+const MESSAGE_PATHS = ACTING_PATHS.filter((path) => !KEY_PATHS.includes(path));
 
 /** Demo paths with large replies. */
 const BULKY_PATHS = ["/get", "/send", "/broadcast"];
@@ -169,7 +170,8 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
       }
     });
   }
-  for (const path of DEMO_PATHS) app.use(path, (_, next) => api.calls.run(next));
+  for (const path of KEY_PATHS) app.use(path, (_, next) => api.calls.keys.run(next));
+  for (const path of MESSAGE_PATHS) app.use(path, (_, next) => api.calls.messages.run(next));
   app.route("/", healthRoutes(node, clock));
   app.get("/metrics", async (c) => {
     const { metricsPage } = await import("./metrics-page.ts");

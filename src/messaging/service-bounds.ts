@@ -1,6 +1,6 @@
 import type { CallBounds } from "../concurrency/call-limiter.ts";
 
-/** Limits of the messages of one kind for a service in another process, by HTTP callback or attachment. */
+/** Limits of the messages of one kind for an HTTP callback. Those of waiting ones also bound an attached process's broadcasts. */
 export const SERVICE_BOUNDS: CallBounds = {
   running: 256,
   runningBytes: Infinity,

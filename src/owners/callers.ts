@@ -70,6 +70,11 @@ export function currentCallersField(): string {
   return callersText(callersWith(current, false));
 }
 
+/** The callers that a client has passed on, as text; empty if its call does not come from a key's handler. */
+export function passedCallers(field: string | undefined, headers: Headers | undefined): string {
+  return field || (headers?.get(CALLERS_HEADER) ?? "");
+}
+
 /**
  * Runs a client's call with the callers that the client has passed on, in the request's field or in CALLERS_HEADER.
  * Only those in the header certainly wait. Throws `invalid_argument`.
@@ -79,7 +84,7 @@ export function withPassedCallers<T>(
   headers: Headers | undefined,
   run: () => T,
 ): T {
-  const text = field || (headers?.get(CALLERS_HEADER) ?? "");
+  const text = passedCallers(field, headers);
   if (text === "") return run();
   const passedOn = [...new URLSearchParams(text)].map(([id, key]) => ({ key, id, awaits: !field }));
   if (passedOn.length > MAX_CALLERS || passedOn.some(({ key }) => key === "")) {

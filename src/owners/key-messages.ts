@@ -57,14 +57,14 @@ interface KeyMessagesOptions extends Pick<
  */
 export class KeyMessages {
   readonly #maxBytes: number;
-  readonly #calls: CallLimiter;
+  /** By the number of a message's callers. So no message waits for the slot of a handler that waits for it. */
+  readonly #calls: CallLimiter[] = [];
   readonly #queues: KeyQueues;
   readonly #runner: HandlerRunner;
 
   constructor(private readonly options: KeyMessagesOptions) {
     const { runtime, logger, self, shutdown, maxCalls } = options;
     this.#maxBytes = options.maxMessageBytes ?? MAX_MESSAGE_BYTES;
-    this.#calls = new CallLimiter(runtime.clock, shutdown);
     this.#queues = new KeyQueues(runtime.clock);
     this.#runner = new HandlerRunner({
       runtime,
@@ -101,7 +101,11 @@ export class KeyMessages {
     };
     const operation = new Operation(runtime.clock, "sendToOwner", options, timeoutMs, shutdown);
     if (hasCallers()) message.callers.push(...(await currentCallers()));
-    return this.#calls.run(operation, message.data.length, () => this.#deliver(message, operation));
+    const calls = (this.#calls[message.callers.length] ??= new CallLimiter(
+      runtime.clock,
+      shutdown,
+    ));
+    return calls.run(operation, message.data.length, () => this.#deliver(message, operation));
   }
 
   /** Handles a message from another node. Never forwards the message: throws `moved` if another node owns the key. */

@@ -96,9 +96,17 @@ export class Callback {
     const callers = context.key === undefined ? undefined : currentCallersHeader();
     // Has no deadline: the limiter's own error would reach the sender as `handler_failed` instead of `timeout`.
     using operation = new Operation(clock, "service", { signal: context.signal }, Infinity);
-    return await this.#calls.run(operation, data.length, () =>
-      this.#deliver({ data, context, deadline, callers }),
-    );
+    let hasStarted = false;
+    try {
+      return await this.#calls.run(operation, data.length, () => {
+        hasStarted = true;
+        return this.#deliver({ data, context, deadline, callers });
+      });
+    } catch (error) {
+      const problem = `${this.options.concurrency} requests are open already`;
+      if (!hasStarted) this.#warn(`${problem}: raise --callback-concurrency`);
+      throw error;
+    }
   };
 
   /** Closes all connections, including those of open requests. */

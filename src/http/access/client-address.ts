@@ -11,9 +11,9 @@ import type { TrustedProxies } from "./trusted-proxies.ts";
 
 /** Limits for concurrent calls and streams of clients. More fail with `overloaded`. */
 export interface ClientLimits {
-  /** Maximum concurrent calls of all clients together. Heartbeats and releases do not count. */
+  /** Maximum concurrent calls of one kind, of all clients together. Heartbeats and releases do not count. */
   readonly maxCalls: number;
-  /** Maximum concurrent streams of one client. */
+  /** Maximum concurrent streams of one kind, of one client. */
   readonly maxStreams: number;
   /** Maximum bytes of a message. A reply with versions may be larger. Default 4 MiB. */
   readonly maxMessage?: number | undefined;
@@ -61,7 +61,12 @@ export function clientOf(
 export class StreamGate {
   readonly #open = new Map<string, number>();
 
-  constructor(private readonly maxStreams: number) {}
+  /** `purpose` and `setting` name the streams and their limit in errors. A limit without a setting is fixed. */
+  constructor(
+    private readonly maxStreams: number,
+    private readonly purpose: string,
+    private readonly setting?: string,
+  ) {}
 
   /**
    * Counts a stream until its last reply has been sent or its caller has left. A stream past its deadline still counts,
@@ -70,8 +75,10 @@ export class StreamGate {
   enter(client: string, context: HandlerContext): void {
     const open = this.#open.get(client) ?? 0;
     if (open >= this.maxStreams) {
-      const message = `${open} streams of this client are open already: end one first`;
-      throw new HedgerowError("overloaded", message);
+      const problem = `${open} streams of this client are open already for ${this.purpose}`;
+      const fix =
+        this.setting === undefined ? "end one first" : `end one, or raise ${this.setting}`;
+      throw new HedgerowError("overloaded", `${problem}: ${fix}`);
     }
     this.#open.set(client, open + 1);
     // `openCall` creates all contexts.

@@ -23,18 +23,19 @@ import {
   type NodeSettings,
   HedgerowService,
   type OwnerResponseSchema,
+  type SendToOwnerRequest,
   type StatusResponseSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { leaderCallTimeoutMs } from "../../lease/timing.ts";
 import type { HedgerowNode } from "../../api/node.ts";
 import type { ClientParts } from "../../node/core.ts";
 import { DEFAULT_LIMITS } from "../../node/config.ts";
-import { withPassedCallers } from "../../owners/callers.ts";
+import { passedCallers, withPassedCallers } from "../../owners/callers.ts";
 import type { KeyOwner } from "../../owners/owners.ts";
-import { CallGate } from "../../concurrency/call-gate.ts";
+import { type CallGates, callGates } from "../../concurrency/call-gates.ts";
 import { fromConnectError } from "../../rpc/errors.ts";
 import { memberToWire } from "../../rpc/member-wire.ts";
-import { type PeerRoute, serve } from "../../rpc/port.ts";
+import { type PeerRoute, serve, type ServedCall } from "../../rpc/port.ts";
 import { replyReservationOf, UnsentReplies } from "../../rpc/unsent-replies.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import { MAX_MESSAGE_BYTES } from "../../limits.ts";
@@ -43,7 +44,6 @@ import {
   clientAddressOf,
   type ClientLimits,
   clientOf,
-  StreamGate,
 } from "../access/client-address.ts";
 import type { BatchKind } from "../batch/call-batch.ts";
 import { batchKinds, batchResults } from "../batch/batch-methods.ts";
@@ -59,6 +59,7 @@ import { operatorRoutes } from "./operator.ts";
 import { withReservation } from "../reply-reservations.ts";
 import { scheduleRoutes } from "./schedules.ts";
 import { spillRead, spillStats, spillWrite } from "./spill.ts";
+import { streamGates } from "./stream-gates.ts";
 import { streamBroadcast, streamToLeader } from "./streams.ts";
 import { timestampOf } from "../../rpc/timestamp.ts";
 import { watchLog, watchMembers, watchPrefix } from "./watches.ts";
@@ -76,7 +77,7 @@ export interface ClientApi {
   /** Default timeout of a call. */
   readonly timeoutMs: number;
   /** Limits the calls of all clients in progress, for all listeners together. */
-  readonly calls: CallGate;
+  readonly calls: CallGates;
   /** Limits the replies that wait to be sent. */
   readonly unsent: UnsentReplies;
   /** Sends clients away while a stopping node still serves its attached processes. */
@@ -109,14 +110,16 @@ export function createClientApi(
   settings?: ReportedSettings,
 ): ClientApi {
   const { holds } = parts;
-  const calls = new CallGate(limits.maxCalls);
-  const streamGate = new StreamGate(limits.maxStreams);
+  const calls = callGates(limits.maxCalls);
   const maxBytes = apiBytesFor(limits.maxMessage ?? MAX_MESSAGE_BYTES);
   const defaultTimeoutMs = leaderCallTimeoutMs(node.status().leaseMs);
   const gate = (route: PeerRoute): PeerRoute => {
     if (!GATED.has(route.method)) return route;
     const handle: PeerRoute["handle"] = (request, call) =>
-      calls.run(() => route.handle(request, call), loadOf(route.method, request));
+      calls[kindOf(route.method, request, call)].run(
+        () => route.handle(request, call),
+        loadOf(route.method, request),
+      );
     return { ...route, handle };
   };
   const gated = [
@@ -179,6 +182,7 @@ export function createClientApi(
     spillRead: (request, context) => spillRead(node, request, context),
     spillWrite: (requests, context) => spillWrite(node, requests, context),
   } satisfies Partial<ServiceImpl<typeof HedgerowService>>;
+  const gates = streamGates(limits.maxStreams);
 
   return {
     service: HedgerowService,
@@ -209,11 +213,11 @@ export function createClientApi(
         router.rpc(method, handle as MethodImpl<DescMethod>);
       }
       router.rpc(methods.broadcast, (request, context) =>
-        calls.runAll(() => broadcast(node, request, context)),
+        calls.messages.runAll(() => broadcast(node, request, context)),
       );
       for (const [name, handle] of Object.entries(streams)) {
         const limited = (request: never, context: HandlerContext) => {
-          streamGate.enter(clientOf(context, limits), context);
+          gates[name as keyof typeof streams].enter(clientOf(context, limits), context);
           return handle(request, context);
         };
         const method: DescMethod = methods[name as keyof typeof streams];
@@ -221,6 +225,13 @@ export function createClientApi(
       }
     },
   };
+}
+
+/** The limit towards which a call of a method in GATED counts. */
+function kindOf(method: DescMethod, request: unknown, call: ServedCall): keyof CallGates {
+  if (method !== sendToOwner) return method === send ? "messages" : "keys";
+  const callers = passedCallers((request as SendToOwnerRequest).callers, call.headers);
+  return callers === "" ? "messages" : "nestedMessages";
 }
 
 async function* broadcast(

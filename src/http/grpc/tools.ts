@@ -11,7 +11,7 @@ const MAX_STREAMS = 100;
 
 /** Creates health and reflection, which tools and load balancers expect from any gRPC server. */
 export function createTools(node: HedgerowNode, clock: Clock): ServiceHandlers {
-  const gate = new StreamGate(MAX_STREAMS);
+  const gate = new StreamGate(MAX_STREAMS, "health and reflection");
   const health = createHealth([HedgerowService], node, clock, gate);
   return {
     routes: health.routes,

@@ -148,9 +148,9 @@ export interface HedgerowOptions {
    * 64 MiB. Larger messages fail with `too_large`. Default 4 MiB.
    */
   readonly maxMessage?: number | string | undefined;
-  /** Maximum open streams per other node. More fail with `overloaded`. Default 4,096. */
+  /** Maximum open streams of each kind per other node. More fail with `overloaded`. Default 4,096. */
   readonly maxStreams?: number | undefined;
-  /** Maximum concurrent puts and messages from other nodes. More fail with `overloaded`. Default 10,000. */
+  /** Maximum concurrent writes from other nodes, and as many messages. More fail with `overloaded`. Default 10,000. */
   readonly maxCalls?: number | undefined;
   /** Addresses of nodes to join through, in addition to the leader that the lock names. See HedgerowNode.join. */
   readonly join?: readonly string[] | undefined;

@@ -95,13 +95,13 @@ export const SETTINGS = {
       ...kinds.integer(1, 1_000_000),
       option: "maxCalls",
       fallback: `${DEFAULT_LIMITS.maxCalls}`,
-      help: "maximum concurrent puts, gets and messages from clients, and as many from other nodes; more are rejected",
+      help: "maximum concurrent calls of each kind (keys, messages) from clients, and as many from other nodes; more are rejected",
     },
     maxStreams: {
       ...kinds.integer(1, 65_536),
       option: "maxStreams",
       fallback: `${DEFAULT_LIMITS.maxStreams}`,
-      help: "maximum open streams per client (its own token, or its IP address) and per other node; more are rejected",
+      help: "maximum open streams of each kind per client (its own token, or its IP address) and per other node; more are rejected",
     },
   }),
   ...inSection("Cluster", {

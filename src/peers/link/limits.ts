@@ -6,7 +6,7 @@ import { MAX_MESSAGE_BYTES } from "../../limits.ts";
 export interface StreamLimits {
   /** Maximum bytes of one message. A larger one ends its stream with `too_large`. Default 4 MiB. */
   readonly maxMessageBytes: number;
-  /** Maximum open streams from one node to another. More are rejected with `overloaded`. Default 4,096. */
+  /** Maximum open streams of each kind from one node to another. More are rejected with `overloaded`. Default 4,096. */
   readonly maxStreams: number;
   /**
    * Maximum unread bytes of all streams from one other node. The streams share this memory, and a writer waits while

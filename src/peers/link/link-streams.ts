@@ -58,8 +58,8 @@ export class LinkStreams implements StreamTransport {
   readonly budget: EventLoopBudget;
   readonly #traffic: StreamTraffic;
   readonly #streams = new Map<number, MultiplexedStream>();
-  /** Ids of the streams that do not count against `maxStreams`. */
-  readonly #exempt = new Set<number>();
+  /** Ids of the streams that count against `maxStreams`, by the name of their kind. Each kind has its own limit. */
+  readonly #counted = new Map<string, Set<number>>();
   /** Streams that wait to send, in FIFO order. */
   readonly #queue = new Set<MultiplexedStream>();
   /** Streams that the other side has not accepted, and what to call when it does. */
@@ -96,10 +96,10 @@ export class LinkStreams implements StreamTransport {
     const what = `${kind.name} to ${peer}`;
     if (signal?.aborted) return Promise.reject(canceledError(what, signal));
     if (this.link.endError !== null) return Promise.reject(this.link.endError);
-    if (!this.#allows(kind)) return Promise.reject(tooManyStreamsError(this.limits));
+    if (!this.#allows(kind)) return Promise.reject(tooManyStreamsError(kind.name, this.limits));
     const stream = new MultiplexedStream(++this.#lastId, "client", this, { isBytes: kind.isBytes });
     this.#streams.set(stream.id, stream);
-    if (kind.isExempt) this.#exempt.add(stream.id);
+    this.#count(kind, stream.id);
     this.#traffic.opened++;
     this.link.onStarted();
     const bytes = toBinary(kind.opening, create(kind.opening, opening));
@@ -212,15 +212,18 @@ export class LinkStreams implements StreamTransport {
 
   remove(stream: MultiplexedStream): void {
     if (this.#streams.delete(stream.id)) this.#traffic.ended++;
-    this.#exempt.delete(stream.id);
+    for (const ids of this.#counted.values()) ids.delete(stream.id);
     this.#queue.delete(stream);
     this.link.onEnded();
   }
 
   /** Whether one more stream of this kind may be open. */
-  #allows(kind: StreamKind | undefined): boolean {
-    if (kind?.isExempt) return true;
-    return this.#streams.size - this.#exempt.size < this.limits.maxStreams;
+  #allows({ name }: StreamKind): boolean {
+    return (this.#counted.get(name)?.size ?? 0) < this.limits.maxStreams;
+  }
+
+  #count({ name, isExempt = false }: StreamKind, id: number): void {
+    if (!isExempt) this.#counted.set(name, (this.#counted.get(name) ?? new Set<number>()).add(id));
   }
 
   /** Serves a stream that the other side has opened. */
@@ -240,13 +243,13 @@ export class LinkStreams implements StreamTransport {
       trace: traceHeaders(traceparent, tracestate),
       failure,
     });
-    const isAllowed = this.#allows(route?.kind);
+    const isAllowed = route === undefined || this.#allows(route.kind);
     this.#streams.set(id, stream);
-    if (route?.kind.isExempt) this.#exempt.add(id);
+    if (route !== undefined) this.#count(route.kind, id);
     this.#traffic.taken++;
     this.link.onStarted();
     if (this.link.refusal !== null) stream.fail(this.link.refusal);
-    else if (!isAllowed) stream.fail(tooManyStreamsError(this.limits));
+    else if (!isAllowed) stream.fail(tooManyStreamsError(kind, this.limits));
     else if (route === undefined) stream.fail(noSuchKindError(kind));
     else this.#serve(stream, route, opening);
   }
@@ -278,8 +281,12 @@ export class LinkStreams implements StreamTransport {
   }
 }
 
-function tooManyStreamsError({ maxStreams }: StreamLimits): HedgerowError {
-  return new HedgerowError("overloaded", `${maxStreams} streams are open to this node already`);
+function tooManyStreamsError(kind: string, { maxStreams }: StreamLimits): HedgerowError {
+  const problem = `${kind}: ${maxStreams} streams are open to this node already`;
+  return new HedgerowError(
+    "overloaded",
+    `${problem}: end one, or raise maxStreams (--max-streams)`,
+  );
 }
 
 function noSuchKindError(kind: string): HedgerowError {

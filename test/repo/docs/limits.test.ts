@@ -9,6 +9,7 @@ import { CALL_BOUNDS } from "../../../src/concurrency/call-limiter.ts";
 import { MAX_WRITE_BYTES, MAX_WRITE_KEYS } from "../../../src/keys/write.ts";
 import * as limits from "../../../src/limits.ts";
 import { MAX_MEMBERS } from "../../../src/members/timing.ts";
+import { MAX_ATTACHMENT_STREAMS } from "../../../src/http/api/stream-gates.ts";
 import { SERVICE_BOUNDS } from "../../../src/messaging/service-bounds.ts";
 import { DEFAULT_LIMITS } from "../../../src/node/config.ts";
 import { isShardCount } from "../../../src/owners/sharding.ts";
@@ -60,11 +61,8 @@ test.each<[what: string, numbers: number[]]>([
   ["calls that wait", [CALL_BOUNDS.waiting, CALL_BOUNDS.waitingBytes]],
   ["handlers that run at one owner", [DEFAULT_LIMITS.maxCalls]],
   ["processes attached to one node", [MAX_ATTACHMENTS]],
-  ["unfinished messages of a process", [SERVICE_BOUNDS.running]],
-  [
-    "messages of each kind that wait for those",
-    [SERVICE_BOUNDS.waiting, SERVICE_BOUNDS.waitingBytes],
-  ],
+  ["streams of one client's attachments", [MAX_ATTACHMENT_STREAMS]],
+  ["messages that wait for one URL", [SERVICE_BOUNDS.waiting, SERVICE_BOUNDS.waitingBytes]],
   ["head of a routed request", [MAX_HEAD_BYTES]],
   ["buffers of all routed requests, responses and tunnels", [MAX_BUFFERED_BYTES]],
   ["time until an unused store is freed", [MIN_EXPIRY_MS, DEFAULT_EXPIRY_MS]],

@@ -54,7 +54,7 @@ test("a transaction's bytes count against the gate's 256 MiB", async () => {
   const api = loneApi(node, systemClock());
   await using listeners = await ClientListeners.open(node, { api });
   const client = listeners.client("Connect");
-  api.calls.enter({ calls: 1, bytes: 256 * 1024 * 1024 - 1_000 });
+  api.calls.keys.enter({ calls: 1, bytes: 256 * 1024 * 1024 - 1_000 });
   const puts = ["a", "b"].map((key) => ({ key, value: "x".repeat(500) }));
   const busy = client.transact({ puts });
   await until("the first transaction", () => admitted.length === 1);

@@ -39,19 +39,22 @@ const codeOf = (work: Promise<unknown>) =>
   );
 
 describe.each(PROTOCOLS)("over %s", (protocol) => {
-  test("if there are too many concurrent calls, others fail with overloaded, but status works", async () => {
+  test("if there are too many concurrent messages, others fail with overloaded, but other kinds of calls work", async () => {
     const api = listeners.client(protocol);
     const busy = [codeOf(api.send({})), codeOf(api.send({}))];
     await until("two calls are in progress", () => entered === 2);
     expect(await codeOf(api.send({}))).toBe("overloaded");
     expect(await codeOf(api.sendToOwner({ key: "k" }))).toBe("overloaded");
-    expect(await codeOf(api.get({ key: "k" }))).toBe("overloaded");
     expect(await codeOf(Array.fromAsync(api.broadcast({})))).toBe("overloaded");
-    expect(await post("/get", "k")).toBe(503);
+    expect(await post("/send", "x")).toBe(503);
+    await expect(api.send({})).rejects.toThrow("raise maxCalls (--max-calls)");
+    expect(await codeOf(api.get({ key: "k" }))).toBe("done");
+    expect(await post("/get", "k")).toBe(200);
+    expect(await codeOf(api.sendToOwner({ key: "k", callers: "ID=order" }))).toBe("done");
     expect(await codeOf(api.status({}))).toBe("done");
     release.resolve();
     expect(await Promise.all(busy)).toEqual(["done", "done"]);
-    expect(await codeOf(api.get({ key: "k" }))).toBe("done");
+    expect(await codeOf(api.sendToOwner({ key: "k" }))).toBe("done");
   });
 
   test("if a client has too many streams, others fail with overloaded until one ends", async () => {

@@ -45,7 +45,7 @@ async function startCluster(leaderMaxCalls: number) {
     });
     return response.json();
   }
-  return { follower, gate: api.calls, put, hanging: () => hanging, replies };
+  return { follower, gate: api.calls.keys, put, hanging: () => hanging };
 }
 
 test("the follower's gate is full: a put is refused, and nothing is written", async () => {
@@ -58,17 +58,26 @@ test("the follower's gate is full: a put is refused, and nothing is written", as
 });
 
 test("the leader's gate is full: it refuses a put, which the follower repeats until it is written", async () => {
-  const { follower, put, hanging, replies } = await startCluster(1);
-  const sent = follower.send("x", { timeoutMs: 60_000 });
-  await until("the message fills the gate", () => hanging() === 1);
+  const { follower, put } = await startCluster(1);
   using enter = spyOn(CallGate.prototype, "enter");
+  const gate = await until("a write passes the leader's gate", async () => {
+    await follower.put("other", "v");
+    return enter.mock.contexts.find((each) => Reflect.get(each as CallGate, "maxCalls") === 1);
+  });
+  const leave = (gate as CallGate).enter();
   const written = put();
   const refusals = () => enter.mock.results.filter(({ type }) => type === "throw");
   await until("the gate refuses twice", () => refusals().length >= 2);
   expect(await follower.get("k")).toEqual([]);
-  replies.resolve("");
-  await sent;
+  leave();
   expect(await written).toHaveProperty("id");
+});
+
+test("messages fill the leader's limit: a put passes", async () => {
+  const { follower, put, hanging } = await startCluster(1);
+  void follower.send("x", { timeoutMs: 60_000 }).catch(() => {}); // the test's end fails it
+  await until("the message fills its gate", () => hanging() === 1);
+  expect(await put()).toHaveProperty("id");
 });
 
 test("the link to the leader is full: the follower commits a put by itself", async () => {

@@ -1,5 +1,6 @@
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
 import type { KeyHandler } from "../../../src/api/owners.ts";
+import { CALL_BOUNDS } from "../../../src/concurrency/call-limiter.ts";
 import type { HedgerowError } from "../../../src/errors.ts";
 import type { NodeConfig } from "../../../src/node/config.ts";
 import { DEFAULT_STREAM_LIMITS } from "../../../src/peers/link/limits.ts";
@@ -97,6 +98,23 @@ test.each(["times out at the owner", "times out at another node", "aborts", "die
     expect(next.reply).toBe("1");
   },
 );
+
+test("more handlers than a node sends messages at once each await a message to another key, and all succeed", () => {
+  const story: KeyStory = new KeyStory(() => ({
+    async onKey(data, { key }) {
+      if (key.startsWith("stock")) return data;
+      await story.sleep(100); // until all orders have begun
+      return await sender.core.owners.messages.send(key.replace("order", "stock"), data);
+    },
+  }));
+  const sender = story.ownerOf("k");
+  const orders = Array.from({ length: 10_000 }, (_, i) => `order/${i}`)
+    .filter((key) => story.ownerOf(key) === sender)
+    .slice(0, CALL_BOUNDS.running + 1);
+  const results = orders.map((key) => story.send(sender, key, "done"));
+  story.pass(2_000);
+  expect(results.filter(({ reply }) => reply === "done")).toHaveLength(CALL_BOUNDS.running + 1);
+});
 
 test("a message whose sender has left before its turn never starts, and a time-out names the busy handler", () => {
   const { story, events, owner, other } = timedHandlers();

@@ -194,7 +194,7 @@ test("the number of waiting messages is limited; a wait ends with its sender, an
     await release.promise;
     return new Response("ok");
   });
-  const { handle } = callback(url);
+  const { handle, logger } = callback(url);
   const send = (count: number, data: Uint8Array) =>
     Array.from({ length: count }, () => handle(data, context()));
   const small = bytes("x");
@@ -208,6 +208,7 @@ test("the number of waiting messages is limited; a wait ends with its sender, an
   expect(await problemOf(handle(small, context()))).toBe(
     "service: 1024 calls are waiting here already: try again later",
   );
+  expect(logger.lines).toEqual([expect.stringContaining("raise --callback-concurrency")]);
   sender.abort(new HedgerowError("timeout", "over"));
   expect(new Set(await Promise.all(waiting))).toEqual(new Set(["over"]));
   expect(requests).toBe(12);

@@ -6,7 +6,7 @@ import { testFolder } from "../../../kit/cli/process-kit.ts";
 import { ANY_PORTS, serve } from "../../../kit/cli/serve-kit.ts";
 import { until } from "../../../kit/wait.ts";
 import { attachingNode, EXPIRING, SHARDS, WITH_SHARDS, WITHOUT_STORE } from "./nodes.ts";
-import { apiAt, outcomeOf, RawProcess } from "./raw-process.ts";
+import { apiAt, LEADER, outcomeOf, RawProcess } from "./raw-process.ts";
 
 test("a node without --attach refuses an attachment, and names the flag", async () => {
   const { url } = await serve(await testFolder());
@@ -107,4 +107,20 @@ test("a node limits its attachments, and a detach frees one", async () => {
   expect(await outcomeOf(api.attach({}))).toStartWith("overloaded");
   await api.detach({ attachment });
   expect(await outcomeOf(api.attach({}))).toBe("ok");
+});
+
+test("a client's watches at their limit keep out neither its attachments nor its streams, and the error names the limit", async () => {
+  const { api, url } = await attachingNode(["--max-streams", "1"]);
+  const leave = new AbortController();
+  const watch = () => api.watchMembers({}, { signal: leave.signal })[Symbol.asyncIterator]().next();
+  await watch();
+  expect(await outcomeOf(watch())).toMatch(/^overloaded: .* for watches .*--max-streams/);
+  const [active] = [await RawProcess.attach(url, LEADER), await RawProcess.attach(url, LEADER)];
+  const sent = outcomeOf(api.send({}));
+  await active.reply(await active.next(), "");
+  expect(await sent).toBe("ok");
+  expect(await outcomeOf(Array.fromAsync(api.spillRead({ name: "none" })))).toStartWith(
+    "not_found",
+  );
+  leave.abort();
 });

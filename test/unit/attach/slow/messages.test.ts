@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { DeliveryKind } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { type Delivery, DeliveryKind } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { testFolder } from "../../../kit/cli/process-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
 import { LATE_REFUSAL, until } from "../../../kit/wait.ts";
@@ -176,18 +176,17 @@ test("a handler's message to its own key waits for the handler, and names the cy
   expect([await first, textOf((await notAwaited).data)]).toEqual(["1", "2"]);
 });
 
-test("a process gets 256 messages at once, and the others when it has finished some", async () => {
+test("a process gets a message for which 300 of its running handlers wait", async () => {
   const grpc = `127.0.0.1:${freePort()}`;
   const { process } = await owningNode(["--grpc-addr", grpc]);
   const api = apiAt(`grpc://${grpc}`); // Bun limits its concurrent fetches
   const replies = Array.from({ length: 300 }, (_, i) => ask(api, `k${i}`, ""));
-  await until(() => process.deliveries.length >= 256);
-  await process.renew();
-  expect(process.deliveries).toHaveLength(256);
-  for (const _ of replies) {
-    const delivery = await process.next();
-    await process.reply(delivery, delivery.key);
-  }
+  const running: Delivery[] = [];
+  for (const _ of replies) running.push(await process.next());
+  const inner = ask(api, "stock", "");
+  await process.reply(await process.next(), "in stock");
+  expect(await inner).toBe("in stock");
+  for (const delivery of running) await process.reply(delivery, delivery.key);
   expect(await Promise.all(replies)).toEqual(replies.map((_, i) => `k${i}`));
 });
 

@@ -138,7 +138,7 @@ describe.each(PROTOCOLS)("a batch in %s", (protocol) => {
     const calls = [put("a"), put("b"), put("c")];
     const outcomes = await outcomesOf(listeners.client(protocol), "batchWrites", calls);
     expect(outcomes.map(codeOf)).toEqual(["response", "response", "overloaded"]);
-    expect(api.calls.count).toBe(0);
+    expect(api.calls.keys.count).toBe(0);
   });
 
   test("gives each call its own timeout, at most that of the request", async () => {

@@ -19,9 +19,12 @@ interface WayOptions {
 }
 
 /** A node that serves the route, and a client of it. */
-function wayTo(route: StreamRoute, { secure = true, limits = {} }: WayOptions = {}) {
+function wayTo(
+  routes: StreamRoute | StreamRoute[],
+  { secure = true, limits = {} }: WayOptions = {},
+) {
   const streamLimits = { ...DEFAULT_STREAM_LIMITS, ...limits };
-  const nodes = pair({ secure, streamRoutes: [route], streamLimits }, { streamLimits });
+  const nodes = pair({ secure, streamRoutes: [routes].flat(), streamLimits }, { streamLimits });
   const open = (input: PeerStreamInput = [], options = {}) =>
     nodes.clients.stream(nodes.address, KIND, {}, input, options);
   return { ...nodes, open };
@@ -248,6 +251,15 @@ test("too many streams are rejected, and a too large message ends only its own s
   );
   expect(await codeOf(textsOf(await large.open()))).toBe("too_large");
   expect(await codeOf(textsOf(await open([1 as never])))).toBe("invalid_argument");
+});
+
+test("streams of one kind at their limit keep out no other kind, and the error names the limit", async () => {
+  const other = { ...KIND, name: "other" };
+  const routes = [echoStream, serveStream(other, (_, input) => input)];
+  const { clients, address, open } = wayTo(routes, { limits: { maxStreams: 1 } });
+  await open(ticking());
+  await expect(open()).rejects.toThrow("raise maxStreams (--max-streams)");
+  expect(await textsOf(await clients.stream(address, other, {}, ["x"]))).toEqual(["x"]);
 });
 
 test("a stream of bytes ignores the message limit, and may divide the bytes differently", async () => {

@@ -1,0 +1,19 @@
+import { CallGate } from "./call-gate.ts";
+
+/** A gate for each kind of call. So slow handlers cannot keep out the calls for which they wait. */
+export interface CallGates {
+  /** Reads and writes. */
+  readonly keys: CallGate;
+  readonly messages: CallGate;
+  /** Messages that the handlers of keys send to keys. */
+  readonly nestedMessages: CallGate;
+}
+
+/** Each gate admits `maxCalls`. */
+export function callGates(maxCalls: number): CallGates {
+  return {
+    keys: new CallGate(maxCalls),
+    messages: new CallGate(maxCalls),
+    nestedMessages: new CallGate(maxCalls),
+  };
+}

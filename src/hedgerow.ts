@@ -13,6 +13,8 @@ import type { OwnedKey, OwnedObserver } from "./api/owners.ts";
 import { HedgerowError } from "./errors.ts";
 import type { Mirror, MirrorOptions, PrefixWatchOptions, WatchBatch } from "./api/watches.ts";
 import { leaderCallTimeoutMs } from "./lease/timing.ts";
+import { stderrLogger } from "./observe/format.ts";
+import { guardedLogger } from "./observe/logger.ts";
 import { outsideTraces } from "./observe/trace-context.ts";
 import { untilEnded } from "./portable/held-task.ts";
 import { KeyUpdater } from "./portable/key-updater.ts";
@@ -79,7 +81,10 @@ export class Hedgerow implements api.HedgerowNode {
     try {
       const checked = checkOptions(options);
       const settings = { ...checked, isDefaultStore: options.store === undefined };
-      const logger = startLog(settings, passwords.maskLogger(checked.logger));
+      const logger = startLog(
+        settings,
+        passwords.maskLogger(guardedLogger(checked.logger, stderrLogger)),
+      );
       for (const warning of optionWarnings(options)) logger.warn(warning);
       const isQuiet = options.logger === undefined;
       const openHttp = (clock: Clock) => openListener({ ...checked, logger }, clock);

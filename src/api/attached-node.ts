@@ -7,9 +7,10 @@ import type { MessageHandler } from "./messages.ts";
 import type { KeyHandler } from "./owners.ts";
 
 /**
- * A process that `attach` has attached to its node. `name` and `address` are the node's. The process can lead while it
- * has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`, a `whileOwner` task or an `observeOwned`
- * observer. Of several such processes at one node, one is active and the others stand by.
+ * A process that `attach` has attached to its node. `name` and `address` are the node's, and empty before the first
+ * attachment. The process can lead while it has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`,
+ * a `whileOwner` task or an `observeOwned` observer. Of several such processes at one node, one is active and the
+ * others stand by.
  *
  * `close` gives running handlers half a second. Then it gives up the leadership and the keys, and waits up to 5 s for
  * handlers and tasks.

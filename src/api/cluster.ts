@@ -197,6 +197,7 @@ export interface Cluster extends AsyncDisposable {
    * Keeps a live copy of the keys that begin with `prefix`, as a read-only map. Resolves when the copy is complete. The
    * map never shows part of a transaction. During an outage it keeps its entries and reports the cause in `error`;
    * afterwards it catches up by itself. Throws `timeout`, `canceled` and the errors of `watch`, except `expired`.
+   * With `background` it resolves at once, so a service can start during an outage.
    *
    * @example
    * await using flags = await cluster.mirror("flags/", { onChange: (changes) => console.log(changes) });
@@ -260,8 +261,9 @@ export interface Cluster extends AsyncDisposable {
   ): Promise<T>;
   /**
    * Runs `task` in one process at a time: the one that holds the lock `name`. The process keeps the lock when the task
-   * returns. If the task throws, it runs again after 1 s, then with back-off up to a minute. If the process loses the
-   * lock, it waits until the task has ended, and then waits for the lock again.
+   * returns. If the task throws, its signal aborts, and it runs again after 1 s, then with back-off up to a minute.
+   * After five failures in a row the process releases the lock for other waiters, at most once in five minutes. If the
+   * process loses the lock, it waits until the task has ended, and then waits for the lock again.
    *
    * The returned function aborts the task's signal, and releases the lock when the task has ended. A stopping node or
    * closing client waits 5 s for that, then leaves the lock to expire. Throws `invalid_argument`.

@@ -6,7 +6,7 @@ export interface LeaderTerm {
   readonly name: string;
   /** Fencing token: decimal microseconds since the epoch, greater for each new leader. */
   readonly token: string;
-  /** Aborts when the node no longer leads, and when the task is ended. */
+  /** Aborts when the node no longer leads, when the task is ended, and when this attempt of the task throws. */
   readonly signal: AbortSignal;
 }
 

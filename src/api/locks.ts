@@ -53,7 +53,7 @@ export interface LockTenure {
   readonly name: string;
   /** Fencing token: decimal microseconds since the epoch, greater for each new holder. */
   readonly token: string;
-  /** Aborts before another process can acquire the lock, and when the task is ended. */
+  /** Aborts before another process can acquire the lock, when the task is ended, and when this attempt throws. */
   readonly signal: AbortSignal;
 }
 

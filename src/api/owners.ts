@@ -35,8 +35,9 @@ export interface KeyOwners extends Pick<Cluster, "sendToOwner"> {
    */
   observeOwned(observer: OwnedObserver): () => void;
   /**
-   * Runs `task` while this node owns the key, again each time the key returns to this node. If the task throws, it runs
-   * again after 1 s, then with back-off up to a minute. Ends when you call the returned function.
+   * Runs `task` while this node owns the key, again each time the key returns to this node. If the task throws, its
+   * signal aborts, and it runs again after 1 s, then with back-off up to a minute. Ends when you call the returned
+   * function.
    *
    * @example
    * node.whileOwner("acme", async (owned) => {
@@ -57,7 +58,7 @@ export interface OwnedKey {
   readonly name: string;
   /** Fencing token: decimal microseconds since the epoch, greater for each new owner. */
   readonly token: string;
-  /** Aborts when this node no longer owns the key. */
+  /** Aborts when this node no longer owns the key. A task's signal also aborts when its attempt throws. */
   readonly signal: AbortSignal;
   /** Milliseconds for which this node owns the key unless it renews its lease; 0 once the key is lost. */
   readonly heldForMs: number;

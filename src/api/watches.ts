@@ -50,8 +50,14 @@ export interface Mirror extends ReadonlyMap<string, LogEntry>, AsyncDisposable {
 /** `timeoutMs` (default 30,000) and `signal` limit only the wait for the first complete copy. */
 export interface MirrorOptions extends CallOptions {
   /**
-   * Called after each update of the mirror, with one change for each key. Not called for the first copy. Calls do not
-   * overlap: while an async call runs, the mirror keeps updating, and the next call gets those changes together.
+   * Returns the mirror at once. It is empty and not `synced` until its first copy, which `onChange` gets as changes. It
+   * outlasts any outage, and reports refusals to `onError`. Excludes `timeoutMs` and `signal`. Default false.
+   */
+  readonly background?: boolean | undefined;
+  /**
+   * Called after each update of the mirror, with one change for each key. Not called for the first copy, except
+   * with `background`. Calls do not overlap: while an async call runs, the mirror keeps updating, and the next call
+   * gets those changes together.
    */
   readonly onChange?: ((changes: readonly MirrorChange[]) => void) | undefined;
   /**

@@ -1,8 +1,10 @@
 import type { AttachHandlers } from "../api/attached-node.ts";
+import { refuseWait } from "../api/checks/arguments.ts";
 import { usageError } from "../errors.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import { isObject, kindOf } from "../runtime/value-kinds.ts";
 import {
+  BOOLEAN_RULE,
   CALLBACK_RULE,
   type ConnectOptions,
   checkClientKinds,
@@ -10,6 +12,11 @@ import {
 } from "./connect-options.ts";
 
 export interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"> {
+  /**
+   * Returns at once, and attaches whenever the node is ready. Until then the process leads and owns nothing. Refusals
+   * are logged, and the process tries again. Excludes `waitMs` and `signal`. Default false.
+   */
+  readonly background?: boolean | undefined;
   /** Milliseconds that `attach` waits for a node that is starting. Default 60,000. */
   readonly waitMs?: number | undefined;
   /** Ends that wait with `canceled`. Has no effect once `attach` has returned. */
@@ -21,15 +28,16 @@ const OPTIONS: Readonly<Record<Exclude<keyof AttachOptions, keyof ConnectOptions
   onBroadcast: CALLBACK_RULE,
   onKey: CALLBACK_RULE,
   onGap: CALLBACK_RULE,
+  background: BOOLEAN_RULE,
   waitMs: ["a number of milliseconds above 0", (given) => typeof given === "number" && given > 0],
   signal: ["an AbortSignal", (given) => given instanceof AbortSignal],
 };
 
-/** Checks the arguments of `attach`, and groups its options. Throws `invalid_argument`. */
+/** Checks the arguments of `attach`, and groups its options. `wait` is null in the background. Throws `invalid_argument`. */
 export function attachOptionsOf(
   address: unknown,
   options: unknown = {},
-): { client: ConnectOptions; handlers: AttachHandlers; wait: CallOptions } {
+): { client: ConnectOptions; handlers: AttachHandlers; wait: CallOptions | null } {
   if (typeof address !== "string") {
     const fix = 'give one URL, of the node beside this process, such as "http://127.0.0.1:9090"';
     throw usageError(`attach: the address is ${kindOf(address)}: ${fix}`);
@@ -37,10 +45,20 @@ export function attachOptionsOf(
   if (!isObject(options))
     throw usageError(`attach: options are ${kindOf(options)}: give an object`);
   checkClientKinds("attach", options, [address], OPTIONS);
-  const { onSend, onBroadcast, onKey, onGap, waitMs, signal, ...client }: AttachOptions = options;
+  const {
+    onSend,
+    onBroadcast,
+    onKey,
+    onGap,
+    background,
+    waitMs,
+    signal,
+    ...client
+  }: AttachOptions = options;
+  if (background) refuseWait("attach", { waitMs, signal });
   return {
     client: { ...client, addresses: address },
     handlers: { onSend, onBroadcast, onKey, onGap },
-    wait: { timeoutMs: waitMs, signal },
+    wait: background ? null : { timeoutMs: waitMs, signal },
   };
 }

@@ -15,7 +15,7 @@ export interface ConnectOptions extends Pick<
   readonly tls?: ConnectTls | undefined;
   /** Default timeout of a call in milliseconds, including all its attempts. Default 10,000. */
   readonly timeoutMs?: number | undefined;
-  /** Logs the failures of tasks, jobs and mirrors. Default: warnings and errors go to the console. */
+  /** Logs outages, and the failures of tasks, jobs and callbacks. Default: warnings and errors go to the console. */
   readonly logger?: Logger | undefined;
   /**
    * Called when the client's ephemeral keys without a fence are lost, since it could not renew their lease. Put them
@@ -69,7 +69,7 @@ const ADDRESSES: OptionRule = [
   'a URL such as "http://127.0.0.1:9090", or an array of URLs',
   (given) => isText(given) || isArrayOf(isText, given),
 ];
-const BOOLEAN: OptionRule = ["true or false", (given) => typeof given === "boolean"];
+export const BOOLEAN_RULE: OptionRule = ["true or false", (given) => typeof given === "boolean"];
 const PEM: OptionRule = [
   'the text of a PEM file, such as readFileSync(path, "utf8")',
   (given) => (isText(given) || isBytes(given)) && `${given}`.includes("-----BEGIN "),
@@ -89,14 +89,14 @@ const OPTIONS: Readonly<Record<Exclude<keyof ConnectOptions, "addresses">, Optio
   onEphemeralLost: CALLBACK_RULE,
   interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
   fetch: CALLBACK_RULE,
-  shareRequests: BOOLEAN,
+  shareRequests: BOOLEAN_RULE,
 };
 
 const TLS_OPTIONS: Readonly<Record<keyof ConnectTls, OptionRule>> = {
   ca: PEM,
   cert: PEM,
   key: PEM,
-  rejectUnauthorized: BOOLEAN,
+  rejectUnauthorized: BOOLEAN_RULE,
 };
 
 /** Joins the arguments of `connect`, and checks the kinds of their values. Throws `invalid_argument`. */

@@ -1,3 +1,5 @@
+import { messageOf } from "../errors.ts";
+
 /** Additional facts of a log line, such as addresses, tokens and durations. Never users' values or messages. */
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
@@ -16,3 +18,18 @@ export const silentLogger: Logger = {
   warn() {},
   error() {},
 };
+
+/** Wraps the program's logger. If that throws, the line goes to `fallback`, and the caller's work goes on. */
+export function guardedLogger(logger: Logger, fallback: Logger): Logger {
+  const logAt =
+    (level: keyof Logger) =>
+    (...line: Parameters<Logger["error"]>) => {
+      try {
+        logger[level](...line);
+      } catch (error) {
+        const [message, fields] = line;
+        fallback[level](message, { ...fields, loggerError: messageOf(error) });
+      }
+    };
+  return { debug: logAt("debug"), info: logAt("info"), warn: logAt("warn"), error: logAt("error") };
+}

@@ -1,5 +1,6 @@
 import { errorFields } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
+import { thrownFields } from "../observe/thrown-fields.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { backoffMs, type CallOptions, type Runtime } from "../runtime/runtime.ts";
 
@@ -75,7 +76,10 @@ export class EphemeralLock {
         await onLost?.();
         this.#unreportedLosses -= losses;
       } catch (error) {
-        logger.warn("onEphemeralLost failed: calling it again", errorFields(error));
+        logger.warn("onEphemeralLost failed: calling it again", {
+          ...errorFields(error),
+          ...thrownFields(error),
+        });
         pauseMs = backoffMs(runtime.random, failures++, RETRY_MS.first, RETRY_MS.longest);
       }
     }

@@ -99,8 +99,13 @@ export abstract class HeldClaim implements AsyncDisposable {
   /** Called once, when the claim is lost. */
   protected onLost(): void {}
 
+  /** Loses the claim because its deadline has passed. */
+  protected expire(): void {
+    this.lose("not renewed in time");
+  }
+
   #loseIfExpired(): void {
-    if (!this.held) this.lose("not renewed in time");
+    if (!this.held) this.expire();
   }
 
   #abort(why: string): void {

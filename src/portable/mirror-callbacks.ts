@@ -1,4 +1,4 @@
-import { HedgerowError } from "../errors.ts";
+import { HedgerowError, messageOf } from "../errors.ts";
 import { CallbackQueue } from "../concurrency/callback-queue.ts";
 import type { MirrorChange, MirrorOptions } from "../api/watches.ts";
 
@@ -53,6 +53,7 @@ export class MirrorCallbacks {
 }
 
 function callbackError(name: string, cause: unknown): HedgerowError {
-  const { message } = HedgerowError.from(cause);
-  return new HedgerowError("handler_failed", `mirror: ${name} failed: ${message}`, { cause });
+  return new HedgerowError("handler_failed", `mirror: ${name} failed: ${messageOf(cause)}`, {
+    cause,
+  });
 }

@@ -1,5 +1,9 @@
+import { refuseWait } from "../api/checks/arguments.ts";
 import type { LogEntry } from "../api/keys.ts";
-import { HedgerowError } from "../errors.ts";
+import { type ErrorCode, errorFields, HedgerowError } from "../errors.ts";
+import type { Logger } from "../observe/logger.ts";
+import { thrownFields } from "../observe/thrown-fields.ts";
+import { anySignal } from "../runtime/abort.ts";
 import { Operation, sleep } from "../runtime/operation.ts";
 import { backoffMs, type Runtime, type Timer } from "../runtime/runtime.ts";
 import type { Mirror, MirrorChange, MirrorOptions, WatchBatch } from "../api/watches.ts";
@@ -24,6 +28,8 @@ export interface MirrorSource {
   ): AsyncIterable<MirrorBatch>;
   /** Logs a failure, whether or not the user has an `onError`. */
   logError(error: HedgerowError): void;
+  /** Aborts when the node stops or the client closes. The next watch then fails with `stopped`. */
+  readonly shutdown?: AbortSignal;
 }
 
 /** Maximum age of a synced mirror's copy, in milliseconds. */
@@ -32,9 +38,24 @@ const SYNC_TIMEOUT_MS = 30_000;
 /** Pauses before a failed watch starts again, in milliseconds. */
 const PAUSE_MS = { first: 100, longest: 5_000 };
 
-/** Resolves when the mirror has its first complete copy. Throws the errors of the watch, `timeout` and `canceled`. */
-export function openMirror(source: MirrorSource, options: MirrorOptions = {}): Promise<Mirror> {
-  return new WatchMirror(source, options).open();
+/**
+ * Resolves when the mirror has its first complete copy, or at once with `background`. Throws the errors of the watch,
+ * `timeout` and `canceled`.
+ */
+export async function openMirror(
+  source: MirrorSource,
+  options: MirrorOptions = {},
+): Promise<Mirror> {
+  const { background, timeoutMs, signal } = options;
+  if (background) refuseWait("mirror", { timeoutMs, signal });
+  const mirror = new WatchMirror(source, options);
+  return background ? mirror.openInBackground() : await mirror.open();
+}
+
+/** Logs a mirror's failure. The failure of a callback has the stack of its cause. */
+export function logMirrorError(logger: Logger, prefix: string, error: HedgerowError): void {
+  const { stack } = thrownFields(error.code === "handler_failed" ? error.cause : null);
+  logger.warn("a mirror has failed", { prefix, ...errorFields(error), ...(stack && { stack }) });
 }
 
 /** Buffers the batches of a watch, and applies them in one step whenever the watch is synced. */
@@ -49,7 +70,9 @@ class WatchMirror implements Mirror {
   #freshUntil = Infinity;
   #lagTimer: Timer | null = null;
   #error: HedgerowError | null = null;
-  /** Settles `open`; null after the first copy. */
+  /** The codes of the failures since the mirror was last in sync. Each is reported once. */
+  readonly #failures = new Set<ErrorCode>();
+  /** Settles `open`; null after the first copy, and in the background. */
   #opening: PromiseWithResolvers<void> | null = null;
   readonly #closed = new AbortController();
   readonly #callbacks: MirrorCallbacks;
@@ -76,6 +99,15 @@ class WatchMirror implements Mirror {
       if (cause === null || !HedgerowError.is(error, "timeout")) throw error;
       throw new HedgerowError("timeout", `${error.message} (${cause.message})`, { cause });
     }
+  }
+
+  openInBackground(): Mirror {
+    this.#error = new HedgerowError(
+      "unavailable",
+      "mirror: no copy has arrived yet: wait until it is synced",
+    );
+    this.#following = this.#follow();
+    return this;
   }
 
   get synced(): boolean {
@@ -147,7 +179,9 @@ class WatchMirror implements Mirror {
         if (signal.aborted || !this.#recover(HedgerowError.from(error))) return;
       }
       const pauseMs = backoffMs(random, failures, PAUSE_MS.first, PAUSE_MS.longest);
-      await sleep(clock, pauseMs, signal).catch(() => {}); // `close` ends the pause
+      const ended = anySignal(signal, this.source.shutdown ?? signal);
+      await sleep(clock, pauseMs, ended.signal).catch(() => {}); // the next watch reports a stop
+      ended.leave();
     }
   }
 
@@ -168,6 +202,7 @@ class WatchMirror implements Mirror {
     // The margin keeps a mirror near the limit from failing and recovering with each batch.
     if (this.#error === null || freshUntil - now >= MAX_LAG_MS / 2) {
       this.#error = null;
+      this.#failures.clear();
       this.#setFreshUntil(freshUntil);
     }
     if (this.#opening !== null) this.#opening.resolve();
@@ -211,19 +246,22 @@ class WatchMirror implements Mirror {
       return true;
     }
     this.#opening?.reject(error);
-    return this.#opening === null && error.code !== "stopped";
+    return this.#opening === null && error.code !== "stopped" && !this.source.shutdown?.aborted;
   }
 
   #fail(error: HedgerowError): void {
-    const isNew = this.#error?.code !== error.code;
     this.#setFreshUntil(Infinity);
     this.#error = error;
-    if (isNew && this.#opening === null) void this.#callbacks.report(error);
+    if (this.#failures.has(error.code)) return;
+    this.#failures.add(error.code);
+    if (this.#opening === null) void this.#callbacks.report(error);
+    else if (error.code === "overloaded") this.source.logError(error);
   }
 }
 
 function lagError(): HedgerowError {
   const problem = `mirror: the copy may be more than ${MAX_LAG_MS / 1_000} s old`;
-  const fix = "check the node and the network, or write less to the prefix";
+  const fix =
+    "check the node, the network and this process's event loop, or write less to the prefix";
   return new HedgerowError("unavailable", `${problem}: ${fix}`);
 }

@@ -1,6 +1,6 @@
 import type { KeySet, OwnedObserver } from "../api/owners.ts";
-import { messageOf } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
+import { thrownFields } from "../observe/thrown-fields.ts";
 
 type Shards = readonly { readonly shard: number }[];
 
@@ -23,7 +23,7 @@ export class OwnedObservers {
     const change = { gained: this.#keySet(gained), lost: this.#keySet(lost) };
     for (const observer of this.#observers) {
       void (async () => observer(change))().catch((error: unknown) => {
-        this.logger.error("callback failed", { name: "observeOwned", error: messageOf(error) });
+        this.logger.error("callback failed", { name: "observeOwned", ...thrownFields(error) });
       });
     }
   }

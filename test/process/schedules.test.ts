@@ -10,7 +10,9 @@ test("a job and a leader's task that throw are printed on stderr", async () => {
   expect(pod.stderr).toMatch(
     /^hedgerow: scheduled job failed +schedule=schedule\/job .*error="no paper" stack="Error: no paper\\n +at .*"$/m,
   );
-  expect(pod.stderr).toMatch(/^hedgerow: task failed +task=whileLeader error="no ink"$/m);
+  expect(pod.stderr).toMatch(
+    /^hedgerow: task failed +task=whileLeader error="no ink" stack=".*no ink.*"$/m,
+  );
 });
 
 test("after a job has ended its process as often as allowed, a later time runs", async () => {

@@ -23,6 +23,7 @@ const CALLBACK: Kind = ["a function", (given) => typeof given === "function"];
 const KINDS = {
   addresses: TEXTS,
   attempts: NUMBER,
+  background: YES_NO,
   catchUp: YES_NO,
   change: CALLBACK,
   cron: TEXT,
@@ -114,7 +115,7 @@ export const OPTIONS_OF = {
   get: [...CALL, "limit"],
   getPage: [...CALL, "limit", "pageToken"],
   keys: [...CALL, "limit", "pageToken", "prefix"],
-  mirror: [...CALL, "onChange", "onError"],
+  mirror: [...CALL, "onChange", "onError", "background"],
   sendToLeader: [...CALL, "retries"],
   broadcast: [...CALL, "skipSelf", "onlySendTo"],
   streamToLeader: [...CALL, "metadata"],
@@ -196,6 +197,15 @@ export function checkWatch(target: string | KeyPrefix, options?: unknown): void 
   checkArguments("watch", { prefix: target.prefix }, target, PREFIX_WATCH);
   if (options !== undefined)
     throw usageError("watch: a prefix takes no second argument: give { prefix, cursor, signal }");
+}
+
+/** Throws `invalid_argument` if a call in the background has one of these options, which limit a wait. */
+export function refuseWait(method: string, limits: Readonly<Record<string, unknown>>): void {
+  const name = Object.keys(limits).find((each) => limits[each] !== undefined);
+  if (name === undefined) return;
+  throw usageError(
+    `${method}: ${name} has no effect with background, which does not wait: drop one`,
+  );
 }
 
 function checkKind(method: string, name: Name, given: unknown): void {

@@ -20,7 +20,8 @@ export class AttachedCluster extends RemoteCluster implements AttachedNode {
     const options = attachOptionsOf(address, given);
     const cluster = new AttachedCluster(options, platform);
     try {
-      await cluster.attached.start(options.wait);
+      if (options.wait === null) cluster.attached.startInBackground();
+      else await cluster.attached.start(options.wait);
       return cluster;
     } catch (error) {
       await cluster.close();
@@ -44,11 +45,11 @@ export class AttachedCluster extends RemoteCluster implements AttachedNode {
   }
 
   get name(): string {
-    return this.attached.node.name;
+    return this.attached.node?.name ?? "";
   }
 
   get address(): string {
-    return this.attached.node.node;
+    return this.attached.node?.node ?? "";
   }
 
   get isLeader(): boolean {

@@ -3,11 +3,12 @@ import type { LeaderTerm } from "../../api/leader.ts";
 import type { MemberInfo, MembersObserver, ObserveOptions } from "../../api/members.ts";
 import type { OwnedKey, OwnedObserver } from "../../api/owners.ts";
 import { CallGate } from "../../concurrency/call-gate.ts";
-import { errorFields, HedgerowError, messageOf } from "../../errors.ts";
+import { errorFields, HedgerowError } from "../../errors.ts";
 import type { AttachResponse, MemberStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { xxh64 } from "../../hashing/xxh64.ts";
 import { checkKey } from "../../limits.ts";
 import type { Logger } from "../../observe/logger.ts";
+import { thrownFields } from "../../observe/thrown-fields.ts";
 import { MemberObservers } from "../../portable/member-observers.ts";
 import { OwnedObservers } from "../../portable/owned-observers.ts";
 import { onAbort } from "../../runtime/abort.ts";
@@ -20,8 +21,8 @@ import { ClientAttachment } from "./client-attachment.ts";
 import type { AttachmentCalls } from "./attachment-calls.ts";
 import { DeliveryRunner } from "./delivery-runner.ts";
 import { type ClientGrant, LEADERSHIP } from "./client-grant.ts";
-import { GrantedTasks } from "./granted-tasks.ts";
-import { checkRole, OfferedRoles } from "./offered-roles.ts";
+import { GrantedTasks, type TaskKind } from "./granted-tasks.ts";
+import { checkRole, OfferedRoles, type RoleName } from "./offered-roles.ts";
 import { OutageLog } from "./outage-log.ts";
 import { retryPause } from "./retry-pause.ts";
 
@@ -67,7 +68,10 @@ export class AttachedMember {
   /** The newest attachment, even if it is lost; null before the first. */
   #attachment: ClientAttachment | null = null;
   #members: readonly MemberInfo[] = [];
-  #hasOpened = false;
+  /** Whether the program has its result. From then on refusals are only logged, and each new stream follows a gap. */
+  #hasStarted = false;
+  /** Failures of tasks since the newest attachment began. */
+  #taskFailures = noFailures();
   #lastFailure: HedgerowError | null = null;
 
   constructor(private readonly options: AttachedMemberOptions) {
@@ -78,6 +82,7 @@ export class AttachedMember {
     this.#tasks = new GrantedTasks({
       ...{ runtime, logger, shardOf, work: this.#work, shutdown: this.#closed.signal },
       held: (shard) => this.#held(shard),
+      onFailure: (kind) => this.countTaskFailure(kind),
     });
     this.#ownedObservers = new OwnedObservers(logger, shardOf);
     this.#memberObservers = new MemberObservers<MemberInfo>(
@@ -102,14 +107,21 @@ export class AttachedMember {
     void sleep(clock, 0).then(this.#ready.resolve);
   }
 
-  /** The node's response to the newest `Attach`. Available after `start`. */
-  get node(): AttachResponse {
-    return (this.#attachment as ClientAttachment).node;
+  /** Like `start`, but does not wait. The process attaches whenever its node is ready. */
+  startInBackground(): void {
+    this.#hasStarted = true;
+    void this.#stayAttached();
+    void sleep(this.options.runtime.clock, 0).then(this.#ready.resolve);
+  }
+
+  /** The node's response to the newest `Attach`; null before the first. */
+  get node(): AttachResponse | null {
+    return this.#attachment?.node ?? null;
   }
 
   /** Id of the current attachment; null while the process has none. */
   get attachmentId(): string | null {
-    return this.#attachment?.signal.aborted === false ? this.node.attachment : null;
+    return this.#attachment?.signal.aborted === false ? this.#attachment.node.attachment : null;
   }
 
   /** The callers of a message that the running code sends; undefined outside of handlers. */
@@ -128,25 +140,25 @@ export class AttachedMember {
 
   owned(key: string): OwnedKey | null {
     checkKey(key);
-    checkRole("owned", this.node, "owns");
+    this.#checkRole("owned", "owns");
     this.#roles.warnUnlessOffered("owns");
     const grant = this.#held(this.#shardOf(key));
     return grant?.ownedKey(key, () => grant.signal) ?? null;
   }
 
   whileLeader(task: (term: LeaderTerm) => unknown): () => void {
-    checkRole("whileLeader", this.node, "leads");
+    this.#checkRole("whileLeader", "leads");
     return this.#roles.add("leads", this.#tasks.whileLeader(task));
   }
 
   whileOwner(key: string, task: (owned: OwnedKey) => unknown): () => void {
     checkKey(key);
-    checkRole("whileOwner", this.node, "owns");
+    this.#checkRole("whileOwner", "owns");
     return this.#roles.add("owns", this.#tasks.whileOwner(key, task));
   }
 
   observeOwned(observer: OwnedObserver): () => void {
-    checkRole("observeOwned", this.node, "owns");
+    this.#checkRole("observeOwned", "owns");
     return this.#roles.add("owns", this.#ownedObservers.observe(observer));
   }
 
@@ -164,6 +176,11 @@ export class AttachedMember {
   /** Loses the grant whose fence the database has refused. */
   invalidate(fence: { readonly name: string; readonly token: string }): void {
     this.#attachment?.grants.invalidate(fence);
+  }
+
+  /** Counts a failure for the next renewal. */
+  countTaskFailure(kind: TaskKind): void {
+    this.#taskFailures[kind]++;
   }
 
   /** Gives up all grants, waits for handlers and tasks, and detaches: rules 15 and 16 of "Attaching" in ../DESIGN.md. */
@@ -212,22 +229,30 @@ export class AttachedMember {
     const { runtime, calls, logger } = this.options;
     const unsupported = this.#roles.unsupportedError(node);
     if (unsupported !== null) {
-      if (this.#hasOpened) logger.error("the node has other flags now", errorFields(unsupported));
+      const problem = this.node ? "the node has other flags now" : "the node lacks a flag";
+      if (this.#hasStarted) logger.error(problem, errorFields(unsupported));
       else this.#opened.reject(unsupported);
     }
+    this.#taskFailures = noFailures();
     const attachment = new ClientAttachment({
       ...{ runtime, calls, node, ready: this.#ready.promise },
       roles: () => this.#roles.offerTo(node),
+      taskFailures: () => ({
+        ...this.#taskFailures,
+        leaderKeepsFailing: this.#tasks.leaderKeepsFailing,
+      }),
       handle: (open) => this.#deliveries.run(open, node.maxMessageBytes),
       onGained: (grants) => {
         this.#tasks.begin(grants);
         this.#notifyOwned(grants, []);
       },
       onLost: (grants) => this.#notifyOwned([], grants),
+      onExpired: (grants, blockedMs) => this.#outages.expired(grants, blockedMs),
+      onBlocked: (error, blockedMs) => this.#outages.failedByBlock(error, blockedMs),
       onMembers: (members) => this.#setMembers(members),
       onStreamOpened: () => {
-        if (this.#hasOpened) this.#notifyGap();
-        this.#hasOpened = true;
+        if (this.#hasStarted) this.#notifyGap();
+        this.#hasStarted = true;
         this.#opened.resolve();
       },
       onGap: () => this.#notifyGap(),
@@ -248,7 +273,7 @@ export class AttachedMember {
         method,
         ...errorFields(error),
       });
-    } else if (this.#hasOpened || isTemporary) this.#outages.failed(method, error);
+    } else if (this.#hasStarted || isTemporary) this.#outages.failed(method, error);
     else this.#opened.reject(error);
   }
 
@@ -259,12 +284,17 @@ export class AttachedMember {
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
 
+  /** Before the first attachment the node's roles are unknown. `#serve` then logs a missing one. */
+  #checkRole(what: string, role: RoleName): void {
+    if (this.node !== null) checkRole(what, this.node, role);
+  }
+
   #held(shard: number): ClientGrant | null {
     return this.#attachment?.grants.held(shard) ?? null;
   }
 
   #shardOf(key: string): number {
-    return Number(xxh64(this.#utf8.encode(key)) % BigInt(this.node.shards || 1));
+    return Number(xxh64(this.#utf8.encode(key)) % BigInt(this.node?.shards || 1));
   }
 
   #setMembers(listed: readonly MemberStatus[]): void {
@@ -287,8 +317,12 @@ export class AttachedMember {
   }
 
   #logCallback(name: string, error: unknown): void {
-    this.options.logger.error("callback failed", { name, error: messageOf(error) });
+    this.options.logger.error("callback failed", { name, ...thrownFields(error) });
   }
+}
+
+function noFailures(): Record<TaskKind, bigint> {
+  return { leader: 0n, owner: 0n, lock: 0n };
 }
 
 /** An older release knows neither the call nor its flag. */

@@ -1,5 +1,6 @@
 import { HedgerowError } from "../../errors.ts";
-import type { ProcessRoles } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { ProcessRoles, TaskFailures } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { BlockMeter } from "../../portable/block-meter.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import type { AttachmentLink } from "./attachment-calls.ts";
@@ -9,12 +10,16 @@ import { type GrantTable, leaseMsOf } from "./grant-table.ts";
 const MIN_RENEW_AFTER_MS = 10;
 
 export type RenewalRoles = Omit<ProcessRoles, "$typeName">;
+export type RenewalFailures = Omit<TaskFailures, "$typeName" | "$unknown">;
 
 export interface AttachmentRenewerOptions {
   readonly clock: Clock;
   readonly link: AttachmentLink;
   readonly grants: GrantTable;
+  /** Gets the times at which the renewals are due. */
+  readonly blocks: BlockMeter;
   readonly roles: () => RenewalRoles;
+  readonly taskFailures: () => RenewalFailures;
   /** Called after each applied response. */
   readonly onRenewed: () => void;
 }
@@ -51,15 +56,16 @@ export class AttachmentRenewer {
   }
 
   #renewIn(ms: number): void {
-    const { clock, link } = this.options;
+    const { clock, link, blocks } = this.options;
     this.#timer?.cancel();
+    blocks.expectTimer(ms);
     if (!link.signal.aborted) this.#timer = clock.schedule(ms, () => void this.#renew());
   }
 
   async #renew(): Promise<void> {
-    const { clock, link, grants, roles, onRenewed } = this.options;
+    const { clock, link, grants, roles, taskFailures, onRenewed } = this.options;
     const { id: attachment, leaseMs, signal } = link;
-    const state = { ...grants.report(), roles: roles() };
+    const state = { ...grants.report(), roles: roles(), taskFailures: taskFailures() };
     const sequence = ++this.#sequence;
     const sentAt = clock.now();
     this.#isWaiting = true;

@@ -7,10 +7,11 @@ import {
   type MemberStatus,
   type WatchAttachmentResponse,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { BlockMeter, blockedText } from "../../portable/block-meter.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Runtime } from "../../runtime/runtime.ts";
 import type { AttachmentCalls, AttachmentLink } from "./attachment-calls.ts";
-import { AttachmentRenewer, type RenewalRoles } from "./attachment-renewer.ts";
+import { AttachmentRenewer, type AttachmentRenewerOptions } from "./attachment-renewer.ts";
 import { LEADERSHIP } from "./client-grant.ts";
 import type { OpenDelivery } from "./delivery-runner.ts";
 import { GrantTable, type GrantTableOptions, leaseMsOf } from "./grant-table.ts";
@@ -22,11 +23,11 @@ const DETACH_MS = 2_000;
 
 export interface ClientAttachmentOptions
   extends
-    Pick<GrantTableOptions, "onGained" | "onLost">,
+    Pick<GrantTableOptions, "onGained" | "onLost" | "onExpired">,
+    Pick<AttachmentRenewerOptions, "roles" | "taskFailures">,
     Pick<AttachmentLink, "calls" | "onSuccess" | "onFailure"> {
   readonly runtime: Runtime;
   readonly node: AttachResponse;
-  readonly roles: () => RenewalRoles;
   /** Resolves when the program's handlers may run. */
   readonly ready: Promise<void>;
   readonly onMembers: (members: readonly MemberStatus[]) => void;
@@ -34,6 +35,8 @@ export interface ClientAttachmentOptions
   readonly onStreamOpened: () => void;
   /** Called when a stream breaks, and when the node reports a missed broadcast. */
   readonly onGap: () => void;
+  /** Called in place of `onFailure` if a call has failed because this process was blocked. */
+  readonly onBlocked: (error: HedgerowError, blockedMs: number) => void;
   /** Resolves when the delivery's handler has ended. Never rejects. */
   readonly handle: (open: OpenDelivery) => Promise<DeliveryResult["result"]>;
 }
@@ -45,6 +48,7 @@ export class ClientAttachment {
   readonly renewer: AttachmentRenewer;
   readonly #link: AttachmentLink;
   readonly #results: ResultSender;
+  readonly #blocks: BlockMeter;
   readonly #end = new AbortController();
   readonly #streamEnd = new AbortController();
   /** The deliveries without a result by number. */
@@ -54,7 +58,8 @@ export class ClientAttachment {
 
   /** Begins to renew. The stream opens after the first renewal, when the node knows the roles. */
   constructor(private readonly options: ClientAttachmentOptions) {
-    const { runtime, calls, node, roles, onGained, onLost, onSuccess } = options;
+    const { runtime, calls, node, roles, taskFailures, onGained, onLost, onExpired, onSuccess } =
+      options;
     const { clock } = runtime;
     const link: AttachmentLink = {
       ...{ calls, id: node.attachment, leaseMs: leaseMsOf(node.lease), onSuccess },
@@ -62,13 +67,26 @@ export class ClientAttachment {
       onFailure: (method, error) => this.#fail(method, error),
     };
     const onUseChanged = () => this.renewer.renewSoon();
-    const grants = new GrantTable({ clock, lockNames: node, onGained, onLost, onUseChanged });
+    const blocks = new BlockMeter(clock);
+    const grants = new GrantTable({
+      ...{ clock, blocks, lockNames: node },
+      ...{ onGained, onLost, onExpired, onUseChanged },
+    });
     const onRenewed = () => {
       if (!this.#isWatching) void this.#watch();
     };
     this.node = node;
     this.grants = grants;
-    this.renewer = new AttachmentRenewer({ clock, link, grants, roles, onRenewed });
+    this.renewer = new AttachmentRenewer({
+      clock,
+      link,
+      grants,
+      blocks,
+      roles,
+      taskFailures,
+      onRenewed,
+    });
+    this.#blocks = blocks;
     this.#link = link;
     this.#results = new ResultSender(runtime, link);
     this.renewer.renewSoon();
@@ -100,13 +118,24 @@ export class ClientAttachment {
 
   #fail(method: keyof AttachmentCalls, error: unknown): void {
     if (this.signal.aborted) return;
-    this.options.onFailure(method, error);
+    const blockedMs = this.#blockedMsBefore(error);
+    if (blockedMs > 0) this.options.onBlocked(HedgerowError.from(error), blockedMs);
+    else this.options.onFailure(method, error);
     if (!HedgerowError.is(error, "claim_lost", "wrong_node")) return;
-    const reason = new HedgerowError("claim_lost", `the attachment is lost: ${error.message}`);
+    const cause = blockedMs > 0 ? blockedText(blockedMs) : error.message;
+    const reason = new HedgerowError("claim_lost", `the attachment is lost: ${cause}`);
     this.#end.abort(reason);
     this.#streamEnd.abort(reason);
     void this.grants.close();
     this.cancelDeliveries(reason);
+  }
+
+  /** Milliseconds of a recent block of this process that explains the error; else 0. */
+  #blockedMsBefore(error: unknown): number {
+    if (!HedgerowError.is(error, "timeout", "outcome_unknown", "claim_lost")) return 0;
+    const quarterMs = this.#link.leaseMs / 4;
+    const blockedMs = this.#blocks.blockedMsSince(this.options.runtime.clock.now() - quarterMs);
+    return blockedMs >= quarterMs ? blockedMs : 0;
   }
 
   /** Reads one stream after another: rules 13 and 14 of "Attaching" in ../DESIGN.md. */

@@ -10,6 +10,8 @@ export const LEADERSHIP = -1;
 export class ClientGrant {
   /** The handlers and tasks that run under this grant. */
   readonly work = new CallGate();
+  /** Added to the signal's reason, if the loss has an unusual cause. */
+  lossCause: string | undefined;
   readonly #end = new AbortController();
   #isAborted = false;
 
@@ -54,12 +56,13 @@ export class ClientGrant {
   abort(): void {
     if (this.#isAborted) return; // Deno's `abort` reads the signal, which calls this method again
     this.#isAborted = true;
-    this.#end.abort(grantLostError(this.shard));
+    this.#end.abort(grantLostError(this.shard, this.lossCause));
   }
 }
 
-export function grantLostError(shard: number): HedgerowError {
+export function grantLostError(shard: number, cause?: string): HedgerowError {
+  const since = cause === undefined ? "" : `, since ${cause}`;
   return shard === LEADERSHIP
-    ? new HedgerowError("not_leader", "this process no longer leads")
-    : new HedgerowError("moved", "this process no longer owns the key");
+    ? new HedgerowError("not_leader", `this process no longer leads${since}`)
+    : new HedgerowError("moved", `this process no longer owns the key${since}`);
 }

@@ -92,7 +92,10 @@ export class DeliveryRunner {
       return { case: "reply", value: this.#replyBytes(reply, maxReplyBytes) };
     } catch (error) {
       this.#logFailure(open, error);
-      return { case: "failure", value: messageOf(error).slice(0, MAX_FAILURE_CHARACTERS) };
+      return {
+        case: "failure",
+        value: messageOf(error).slice(0, MAX_FAILURE_CHARACTERS).toWellFormed(),
+      };
     } finally {
       run.hasEnded = true;
       for (const leave of leaves) leave?.();
@@ -106,9 +109,10 @@ export class DeliveryRunner {
   ): (() => unknown) | undefined {
     const { onSend, onBroadcast, onKey } = this.handlers;
     const { kind, data, key, id, attempt, from } = delivery;
-    // Created at first use, since most handlers never read it. A context that outlives its handler follows the grant.
+    // Created at first use, since most handlers never read it. A context that outlives its handler follows the grant,
+    // unless its message was canceled.
     const signal = () =>
-      run.hasEnded && grant !== null
+      run.hasEnded && grant !== null && operation.ended === null
         ? grant.signal
         : checkOnRead(operation.signal, () => grant?.signal.aborted);
     const facts = () => ({ timeoutMs: operation.remainingMs(), id, attempt, from });

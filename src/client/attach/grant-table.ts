@@ -4,6 +4,7 @@ import type {
   Grants,
   RenewAttachmentResponse,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { type BlockMeter, blockedText } from "../../portable/block-meter.ts";
 import type { Clock, Timer } from "../../runtime/runtime.ts";
 import { ClientGrant, LEADERSHIP } from "./client-grant.ts";
 
@@ -14,10 +15,13 @@ const CHECK_EVERY_MS = 1_000;
 
 export interface GrantTableOptions {
   readonly clock: Clock;
+  readonly blocks: BlockMeter;
   readonly lockNames: Pick<AttachResponse, "leaderLock" | "shardLockPrefix">;
   readonly onGained: (grants: readonly ClientGrant[]) => void;
   /** Called after the signals have aborted. */
   readonly onLost: (grants: readonly ClientGrant[]) => void;
+  /** Called after `onLost` if the time was over. `blockedMs` is 0 unless a block of this process was the cause. */
+  readonly onExpired: (grants: readonly ClientGrant[], blockedMs: number) => void;
   /** Called when the grants in use have changed. */
   readonly onUseChanged: () => void;
 }
@@ -31,6 +35,8 @@ export class GrantTable {
   /** Sequence of the newest applied response, and the tokens that it listed. */
   #applied = 0n;
   #listed: ReadonlyMap<number, string> = new Map();
+  /** Time at which the request of the newest applied response was sent. */
+  #sentAt = Number.NEGATIVE_INFINITY;
   #leaderDeadline = Number.NEGATIVE_INFINITY;
   #shardsDeadline = Number.NEGATIVE_INFINITY;
   /** No held grant ends before this time. */
@@ -66,6 +72,7 @@ export class GrantTable {
     const added = [...listed].filter(([shard, token]) => this.#listed.get(shard) !== token);
     this.#applied = sequence;
     this.#listed = listed;
+    this.#sentAt = sentAt;
     this.#leaderDeadline = sentAt + leaseMsOf(response.leaderLease);
     this.#shardsDeadline = sentAt + leaseMsOf(response.shardsLease);
     if (added.length > 0) this.#gain(added);
@@ -81,6 +88,7 @@ export class GrantTable {
   /** Loses all grants, and gains no more. Resolves when none is in use. */
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#loseExpired();
     this.#loseWhere(() => true);
     this.#watchDeadlines();
     await Promise.all(this.#draining.values());
@@ -114,20 +122,26 @@ export class GrantTable {
   #loseExpired(): void {
     const now = this.options.clock.now();
     if (now < this.#nextDeadline) return;
-    this.#loseWhere(({ shard }) => this.#deadlineOf(shard) <= now);
+    const blockedMs = this.options.blocks.blockedMsOfLease(this.#sentAt, this.#nextDeadline);
+    const cause = blockedMs > 0 ? blockedText(blockedMs) : undefined;
+    const expired = this.#loseWhere(({ shard }) => this.#deadlineOf(shard) <= now, cause);
     this.#watchDeadlines();
+    if (expired.length > 0) this.options.onExpired(expired, blockedMs);
   }
 
-  #loseWhere(isLost: (grant: ClientGrant) => boolean): void {
+  /** Returns the lost grants. */
+  #loseWhere(isLost: (grant: ClientGrant) => boolean, cause?: string): ClientGrant[] {
     const lost = [...this.#held.values()].filter(isLost);
-    if (lost.length === 0) return;
+    if (lost.length === 0) return lost;
     // The table is complete before the program's listeners run, since they may read it.
     for (const grant of lost) {
+      grant.lossCause = cause;
       this.#held.delete(grant.shard);
       this.#draining.set(grant, this.#drain(grant));
     }
     for (const grant of lost) grant.abort();
     this.options.onLost(lost);
+    return lost;
   }
 
   async #drain(grant: ClientGrant): Promise<void> {

@@ -9,36 +9,46 @@ import {
 import { HeldTask } from "../../portable/held-task.ts";
 import { type ClientGrant, grantLostError, LEADERSHIP } from "./client-grant.ts";
 
+/** The kinds of tasks, named as their counts in a renewal. */
+export type TaskKind = "leader" | "owner" | "lock";
+
 export interface GrantedTasksOptions extends AbandonedHandlersOptions {
   /** Counts the running tasks. */
   readonly work: CallGate;
   readonly shardOf: (key: string) => number;
   /** The grant of a shard or of LEADERSHIP; null if the process does not hold it now. */
   readonly held: (shard: number) => ClientGrant | null;
+  /** Called each time a task throws under its grant. */
+  readonly onFailure: (kind: TaskKind) => void;
 }
 
 /** The tasks of `whileLeader` and `whileOwner` of an attached process. A task without its grant has no timer. */
 export class GrantedTasks {
   /** Each task with a function that returns its shard, since a restarted node may have another number of shards. */
   readonly #tasks = new Map<HeldTask, () => number>();
+  readonly #leaderTasks = new Set<HeldTask>();
   readonly #abandoned: AbandonedHandlers;
 
   constructor(private readonly options: GrantedTasksOptions) {
     this.#abandoned = new AbandonedHandlers(options);
   }
 
+  get leaderKeepsFailing(): boolean {
+    return [...this.#leaderTasks].some((task) => task.keepsFailing);
+  }
+
   /** The returned function ends the task. */
   whileLeader(task: (term: LeaderTerm) => unknown): () => void {
     const run = ({ name, token }: ClientGrant, signal: AbortSignal) =>
       task({ name, token, signal });
-    return this.#add("whileLeader", () => LEADERSHIP, run);
+    return this.#add("leader", "whileLeader", () => LEADERSHIP, run);
   }
 
   /** The returned function ends the task. */
   whileOwner(key: string, task: (owned: OwnedKey) => unknown): () => void {
     const run = (grant: ClientGrant, signal: AbortSignal) =>
       task(grant.ownedKey(key, () => signal));
-    return this.#add(`whileOwner ${key}`, () => this.options.shardOf(key), run);
+    return this.#add("owner", `whileOwner ${key}`, () => this.options.shardOf(key), run);
   }
 
   /** Starts the tasks of new grants. */
@@ -51,22 +61,26 @@ export class GrantedTasks {
   }
 
   #add(
+    kind: TaskKind,
     name: string,
     shard: () => number,
     run: (grant: ClientGrant, signal: AbortSignal) => unknown,
   ): () => void {
-    const { work, held } = this.options;
-    const task = new HeldTask(name, this.options, (signal) => {
+    const { runtime, logger, work, held } = this.options;
+    const onFailure = () => this.options.onFailure(kind);
+    const task = new HeldTask(name, { runtime, logger, onFailure }, (signal) => {
       const grant = held(shard());
       if (grant === null) throw grantLostError(shard());
       const start = () => runTask(this.#abandoned, name, signal, () => run(grant, signal));
       return work.run(() => grant.work.run(start));
     });
     this.#tasks.set(task, shard);
+    if (kind === "leader") this.#leaderTasks.add(task);
     const grant = held(shard());
     if (grant !== null) void task.begin(grant.signal);
     return () => {
       this.#tasks.delete(task);
+      this.#leaderTasks.delete(task);
       task.end();
     };
   }

@@ -1,8 +1,10 @@
 import { errorFields, type HedgerowError } from "../../errors.ts";
 import type { Logger } from "../../observe/logger.ts";
+import { BLOCKED_FIX } from "../../portable/block-meter.ts";
 import { mayRepeat } from "../transport/retry-rules.ts";
+import { type ClientGrant, LEADERSHIP } from "./client-grant.ts";
 
-/** Logs the failures of an attached process's calls: each outage once, and each kind of refusal within it. */
+/** Logs the troubles of an attached process: each outage once, each kind of refusal within it, and each loss by time. */
 export class OutageLog {
   /** The methods whose last call has failed. */
   readonly #failing = new Set<string>();
@@ -18,6 +20,34 @@ export class OutageLog {
     this.#logged.add(kind);
     const problem = isOutage ? "the node is unavailable" : "the node has refused the attachment";
     this.logger.warn(`${problem}: trying again`, { method, ...errorFields(error) });
+  }
+
+  /** Logs a call that has failed because this process was blocked. Such a call is repeated. */
+  failedByBlock(error: HedgerowError, blockedMs: number): void {
+    const fields = { blockedMs: Math.round(blockedMs) };
+    if (error.code === "claim_lost") {
+      const problem = "the attachment has expired while this process was blocked";
+      this.logger.warn(`${problem}: ${BLOCKED_FIX}`, fields);
+    } else {
+      const message = "a call has failed while this process was blocked";
+      this.logger.debug(message, { ...fields, ...errorFields(error) });
+    }
+  }
+
+  /** `blockedMs` is 0 unless a block of this process was the cause. */
+  expired(grants: readonly ClientGrant[], blockedMs: number): void {
+    const shards = grants.filter(({ shard }) => shard !== LEADERSHIP).length;
+    const fields = { leadership: shards < grants.length, shards };
+    if (blockedMs > 0) {
+      const problem = "grants have expired while this process was blocked";
+      this.logger.warn(`${problem}: ${BLOCKED_FIX}`, {
+        ...fields,
+        blockedMs: Math.round(blockedMs),
+      });
+    } else {
+      const fix = "check the node, its database and the network";
+      this.logger.warn(`grants were not renewed in time: ${fix}`, fields);
+    }
   }
 
   succeeded(method: string): void {

@@ -9,25 +9,17 @@ import type {
   PageOptions,
   VersionPage,
 } from "../../api/keys.ts";
-import { HedgerowError, messageOf, usageError } from "../../errors.ts";
+import { HedgerowError, usageError } from "../../errors.ts";
 import type * as api from "../../api/index.ts";
 import { checkEntryId, requireTtl } from "../../api/checks/keys.ts";
-import type { PrefixWatchOptions, WatchBatch } from "../../api/watches.ts";
-import type { MirrorBatch } from "../../portable/mirror.ts";
-import type { CallOptions, Clock } from "../../runtime/runtime.ts";
-import { jumpDetector } from "../../runtime/web.ts";
+import type { CallOptions } from "../../runtime/runtime.ts";
 import type { HedgerowClient } from "../api.ts";
-import { withFix } from "../transport/connection.ts";
-import { batchFromWire, entryFromWire, keyFromWire, resultFromWire } from "./from-wire.ts";
-import { StreamFreshness } from "./stream-freshness.ts";
+import { entryFromWire, keyFromWire, resultFromWire } from "./from-wire.ts";
 
 type NamedFence = NonNullable<api.TransactionOptions["fence"]>;
 
 export interface ClientKeysOptions {
   readonly client: HedgerowClient;
-  readonly clock: Clock;
-  /** Returns a client that calls `onRetry` before it repeats a failed attempt. */
-  reportingClient(onRetry: (error: HedgerowError) => void): HedgerowClient;
   /** Returns the client's own lock, for ephemeral keys without a fence. */
   ephemeralFence(what: string, call: CallOptions): Promise<NamedFence>;
   /** Called when the database rejected a write with this fence. */
@@ -114,53 +106,6 @@ export class ClientKeys {
     return { entries: entries.map(entryFromWire), cursor, nextPageToken: nextPageToken || null };
   }
 
-  async *watch(key: string, { fromId, signal }: api.WatchOptions = {}): AsyncGenerator<LogEntry> {
-    const responses = this.#client.watchLog({ key, fromId }, callOf({ signal }));
-    try {
-      for await (const { entry } of responses) if (entry !== undefined) yield entryFromWire(entry);
-    } catch (error) {
-      throwUnlessAborted(error, signal);
-    }
-  }
-
-  async *watchPrefix(options: PrefixWatchOptions): AsyncGenerator<WatchBatch> {
-    const { prefix, cursor = "", signal } = options;
-    const responses = this.#client.watchPrefix({ prefix, cursor }, callOf({ signal }));
-    try {
-      for await (const response of responses) yield batchFromWire(response);
-    } catch (error) {
-      throwUnlessAborted(error, signal);
-    }
-  }
-
-  /**
-   * A mirror's watch. Calls `onOutage` when a stream cannot be opened. Heartbeats show that it has recovered. Ends after
-   * a jump of the clock, which would count as lag for the rest of the stream. The mirror then starts the next watch.
-   */
-  async *watchForMirror(
-    { prefix, cursor = "", signal }: PrefixWatchOptions,
-    onOutage: (error: HedgerowError) => void,
-  ): AsyncGenerator<MirrorBatch> {
-    const client = this.options.reportingClient((cause) => {
-      // One code for the whole outage, since a mirror reports each new code.
-      const message = `mirror: cannot reach a node: ${messageOf(withFix(cause))}`;
-      onOutage(new HedgerowError("unavailable", message, { cause }));
-    });
-    const { clock } = this.options;
-    const freshness = new StreamFreshness(clock);
-    const hasJumped = jumpDetector(clock);
-    const call = { ...callOf({ signal }), onHeader: () => freshness.restart() };
-    const responses = client.watchPrefix({ prefix, cursor, timed: true }, call);
-    try {
-      for await (const response of responses) {
-        if (hasJumped()) return;
-        yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
-      }
-    } catch (error) {
-      throwUnlessAborted(error, signal);
-    }
-  }
-
   async #remove(what: "delete" | "purge", request: object, call: WireCallOptions) {
     return await this.#client[what](request, call);
   }
@@ -196,9 +141,4 @@ function fenceOf({ name, token }: NamedFence): NamedFence {
 function pageRequest(what: string, { prefix = "", limit, pageToken = "" }: KeysOptions) {
   if (limit !== undefined && limit < 1) throw usageError(`${what}: limit ${limit}: give 1 to 1000`);
   return { prefix, limit: limit ?? 0, pageToken };
-}
-
-/** A watch ends without an error when its signal aborts. */
-function throwUnlessAborted(error: unknown, signal: AbortSignal | undefined): void {
-  if (!signal?.aborted) throw withFix(error);
 }

@@ -3,7 +3,7 @@ import { CallGate } from "../../concurrency/call-gate.ts";
 import { EphemeralLock } from "../../portable/ephemeral-lock.ts";
 import { KeyUpdater } from "../../portable/key-updater.ts";
 import type { PrefixWatchOptions } from "../../api/watches.ts";
-import { type MirrorSource, openMirror } from "../../portable/mirror.ts";
+import { logMirrorError, type MirrorSource, openMirror } from "../../portable/mirror.ts";
 import type * as api from "../../api/index.ts";
 import {
   checkArguments,
@@ -13,8 +13,9 @@ import {
   OPTIONS_OF,
 } from "../../api/checks/arguments.ts";
 import type { Cluster, ClusterClient } from "../../api/cluster.ts";
+import { checkKey } from "../../limits.ts";
 import { stderrLogger } from "../../observe/format.ts";
-import type { Logger } from "../../observe/logger.ts";
+import { guardedLogger, type Logger } from "../../observe/logger.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { withLock } from "../../portable/with-lock.ts";
 import type { CallOptions, Runtime } from "../../runtime/runtime.ts";
@@ -26,6 +27,7 @@ import { ClientClaims } from "./claims/client-claims.ts";
 import { clientOf } from "../client.ts";
 import { ClientKeys, callOf } from "./client-keys.ts";
 import { ClientSchedules } from "./client-schedules.ts";
+import { ClientWatches } from "./client-watches.ts";
 import type { ConnectOptions, OpenHttp, Platform } from "../connect-options.ts";
 import { withFix } from "../transport/connection.ts";
 import { memberFromWire, replyFromWire, runFromWire, scheduleFromWire } from "./from-wire.ts";
@@ -46,6 +48,7 @@ interface AttachedPart {
   readonly callers: string | undefined;
   /** Called when the database has refused a fence. */
   invalidate(fence: { readonly name: string; readonly token: string }): void;
+  countTaskFailure(kind: "lock"): void;
   /** Called first when the client closes. */
   close(): Promise<void>;
 }
@@ -54,8 +57,8 @@ const utf8 = new TextEncoder();
 
 /**
  * The library's interface over the client API. It checks arguments as a node does, and passes each call to its part:
- * `ClientKeys`, `ClientClaims`, `LockedTasks` or `ClientSchedules`. All parts share the addresses of one `Calls`. Its
- * methods are bound, and have their types from `Cluster`.
+ * `ClientKeys`, `ClientWatches`, `ClientClaims`, `LockedTasks` or `ClientSchedules`. All parts share the addresses of
+ * one `Calls`. Its methods are bound, and have their types from `Cluster`.
  */
 export class RemoteCluster implements ClusterClient {
   /** Set by `AttachedCluster`, which builds it from `parts`. */
@@ -72,6 +75,7 @@ export class RemoteCluster implements ClusterClient {
   readonly #http: OpenHttp | null;
   readonly #client: HedgerowClient;
   readonly #keys: ClientKeys;
+  readonly #watches: ClientWatches;
   readonly #updater: KeyUpdater;
   readonly #claims: ClientClaims;
   readonly #tasks: LockedTasks;
@@ -84,9 +88,10 @@ export class RemoteCluster implements ClusterClient {
   #takesCalls = true;
 
   constructor(
-    { tls, logger = stderrLogger, onEphemeralLost, ...options }: ConnectOptions,
+    { tls, logger: givenLogger, onEphemeralLost, ...options }: ConnectOptions,
     platform: Platform,
   ) {
+    const logger = givenLogger ? guardedLogger(givenLogger, stderrLogger) : stderrLogger;
     const runtime = this.#runtime;
     const { clock } = runtime;
     const shutdown = this.#shutdown.signal;
@@ -108,7 +113,7 @@ export class RemoteCluster implements ClusterClient {
     this.#client = client;
     this.parts = { runtime, logger, calls, client };
     this.#claims = new ClientClaims({
-      ...{ runtime, logger, holding, trying: client, timeoutMs: checked.timeoutMs },
+      ...{ runtime, logger, warner, holding, trying: client, timeoutMs: checked.timeoutMs },
       acquiring: clientWith({ retries: checked.urls.length - 1 }),
       lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
       owner: `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
@@ -130,16 +135,21 @@ export class RemoteCluster implements ClusterClient {
     });
     this.#keys = new ClientKeys({
       client,
-      clock,
-      reportingClient: (onRetry) => clientWith({ onRetry }),
       ephemeralFence: (what, call) => ephemeralLock.held(what, call),
       onFenced: (fence) => {
         this.#claims.invalidate(fence);
         this.attached?.invalidate(fence);
       },
     });
+    this.#watches = new ClientWatches({
+      ...{ clock, logger, shutdown },
+      reportingClient: (onRetry) => clientWith({ onRetry }),
+    });
     this.#updater = new KeyUpdater({ cluster: this, runtime, timeoutMs: checked.timeoutMs });
-    this.#tasks = new LockedTasks({ runtime, logger });
+    this.#tasks = new LockedTasks({
+      ...{ runtime, logger },
+      onFailure: () => this.attached?.countTaskFailure("lock"),
+    });
     this.#schedules = new ClientSchedules({
       clock,
       random: runtime.random,
@@ -197,19 +207,20 @@ export class RemoteCluster implements ClusterClient {
   readonly watch = ((target: string | PrefixWatchOptions, options?: api.WatchOptions) => {
     checkWatch(target, options);
     return typeof target === "string"
-      ? this.#keys.watch(target, options)
-      : this.#keys.watchPrefix(target);
+      ? this.#watches.watch(target, options)
+      : this.#watches.watchPrefix(target);
   }) as Cluster["watch"];
 
   readonly mirror: Cluster["mirror"] = (prefix, options) =>
     this.call(() => {
       checkArguments("mirror", { prefix }, options, OPTIONS_OF.mirror);
+      if (options?.background && prefix !== "") checkKey(prefix); // no node checks it before the return
       const source: MirrorSource = {
         runtime: this.#runtime,
         watch: (cursor, signal, onOutage) =>
-          this.#keys.watchForMirror({ prefix, cursor, signal }, onOutage),
-        logError: (error) =>
-          this.#logger.warn("a mirror has failed", { prefix, ...errorFields(error) }),
+          this.#watches.watchForMirror({ prefix, cursor, signal }, onOutage),
+        logError: (error) => logMirrorError(this.#logger, prefix, error),
+        shutdown: this.#shutdown.signal,
       };
       return openMirror(source, options);
     });

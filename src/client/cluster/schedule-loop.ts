@@ -2,6 +2,7 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { ScheduleRules } from "../../api/checks/schedules.ts";
 import { HedgerowError, messageOf } from "../../errors.ts";
 import type { AcquireRunResponse, RunStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { blockedText } from "../../portable/block-meter.ts";
 import type { RunResult } from "../../portable/call-job.ts";
 import { sleep } from "../../runtime/operation.ts";
 import type { Clock, Random } from "../../runtime/runtime.ts";
@@ -110,9 +111,10 @@ export class ScheduleLoop {
 
   async #attempt({ run, granted, sentAt }: StartedAttempt): Promise<void> {
     const { client, rules, signal, runJob, onProblem } = this.options;
-    const held = await this.#hold(granted, sentAt);
+    let lossCause = "no node has confirmed it in time";
+    const held = await this.#hold(granted, sentAt, (ms) => (lossCause = blockedText(ms)));
     const end = held && (signal.aborted ? NOT_CALLED : await runJob({ run, held }));
-    if (end === null) return onProblem(run, "lost: no node has confirmed it in time");
+    if (end === null) return onProblem(run, `lost: ${lossCause}`);
     if (end.isJobRunning) {
       // FinishRun would release the lock, and the next attempt would begin beside the job.
       held?.leaveToExpire("its job has not ended");
@@ -133,12 +135,16 @@ export class ScheduleLoop {
   }
 
   /** Returns null if the attempt is lost before a node has confirmed it. */
-  async #hold({ lock, token, lease }: AcquireRunResponse, sentAt: number) {
+  async #hold(
+    { lock, token, lease }: AcquireRunResponse,
+    sentAt: number,
+    onBlocked: (blockedMs: number) => void,
+  ) {
     const { clock, holding, rules } = this.options;
     const what = `the attempt of schedule ${JSON.stringify(rules.name)}`;
     try {
       const claim = await ClientClaim.confirm(
-        { clock, what, onUnreleased: () => {} },
+        { clock, what, onUnreleased: () => {}, onBlocked },
         {
           ...{ id: token, lease, sentAt },
           renew: async (call) => (await holding.renewRun({ name: rules.name, token }, call)).lease,

@@ -11,7 +11,7 @@ import {
   durationOf,
   grantIdOf,
 } from "./claim-calls.ts";
-import { ClientClaim, type Grant } from "./client-claim.ts";
+import { ClientClaim, type ClientClaimOptions, type Grant } from "./client-claim.ts";
 import { grantByStream, OLDER_RELEASE_REFUSALS } from "./older-releases.ts";
 
 export interface AcquireClaimOptions {
@@ -31,6 +31,7 @@ export interface AcquireClaimOptions {
   readonly onGrantLost?: (error: HedgerowError) => void;
   /** Called if the claim could not be released. */
   readonly onUnreleased: (error: HedgerowError) => void;
+  readonly onBlocked?: ClientClaimOptions["onBlocked"];
 }
 
 /** Maximum wait of one call, in milliseconds. Proxies end requests that are quiet for longer. */
@@ -52,7 +53,7 @@ export async function acquireClaim(
   options: AcquireClaimOptions,
 ): Promise<ClientClaim> {
   const { clock } = clients.runtime;
-  const { what, signal, onUnreleased } = options;
+  const { what, signal, onUnreleased, onBlocked } = options;
   const since = clock.now();
   for (;;) {
     const grant = await awaitGrant(clients, calls, options, since);
@@ -61,11 +62,16 @@ export async function acquireClaim(
       throw canceledError(what);
     }
     try {
-      const claim = await ClientClaim.confirm({ clock, what, onUnreleased }, grant);
+      const claim = await ClientClaim.confirm(
+        { clock, what, onUnreleased, onBlocked },
+        grant,
+        signal,
+      );
       if (!signal.aborted) return claim;
       await claim.release();
       throw canceledError(what);
     } catch (error) {
+      if (signal.aborted) throw canceledError(what);
       const isOver = clock.now() >= since + options.waitMs;
       if (isOver || !HedgerowError.is(error, "claim_lost")) throw error;
       options.onGrantLost?.(error);

@@ -1,7 +1,9 @@
 import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
 import type { CallOptions } from "@connectrpc/connect";
 import { HedgerowError } from "../../../errors.ts";
+import { blockedText } from "../../../portable/block-meter.ts";
 import { HeldClaim } from "../../../portable/held-claim.ts";
+import { onAbort } from "../../../runtime/abort.ts";
 import type { Clock } from "../../../runtime/runtime.ts";
 import type { GrantResponse } from "./claim-calls.ts";
 import { LeaseRenewer } from "./lease-renewer.ts";
@@ -28,6 +30,8 @@ export interface ClientClaimOptions {
   readonly what: string;
   /** Called if a claim that was still held could not be released. */
   readonly onUnreleased: (error: HedgerowError) => void;
+  /** Called if the claim has expired because this process was blocked, with the milliseconds of the block. */
+  readonly onBlocked?: ((blockedMs: number) => void) | undefined;
 }
 
 /** A claim that this client renews until it is released or lost. `LeaseRenewer` tracks and renews its lease. */
@@ -60,15 +64,24 @@ export class ClientClaim extends HeldClaim {
     void grant.lost?.then((error) => this.#loseBy(error));
   }
 
-  /** Resolves when a node has confirmed the claim. If it is lost before that, releases it and throws the reason. */
-  static async confirm(options: ClientClaimOptions, grant: Grant): Promise<ClientClaim> {
+  /**
+   * Resolves when a node has confirmed the claim. If it is lost or `canceled` aborts before that, releases it and throws
+   * the reason.
+   */
+  static async confirm(
+    options: ClientClaimOptions,
+    grant: Grant,
+    canceled?: AbortSignal,
+  ): Promise<ClientClaim> {
     const claim = new ClientClaim(options, grant);
+    const unfollow = canceled && onAbort(canceled, () => claim.#renewalsEnd.abort(RENEWALS_ENDED));
     const confirmed = await Promise.race([claim.#renewer.confirmed(), claim.lost]);
+    unfollow?.();
     if (confirmed !== true) {
       await claim.release();
       throw confirmed || unconfirmedError();
     }
-    void claim.#renewer.untilOver().then(() => claim.lose("not renewed in time"));
+    void claim.#renewer.untilOver().then(() => claim.expire());
     return claim;
   }
 
@@ -84,6 +97,20 @@ export class ClientClaim extends HeldClaim {
 
   protected override get remainingMs(): number {
     return this.#renewer.remainingMs;
+  }
+
+  protected override expire(): void {
+    this.#loseIfBlocked();
+    super.expire();
+  }
+
+  /** Loses a claim that has expired while this process was blocked. Any other cause would blame a healthy node. */
+  #loseIfBlocked(): void {
+    const { blockedMs } = this.#renewer;
+    if (blockedMs === 0) return;
+    const cause = `not renewed in time, since ${blockedText(blockedMs)}`;
+    this.#loseBy(new HedgerowError("claim_lost", cause));
+    this.#options.onBlocked?.(blockedMs);
   }
 
   protected override onLost(): void {
@@ -102,13 +129,18 @@ export class ClientClaim extends HeldClaim {
     this.#renewals.add(renewal);
     void renewal
       .catch((error: unknown) => {
-        if (HedgerowError.is(error, "claim_lost")) this.#loseBy(error);
+        if (!HedgerowError.is(error, "claim_lost")) return;
+        this.#loseIfBlocked();
+        this.#loseBy(error);
       })
       .finally(() => this.#renewals.delete(renewal));
     return renewal;
   }
 
   async #release(): Promise<void> {
+    // Work that has blocked the process may end before any timer runs.
+    const { blockedMs } = this.#renewer;
+    if (blockedMs > 0) this.#options.onBlocked?.(blockedMs);
     const wasHeld = this.remainingMs > 0 && !this.#renewalsEnd.signal.aborted;
     this.#renewalsEnd.abort(RENEWALS_ENDED);
     await Promise.allSettled(this.#renewals); // a later renewal would revive a permit

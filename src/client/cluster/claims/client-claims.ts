@@ -4,6 +4,8 @@ import { endWork } from "../../../portable/end-work.ts";
 import type * as api from "../../../api/index.ts";
 import { checkArguments, OPTIONS_OF } from "../../../api/checks/arguments.ts";
 import type { Logger } from "../../../observe/logger.ts";
+import type { RateLimitedWarner } from "../../../observe/rate-limited-warner.ts";
+import { BLOCKED_FIX } from "../../../portable/block-meter.ts";
 import { onAbort } from "../../../runtime/abort.ts";
 import { Operation } from "../../../runtime/operation.ts";
 import type { CallOptions } from "../../../runtime/runtime.ts";
@@ -34,6 +36,7 @@ export interface ClientClaimsOptions extends ClaimClients {
   /** Default label of locks. */
   readonly label: string;
   readonly logger: Logger;
+  readonly warner: RateLimitedWarner;
 }
 
 /** The lock or semaphore that a caller acquires. */
@@ -204,7 +207,12 @@ export class ClientClaims {
   #errorOptions(what: string) {
     const message = `${what} was not released: it is free when its lease expires`;
     const onUnreleased = (error: unknown) => this.options.logger.warn(message, errorFields(error));
-    return { what, onUnreleased };
+    const onBlocked = (blockedMs: number) => {
+      const problem = "a lock or permit has expired while this process was blocked";
+      const fields = { claim: what, blockedMs: Math.round(blockedMs) };
+      this.options.warner.warn("blocked", `${problem}: ${BLOCKED_FIX}`, fields);
+    };
+    return { what, onUnreleased, onBlocked };
   }
 }
 

@@ -1,4 +1,6 @@
 import { type Duration, durationMs } from "@bufbuild/protobuf/wkt";
+import { BlockMeter } from "../../../portable/block-meter.ts";
+import { anySignal } from "../../../runtime/abort.ts";
 import { sleep } from "../../../runtime/operation.ts";
 import type { Clock } from "../../../runtime/runtime.ts";
 
@@ -21,6 +23,12 @@ export interface LeaseRenewerOptions {
   readonly signal: AbortSignal;
 }
 
+/** A successful renewal, with times by this process's clock. */
+interface Renewal {
+  readonly sentAt: number;
+  readonly deadline: number;
+}
+
 /**
  * Renews the lease of a client's claim, and tracks its deadline. Each duration from the node counts from when the
  * request was sent. So a delay before the response is sent or read cannot make the claim seem too long
@@ -28,17 +36,27 @@ export interface LeaseRenewerOptions {
  */
 export class LeaseRenewer {
   #deadline = Number.NEGATIVE_INFINITY;
+  /** Time at which the request was sent that has set the deadline. */
+  #renewedAt = Number.NEGATIVE_INFINITY;
   /** Time of the next renewal. A success postpones it. */
   #renewAt = Number.POSITIVE_INFINITY;
   #forMs: number;
+  readonly #blocks: BlockMeter;
 
   constructor(private readonly options: LeaseRenewerOptions) {
     this.#forMs = options.forMs;
+    this.#blocks = new BlockMeter(options.clock);
   }
 
   /** Milliseconds until the claim may have ended; 0 or less afterwards. */
   get remainingMs(): number {
     return this.#deadline - this.options.clock.now();
+  }
+
+  /** Milliseconds for which this process was blocked, if the claim has just expired for that reason; else 0. */
+  get blockedMs(): number {
+    if (this.remainingMs > 0 || this.options.signal.aborted) return 0;
+    return this.#blocks.blockedMsOfLease(this.#renewedAt, this.#deadline);
   }
 
   /**
@@ -48,19 +66,25 @@ export class LeaseRenewer {
   async confirmed(): Promise<boolean> {
     const { clock, signal, forMs, sentAt = Number.NEGATIVE_INFINITY } = this.options;
     if (forMs > 0 && clock.now() < sentAt + this.#intervalMs) {
-      this.#deadline = sentAt + forMs;
+      this.#extendTo({ sentAt, deadline: sentAt + forMs });
       this.#renewAt = sentAt + this.#intervalMs;
       return true;
     }
     const giveUpAt = clock.now() + forMs;
-    while (!signal.aborted && clock.now() < giveUpAt) {
-      const everyMs = Math.min(this.#timeoutMs, MAX_UNCONFIRMED_INTERVAL_MS);
-      this.#deadline = (await this.#renew(everyMs)) ?? this.#deadline;
-      this.#renewAt = clock.now() + this.#intervalMs;
-      if (clock.now() < this.#deadline) return true;
-      await this.#pause(everyMs);
+    const confirmation = new AbortController();
+    const { signal: ended, leave } = anySignal(signal, confirmation.signal);
+    const confirm = (renewal: Renewal | null) => {
+      if (renewal === null || clock.now() >= renewal.deadline || ended.aborted) return;
+      this.#extendTo(renewal);
+      confirmation.abort("confirmed");
+    };
+    while (!ended.aborted && clock.now() < giveUpAt) {
+      void this.#renew().then(confirm); // beside the slow ones
+      const pauseMs = Math.min(this.#retryMs, MAX_UNCONFIRMED_INTERVAL_MS, giveUpAt - clock.now());
+      await sleep(clock, pauseMs, ended).catch(() => {}); // the loop checks the signal
     }
-    return false;
+    leave();
+    return confirmation.signal.aborted;
   }
 
   /**
@@ -79,12 +103,14 @@ export class LeaseRenewer {
   }
 
   async #extend(): Promise<void> {
-    const { clock } = this.options;
-    const deadline = await this.#renew(this.#timeoutMs);
+    const renewal = await this.#renew();
     // An expired claim stays expired, even if no timer has run yet.
-    if (deadline === null || clock.now() >= this.#deadline) return;
-    this.#deadline = Math.max(this.#deadline, deadline);
-    this.#renewAt = clock.now() + this.#intervalMs;
+    if (renewal !== null && this.remainingMs > 0) this.#extendTo(renewal);
+  }
+
+  #extendTo({ sentAt, deadline }: Renewal): void {
+    if (deadline > this.#deadline) [this.#renewedAt, this.#deadline] = [sentAt, deadline];
+    this.#renewAt = this.options.clock.now() + this.#intervalMs;
   }
 
   /** Renews early: a permit's remaining lease must cover a leader's fail-over and a proxy's health checks after it. */
@@ -100,16 +126,17 @@ export class LeaseRenewer {
     return Math.max(MIN_INTERVAL_MS, this.#forMs / 4);
   }
 
-  /** The new deadline by this process's clock; null after a failure. */
-  async #renew(timeoutMs: number): Promise<number | null> {
+  /** Returns null after a failure. */
+  async #renew(): Promise<Renewal | null> {
     const sentAt = this.options.clock.now();
-    const lease = await this.options.renew(timeoutMs).catch(() => undefined);
+    const lease = await this.options.renew(this.#timeoutMs).catch(() => undefined);
     if (lease === undefined) return null;
     this.#forMs = durationMs(lease);
-    return sentAt + this.#forMs;
+    return { sentAt, deadline: sentAt + this.#forMs };
   }
 
   #pause(ms: number): Promise<void> {
+    this.#blocks.expectTimer(ms);
     // The callers check the signal.
     return sleep(this.options.clock, ms, this.options.signal).catch(() => {});
   }

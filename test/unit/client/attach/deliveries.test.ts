@@ -5,6 +5,7 @@ import { W3CTraceContextPropagator } from "@opentelemetry/core";
 import type { OwnedKey } from "../../../../src/api/owners.ts";
 import { DeliveryKind } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { atEnd } from "../../../kit/at-end.ts";
+import { THROWN_VALUES } from "../../../kit/thrown-values.ts";
 import { Blocker, GRANT_MS, ScriptedNode } from "./scripted-node.ts";
 
 const SEND = { kind: DeliveryKind.SEND };
@@ -42,6 +43,15 @@ test.each<[string, () => unknown, string]>([
   expect(node.finishes.flat().map(({ result }) => result)).toEqual(
     [1, 2].map(() => ({ case: "failure", value: failure })),
   );
+});
+
+test.each(THROWN_VALUES)("a handler that throws %s fails only its message", async (_, thrown) => {
+  const node = await ScriptedNode.granting({ onKey: () => Promise.reject(thrown()) });
+  await node.deliver({}, {});
+  const results = node.finishes.flat().map(({ result }) => result);
+  expect(results).toEqual([1, 2].map(() => ({ case: "failure", value: expect.any(String) })));
+  expect(String(results[0]?.value).isWellFormed()).toBe(true);
+  expect(node.logged).toEqual([1, 2].map(() => "a handler has failed"));
 });
 
 test("a key's handler waits for the previous one across attachments, and delays no other key", async () => {
@@ -101,6 +111,22 @@ test("an owned key that outlives its handler still shows the loss of the key", a
   expect(kept[0]?.signal.aborted).toBe(false);
   await node.grant("");
   expect([kept[0]?.signal.aborted, kept[0]?.heldForMs]).toEqual([true, 0]);
+});
+
+test("the signal of a canceled message stays aborted after its handler has ended", async () => {
+  const work = new Blocker();
+  const kept: OwnedKey[] = [];
+  const node = await ScriptedNode.granting({
+    onKey(_, owned) {
+      kept.push(owned);
+      return work.task(owned);
+    },
+  });
+  await node.deliver({});
+  await node.send({ canceled: [1n] });
+  work.end();
+  await node.pass(0);
+  expect([node.results, kept[0]?.signal.reason?.code]).toEqual([["1 reply"], "canceled"]);
 });
 
 test("only the code of a running handler has its callers", async () => {

@@ -1,5 +1,6 @@
 import { expect, mock, test } from "bun:test";
-import { Blocker, GRANT_MS, RENEW_AFTER_MS, ScriptedNode } from "./scripted-node.ts";
+import { DeliveryKind } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { Blocker, GRANT_MS, LEASE_MS, RENEW_AFTER_MS, ScriptedNode } from "./scripted-node.ts";
 
 const HANDLERS = { onSend: () => undefined, onKey: () => undefined };
 
@@ -68,6 +69,58 @@ test("after a suspend, work that only waits is aborted within a second", async (
   node.clock.pause(GRANT_MS);
   await node.pass(1_000);
   expect(onAbort).toHaveBeenCalledTimes(1);
+});
+
+test("a process that blocks until a grant has expired names that cause in the signal and in a warning", async () => {
+  const work = new Blocker();
+  const node = await ScriptedNode.granting();
+  node.process.whileLeader(work.task);
+  await node.pass(0);
+  node.clock.pause(GRANT_MS);
+  const blockedMs = GRANT_MS - RENEW_AFTER_MS;
+  expect(work.signals[0]?.reason.message).toEndWith(`suspended for at least ${blockedMs} ms`);
+  await node.pass(1_000);
+  expect(node.logged).toEqual([expect.stringContaining("while this process was blocked")]);
+  expect(node.loggedFields).toEqual([{ leadership: true, shards: 0, blockedMs }]);
+});
+
+test.each(["timeout", "claim_lost"] as const)(
+  "after a block of the process, a renewal's %s does not blame the node",
+  async (code) => {
+    const work = new Blocker();
+    const node = await ScriptedNode.granting({ onBroadcast: work.handler });
+    await node.deliver({ kind: DeliveryKind.BROADCAST });
+    node.clock.pause(2 * LEASE_MS);
+    node.errors = { renewAttachment: code };
+    await node.send({ renewNow: true });
+    node.errors = {};
+    work.end();
+    await node.pass(1_000);
+    const blocked = expect.stringContaining("while this process was blocked");
+    expect(node.logged).toEqual(code === "timeout" ? [blocked] : [blocked, blocked]);
+    if (code === "claim_lost") expect(work.signals[0]?.reason.message).toContain("was blocked");
+  },
+);
+
+test("a node that still hangs some time after a block of the process is logged", async () => {
+  const node = await ScriptedNode.granting();
+  node.clock.pause(LEASE_MS);
+  node.errors = { renewAttachment: "timeout" };
+  await node.pass(LEASE_MS / 2);
+  expect(node.logged).toContain("the node is unavailable: trying again");
+});
+
+test("grants that a silent node lets expire are logged, and a short block is not named as the cause", async () => {
+  const node = await ScriptedNode.granting(HANDLERS);
+  node.responds = false;
+  await node.pass(RENEW_AFTER_MS);
+  node.clock.pause(500);
+  await node.pass(2 * GRANT_MS);
+  expect(node.logged).toEqual([1, 2].map(() => expect.stringContaining("not renewed in time")));
+  expect(node.loggedFields).toEqual([
+    { leadership: true, shards: 0 },
+    { leadership: false, shards: 1 },
+  ]);
 });
 
 test("an expired token never returns, even if the node still lists it", async () => {

@@ -1,6 +1,7 @@
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
 import { DeliveryKind } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
 import { expectCode } from "../../../kit/errors.ts";
+import { THROWN_VALUES } from "../../../kit/thrown-values.ts";
 import { lookedAtLater } from "../../../kit/wait.ts";
 import { Blocker, LEASE_MS, ScriptedNode } from "./scripted-node.ts";
 
@@ -59,17 +60,18 @@ test.each(["claim_lost", "wrong_node"] as const)(
 
 test("each outage and each kind of refusal is logged once", async () => {
   const node = await ScriptedNode.granting();
+  const failedCalls = () => node.logged.filter((line) => !line.startsWith("grants ")).length;
   for (const code of ["unavailable", "timeout", "unauthenticated", "conflict"] as const) {
     node.errors = { renewAttachment: code };
     await node.pass(LEASE_MS / 2);
   }
-  expect([node.logged.length, node.process.leader]).toEqual([2, null]);
+  expect([failedCalls(), node.process.leader]).toEqual([2, null]);
   node.errors = {};
   await node.pass(500);
   expect(node.process.leader).toBe("node:1");
   node.errors = { renewAttachment: "unavailable" };
   await node.pass(1_000);
-  expect(node.logged.length).toBe(3);
+  expect(failedCalls()).toBe(3);
 });
 
 test("a node that restarts without shards is logged, and is offered only the other roles", async () => {
@@ -131,4 +133,65 @@ test("a closing process detaches after 5 s if a task ignores its signal", async 
   await Promise.all([closed, node.pass(1)]);
   expect([node.detaches.length, node.clock.timers.size]).toEqual([1, 0]);
   expect(node.logged).toEqual([expect.stringContaining("still runs")]);
+});
+
+test("in the background, a refusal is logged once, and the first stream calls onGap", async () => {
+  const onGap = mock();
+  const node = new ScriptedNode({ onGap });
+  node.errors = { attach: "unauthenticated" };
+  node.process.startInBackground();
+  await node.pass(5_000);
+  expect([node.process.node, node.process.members(), node.process.leader]).toEqual([
+    null,
+    [],
+    null,
+  ]);
+  expect(node.logged).toEqual(["the node has refused the attachment: trying again"]);
+  node.errors = {};
+  await node.pass(1_000);
+  expect([node.process.attachmentId, onGap.mock.calls.length]).toEqual(["a1", 1]);
+});
+
+test("in the background, work that the node can never run is logged, and the other work runs", async () => {
+  const [leading, owning] = [new Blocker(), new Blocker()];
+  const node = new ScriptedNode();
+  node.flags.shards = 0;
+  node.leaderToken = "1";
+  node.process.startInBackground();
+  node.process.whileLeader(leading.task);
+  node.process.whileOwner("k", owning.task);
+  await node.pass(100);
+  expect([leading.signals.length, owning.signals.length]).toEqual([1, 0]);
+  expect(node.loggedFields).toEqual([
+    { code: "not_supported", error: expect.stringContaining("--shards") },
+  ]);
+});
+
+/** Returns the log's fields after `onGap` and both kinds of observers have thrown once. */
+async function fieldsAfterCallbacks(fail: () => never) {
+  const node = await ScriptedNode.granting({ onGap: fail });
+  node.process.observe(fail);
+  node.process.observeOwned(fail);
+  await node.send({ gap: true, members: [{ address: "node:2", state: "participant" }] });
+  await node.grant("");
+  expect(node.loggedFields.map(({ name }) => name).sort()).toEqual([
+    "observeOwned",
+    "observer",
+    "onGap",
+  ]);
+  return node.loggedFields;
+}
+
+test("an observer or onGap that throws is logged with its stack", async () => {
+  const fields = await fieldsAfterCallbacks(function failingCallback() {
+    throw new Error("no luck");
+  });
+  for (const { stack } of fields) expect(stack).toContain("failingCallback");
+});
+
+test.each(THROWN_VALUES)("an observer or onGap that throws %s is logged", async (_, thrown) => {
+  const fields = await fieldsAfterCallbacks(() => {
+    throw thrown();
+  });
+  for (const { error } of fields) expect(error).toBeString();
 });

@@ -5,7 +5,7 @@ import { AttachedMember } from "../../../../src/client/attach/attached-member.ts
 import type { AttachmentCalls } from "../../../../src/client/attach/attachment-calls.ts";
 import { type ErrorCode, HedgerowError } from "../../../../src/errors.ts";
 import * as wire from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import type { Logger } from "../../../../src/observe/logger.ts";
+import type { LogFields, Logger } from "../../../../src/observe/logger.ts";
 import { onAbort } from "../../../../src/runtime/abort.ts";
 import { webRandom } from "../../../../src/runtime/web.ts";
 import { ManualClock } from "../../../kit/manual-clock.ts";
@@ -46,6 +46,8 @@ export class ScriptedNode implements AttachmentCalls {
   readonly process: AttachedMember;
   /** The process's warnings and errors. */
   readonly logged: string[] = [];
+  /** The fields of each line of `logged`. */
+  readonly loggedFields: LogFields[] = [];
   readonly renewals: Renewal[] = [];
   readonly watches: wire.WatchAttachmentRequest[] = [];
   readonly finishes: wire.DeliveryResult[][] = [];
@@ -65,7 +67,10 @@ export class ScriptedNode implements AttachmentCalls {
   #delivered = 0n;
 
   constructor(handlers: AttachHandlers = {}) {
-    const log = (message: string) => void this.logged.push(message);
+    const log = (message: string, fields: LogFields = {}) => {
+      this.logged.push(message);
+      this.loggedFields.push(fields);
+    };
     const logger: Logger = { debug() {}, info() {}, warn: log, error: log };
     const runtime = { clock: this.clock, random: webRandom() };
     this.process = new AttachedMember({ runtime, logger, handlers, calls: this, process: "test" });

@@ -1,0 +1,117 @@
+import type { CallOptions as WireCallOptions } from "@connectrpc/connect";
+import type { LogEntry } from "../../api/keys.ts";
+import type { PrefixWatchOptions, WatchBatch, WatchOptions } from "../../api/watches.ts";
+import { errorFields, HedgerowError, messageOf } from "../../errors.ts";
+import type { Logger } from "../../observe/logger.ts";
+import type { MirrorBatch } from "../../portable/mirror.ts";
+import { NEVER_MS } from "../../rpc/proxy-error.ts";
+import { sleep } from "../../runtime/operation.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+import { jumpDetector } from "../../runtime/web.ts";
+import type { HedgerowClient } from "../api.ts";
+import { withFix } from "../transport/connection.ts";
+import { callOf } from "./client-keys.ts";
+import { batchFromWire, entryFromWire } from "./from-wire.ts";
+import { StreamFreshness } from "./stream-freshness.ts";
+
+/** Milliseconds before a watch begins again after `overloaded`. */
+const BUSY_PAUSE_MS = 1_000;
+
+export interface ClientWatchesOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Aborts when the client is closed. */
+  readonly shutdown: AbortSignal;
+  /** Returns a client that calls `onRetry` before it repeats a failed attempt. */
+  reportingClient(onRetry: (error: HedgerowError) => void): HedgerowClient;
+}
+
+/** The library's watches, as streams of the client API. The caller has checked the kinds of all arguments. */
+export class ClientWatches {
+  readonly #client: HedgerowClient;
+  /** Whether an `overloaded` was logged since a watch last opened. So many refused watches share one warning. */
+  #isRefusalLogged = false;
+
+  constructor(private readonly options: ClientWatchesOptions) {
+    this.#client = options.reportingClient((error) => this.#logRefusal(error));
+  }
+
+  async *watch(key: string, { fromId, signal }: WatchOptions = {}): AsyncGenerator<LogEntry> {
+    const open = () => this.#client.watchLog({ key, fromId }, this.#callOf(signal));
+    for await (const { entry } of this.#responsesOf(open, signal))
+      if (entry !== undefined) yield entryFromWire(entry);
+  }
+
+  async *watchPrefix(options: PrefixWatchOptions): AsyncGenerator<WatchBatch> {
+    const { prefix, cursor = "", signal } = options;
+    const open = () => this.#client.watchPrefix({ prefix, cursor }, this.#callOf(signal));
+    for await (const response of this.#responsesOf(open, signal)) yield batchFromWire(response);
+  }
+
+  /**
+   * A mirror's watch. Calls `onOutage` when a stream cannot be opened. Heartbeats show that it has recovered. Ends after
+   * a jump of the clock, which would count as lag for the rest of the stream. The mirror then starts the next watch.
+   */
+  async *watchForMirror(
+    { prefix, cursor = "", signal }: PrefixWatchOptions,
+    onOutage: (error: HedgerowError) => void,
+  ): AsyncGenerator<MirrorBatch> {
+    const { clock, shutdown, reportingClient } = this.options;
+    const client = reportingClient((cause) => onOutage(mirrorOutageError(cause)));
+    const freshness = new StreamFreshness(clock);
+    const hasJumped = jumpDetector(clock);
+    const call = { ...callOf({ signal }), onHeader: () => freshness.restart() };
+    const open = () => client.watchPrefix({ prefix, cursor, timed: true }, call);
+    try {
+      for await (const response of this.#responsesOf(open, signal)) {
+        if (hasJumped()) return;
+        yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
+      }
+    } catch (error) {
+      // A node's `stopped` would end the mirror for good.
+      const isOfNode = HedgerowError.is(error, "stopped") && !shutdown.aborted;
+      throw isOfNode ? mirrorOutageError(error) : error;
+    }
+  }
+
+  /**
+   * Yields the responses of a watch, and ends without an error when the signal aborts. Only a watch without a response
+   * has a limit of retries. If `overloaded` uses these up, the address is right, so the watch begins again.
+   */
+  async *#responsesOf<T>(
+    open: () => AsyncIterable<T>,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<T> {
+    for (let hasResponse = false; ;) {
+      try {
+        for await (const response of open()) {
+          hasResponse = true;
+          yield response;
+        }
+        return;
+      } catch (error) {
+        if (signal?.aborted) return;
+        const isBusy = HedgerowError.is(error, "overloaded") && error.retryDelayMs !== NEVER_MS;
+        if (hasResponse || !isBusy) throw withFix(error);
+      }
+      await sleep(this.options.clock, BUSY_PAUSE_MS, signal).catch(() => {}); // the next stream reports an abort
+    }
+  }
+
+  #callOf(signal: AbortSignal | undefined): WireCallOptions {
+    return { ...callOf({ signal }), onHeader: () => (this.#isRefusalLogged = false) };
+  }
+
+  #logRefusal(error: HedgerowError): void {
+    if (error.code !== "overloaded" || this.#isRefusalLogged) return;
+    this.#isRefusalLogged = true;
+    this.options.logger.warn("a node has refused a watch: trying again", errorFields(error));
+  }
+}
+
+/** One code for all failures to reach a node, since a mirror reports each code. */
+function mirrorOutageError(cause: HedgerowError): HedgerowError {
+  if (cause.code === "overloaded") return cause;
+  const message = `mirror: cannot reach a node: ${messageOf(withFix(cause))}`;
+  return new HedgerowError("unavailable", message, { cause });
+}

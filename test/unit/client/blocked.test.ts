@@ -1,0 +1,68 @@
+import { expect, test } from "bun:test";
+import { create, toBinary } from "@bufbuild/protobuf";
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import { ClientClaim } from "../../../src/client/cluster/claims/client-claim.ts";
+import { connect } from "../../../src/client/node.ts";
+import { AcquireLockResponseSchema } from "../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
+import { type LogFields, silentLogger } from "../../../src/observe/logger.ts";
+import { Machine } from "../../simulation/world/machine.ts";
+import { Scheduler } from "../../simulation/world/scheduler.ts";
+import { NOBODY } from "./client-kit.ts";
+
+const LEASE_MS = 8_000;
+
+/** Holds a claim whose process is paused for `pauseMs` after 2.5 s. A silent node renews nothing. */
+function lossOf(pauseMs: number, node: "healthy" | "silent") {
+  const scheduler = new Scheduler();
+  const clock = new Machine(scheduler);
+  const lease = durationFromMs(LEASE_MS);
+  const found = { blocks: [] as number[], messages: [] as string[] };
+  const onBlocked = (ms: number) => void found.blocks.push(Math.round(ms));
+  const renew = async () => (node === "healthy" ? lease : undefined);
+  void ClientClaim.confirm(
+    { clock, what: "the lock", onUnreleased() {}, onBlocked },
+    { id: "7", lease, sentAt: clock.now(), renew, release: async () => {} },
+  ).then(async (claim) => {
+    found.messages.push((await claim.lost).message, claim.signal.reason.message);
+  });
+  scheduler.at(2_500, () => clock.pause());
+  scheduler.at(2_500 + pauseMs, () => clock.resume());
+  scheduler.runUntil(60_000);
+  return found;
+}
+
+test("a claim that expires while its process is blocked names that cause and the duration", () => {
+  const cause =
+    "not renewed in time, since this process was blocked or suspended for at least 9500 ms";
+  expect(lossOf(10_000, "healthy")).toEqual({
+    blocks: [9_500],
+    messages: [cause, `the lock is lost: ${cause}`],
+  });
+});
+
+test("a short block is not named as the cause if the node is silent", () => {
+  const { blocks, messages } = lossOf(1_000, "silent");
+  expect([blocks, messages[1]]).toEqual([[], "the lock is lost: not renewed in time"]);
+});
+
+test("work that blocks beyond its lease and then releases its lock gets a warning", async () => {
+  const granted = create(AcquireLockResponseSchema, { token: "7", lease: durationFromMs(400) });
+  const warnings: [string, LogFields | undefined][] = [];
+  await using client = connect(NOBODY, {
+    logger: { ...silentLogger, warn: (message, fields) => void warnings.push([message, fields]) },
+    shareRequests: false,
+    fetch: async () =>
+      new Response(toBinary(AcquireLockResponseSchema, granted), {
+        headers: { "content-type": "application/proto" },
+      }),
+  });
+  const held = await client.lock("orders").acquire();
+  Bun.sleepSync(500);
+  await held.release();
+  expect(warnings).toEqual([
+    [
+      expect.stringContaining("while this process was blocked"),
+      { claim: 'lock "orders"', blockedMs: expect.any(Number) },
+    ],
+  ]);
+});

@@ -155,6 +155,7 @@ func (s *grantSet) apply(sequence uint64, sentAt time.Time, response *pb.RenewAt
 // drop loses all grants of an attachment that has ended, and returns when their work has ended or had its time.
 func (s *grantSet) drop(reason *Error) {
 	s.mu.Lock()
+	s.expireLocked() // logs the grants whose time was over first, as after a block
 	s.dropLocked(lostGrantError(reason.Message))
 	ending := slices.Collect(maps.Values(s.ending))
 	s.mu.Unlock()

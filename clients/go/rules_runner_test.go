@@ -47,7 +47,8 @@ type ruleCall struct {
 	IfVersion                           *string
 	IfVersions                          map[string]string
 	Fence                               *ruleFence
-	NoAppend                            bool
+	NoAppend, Background                bool
+	Failures                            int
 	TimeoutMs, TTLMs, LeaseMs, LingerMs milliseconds
 }
 
@@ -213,11 +214,17 @@ func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
 		}
 		return count, nil
 	case "mirror":
-		mirror, err := client.Mirror(ctx, c.Key)
+		var options []hedgerow.MirrorOption
+		if c.Background {
+			options = append(options, hedgerow.InBackground())
+		}
+		mirror, err := client.Mirror(ctx, c.Key, options...)
 		s.mirror.Store(mirror)
 		return nil, err
 	case "mirroredKeys":
 		return strings.Join(slices.Sorted(maps.Keys(s.mirror.Load().Entries())), " "), nil
+	case "mirrorIsSynced":
+		return s.mirror.Load().Err() == nil, nil
 	case "put":
 		return version(client.Put(ctx, c.Key, cmp.Or(c.Value, "v"), options...))
 	case "delete":
@@ -253,16 +260,18 @@ func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
 	case "release":
 		s.releases[c.Name]()
 	case "attach":
-		return nil, s.attach(ctx)
+		return nil, s.attach(ctx, c.Background)
 	case "isLeader":
 		return s.node.IsLeader(), nil
 	case "owned":
 		held, found := s.node.Owned(c.Key)
 		return valueIf(found, held.Token), nil
 	case "whileLeader":
-		go s.node.WhileLeader(s.ctx, s.task("leading", c.LingerMs))
+		go s.node.WhileLeader(s.ctx, s.task("leading", c))
 	case "whileOwner":
-		go s.node.WhileOwner(s.ctx, c.Key, s.task("owning", c.LingerMs))
+		go s.node.WhileOwner(s.ctx, c.Key, s.task("owning", c))
+	case "whileLocked":
+		go client.WhileLocked(s.ctx, c.Name, s.task("holding", c))
 	case "close":
 		return nil, client.Close()
 	default:
@@ -297,8 +306,8 @@ func valueIf(exists bool, value string) any {
 	return value
 }
 
-func (s *ruleSession) attach(ctx context.Context) error {
-	config := hedgerow.AttachConfig{Config: s.config}
+func (s *ruleSession) attach(ctx context.Context, background bool) error {
+	config := hedgerow.AttachConfig{Config: s.config, Background: background}
 	config.Addresses, config.Transport = nil, s
 	node, err := hedgerow.Attach(ctx, s.config.Addresses[0], config)
 	if err == nil {
@@ -321,12 +330,20 @@ func (s *ruleSession) hold(name string, claim interface {
 	return nil
 }
 
-func (s *ruleSession) task(role string, linger milliseconds) func(context.Context, hedgerow.Held) error {
+func (s *ruleSession) task(role string, c ruleCall) func(context.Context, hedgerow.Held) error {
 	return func(ctx context.Context, held hedgerow.Held) error {
 		s.notice(role + " under " + held.Token)
+		if c.Failures--; c.Failures >= 0 {
+			context.AfterFunc(ctx, func() {
+				reason := &hedgerow.Error{}
+				errors.As(context.Cause(ctx), &reason)
+				s.notice("failed attempt: " + string(reason.Code))
+			})
+			return errors.New("the attempt fails")
+		}
 		<-ctx.Done()
 		s.notice("no longer " + role)
-		time.Sleep(linger.duration())
+		time.Sleep(c.LingerMs.duration())
 		return nil
 	}
 }

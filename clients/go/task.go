@@ -13,8 +13,8 @@ import (
 
 const (
 	// Pauses before a failed task runs again.
-	initialTaskBackoff = 200 * time.Millisecond
-	maxTaskBackoff     = 10 * time.Second
+	initialTaskBackoff = time.Second
+	maxTaskBackoff     = time.Minute
 	// Number of failures in a row, under one claim, from which a task keeps failing.
 	keepsFailingFrom = 5
 	// An attempt that runs for this time ends a row of failures, and resets the back-off.

@@ -212,6 +212,8 @@ func follow[Response any](ctx context.Context, c *Client, w watch[Response]) err
 			isLimitLogged = true
 			c.logger.Warn("a watch is refused at a limit: trying again", "error", failure)
 		}
+		// A node's limit proves the address, as a response does.
+		w.isEstablished = w.isEstablished || (failure.Code == ErrOverloaded && failure.proxyStatus == 0)
 		if failure.Code == ErrUnauthenticated && refusals < maxUnauthenticatedReopens && sleep(ctx, initialBackoff) {
 			refusals++
 			continue

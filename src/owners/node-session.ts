@@ -58,13 +58,17 @@ export class NodeSession {
     void this.refresh();
   }
 
-  /** Stops the renewals. Ends the session, which frees all shards of this node, as soon as their grants have ended. */
-  async close(): Promise<void> {
+  /** Stops the renewals. Resolves when the last one has ended. */
+  stopRenewals(): Promise<void> {
     this.#stopped = true;
     this.#timer?.cancel();
     this.#expiry?.cancel();
-    await this.#renewing;
-    const { store, logger, timing, ownership } = this.options;
+    return this.#renewing;
+  }
+
+  /** Ends the session, which frees all shards of this node, as soon as their grants have ended. Follows `stopRenewals`. */
+  async close(timeoutMs: number): Promise<void> {
+    const { store, logger, ownership } = this.options;
     const sessionId = ownership.sessionId ?? this.#latestId;
     const shards = ownership.ended();
     if (shards.length > 0) this.options.onLost(shards);
@@ -72,7 +76,7 @@ export class NodeSession {
     const grantsEnded = this.options.grantsEnded();
     if (grantsEnded !== null) await grantsEnded;
     try {
-      await store.close(sessionId, { timeoutMs: timing.leaseMs });
+      await store.close(sessionId, { timeoutMs });
     } catch (error) {
       // Other nodes end the session after a lease.
       logger.warn("cannot close the session", { error: messageOf(error) });
@@ -96,6 +100,7 @@ export class NodeSession {
       pauseMs = sessions === null ? 0 : sentAt + timing.renewEveryMs - runtime.clock.now();
       if (sessions !== null) onSessions(sessions);
     } catch (error) {
+      if (this.#stopped) return; // `close` reports a store that fails
       if (HedgerowError.is(error, "wrong_cluster")) return onFatal(error);
       const level = isUnanswered(HedgerowError.from(error).code) ? "debug" : "warn";
       logger[level]("cannot renew the session", { error: messageOf(error) });
@@ -104,7 +109,7 @@ export class NodeSession {
     this.#timer = runtime.clock.schedule(Math.max(0, pauseMs), () => void this.refresh());
   }
 
-  /** Renews or opens the session. Returns null if the session had ended. */
+  /** Renews or opens the session. Returns null if the session had ended, or the renewals have stopped. */
   async #heartbeat(): Promise<SessionRow[] | null> {
     const { store, timing, runtime, ownership, info, agree } = this.options;
     const { clock, random } = runtime;
@@ -118,11 +123,13 @@ export class NodeSession {
       await store.open({ id, info: info() }, this.#latestId, call);
       this.#latestId = id;
       await agree(); // the cluster's shards may have changed while this node had no session
+      if (this.#stopped) return null;
       ownership.opened(id, sentAt);
     }
     const id = ownership.sessionId as string;
     const sentAt = clock.now();
     const sessions = await store.heartbeat({ id, info: info() }, call);
+    if (this.#stopped) return null;
     this.expire();
     if (sessions === null) {
       this.#lose(ownership.ended());

@@ -1,6 +1,6 @@
 import { messageOf } from "../errors.ts";
 import { DRAIN_MS } from "../messaging/service-bounds.ts";
-import { type Operation, sleep } from "../runtime/operation.ts";
+import { Operation, sleep } from "../runtime/operation.ts";
 import type { CallOptions, Timer } from "../runtime/runtime.ts";
 import type { SessionRow, ShardRow, ShardToken } from "../store/shard-ports.ts";
 import { NodeSession, type NodeSessionOptions, Ownership } from "./node-session.ts";
@@ -23,6 +23,8 @@ const ASK_TIMEOUT_MS = 3_000;
 const CONFIRM_MS = 1_000;
 /** Milliseconds for which a stopping node waits until other nodes have taken its shards. */
 const HAND_OVER_MS = 2_000;
+/** Milliseconds for which a stopping node waits for each of its calls to the store. */
+const STOP_CALL_MS = 2_000;
 
 /** Counts of a node's shards. */
 export interface ShardStats {
@@ -241,19 +243,32 @@ export class ShardHolder {
     return released.filter(({ shard }) => this.#isUnused(shard));
   }
 
-  /** Hands all shards over to other nodes, and ends the session. */
+  /** Hands all shards over to other nodes, and ends the session. Without the store the session expires instead. */
   async stop(): Promise<void> {
     if (this.#stopping) return;
     this.#stopping = true;
-    await this.participate(null);
+    const isAnnounced = await this.#endsInTime(this.participate(null));
+    // No node asks for the shards before it has read the session, so their work must end without a request.
+    if (!isAnnounced) this.replaceTokens(this.claims());
     if (this.#addresses.length > 0) await this.#handedOver();
-    await this.#working; // includes the last releases
+    const isStoreUp = isAnnounced && (await this.#endsInTime(this.#working)); // includes the last releases
     this.#stopped = true;
     this.#timer?.cancel();
     this.#participants.stop();
-    await this.#working;
-    await this.#session.close();
+    const renewed = this.#session.stopRenewals();
+    if (isStoreUp) await this.#endsInTime(Promise.all([this.#working, renewed]));
+    await this.#session.close(Math.min(STOP_CALL_MS, this.options.timing.leaseMs));
     for (const { done } of this.#releases.splice(0)) done();
+  }
+
+  /** Waits for calls to the store that never reject. Returns whether they have ended within STOP_CALL_MS. */
+  async #endsInTime(calls: Promise<unknown> | null): Promise<boolean> {
+    if (calls === null) return true;
+    using wait = new Operation(this.options.runtime.clock, "stop", {}, STOP_CALL_MS);
+    return await wait.race(calls).then(
+      () => true,
+      () => false,
+    );
   }
 
   get #participant(): Participant {
@@ -371,7 +386,7 @@ export class ShardHolder {
       } catch (error) {
         // The next read of the rows shows the outcome.
         this.#retryAt = this.#checkAt = runtime.clock.now() + timing.retryMs;
-        logger.warn("cannot move shards", { error: messageOf(error) });
+        if (!this.#stopped) logger.warn("cannot move shards", { error: messageOf(error) });
       }
     }
   }

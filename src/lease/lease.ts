@@ -4,10 +4,13 @@ import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
 import { Operation } from "../runtime/operation.ts";
 import { backoffMs, type CallOptions, type Runtime } from "../runtime/runtime.ts";
 import { isUnanswered } from "../store/outage-logger.ts";
-import type { Fence, LockRow, LockStore } from "../store/ports.ts";
+import { timeLeft } from "../store/calls.ts";
+import type { Fence, LockRow, LockStore, TakeOverResult } from "../store/ports.ts";
+import { isUsersRow } from "../store/reserved-names.ts";
 import * as leaseState from "./lease-state.ts";
 import { besideGo } from "./go-timing.ts";
 import type { LeaseTiming } from "./timing.ts";
+import { findTakeOver, newTakeOverId, releaseRow } from "./unknown-outcomes.ts";
 
 /** A held lease, as writes need it. */
 export interface HeldLease {
@@ -214,10 +217,10 @@ export class Lease implements Leadership {
     const held = this.#state.kind === "leading" ? this.#state.token : null;
     if (held === null) return null;
     try {
-      const { store, rowName, runtime } = this.options;
+      const { rowName, runtime } = this.options;
       using operation = new Operation(runtime.clock, "release", {}, STOP_CALL_MS);
       const call = { timeoutMs: STOP_CALL_MS, signal: operation.signal };
-      const outcome = await operation.race(store.release(rowName, held, call));
+      const outcome = await operation.race(releaseRow(this.options, rowName, held, call));
       return outcome === "released" ? held : null;
     } catch (error) {
       const fields = { error: messageOf(error) };
@@ -289,10 +292,18 @@ export class Lease implements Leadership {
   }
 
   async #takeOver(attempt: leaseState.TakeOverAttempt): Promise<boolean> {
-    const { store, rowName, writer, timing } = this.options;
-    const takeOver = { name: rowName, writer, leaseMs: timing.leaseMs, ...attempt };
+    const { store, runtime, rowName, writer, timing } = this.options;
+    const takeOverId = isUsersRow(rowName) ? newTakeOverId(runtime) : undefined;
+    const takeOver = { name: rowName, writer, leaseMs: timing.leaseMs, takeOverId, ...attempt };
     const sentAt = this.#now();
-    const result = await this.#call("acquire", (call) => store.acquire(takeOver, call));
+    const result = await this.#call("acquire", async (call): Promise<TakeOverResult> => {
+      const rest = timeLeft(runtime.clock, call);
+      try {
+        return await store.acquire(takeOver, call);
+      } catch (error) {
+        return { kind: "acquired", token: await findTakeOver(store, takeOver, error, rest()) };
+      }
+    });
     if (result.kind === "acquired") {
       this.#gain(leaseState.acquired(result.token, sentAt, this.#timing));
       return true;

@@ -3,7 +3,9 @@ import { errorFields, HedgerowError } from "../errors.ts";
 import { contendFrom, decideTakeOver } from "../lease/lease-state.ts";
 import { namedRowName } from "../lease/row-name.ts";
 import type { LeaseTiming } from "../lease/timing.ts";
+import { findTakeOver, newTakeOverId, releaseRow } from "../lease/unknown-outcomes.ts";
 import type { Operation } from "../runtime/operation.ts";
+import { timeLeft } from "../store/calls.ts";
 import type { AbandonedLocks } from "./abandoned-locks.ts";
 import type { LocksOptions } from "./locks-options.ts";
 import type { LockQueueClient } from "./lock-queue-client.ts";
@@ -95,15 +97,13 @@ export class FreeLocks {
     operation: Operation,
     accept: AcceptGrant<Held>,
   ): Promise<Held | null> {
-    const { store, runtime } = this.options;
-    const { name, writer, timing } = terms;
-    const { leaseMs, holdMs } = timing;
+    const { runtime } = this.options;
+    const { name, timing } = terms;
     operation.check();
     const sentAt = runtime.clock.now();
-    const deadline = sentAt + holdMs;
+    const deadline = sentAt + timing.holdMs;
     // The call outlasts its caller, since only its result allows a release.
-    const contender = { name: namedRowName(name), writer, leaseMs };
-    const taking = store.acquireFree?.(contender, { timeoutMs: leaseMs }) ?? Promise.resolve(null);
+    const taking = this.#takeRow(terms);
     try {
       const token = await operation.race(taking);
       if (token === null) return null;
@@ -117,6 +117,20 @@ export class FreeLocks {
     return null;
   }
 
+  /** Returns the new token; null if the lock is not free. */
+  async #takeRow({ name, writer, timing: { leaseMs } }: LockTerms): Promise<number | null> {
+    const { store, runtime } = this.options;
+    const takeOverId = newTakeOverId(runtime);
+    const contender = { name: namedRowName(name), writer, leaseMs, takeOverId };
+    const call = { timeoutMs: leaseMs };
+    const rest = timeLeft(runtime.clock, call);
+    try {
+      return (await store.acquireFree?.(contender, call)) ?? null;
+    } catch (error) {
+      return await findTakeOver(store, contender, error, rest());
+    }
+  }
+
   #releaseLater(name: string, taking: Promise<number | null>): Promise<void> {
     const release = this.#release(name, taking);
     this.abandoned.add(name, release);
@@ -124,11 +138,11 @@ export class FreeLocks {
   }
 
   async #release(name: string, taking: Promise<number | null>): Promise<void> {
-    const { store, logger } = this.options;
+    const { logger } = this.options;
     const token = await taking.catch(() => null); // without a token the lock can only expire
     if (token === null) return;
     try {
-      const outcome = await store.release(namedRowName(name), token);
+      const outcome = await releaseRow(this.options, namedRowName(name), token);
       if (outcome === "released") void this.client.released(name, token, "");
     } catch (error) {
       logger.warn("cannot release the lease: it will expire", { name, ...errorFields(error) });

@@ -1,4 +1,5 @@
 import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
+import { PendingNotices } from "../concurrency/pending-notices.ts";
 import { TurnBatcher } from "../concurrency/turn-batcher.ts";
 import { errorFields, HedgerowError } from "../errors.ts";
 import {
@@ -50,8 +51,8 @@ interface ReleaseReport {
 
 /** Client of the leader's lock queues. All its messages can be repeated. */
 export class LockQueueClient {
-  readonly #reports = new Set<Promise<void>>();
-  readonly #closed = new AbortController();
+  /** The reports in progress. */
+  readonly notices = new PendingNotices();
   readonly #queries: TurnBatcher<QueueQuery>;
   readonly #releases: TurnBatcher<ReleaseReport>;
   /** Fencing token of the last leader that lacked the methods for many locks. */
@@ -96,7 +97,7 @@ export class LockQueueClient {
   leave(name: string, contender: string, token: number): Promise<void> {
     const { self: member } = this.options;
     const request = { name, contender, token: BigInt(token), member };
-    return this.#track(this.#report(leaveLock, request, REPORT_TIMEOUT_MS));
+    return this.notices.add(this.#report(leaveLock, request, REPORT_TIMEOUT_MS));
   }
 
   /**
@@ -106,16 +107,7 @@ export class LockQueueClient {
   released(name: string, token: number, notified: string): Promise<void> {
     const lock = { name, token: BigInt(token), told: notified };
     const deadline = this.options.runtime.clock.now() + REPORT_TIMEOUT_MS;
-    return this.#track(new Promise((resolve) => this.#releases.add({ lock, deadline, resolve })));
-  }
-
-  /** Waits up to `graceMs` for messages in progress, then ends them. */
-  async close(graceMs: number): Promise<void> {
-    const end = () => this.#closed.abort(new HedgerowError("stopped", "the node is stopping"));
-    const late = this.options.runtime.clock.schedule(graceMs, end);
-    await Promise.all(this.#reports);
-    late.cancel();
-    end();
+    return this.notices.add(new Promise<void>((resolve) => this.#releases.add({ lock, deadline, resolve })));
   }
 
   /** Whether a leader is known, and is not known to be of an older release. */
@@ -154,15 +146,6 @@ export class LockQueueClient {
     await this.#ask(method, () => request, { timeoutMs }, Infinity);
   }
 
-  /** Makes `close` wait for a report. */
-  #track(sending: Promise<void>): Promise<void> {
-    const report = sending.then(() => {
-      this.#reports.delete(report);
-    });
-    this.#reports.add(report);
-    return report;
-  }
-
   /** Returns null if the leader does not respond, since its queues are only hints. */
   async #ask<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
@@ -170,10 +153,9 @@ export class LockQueueClient {
     limits: CallOptions,
     attempts: number,
   ): Promise<LeaderReply<O> | null> {
-    const { runtime, logger, directory } = this.options;
+    const { runtime, logger, directory, shutdown } = this.options;
     const leader = directory.leader?.token ?? null;
-    const { signal: closed } = this.#closed;
-    using operation = new Operation(runtime.clock, method.name, limits, REPORT_TIMEOUT_MS, closed);
+    using operation = new Operation(runtime.clock, method.name, limits, REPORT_TIMEOUT_MS, shutdown);
     try {
       const rules = { attempts, attemptTimeoutMs: ATTEMPT_TIMEOUT_MS };
       return await askLeader(this.options, operation, method, request, rules);

@@ -15,11 +15,13 @@ import { Operation, sleep } from "../runtime/operation.ts";
 import type { CallOptions } from "../runtime/runtime.ts";
 import type { Fence } from "../store/ports.ts";
 import { withReason } from "../portable/held-claim.ts";
+import { untilEnded } from "../portable/held-task.ts";
 import { Lease } from "../lease/lease.ts";
 import { nameOfRow, namedRowName } from "../lease/row-name.ts";
 import { lockTiming } from "../lease/timing.ts";
 import { AbandonedLocks } from "./abandoned-locks.ts";
 import { Acquisition, type LeaseEvents } from "./acquisition.ts";
+import { ExpiredLocks } from "./expired-locks.ts";
 import {
   type AcceptGrant,
   FreeLocks,
@@ -56,7 +58,7 @@ const {
 const TRY_TIMEOUT_MS = 10_000;
 /** Milliseconds that a stopping node waits for the releases of abandoned locks. */
 const RELEASE_AT_STOP_MS = 2_000;
-/** Milliseconds that a stopping node tries to notify waiters that its locks are free. */
+/** Milliseconds that the release of all locks waits for its messages to waiters. The stop waits again at its end. */
 const NOTIFY_AT_STOP_MS = 300;
 /** Limits of concurrent releases. No release is rejected: there are no more of them than held locks. */
 const RELEASE_BOUNDS = { ...CALL_BOUNDS, running: 128, waiting: Infinity };
@@ -120,7 +122,14 @@ export class Locks {
       acquireIfFree: (terms, call) => this.#acquireIfFree(terms, call),
       onReleased: (name, token) => void this.#client.released(name, token, ""),
     });
-    options.directory.onChange(() => void this.#sweeper.sweepDuringTerm());
+    const expired = new ExpiredLocks({
+      ...options,
+      onFreed: (holder, token) => this.#onFreed(holder, token),
+    });
+    options.directory.onChange(() => {
+      void this.#sweeper.sweepDuringTerm();
+      void expired.sweepDuringTerm();
+    });
     this.#firstReads = new CallLimiter(clock, this.#stopped.signal, FIRST_READ_BOUNDS);
     // Never aborts, since a stopping node must release its locks.
     const { signal: never } = new AbortController();
@@ -135,6 +144,11 @@ export class Locks {
   /** Number of held locks, and of callers that wait for a lock. */
   get stats(): { readonly held: number; readonly waiting: number } {
     return { held: this.#held.size, waiting: this.#mutexes.waiting };
+  }
+
+  /** Messages in progress that tell waiters and the leader of releases. */
+  get pendingNotices(): Promise<void>[] {
+    return this.#client.notices.all;
   }
 
   /** Called when this node gains or loses the leader's lease. */
@@ -178,6 +192,12 @@ export class Locks {
       this.options.onReleased?.({ name: namedRowName(lock.name), token: Number(lock.token) });
     }
     return {};
+  }
+
+  /** Called when this node has freed an expired lock as the leader. `token` is that of the released row. */
+  #onFreed(holder: Fence, token: number): void {
+    void this.#client.released(nameOfRow(holder.name), token, "");
+    this.options.onReleased?.(holder);
   }
 
   /** Handles the leader's message about the first waiter for a lock that this node or its client holds. */
@@ -232,7 +252,7 @@ export class Locks {
     await sleep(this.options.runtime.clock, 0);
     const abandoned = this.#abandoned.waitForAllReleases(RELEASE_AT_STOP_MS);
     await Promise.all([...releases, ...this.#ending, abandoned]);
-    await this.#client.close(NOTIFY_AT_STOP_MS);
+    await untilEnded(this.options.runtime.clock, this.pendingNotices, NOTIFY_AT_STOP_MS);
     this.queues.close();
   }
 
@@ -377,15 +397,17 @@ export class Locks {
     const operation = new Operation(this.options.runtime.clock, "release", {}, Infinity);
     const token = await this.#releases.run(operation, 0, () => held.lease.stop());
     if (token === null) return;
-    void this.#handOvers.run(operation, 0, () => this.#handOver(held.name, token, held.next));
+    const handOver = () => this.#handOver(held.name, token, held.next);
+    void this.#client.notices.add(this.#handOvers.run(operation, 0, handOver));
   }
 
   /** Informs the next waiter directly if this node knows one, and the leader in any case. */
   #handOver(name: string, token: number, next: LockWaiter | null): Promise<void> {
     if (next !== null) {
-      void notifyWaiter(this.options, name, next, token).then((waits) => {
-        if (!waits) void this.#client.leave(name, next.contender, 0);
+      const notified = notifyWaiter(this.options, name, next, token).then(async (waits) => {
+        if (!waits) await this.#client.leave(name, next.contender, 0);
       });
+      void this.#client.notices.add(notified);
     }
     return this.#client.released(name, token, next?.contender ?? "");
   }

@@ -1,7 +1,6 @@
 import { errorFields } from "../errors.ts";
-import { sleep } from "../runtime/operation.ts";
 import type { Fence } from "../store/ports.ts";
-import type { LocksOptions } from "./locks-options.ts";
+import { type LeadsAfter, type SweeperOptions, termPauses } from "./term-pauses.ts";
 
 /** Milliseconds between sweeps, unless many locks are released. */
 export const SWEEP_EVERY_MS = 300_000;
@@ -19,14 +18,6 @@ const PAGE = 1_000;
 const PAUSE_MS = 20;
 /** Locks at which a sweep stops listing. The next sweep finds the others. */
 const MAX_FOUND = 200_000;
-
-type SweeperOptions = Pick<
-  LocksOptions,
-  "store" | "runtime" | "logger" | "directory" | "leadership" | "shutdown"
->;
-
-/** Waits. Resolves to whether the term still lasts. */
-type LeadsAfter = (pauseMs: number) => Promise<boolean>;
 
 /** Released locks that may be deleted from `dueAt` on, by the clock's `now`. */
 interface Batch {
@@ -48,14 +39,10 @@ export class ReleasedLocks {
 
   /** Called once for each term, when the directory learns that this node leads. Never rejects. */
   async sweepDuringTerm(): Promise<void> {
-    const { runtime, logger, directory, leadership, shutdown } = this.options;
+    const { runtime, logger } = this.options;
     const { clock } = runtime;
-    const token = leadership.heldLease()?.token;
-    if (token === undefined || token !== directory.newest?.token) return;
-    const leadsAfter: LeadsAfter = async (pauseMs) => {
-      await sleep(clock, pauseMs, shutdown).catch(() => {}); // the next line checks the signal
-      return !shutdown.aborted && leadership.heldLease()?.token === token;
-    };
+    const leadsAfter = termPauses(this.options);
+    if (leadsAfter === null) return;
     let sweepAt = clock.now() + SWEEP_EVERY_MS;
     let earliest = clock.now();
     while (await leadsAfter(CHECK_EVERY_MS)) {

@@ -54,6 +54,8 @@ import { missingPart, needsStoreError, NO_LEADERSHIP, NoLeaders } from "./no-sto
 
 const CHANGE_STATE_TIMEOUT_MS = 10_000;
 const READY_TIMEOUT_MS = 2_000;
+/** Maximum milliseconds that a stop waits for its last messages to other nodes. */
+const NOTICES_AT_STOP_MS = 1_000;
 
 /** Everything that a node needs from outside: the real machine in start.ts, the simulated world in tests. */
 export interface NodeDependencies {
@@ -78,6 +80,8 @@ interface NodePart {
   /** Handlers for requests and streams from other nodes. */
   readonly routes?: readonly PeerRoute[];
   readonly streamRoutes?: readonly StreamRoute[];
+  /** Messages to other nodes that no caller waits for. The stop waits for them. */
+  readonly pendingNotices?: readonly Promise<void>[];
   /** Called when this node gains or loses the lease. */
   onLeaderChange?(leads: boolean): void;
   /** Called when a member joins. A new process may run at its address. */
@@ -260,6 +264,7 @@ export class Core {
         : this.#add(
             new Locks({
               ...shared,
+              leaseMs,
               store: store.lock,
               onReleased: (fence) => this.log.expiry?.lockReleased(fence),
             }),
@@ -684,7 +689,15 @@ export class Core {
     steps.defer(() => this.#gossip.leave());
     steps.defer(() => this.joining.stop());
     steps.defer(() => this.spill.stop());
+    steps.defer(() => this.#finishNotices());
     await this.resign();
+  }
+
+  /** Runs when the node's calls have ended, and while it still learns of a new leader. */
+  async #finishNotices(): Promise<void> {
+    if (this.#groups.others().length === 0) return;
+    const notices = this.#parts.flatMap((part) => part.pendingNotices ?? []);
+    await untilEnded(this.dependencies.runtime.clock, notices, NOTICES_AT_STOP_MS);
   }
 
   #onLeaderChange(leads: boolean): void {

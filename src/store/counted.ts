@@ -8,6 +8,7 @@ const CALLS = {
     read: "lock_read",
     list: "lock_list",
     listHeld: "lock_list_held",
+    listUnreleased: "lock_list_unreleased",
     acquire: "lock_acquire",
     renew: "lock_renew",
     release: "lock_release",
@@ -58,6 +59,7 @@ export function countedStore(store: Store, counts: StoreTracker): Store {
     settings: countedCalls(store.settings, CALLS.settings, counts),
     lock: {
       ...countedCalls(store.lock, CALLS.lock, counts),
+      lacksAges: store.lock.lacksAges,
       acquireFree:
         acquireFree &&
         ((...given) => counts.track(CALLS.lock.acquire, () => acquireFree(...given))),

@@ -88,6 +88,11 @@ export interface LockRow {
   readonly leaseMs: number | null;
   /** Whether the store has no record of a Hedgerow take-over with this token. Only on tables of Go's hedge. */
   readonly isGoTerm?: boolean;
+  /**
+   * Equals the contender's `takeOverId` while its claim is valid and was never renewed. Otherwise it is absent or
+   * another number. Absent on a store that finds the outcome of a take-over by itself.
+   */
+  readonly takeOverId?: number;
 }
 
 export interface LockContender {
@@ -96,6 +101,11 @@ export interface LockContender {
   readonly writer: string;
   /** The contender's lease in milliseconds, for other nodes to read. */
   readonly leaseMs: number;
+  /**
+   * A random positive integer. If the outcome of the take-over is unknown, a later `read` of the same store that shows
+   * this id proves a durable commit. Only for users' locks.
+   */
+  readonly takeOverId?: number | undefined;
 }
 
 export interface TakeOver extends LockContender {
@@ -108,6 +118,8 @@ export interface TakeOver extends LockContender {
    * `minAgeMs` counts as reached.
    */
   readonly watchedHeartbeatId?: string | undefined;
+  /** Whether the same transaction releases the lock, which then has a new token and no holder. */
+  readonly releases?: boolean;
 }
 
 export type TakeOverResult =
@@ -120,12 +132,20 @@ export interface ListedLock {
   readonly row: LockRow;
 }
 
+export interface UnreleasedPage {
+  readonly locks: readonly ListedLock[];
+  /** Name after which the next page starts; null after the last page. A page may be empty and have a successor. */
+  readonly next: string | null;
+}
+
 export interface RenewOptions extends CallOptions {
   /** Whether a caller waits for this renewal. The store then does not delay it to fill a batch. */
   readonly isUrgent?: boolean;
 }
 
 export interface LockStore {
+  /** Whether no row has the age of its heartbeat, so each node counts from its own first read. Default: false. */
+  readonly lacksAges?: boolean | undefined;
   read(name: string, options?: CallOptions): Promise<LockRow | null>;
   /** All lock rows whose names begin with `prefix`, sorted by name. */
   list(prefix: string, options?: CallOptions): Promise<ListedLock[]>;
@@ -134,6 +154,15 @@ export interface LockStore {
    * their ages are unknown.
    */
   listHeld(limit: number, options?: CallOptions): Promise<ListedLock[]>;
+  /**
+   * Users' locks after a name (null: from the first) that `read` would not show as released, at most `limit`, sorted by
+   * name. With `lacksAges` their ages are null.
+   */
+  listUnreleased(
+    after: string | null,
+    limit: number,
+    options?: CallOptions,
+  ): Promise<UnreleasedPage>;
   /**
    * Takes over the lock in one transaction, which reads the row and checks it by the database's clock. The new token
    * is greater than all earlier ones of this lock, even if the row was deleted meanwhile.

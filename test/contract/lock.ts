@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import type { LockStore, TakeOver } from "../../src/store/ports.ts";
+import type { ListedLock, LockStore, TakeOver, UnreleasedPage } from "../../src/store/ports.ts";
 import { append, commitOf } from "../kit/append.ts";
 import { expectCode } from "../kit/errors.ts";
 import { entry, type MakeWorld, useWorld } from "./world.ts";
@@ -326,6 +326,44 @@ export function lockContract(makeWorld: MakeWorld): void {
       expect(held.map(({ name }) => name)).toEqual(["a", "b", "d", "hedge/spindle/named/job/1"]);
       expect(held[0]?.row).toMatchObject({ writer: "a:1", leaseMs: 2_000 });
       expect((await other().lock.listHeld(2)).map(({ name }) => name)).toEqual(["a", "b"]);
+    });
+
+    test("unreleased locks of users are listed in pages, with the heartbeats that a read shows", async () => {
+      const { lock } = store();
+      const held = ["a", "b", "e", "hedge/spindle/named/job/1"];
+      for (const name of [...held, "hedge/spindle/lockname/c"]) await acquire(lock, first(name));
+      for (const name of ["c", "d"]) await lock.release(name, await acquire(lock, first(name)));
+      const listed: ListedLock[] = [];
+      let after: string | null = null;
+      do {
+        const page: UnreleasedPage = await other().lock.listUnreleased(after, 2);
+        expect(page.locks.length).toBeLessThanOrEqual(2);
+        listed.push(...page.locks);
+        after = page.next;
+      } while (after !== null);
+      expect(listed.map(({ name }) => name)).toEqual(held);
+      const { token, heartbeatId } = (await lock.read("a")) ?? {};
+      expect(listed[0]?.row).toMatchObject({ token, heartbeatId, leaseMs: 2_000 });
+      expect(listed[0]?.row.ageMs === null).toBe(lock.lacksAges === true);
+    });
+
+    test("a take-over that releases needs the watched heartbeat, and leaves a free lock with a new token", async () => {
+      const { lock } = store();
+      const token = await acquire(lock, first("demo"));
+      const freeing = async () => {
+        const watchedHeartbeatId = (await other().lock.read("demo"))?.heartbeatId;
+        return later("demo", token, { ...NEVER, watchedHeartbeatId, releases: true });
+      };
+      const stale = await freeing();
+      await world().passMs(2);
+      await lock.renew("demo", token);
+      expect((await other().lock.acquire(stale)).kind).toBe("refused");
+      const freed = await acquire(other().lock, await freeing());
+      expect(freed).toBeGreaterThan(token);
+      expect(await lock.read("demo")).toMatchObject({ token: freed, ageMs: Infinity });
+      expect(await lock.renew("demo", token)).toBe("lost");
+      expect(await lock.renew("demo", freed)).toBe("lost");
+      expect(await acquire(lock, later("demo", freed, NEVER))).toBeGreaterThan(freed);
     });
 
     test("a former leader neither renews nor releases its successor's lease", async () => {

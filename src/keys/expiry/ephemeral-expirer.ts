@@ -9,10 +9,7 @@ import { DueScan } from "./due-feed.ts";
 import type { ExpiryTerm } from "./expiry-term.ts";
 import type { Timeline } from "./timeline.ts";
 
-/**
- * The leader's lease on a lock that it takes over only to release it. The holder's lease decides when the take-over is
- * allowed.
- */
+/** The leader contends with the shortest lease, so the holder's lease decides when the take-over is allowed. */
 const TAKE_OVER = leaseTiming(1_000, OLDER_RELEASE_LEASE_MS);
 /** Maximum milliseconds between two reads of a lock, for releases that nobody reports. */
 const READ_EVERY_MS = 5_000;
@@ -140,11 +137,10 @@ export class EphemeralExpirer {
     // Nobody renews a revoked row.
     if (row.token !== token) return true;
     // Without the take-over a late renewal could keep the lock, whose keys were already purged.
-    const takeOver = { name, writer: options.self, leaseMs: TAKE_OVER.leaseMs, ...attempt };
+    const leaseMs = row.leaseMs ?? TAKE_OVER.assumedLeaseMs;
+    const takeOver = { name, writer: options.self, leaseMs, ...attempt, releases: true };
     const result = await options.locks.acquire(takeOver);
-    if (result.kind === "refused") return !namesHolder(result.row, token);
-    await options.locks.release(name, result.token);
-    return true;
+    return result.kind === "acquired" || !namesHolder(result.row, token);
   }
 
   #startScan() {

@@ -27,7 +27,7 @@ interface Taken {
 export class FreeLockWriter {
   readonly #batcher: TurnBatcher<Waiting>;
   /**
-   * Values: names, leases, writers. Skips locked rows, and writes in the order of names, so two statements do not wait
+   * Values: names, leases, writers, first heartbeats. Skips locked rows, and writes in the order of names, so two statements do not wait
    * for each other. Without a free lock it skips the guard, and so does not wait for the disk.
    */
   readonly #statement: string;
@@ -44,17 +44,17 @@ export class FreeLockWriter {
         LEFT JOIN LATERAL (SELECT token, ${isReleased} AS released FROM ${lock} AS l WHERE name = given.name LIMIT 1)
           AS found ON true
         WHERE found.released IS NOT false),
-      free AS MATERIALIZED (SELECT * FROM seen WHERE CASE WHEN ${writeGuard(tables, 4)} THEN token IS NULL
+      free AS MATERIALIZED (SELECT * FROM seen WHERE CASE WHEN ${writeGuard(tables, 5)} THEN token IS NULL
         OR EXISTS (SELECT FROM ${lock} AS l WHERE name = seen.name AND ${isReleased} FOR UPDATE SKIP LOCKED) END),
       mark AS (INSERT INTO ${lastTokens} AS m
         SELECT name, greatest(${MICROS}, coalesce(token, (SELECT token FROM ${lastTokens} WHERE name = '')) + 1)
           FROM free ORDER BY name COLLATE "C"
         ON CONFLICT (name) DO UPDATE SET token = greatest(m.token + 1, excluded.token) RETURNING name, token)
       INSERT INTO ${lock} AS l (name, token, heartbeat, timeline, lease_ms, writer)
-        SELECT mark.name, mark.token, 1, ${TIMELINE}, ($2::bigint[])[at], ($3::text[])[at]
+        SELECT mark.name, mark.token, ($4::bigint[])[at], ${TIMELINE}, ($2::bigint[])[at], ($3::text[])[at]
           FROM mark, array_position($1::text[], mark.name) AS at
-        ON CONFLICT (name) DO UPDATE SET token = excluded.token, heartbeat = 1, lease_ms = excluded.lease_ms,
-          writer = excluded.writer WHERE ${isReleased} AND l.token < excluded.token
+        ON CONFLICT (name) DO UPDATE SET token = excluded.token, heartbeat = excluded.heartbeat,
+          lease_ms = excluded.lease_ms, writer = excluded.writer WHERE ${isReleased} AND l.token < excluded.token
         RETURNING name, token`;
   }
 
@@ -80,6 +80,7 @@ export class FreeLockWriter {
       calls.map(({ contender }) => contender.name),
       calls.map(({ contender }) => Math.round(contender.leaseMs)),
       calls.map(({ contender }) => contender.writer),
+      calls.map(({ contender }) => contender.takeOverId ?? 1),
     ];
     try {
       const taken = await this.writer.writeOnce<Taken>(

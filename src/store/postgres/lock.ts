@@ -20,7 +20,20 @@ interface Row {
   readonly lease_ms: string;
   readonly writer: string;
   readonly released: boolean;
+  /** Whether the row was written on the server's timeline. */
+  readonly is_current: boolean;
 }
+
+interface PageRow extends Row {
+  readonly is_listed: boolean;
+  readonly is_last: boolean;
+}
+
+/**
+ * The lease that leaders of older releases write when they free the lock of ephemeral keys. It says nothing about a
+ * later holder that a promotion has lost.
+ */
+const OLDER_EXPIRY_LEASE_MS = 1_000;
 
 /**
  * Locks as rows of a table; rows without a token are settings and sessions. The cluster's own locks have separate
@@ -32,8 +45,8 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
   // After a promotion, an asynchronous replica may lack the last take-over of a released lock.
   const isReleased = `heartbeat = 0 AND timeline = ${TIMELINE}`;
   const isUsers = `(NOT starts_with(name, '${OWN_ROW_PREFIX}') OR starts_with(name, '${ESCAPED_ROW_PREFIX}'))`;
-  const columns = `SELECT name, token, heartbeat, lease_ms, writer, ${TIMELINE} AS timeline, ${isReleased} AS released
-    FROM ${table}`;
+  const columns = `SELECT name, token, heartbeat, lease_ms, writer, ${TIMELINE} AS timeline, ${isReleased} AS released,
+    timeline = ${TIMELINE} AS is_current FROM ${table}`;
 
   const ages = new HeartbeatAges(own.runtime.clock);
   const ownHeartbeats = new HeartbeatWriter(own, tables);
@@ -49,28 +62,32 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
   function lockRow(row: Row): LockRow {
     const lock = withoutAge(row);
     const ageMs = ages.observe(row.name, lock.heartbeatId);
-    return { ...lock, ageMs: row.released === true ? Number.POSITIVE_INFINITY : ageMs };
+    if (row.released === true) return { ...lock, ageMs: Number.POSITIVE_INFINITY };
+    return { ...lock, ageMs, ...(row.is_current === true && { takeOverId: Number(row.heartbeat) }) };
   }
 
   /** The statement and its values. */
   function takeOverStatement(takeOver: TakeOver): [text: string, values: Value[]] {
     const { name, writer, expectedToken, minAgeMs, watchedHeartbeatId } = takeOver;
-    const values = [name, Math.round(takeOver.leaseMs), writer];
+    // A heartbeat only has to change with each renewal, so it may start at any number.
+    const firstHeartbeat = takeOver.releases === true ? 0 : (takeOver.takeOverId ?? null);
+    const values = [name, Math.round(takeOver.leaseMs), writer, firstHeartbeat];
     if (expectedToken === null) {
       // Returns no row if the lock's row exists.
       const text = `WITH before AS (SELECT max(token) AS token FROM ${last} WHERE name IN ('', $1)),
         mark AS (INSERT INTO ${last} AS m SELECT $1, greatest(${MICROS}, before.token + 1) FROM before
-          WHERE NOT EXISTS (SELECT FROM ${table} WHERE name = $1) AND ${writeGuard(tables, 4)}
+          WHERE NOT EXISTS (SELECT FROM ${table} WHERE name = $1) AND ${writeGuard(tables, 5)}
           ON CONFLICT (name) DO UPDATE SET token = greatest(m.token + 1, excluded.token) RETURNING token)
         INSERT INTO ${table} (name, token, heartbeat, timeline, lease_ms, writer)
-          SELECT $1, token, 1, ${TIMELINE}, $2::bigint, $3 FROM mark ON CONFLICT DO NOTHING RETURNING token`;
+          SELECT $1, token, coalesce($4::bigint, 1), ${TIMELINE}, $2::bigint, $3 FROM mark
+          ON CONFLICT DO NOTHING RETURNING token`;
       return [text, values];
     }
-    const text = `WITH taken AS (UPDATE ${table} SET token = greatest(token + 1, ${MICROS}), heartbeat = heartbeat + 1,
-          timeline = ${TIMELINE}, lease_ms = $2::bigint, writer = $3
-        WHERE name = $1 AND token = $4::bigint AND (${isReleased} OR heartbeat = $6::bigint AND ${TIMELINE} = $5
-            OR $7::int = 1 AND timeline = ${TIMELINE})
-          AND ${writeGuard(tables, 8)} RETURNING name, token)
+    const text = `WITH taken AS (UPDATE ${table} SET token = greatest(token + 1, ${MICROS}),
+          heartbeat = coalesce($4::bigint, heartbeat + 1), timeline = ${TIMELINE}, lease_ms = $2::bigint, writer = $3
+        WHERE name = $1 AND token = $5::bigint AND (${isReleased} OR heartbeat = $7::bigint AND ${TIMELINE} = $6
+            OR $8::int = 1 AND timeline = ${TIMELINE})
+          AND ${writeGuard(tables, 9)} RETURNING name, token)
       INSERT INTO ${last} AS m (name, token) SELECT name, token FROM taken
         ON CONFLICT (name) DO UPDATE SET token = excluded.token RETURNING token`;
     // Any heartbeat has the age 0, but a row of an earlier timeline may lack a later holder.
@@ -82,6 +99,8 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
   }
 
   const locks: LockStore = {
+    lacksAges: true,
+
     async read(name, options = {}) {
       checkLockRow(name);
       const text = `${columns} WHERE name = $1 AND token > 0`;
@@ -109,6 +128,22 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
         ORDER BY name LIMIT $1::bigint`;
       const rows = await users.lane.read<Row>("list held locks", options, text, [limit]);
       return rows.map((row) => ({ name: row.name, row: withoutAge(row) }));
+    },
+
+    /** Reads `limit` rows, however few are held, since renewals need the connection. Records no ages. */
+    async listUnreleased(after, limit, options = {}) {
+      const text = `SELECT * FROM (SELECT *, row_number() OVER (ORDER BY name) = $2::bigint AS is_last,
+          NOT released AND token > 0 AND (is_current OR lease_ms <> ${OLDER_EXPIRY_LEASE_MS}) AS is_listed
+          FROM (${columns} WHERE name > $1 AND CASE WHEN ${isUsers} THEN true ELSE false END
+            ORDER BY name LIMIT (SELECT $2::bigint)) AS page) AS marked
+        WHERE is_listed OR is_last ORDER BY name`;
+      const values = [after ?? "", limit];
+      const rows = await users.lane.read<PageRow>("list unreleased locks", options, text, values);
+      const listed = rows.filter((row) => row.is_listed);
+      return {
+        locks: listed.map((row) => ({ name: row.name, row: withoutAge(row) })),
+        next: rows.find((row) => row.is_last)?.name ?? null,
+      };
     },
 
     async acquire(takeOver, options = {}) {

@@ -44,6 +44,18 @@ export function spannerLocks(connection: Connection, lockTable: string): LockSto
     return statement(sql, { name, term, first: `${name}_0`, last: `${name}_9~` });
   }
 
+  /** Query for users' locks after a name that are not released, the markers with their leases, and Go's markers. */
+  function findHeld(after: string, limit: number): Statement {
+    const sql = `WITH held AS (SELECT name, token FROM ${table}
+        WHERE name > @after AND heartbeat > TIMESTAMP '${RELEASED}' AND token IS NOT NULL AND ${IS_USERS}
+        ORDER BY name LIMIT @limit)
+      ${columns} WHERE name IN (SELECT name FROM held)
+      UNION ALL ${columns} WHERE token IS NULL AND heartbeat IN (SELECT token FROM held)
+      UNION ALL ${columns} WHERE token IS NULL AND heartbeat IS NULL AND writer IS NULL AND name > @after
+      ORDER BY name`;
+    return statement(sql, { after, limit });
+  }
+
   async function list(what: string, options: CallOptions, query: Statement) {
     return listedLocks(await connection.query<LockColumns>(what, options, query, "large"));
   }
@@ -93,19 +105,16 @@ export function spannerLocks(connection: Connection, lockTable: string): LockSto
       return list("list locks", options, statement(sql, { prefix }));
     },
 
-    async listHeld(limit, options = {}) {
-      const sql = `WITH held AS (SELECT name, token FROM ${table}
-          WHERE heartbeat > TIMESTAMP '${RELEASED}' AND token IS NOT NULL AND ${IS_USERS}
-          ORDER BY name LIMIT @limit)
-        ${columns} WHERE name IN (SELECT name FROM held)
-        UNION ALL ${columns} WHERE token IS NULL AND heartbeat IN (SELECT token FROM held)
-        ORDER BY name`;
-      return list("list held locks", options, statement(sql, { limit }));
+    listHeld: (limit, options = {}) => list("list held locks", options, findHeld("", limit)),
+
+    async listUnreleased(after, limit, options = {}) {
+      const locks = await list("list unreleased locks", options, findHeld(after ?? "", limit));
+      return { locks, next: locks[limit - 1]?.name ?? null };
     },
 
     async acquire(takeOver, options = {}) {
       checkTakeOver(takeOver);
-      const { name, writer, leaseMs, expectedToken } = takeOver;
+      const { name, writer, leaseMs, expectedToken, releases = false } = takeOver;
       const marker = markerName(name, expectedToken);
       const term = termRowName(name);
       const what = "take the lock";
@@ -114,10 +123,11 @@ export function spannerLocks(connection: Connection, lockTable: string): LockSto
         const row = lockRow(name, rows);
         if (!mayTakeOver(row, takeOver)) return { kind: "refused", row };
         const heartbeat = COMMIT_TIMESTAMP;
+        const held = { name, heartbeat, token: COMMIT_TIMESTAMP, writer };
         transaction.write(
           deleteRows(lockTable, oldMarkers(name, rows, leaseMs, marker)),
           insertOrUpdate(lockTable, { name: marker, heartbeat, writer: leaseNote(leaseMs) }),
-          insertOrUpdate(lockTable, { name, heartbeat, token: COMMIT_TIMESTAMP, writer }),
+          insertOrUpdate(lockTable, releases ? { ...held, heartbeat: RELEASED } : held),
           ...(term === null ? [] : [insertOrUpdate(lockTable, { name: term, heartbeat })]),
         );
         return (token) => ({ kind: "acquired", token });

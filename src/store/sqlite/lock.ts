@@ -49,6 +49,9 @@ export function sqliteLocks(connection: Connection, lockTable: string): LockStor
     `${columns} WHERE heartbeat IS NOT ${RELEASED} AND token IS NOT NULL AND ${isUsers}
      ORDER BY name LIMIT ?`,
   );
+  const findPage = connection.prepare<Row, [string, number]>(
+    `${columns} WHERE name > ? AND token IS NOT NULL AND ${isUsers} ORDER BY name LIMIT ?`,
+  );
   const findReleased = connection.prepare<Fence, [string, number]>(
     `SELECT name, token FROM "${lockTable}"
      WHERE name > ? AND heartbeat = ${RELEASED} AND token IS NOT NULL AND ${isUsers}
@@ -103,7 +106,8 @@ export function sqliteLocks(connection: Connection, lockTable: string): LockStor
     if (!mayTakeOver(row, takeOver)) return { kind: "refused", row };
     const token = tokens.next(row?.token ?? 0, durable);
     if (token === null) return null;
-    take.run(name, nowMicros(), clock.bootId, token, writer, Math.round(leaseMs));
+    const heartbeat = takeOver.releases === true ? RELEASED : nowMicros();
+    take.run(name, heartbeat, clock.bootId, token, writer, Math.round(leaseMs));
     return { kind: "acquired", token };
   }
 
@@ -128,6 +132,15 @@ export function sqliteLocks(connection: Connection, lockTable: string): LockStor
     async listHeld(limit, options = {}) {
       const rows = await connection.read("list held locks", options, () => findHeld.all(limit));
       return rows.map(listedLock);
+    },
+
+    /** Reads `limit` rows, however few are held, since a read blocks the event loop. */
+    async listUnreleased(after, limit, options = {}) {
+      const rows = await connection.read("list unreleased locks", options, () =>
+        findPage.all(after ?? "", limit),
+      );
+      const locks = rows.filter(({ heartbeat }) => heartbeat !== RELEASED).map(listedLock);
+      return { locks, next: rows[limit - 1]?.name ?? null };
     },
 
     async acquire(takeOver, options = {}) {

@@ -34,6 +34,7 @@ export const BARE_ROW: LockColumns = { token: null, writer: null, heartbeat: nul
 
 /** The lock table in memory, with markers as in Spanner. Each method is one transaction. */
 export class LockTable {
+  readonly lacksAges: boolean = false;
   readonly rows = new Map<string, LockColumns>();
   #lastCommit = 0;
 
@@ -93,6 +94,7 @@ export class LockTable {
     const heartbeat = this.clock.now();
     this.rows.set(markerName(name, expectedToken), { ...BARE_ROW, heartbeat });
     this.rows.set(name, { token, writer, heartbeat, leaseMs });
+    if (takeOver.releases === true) this.beat(name, token, "release");
     return { kind: "acquired", token };
   }
 
@@ -109,6 +111,11 @@ export class LockTable {
   /** Locks of users that are not released, sorted by name. */
   held(): ListedLock[] {
     return this.list("").filter(({ name, row }) => row.ageMs !== Infinity && isUsersRow(name));
+  }
+
+  /** Locks of users that `read` does not show as released, sorted by name. */
+  unreleased(): ListedLock[] {
+    return this.held();
   }
 
   /** Released locks of users after a name, sorted by name. */

@@ -40,7 +40,7 @@ export function memoryStore(tables: MemoryTables, log: boolean, identity: string
     return work(tables);
   };
   return {
-    lock: memoryLocks(run),
+    lock: { ...memoryLocks(run), lacksAges: tables.locks.lacksAges },
     settings: {
       read: (name, options = {}) =>
         run("read a setting", options, ({ locks }) => locks.setting(settingRow(name))),
@@ -79,6 +79,11 @@ function memoryLocks(run: Run): LockStore {
     list: (prefix, options = {}) => run("list locks", options, ({ locks }) => locks.list(prefix)),
     listHeld: (limit, options = {}) =>
       run("list held locks", options, ({ locks }) => locks.held().slice(0, limit)),
+    listUnreleased: (after, limit, options = {}) =>
+      run("list unreleased locks", options, ({ locks }) => {
+        const later = locks.unreleased().filter(({ name }) => name > (after ?? ""));
+        return { locks: later.slice(0, limit), next: later[limit - 1]?.name ?? null };
+      }),
     acquire: (takeOver, options = {}) =>
       run("take the lock", options, ({ locks }) => {
         checkTakeOver(takeOver);

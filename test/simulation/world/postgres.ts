@@ -1,6 +1,7 @@
 import type { Clock } from "../../../src/runtime/runtime.ts";
 import { type LockColumns, LockTable } from "../../kit/memory-store/lock-table.ts";
 import type {
+  ListedLock,
   LockRow,
   Store,
   StoredEntry,
@@ -8,6 +9,7 @@ import type {
   TakeOverResult,
 } from "../../../src/store/ports.ts";
 import { HeartbeatAges } from "../../../src/store/postgres/heartbeats.ts";
+import { isUsersRow } from "../../../src/store/reserved-names.ts";
 import { mayTakeOver, rising, validLease, validToken } from "../../../src/store/store-rules.ts";
 import { changedStore } from "./changed-store.ts";
 import type { SimulatedCluster } from "./cluster.ts";
@@ -20,6 +22,7 @@ interface PostgresColumns extends LockColumns {
 
 /** The lock table with PostgreSQL's rules: the database's clock gives no heartbeat an age, and a promotion ends all claims. */
 export class PostgresLocks extends LockTable {
+  override readonly lacksAges = true;
   #timeline = 1;
 
   constructor(private readonly wallClock: Clock) {
@@ -48,7 +51,16 @@ export class PostgresLocks extends LockTable {
       heartbeatId: `${this.#timeline}/${row.token}/${row.heartbeat}`,
       ageMs: isReleased ? Infinity : 0,
       leaseMs: validLease(row.leaseMs),
+      ...(row.timeline === this.#timeline && !isReleased && { takeOverId: row.heartbeat ?? 0 }),
     };
+  }
+
+  /** Includes the rows of earlier timelines. */
+  override unreleased(): ListedLock[] {
+    return [...this.rows.keys()].toSorted().flatMap((name) => {
+      const row = isUsersRow(name) ? this.read(name) : null;
+      return row === null || row.ageMs === Infinity ? [] : [{ name, row: { ...row, ageMs: null } }];
+    });
   }
 
   override acquire(takeOver: TakeOver): TakeOverResult {
@@ -58,7 +70,8 @@ export class PostgresLocks extends LockTable {
     const terms = isOfEarlierTimeline ? { ...takeOver, minAgeMs: Infinity } : takeOver;
     if (!mayTakeOver(row, terms)) return { kind: "refused", row };
     const token = rising(this.wallClock.wallMicros(), row?.token ?? 0);
-    this.#set(name, { token, writer, heartbeat: 1, leaseMs, timeline: this.#timeline });
+    const heartbeat = takeOver.releases === true ? 0 : (takeOver.takeOverId ?? 1);
+    this.#set(name, { token, writer, heartbeat, leaseMs, timeline: this.#timeline });
     return { kind: "acquired", token };
   }
 

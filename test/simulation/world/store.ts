@@ -141,12 +141,15 @@ export class StoreLink {
     if (log === null || semaphores === null) throw new Error("the simulated database has a log");
     return {
       lock: {
+        lacksAges: lock.lacksAges,
         read: (name, options) =>
           isUsersRow(name)
             ? this.#readSettled("users", "read", options, () => lock.read(name))
             : this.#call("read", options, () => lock.read(name)),
         list: (prefix, options) => this.#call("list", options, () => lock.list(prefix)),
         listHeld: (limit, options) => this.#call("list held", options, () => lock.listHeld(limit)),
+        listUnreleased: (after, limit, options) =>
+          this.#call("list unreleased", options, () => lock.listUnreleased(after, limit)),
         acquire: (takeOver, options) =>
           this.#write(
             writerOfLock(takeOver.name),

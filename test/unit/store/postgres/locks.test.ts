@@ -37,6 +37,47 @@ describeWithPostgres("locks on PostgreSQL", () => {
     );
   });
 
+  test("after a promotion, held and released locks are listed and can be freed, except those with a lease of 1 s", async () => {
+    const server = await sharedPostgres();
+    const store = await openTables("promoted", server);
+    const { lock } = store;
+    await takeFence(store, "held", { leaseMs: 10_000 });
+    for (const [name, leaseMs] of [
+      ["released", 10_000],
+      ["freed by an older leader", 1_000],
+    ] as const)
+      await lock.release(name, (await takeFence(store, name, { leaseMs })).token);
+    await server.sql("UPDATE promoted_locks SET timeline = '00000000'");
+    const { locks } = await lock.listUnreleased(null, 10);
+    expect(locks.map(({ name }) => name)).toEqual(["held", "released"]);
+    for (const { name, row } of locks) {
+      const seen = { expectedToken: row.token, watchedHeartbeatId: row.heartbeatId };
+      await takeFence(store, name, { ...seen, releases: true });
+    }
+    expect(await takeFree(store, "held", "released")).not.toContain(null);
+  });
+
+  test("a row shows the id of its take-over until a renewal, a release or a promotion", async () => {
+    const server = await sharedPostgres();
+    const store = await openTables("ids", server);
+    const { lock } = store;
+    const takeOverId = 2 ** 52;
+    const showsId = async (name: string) => (await lock.read(name))?.takeOverId === takeOverId;
+    const contender = { name: "job", writer: "a:1", leaseMs: 10_000, takeOverId };
+    let token = (await takeFence(store, "job", { takeOverId })).token;
+    expect(await showsId("job")).toBe(true);
+    await lock.release("job", token);
+    expect(await showsId("job")).toBe(false);
+    token = (await lock.acquireFree?.(contender)) as number;
+    expect(await showsId("job")).toBe(true);
+    await lock.renew("job", token);
+    expect(await showsId("job")).toBe(false);
+    await takeFence(store, "job", { takeOverId, expectedToken: token, minAgeMs: 0 });
+    expect(await showsId("job")).toBe(true);
+    await server.sql("UPDATE ids_locks SET timeline = '00000000'");
+    expect(await showsId("job")).toBe(false);
+  });
+
   test("tokens rise above the greatest removed one, also if the clock is behind it", async () => {
     const server = await sharedPostgres();
     const store = await openTables("ahead", server);

@@ -1,0 +1,42 @@
+import { expect, test } from "bun:test";
+import { openTables } from "../../store/postgres/kit.ts";
+import { takeFence } from "../../../contract/world.ts";
+import { atEnd } from "../../../kit/at-end.ts";
+import { describeWithPostgres } from "../../../kit/postgres/rule.ts";
+import { sharedPostgres } from "../../../kit/postgres/server.ts";
+import { TcpProxy } from "../../../kit/tcp-proxy.ts";
+import { until } from "../../../kit/wait.ts";
+import { SHORT_LEASE, startLeader, urlOf } from "./kit.ts";
+
+describeWithPostgres("a node's locks on PostgreSQL", () => {
+  test("the lock of a crashed holder leaves the list, and the first attempt gets it", async () => {
+    const server = await sharedPostgres();
+    const crashed = await openTables("crashed", server);
+    const { token } = await takeFence(crashed, "job", { leaseMs: 1_000 });
+    const tables = { lockTable: "crashed_locks", logTable: "crashed_log" };
+    const { node } = await startLeader(urlOf(server), { ...tables, ...SHORT_LEASE });
+    await until("no lock is held", async () => (await crashed.lock.listHeld(1)).length === 0);
+    await using held = await node.lock("job", { leaseMs: 60_000 }).tryAcquire();
+    expect(Number(held.token)).toBeGreaterThan(token);
+  });
+
+  test("if the response to a shared take-over is lost after its commit, each caller gets its lock", async () => {
+    const server = await sharedPostgres();
+    const relay = await TcpProxy.before(server.host);
+    atEnd(() => relay[Symbol.asyncDispose]());
+    const { node } = await startLeader(urlOf(relay), { lockTable: "unanswered_locks", logTable: "unanswered_log" });
+    const take = (name: string, label?: string) =>
+      node.lock(name, { leaseMs: 600_000, label }).tryAcquire({ timeoutMs: 60_000 });
+    const lost = relay.loseReplyTo("label of the callers");
+    const names = Array.from({ length: 50 }, (_, n) => `job ${n}`);
+    const calls = Promise.allSettled(names.map((name) => take(name, "label of the callers")));
+    const rows = () =>
+      server.sql("SELECT token::text FROM unanswered_locks WHERE name LIKE 'job %' ORDER BY token");
+    await until("the take-over is committed", async () => (await rows()).length > 0);
+    lost.cut();
+    const tokens = (await calls).map((call) =>
+      call.status === "fulfilled" ? call.value.token : String(call.reason),
+    );
+    expect(tokens.toSorted()).toEqual((await rows()).map(({ token }) => String(token)));
+  });
+});

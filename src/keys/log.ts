@@ -90,6 +90,12 @@ export class Log {
     return { watching: reader?.watching ?? 0, waiting };
   }
 
+  /** Messages in progress that tell the leader of this node's own commits. */
+  get pendingNotices(): Promise<void>[] {
+    const parts = this.#parts;
+    return parts === null ? [] : [...parts.reader.notices.all, ...parts.expiry.notices.all];
+  }
+
   /** See LogFormat.current. 0 without a log table. */
   async format(): Promise<number> {
     return (await this.#parts?.format.current()) ?? 0;

@@ -1,3 +1,4 @@
+import { PendingNotices } from "../concurrency/pending-notices.ts";
 import { HedgerowError, messageOf } from "../errors.ts";
 import { ClaimService } from "../gen/hedgerow/v1/claims_pb.ts";
 import type { Logger } from "../observe/logger.ts";
@@ -28,6 +29,8 @@ export class SchedulePeers {
   readonly routes: readonly PeerRoute[] = [
     serve(wakeSchedule, async (wakeUp) => ({ declared: this.onWakeUp(wakeUp) })),
   ];
+  /** The wake-ups in progress. */
+  readonly notices = new PendingNotices();
 
   /** `onWakeUp` returns whether this node or one of its clients declares the schedule. */
   constructor(
@@ -55,9 +58,10 @@ export class SchedulePeers {
   wakeAll(name: string, { deleted = false } = {}): void {
     const { members, logger } = this.options;
     for (const member of members()) {
-      this.#wake(member, { name, deleted }).catch((error) =>
+      const woken = this.#wake(member, { name, deleted }).catch((error) =>
         logger.debug("wake-up missed", { member, error: messageOf(error) }),
       );
+      void this.notices.add(woken);
     }
   }
 

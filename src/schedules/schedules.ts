@@ -88,6 +88,11 @@ export class Schedules {
     this.#abandoned = new AbandonedHandlers(options);
   }
 
+  /** Messages in progress that tell the members of a changed schedule. */
+  get pendingNotices(): Promise<void>[] {
+    return this.#parts.peers.notices.all;
+  }
+
   /** The longest `graceMs` of the program's schedules. */
   get graceMs(): number {
     const graces = this.#workers.keys().map(({ definition }) => definition.graceMs);

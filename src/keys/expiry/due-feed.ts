@@ -1,3 +1,4 @@
+import type { PendingNotices } from "../../concurrency/pending-notices.ts";
 import { errorFields } from "../../errors.ts";
 import { LogService } from "../../gen/hedgerow/v1/log_pb.ts";
 import { askLeader, type LeaderAccess } from "../../leader/call-leader.ts";
@@ -131,11 +132,14 @@ export class DueReporter {
   #hasUnreported = false;
   #isRunning = false;
 
-  constructor(private readonly access: LeaderAccess) {}
+  constructor(
+    private readonly access: LeaderAccess,
+    private readonly notices: PendingNotices,
+  ) {}
 
   report(): void {
     this.#hasUnreported = true;
-    if (!this.#isRunning) void this.#run();
+    if (!this.#isRunning) void this.notices.add(this.#run());
   }
 
   async #run(): Promise<void> {

@@ -1,3 +1,4 @@
+import { PendingNotices } from "../../concurrency/pending-notices.ts";
 import { errorFields } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
@@ -43,6 +44,8 @@ export const NO_EXPIRY: ExpiryStats = {
  * work in the steps of a `BackgroundLoop`. While the table has no order it has no due rows, and only the `UnorderedCompactor` runs.
  */
 export class Expiry {
+  /** The reports of this node's due rows that have not reached the leader. */
+  readonly notices = new PendingNotices();
   readonly #counts: ExpiryCounts = {
     expiredKeys: { ttl: 0, ephemeral: 0 },
     erasedKeys: 0,
@@ -58,7 +61,7 @@ export class Expiry {
   #work: OrderedWork | UnorderedCompactor | null = null;
 
   constructor(private readonly options: ExpiryOptions) {
-    this.#reporter = new DueReporter(options);
+    this.#reporter = new DueReporter(options, this.notices);
     options.directory.onChange(() => this.#followLease());
     onAbort(options.shutdown, () => this.#endTerm());
   }

@@ -1,5 +1,6 @@
 import { errorFields, usageError } from "../../errors.ts";
 import { CallLimiter } from "../../concurrency/call-limiter.ts";
+import { PendingNotices } from "../../concurrency/pending-notices.ts";
 import { ClaimService } from "../../gen/hedgerow/v1/claims_pb.ts";
 import { type PeerRoute, serve } from "../../rpc/port.ts";
 import { Operation } from "../../runtime/operation.ts";
@@ -41,6 +42,8 @@ const READ_TIMEOUT_MS = 10_000;
  * read. That server learns of the leader's commits directly, and of other nodes' commits from their `CommitReporter`.
  */
 export class LogReader {
+  /** The reports of this node's own commits that have not reached the leader. */
+  readonly notices = new PendingNotices();
   /** Reads need no leader, so they do not wait behind puts. */
   readonly #reads: CallLimiter;
   readonly #watchers: Watchers;
@@ -51,7 +54,7 @@ export class LogReader {
     this.#reads = new CallLimiter(options.runtime.clock, options.shutdown);
     this.#watchers = new Watchers(options);
     this.#server = new FeedServer(options);
-    this.#reporter = new CommitReporter(options);
+    this.#reporter = new CommitReporter(options, this.notices);
   }
 
   /** Handlers for requests from other nodes. `reader` is called for each request, and throws without a log table. */

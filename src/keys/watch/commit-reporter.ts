@@ -1,3 +1,4 @@
+import type { PendingNotices } from "../../concurrency/pending-notices.ts";
 import { errorFields, HedgerowError } from "../../errors.ts";
 import { ClaimService } from "../../gen/hedgerow/v1/claims_pb.ts";
 import { askLeader, type LeaderAccess } from "../../leader/call-leader.ts";
@@ -19,7 +20,10 @@ export class CommitReporter {
   #oldLeader: number | undefined;
   readonly #access: LeaderAccess;
 
-  constructor(access: LeaderAccess) {
+  constructor(
+    access: LeaderAccess,
+    private readonly notices: PendingNotices,
+  ) {
     // A report is no reason to read the lock's row: each new leader makes all watchers read.
     this.#access = { ...access, onLeaderUnreachable: () => {} };
   }
@@ -33,7 +37,7 @@ export class CommitReporter {
       this.#length += key.length;
       if (this.#keys.size > MAX_NAMES || this.#length > MAX_NAMES_LENGTH) this.#keys = null;
     }
-    if (!this.#running) void this.#run();
+    if (!this.#running) void this.notices.add(this.#run());
   }
 
   async #run(): Promise<void> {

@@ -288,7 +288,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
   "client-times": {
     files: [
       ...ATTACH_TIMES,
-      ...inFolder("interop", "{client,update,watch}-trial", "client-races"),
+      ...inFolder("interop", "{client,attach,update,watch}-trial", "client-races"),
       ...inFolder("process/releases", "rolling-update", "hanging-fetches"),
     ],
     lanes: 1,

@@ -1,12 +1,14 @@
 // One trial of faults for the attached processes of all languages: attach-trial/DRIVER.md. attach-controls.test.ts has
 // its controls.
-import { test } from "bun:test";
+import { expect, test } from "bun:test";
 import { LONG } from "../kit/long.ts";
+import { conclusively, expectWithin } from "../kit/real-time.ts";
 import { seeds } from "../kit/seeds.ts";
 import { POSTGRES } from "../process/stores.ts";
 import { Prng } from "../simulation/world/prng.ts";
 import { AttachTrial } from "./attach-trial/attach-trial.ts";
 import { KEYS } from "./attach-trial/checks.ts";
+import { crashLoop } from "./attach-trial/crash-loop.ts";
 import { ATTACHED_DRIVERS } from "./attach-trial/drivers.ts";
 import { ATTACH_FAULTS, LEASE_MS, victimOf } from "./attach-trial/faults.ts";
 import { clusterPermit } from "./client-trial/cluster-permit.ts";
@@ -15,6 +17,8 @@ import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 /** A driver's rounds run one after another. A round mostly waits, for about 50 s. */
 const ROUNDS = LONG ? 4 : 1;
 const TIMEOUT_MS = 300_000 * (1 + ROUNDS);
+/** Two default timeouts: for the calls that a fault has caught, and for the next ones. */
+const RECOVERY_MS = 20_000;
 
 const commandOf = preparedDrivers(ATTACHED_DRIVERS);
 
@@ -25,10 +29,17 @@ async function runRound(driver: string, seed: number): Promise<Record<string, nu
   const prng = new Prng(seed);
   const faults = [...Object.entries(ATTACH_FAULTS).entries()];
   faults.push(...faults.splice(0, prng.int(faults.length)));
+  const victim = (i: number) => victimOf(trial, (seed + i) % 2 === 0 ? "leader" : prng.pick(KEYS));
   for (const [i, [name, fault]] of faults) {
-    const task = (seed + i) % 2 === 0 ? "leader" : prng.pick(KEYS);
-    await fault(trial, await victimOf(trial, task), prng);
-    await trial.expectNoViolation(`${name}, with seed ${seed}`);
+    await fault(trial, await victim(i), prng);
+    const after = `${name}, with seed ${seed}`;
+    expectWithin(`all works after "${after}"`, await trial.expectNoViolation(after), RECOVERY_MS);
+  }
+  // Last, since the node avoids that pod's process for a minute afterwards.
+  if (LONG) {
+    const undone = await crashLoop(trial, (await victim(faults.length)).service);
+    await trial.expectNoViolation(`a crash loop, with seed ${seed}`);
+    expect(undone, `in a crash loop, with seed ${seed}\n${trial.report}`).toEqual([]);
   }
   await trial.load.settled();
   await trial.expectNoViolation("the last calls");
@@ -38,14 +49,16 @@ async function runRound(driver: string, seed: number): Promise<Record<string, nu
 POSTGRES.describe("attached processes", () => {
   for (const [i, driver] of Object.keys(ATTACHED_DRIVERS).entries()) {
     test.concurrent(
-      `${driver}: under each fault, a task has one holder, a key has one handler, increments count once, and gaps are told`,
+      `${driver}: under each fault, a task has one holder, a key has one handler, increments count once, gaps are told, and all works again afterwards`,
       async () => {
         const totals: Record<string, number> = {};
         // Each driver has its own seeds, so even one round of each gives every fault both kinds of victims.
         for (const seed of seeds((i + 1) * ROUNDS).slice(-ROUNDS)) {
-          for (const [name, count] of Object.entries(await runRound(driver, seed)))
-            totals[name] = (totals[name] ?? 0) + count;
-          console.log(`${driver} after seed ${seed}: ${JSON.stringify(totals)}`);
+          await conclusively(async () => {
+            for (const [name, count] of Object.entries(await runRound(driver, seed)))
+              totals[name] = (totals[name] ?? 0) + count;
+            console.log(`${driver} after seed ${seed}: ${JSON.stringify(totals)}`);
+          });
         }
       },
       TIMEOUT_MS,

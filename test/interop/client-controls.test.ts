@@ -4,11 +4,17 @@ import { LONG } from "../kit/long.ts";
 import { BATCH_RACES } from "./client-trial/batch-races.ts";
 import { ClientTrial } from "./client-trial/client-trial.ts";
 import { clusterPermit } from "./client-trial/cluster-permit.ts";
-import { CONTROL, changedNodeDriver, RELEASED_DRIVERS } from "./client-trial/drivers.ts";
+import {
+  AWAITING_RELEASE,
+  CONTROL,
+  changedNodeDriver,
+  RELEASED_DRIVERS,
+} from "./client-trial/drivers.ts";
 import { expectSymptom } from "./client-trial/expect-symptom.ts";
 import { lateGrant, lateRenewal } from "./client-trial/faults.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 import { LONG_RACES, type Race, runRace, SHORT_RACES } from "./client-trial/races.ts";
+import { silentConfirmation } from "./client-trial/silent-confirmation.ts";
 
 const TIMEOUT_MS = 600_000;
 /** The clients of 57a2479a share no requests, so they are no controls of the batches. */
@@ -17,6 +23,7 @@ const RACES = { ...UNBATCHED_RACES, ...BATCH_RACES };
 
 const commandOf = preparedDrivers<string>({
   control: CONTROL,
+  ...(LONG && { "awaiting release": AWAITING_RELEASE }),
   ...RELEASED_DRIVERS,
   // For each race, the client for Node without the rule that the race tests.
   ...Object.fromEntries(
@@ -24,7 +31,10 @@ const commandOf = preparedDrivers<string>({
   ),
 });
 
-function expectLoses(command: readonly string[], race: Race): Promise<void> {
+function expectLoses(
+  command: readonly string[],
+  race: Pick<Race, "run" | "symptom">,
+): Promise<void> {
   return expectSymptom(race.symptom, async () => {
     const { violations, leaks } = await runRace(race, command);
     return [...violations, ...leaks];
@@ -57,6 +67,18 @@ test.concurrent(
   },
   TIMEOUT_MS,
 );
+
+if (LONG) {
+  test.concurrent(
+    "control: a client that awaits its release at a silent node outlasts its timeout and its cancellation",
+    () =>
+      expectLoses(commandOf("awaiting release"), {
+        run: silentConfirmation,
+        symptom: /(?=.*ms after its timeout)(?=.*ms after its cancellation)/s,
+      }),
+    TIMEOUT_MS,
+  );
+}
 
 for (const driver of Object.keys(RELEASED_DRIVERS)) {
   test.concurrent(

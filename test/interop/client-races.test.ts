@@ -1,11 +1,12 @@
 // The clients of all languages in races that need an exact order of events. client-controls.test.ts has the controls.
 import { expect, test } from "bun:test";
 import { LONG } from "../kit/long.ts";
-import { conclusively, Inconclusive, unlessStalled } from "../kit/real-time.ts";
+import { conclusively, Inconclusive, TIMED, unlessStalled } from "../kit/real-time.ts";
 import { BATCH_RACES } from "./client-trial/batch-races.ts";
 import { DRIVERS } from "./client-trial/drivers.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 import { LONG_RACES, type Race, runRace, SHORT_RACES } from "./client-trial/races.ts";
+import { silentConfirmation } from "./client-trial/silent-confirmation.ts";
 
 const TIMEOUT_MS = 600_000;
 /** Time for which a client waits for the response to a canceled request. A later grant ends with its lease. */
@@ -13,7 +14,7 @@ const CANCELED_OPEN_MS = 1_000;
 
 const commandOf = preparedDrivers(DRIVERS);
 
-async function expectWins(driver: string, name: string, race: Race): Promise<void> {
+async function expectWins(driver: string, name: string, race: Pick<Race, "run">): Promise<void> {
   const { violations, leaks, duration } = await runRace(race, commandOf(driver));
   expect(violations, name).toEqual([]);
   unlessStalled(duration, CANCELED_OPEN_MS, () => expect(leaks, name).toEqual([]));
@@ -21,7 +22,7 @@ async function expectWins(driver: string, name: string, race: Race): Promise<voi
   if (leaks.length > 0) throw new Inconclusive(`${driver}: ${leaks.join(", ")}`);
 }
 
-function testRaces(what: string, races: Readonly<Record<string, Race>>): void {
+function testRaces(what: string, races: Readonly<Record<string, Pick<Race, "run">>>): void {
   for (const driver of Object.keys(DRIVERS)) {
     test.concurrent(
       `${driver}: ${what}`,
@@ -35,6 +36,12 @@ function testRaces(what: string, races: Readonly<Record<string, Race>>): void {
 }
 
 if (LONG) testRaces("a purged value stays gone", LONG_RACES);
+
+if (LONG || TIMED) {
+  testRaces("a wait ends with its timeout or cancellation, though its node is silent", {
+    "the node falls silent between a grant and its first renewal": { run: silentConfirmation },
+  });
+}
 
 testRaces(
   "a refused write is never made, and a lock outlasts its work but not its cancellation",

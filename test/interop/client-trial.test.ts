@@ -1,18 +1,25 @@
 // One trial of faults for the clients of all languages: client-trial/DRIVER.md. client-controls.test.ts has its control.
 import { expect, test } from "bun:test";
 import { LONG } from "../kit/long.ts";
-import { conclusively, Inconclusive, Stopwatch, unlessStalled } from "../kit/real-time.ts";
+import {
+  conclusively,
+  expectWithin,
+  Inconclusive,
+  Stopwatch,
+  unlessStalled,
+} from "../kit/real-time.ts";
 import { seeds } from "../kit/seeds.ts";
 import { ClientTrial } from "./client-trial/client-trial.ts";
 import { clusterPermit } from "./client-trial/cluster-permit.ts";
 import { DRIVERS } from "./client-trial/drivers.ts";
+import { DEFAULT_TIMEOUT_MS } from "./client-trial/every-call.ts";
 import { FAULTS } from "./client-trial/faults.ts";
 import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 
 /** A driver's rounds run one after another. A round mostly waits, for about 80 s. */
 const ROUNDS = LONG ? 3 : 1;
 const TIMEOUT_MS = 300_000 * (1 + ROUNDS);
-/** Time between the end of a holder's lease and the next holder's begin. A longer stall delays the lost signal. */
+/** Time between the end of a holder's lease and the next holder's begin. A longer stall delays the lost signal, and the end of a wait. */
 const MARGIN_MS = 1_500;
 
 const commandOf = preparedDrivers(DRIVERS);
@@ -26,7 +33,9 @@ async function runRound(driver: string, seed: number): Promise<Record<string, nu
     await act();
     await trial.recovered();
     expect(await trial.violations(), name).toEqual([]);
-    unlessStalled(stopwatch.read(), MARGIN_MS, () => expect(trial.lateSignals(), name).toEqual([]));
+    unlessStalled(stopwatch.read(), MARGIN_MS, () =>
+      expect([...trial.lateSignals(), ...trial.lateWaits(MARGIN_MS)], name).toEqual([]),
+    );
   };
   const faults = Object.entries(FAULTS);
   faults.push(...faults.splice(0, seed % faults.length));
@@ -43,14 +52,15 @@ async function runRound(driver: string, seed: number): Promise<Record<string, nu
     }
     throw error;
   }
-  await trial.sharedAllKinds();
+  const [duration] = await Promise.all([trial.progressed(), trial.sharedAllKinds()]);
   expect(await trial.historyViolations()).toEqual([]);
+  expectWithin("each kind of call succeeds", duration, DEFAULT_TIMEOUT_MS);
   return { faults: faults.length, ...trial.counts() };
 }
 
 for (const driver of Object.keys(DRIVERS)) {
   test.concurrent(
-    `${driver}: under each fault, a lock has one holder, watches are whole, puts and jobs happen once, and calls are linearizable`,
+    `${driver}: under each fault, a lock has one holder, watches are whole, puts and jobs happen once, calls are linearizable, and all work again afterwards`,
     async () => {
       const totals: Record<string, number> = {};
       for (const seed of seeds(ROUNDS)) {

@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { type Duration, Stopwatch } from "../../kit/real-time.ts";
 import { until } from "../../kit/wait.ts";
 import { BINARY, type Entry, freePlaces, Node, type Place } from "../../process/processes.ts";
 import { POSTGRES } from "../../process/stores.ts";
@@ -180,12 +181,15 @@ export class AttachTrial implements AsyncDisposable {
     ];
   }
 
-  /** Waits for a recovery, and throws if a promise is broken. `after` names the last fault. */
-  async expectNoViolation(after: string): Promise<void> {
+  /** Waits for a recovery, and throws if a promise is broken. `after` names the last fault. Returns the recovery's duration. */
+  async expectNoViolation(after: string): Promise<Duration> {
+    const stopwatch = new Stopwatch();
     await this.recovered();
+    const duration = stopwatch.read();
     const violations = await this.violations();
     if (violations.length > 0)
       throw new Error(`after "${after}":\n${violations.join("\n")}\n${this.report}`);
+    return duration;
   }
 
   /** Numbers of the events that the checks have seen. */

@@ -9,7 +9,9 @@ import {
   missedBroadcasts,
   type SentMessage,
   type ServiceEvent,
+  TASKS,
   untoldGaps,
+  workLeftUndone,
 } from "./checks.ts";
 
 const logOf = (...events: ServiceEvent[]) => ({ name: "a", events });
@@ -53,4 +55,24 @@ test("a missed broadcast is found, unless a later gap or the sender's error repo
   expect(untold([], { event: "gap", at: 10 })).toEqual([]);
   expect(untold([], { event: "handled", id: "m1" })).toEqual([]);
   expect(untold(["node"])).toEqual([]);
+});
+
+test("a task that no healthy process keeps, and a key without a reply are found", () => {
+  const work = (name: string, token: string, at: number) =>
+    ({ event: "working", name, token, at }) as const;
+  const steady = TASKS.flatMap((name) => [work(name, "1", 0), work(name, "1", 20)]);
+  const replies = TASKS.map((key) =>
+    messageOf(key, "ok", key === "leader" ? { method: "Send" } : { key }),
+  );
+  expect(workLeftUndone([logOf(...steady)], replies, 0, 20)).toEqual([]);
+
+  const interrupted = steady.with(1, work("leader", "2", 20));
+  expect(workLeftUndone([logOf(...interrupted)], replies, 0, 20)).toEqual([
+    "leader: no healthy process has kept the task",
+  ]);
+  const failed = replies.with(1, messageOf("m1", "timeout", { key: "counter-0" }));
+  expect(workLeftUndone([logOf(...steady)], failed, 0, 20)).toEqual([
+    "counter-0: no message has got a reply",
+  ]);
+  expect(workLeftUndone([logOf(...steady)], replies, 11, 20)).toHaveLength(TASKS.length);
 });

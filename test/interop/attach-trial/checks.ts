@@ -95,6 +95,29 @@ export function longestVacancyMs(logs: readonly ServiceLog[]): number {
   return Math.max(0, ...handOvers(logs).map(({ former, next }) => next.from - former.to));
 }
 
+/**
+ * From one time to another, one of the `healthy` processes works on each task without a break, and each key and the leader
+ * reply to a message.
+ */
+export function workLeftUndone(
+  healthy: readonly ServiceLog[],
+  messages: readonly SentMessage[],
+  from: number,
+  to: number,
+): string[] {
+  const isHeld = (task: string) =>
+    tenuresOf(healthy, task).some((tenure) => tenure.from <= from && tenure.to >= to);
+  const served = new Set(
+    messages
+      .filter(({ outcome, sentAt }) => outcome === "ok" && sentAt >= from && sentAt <= to)
+      .map(({ method, key }) => (method === "Send" ? "leader" : key)),
+  );
+  return TASKS.flatMap((task) => [
+    ...(isHeld(task) ? [] : [`${task}: no healthy process has kept the task`]),
+    ...(served.has(task) ? [] : [`${task}: no message has got a reply`]),
+  ]);
+}
+
 /** A process runs one handler of a key at a time. */
 export function handlerOverlaps({ name, events }: ServiceLog): string[] {
   const running = new Set<string>();

@@ -4,10 +4,11 @@ import { installPythonClient } from "../../kit/python.ts";
 import {
   type CodeChange,
   changedCode,
+  changedGoProgram,
   changedNodeProgram,
   type PrepareDriver,
 } from "../client-trial/drivers.ts";
-import { buildGoProgram, GO_CLIENT } from "../go-kit.ts";
+import { buildGoProgram } from "../go-kit.ts";
 
 const here = (file: string) => join(import.meta.dir, file);
 const PYTHON_CLIENT = here("../../../clients/python/src");
@@ -37,15 +38,8 @@ export const COUNTING_FROM_RESPONSE: Readonly<Record<string, PrepareDriver>> = {
     ]);
     return ["env", `PYTHONPATH=${folder}`, await installPythonClient(), here("driver_threads.py")];
   },
-  async Go(folder) {
-    const [file, changed] = [join(GO_CLIENT, "attachment.go"), join(folder, "attachment.go")];
-    await writeChanged(file, changed, [
-      /grants\.apply\(done\.sequence, done\.sentAt,/,
-      "grants.apply(done.sequence, time.Now(),",
-    ]);
-    const overlay = join(folder, "overlay.json");
-    await Bun.write(overlay, JSON.stringify({ Replace: { [file]: changed } }));
-    const client = { name: "control", folder: GO_CLIENT, flags: ["-overlay", overlay] };
-    return [await buildGoProgram(here("driver.go"), client)];
-  },
+  Go: changedGoProgram(here("driver.go"), "attachment.go", [
+    /grants\.apply\(done\.sequence, done\.sentAt,/,
+    "grants.apply(done.sequence, time.Now(),",
+  ]),
 };

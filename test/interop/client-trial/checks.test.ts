@@ -1,7 +1,10 @@
 // Controls: each check of the trial finds its violation.
 import { expect, test } from "bun:test";
+import type { Endpoint } from "../../process/faults/recorder.ts";
 import {
+  endedProcesses,
   lateSignals,
+  lateWaits,
   lateWork,
   overlaps,
   putErrors,
@@ -9,6 +12,7 @@ import {
   successions,
   watchErrors,
 } from "./checks.ts";
+import { failingCalls } from "./every-call.ts";
 
 test("control: each check finds its violation", () => {
   const event = (event: "held" | "working" | "lost", token: string, at: number) => ({
@@ -41,4 +45,30 @@ test("control: each check finds its violation", () => {
   expect(scheduleErrors([first, second], [ok])).toHaveLength(1);
   expect(scheduleErrors([first, second], [{ ...ok, attempt: 2 }])).toEqual([]);
   expect(scheduleErrors([], [ok])).toHaveLength(1);
+});
+
+test("control: a late end of a wait, and a process that has ended are found", () => {
+  const wait = (lateMs: number) => ({ name: "a", end: "timeout", lateMs }) as const;
+  expect(lateWaits([wait(-1_000), wait(350)], 100)).toEqual([]);
+  expect(lateWaits([wait(351)], 100)).toEqual(["a has ended 351 ms after its timeout"]);
+  const processes = [
+    { name: "a", running: true },
+    { name: "b", running: false },
+  ];
+  expect(endedProcesses(processes)).toEqual(["b has ended"]);
+});
+
+test("control: a kind of call that never succeeds again is found, and one that recovers is not", async () => {
+  const failingPermits = (failures: number, code = "timeout"): Endpoint => ({
+    running: true,
+    call: async <T>(method: string) =>
+      method === "Permit" && failures-- > 0
+        ? { ok: false, code, message: "stuck" }
+        : { ok: true, value: {} as T },
+  });
+  expect(await failingCalls(failingPermits(Infinity), 0)).toEqual([
+    "a permit still fails with timeout: stuck",
+  ]);
+  expect(await failingCalls(failingPermits(1), Infinity)).toEqual([]);
+  expect(await failingCalls(failingPermits(1, "internal"), Infinity)).toHaveLength(1);
 });

@@ -19,6 +19,18 @@ export interface RecordedRun {
   readonly manual: boolean;
 }
 
+/** A wait for a lock or permit that has failed. */
+export interface FailedWait {
+  readonly name: string;
+  /** The first of the two limits. */
+  readonly end: "timeout" | "cancellation";
+  /** Milliseconds from that limit to the call's return. Negative if it returned before. */
+  readonly lateMs: number;
+}
+
+/** Milliseconds by which a wait may outlast its timeout or cancellation. */
+const PROMISED_LATE_MS = 250;
+
 export function eventsOf<Kind extends DriverEvent["event"]>(
   events: readonly DriverEvent[],
   kind: Kind,
@@ -51,6 +63,20 @@ export function lateSignals(events: readonly DriverEvent[], paused: ReadonlySet<
   return [...successions(events)]
     .filter(([token, nextAt]) => !paused.has(token) && (losses.get(token) ?? Infinity) > nextAt)
     .map(([token]) => `${token} had no lost signal when the next holder began`);
+}
+
+/** A wait ends soon after its timeout or cancellation. `marginMs` is for the delays of the measurement. */
+export function lateWaits(waits: readonly FailedWait[], marginMs: number): string[] {
+  return waits
+    .filter(({ lateMs }) => lateMs > PROMISED_LATE_MS + marginMs)
+    .map(({ name, end, lateMs }) => `${name} has ended ${Math.round(lateMs)} ms after its ${end}`);
+}
+
+/** Each process runs. Call it when the trial has started again all that it has ended. */
+export function endedProcesses(
+  processes: readonly { readonly name: string; readonly running: boolean }[],
+): string[] {
+  return processes.filter(({ running }) => !running).map(({ name }) => `${name} has ended`);
 }
 
 /** No two calls work at once under one lock, or under the only permit of one semaphore. */

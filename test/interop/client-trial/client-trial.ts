@@ -1,4 +1,4 @@
-import { conclusively, Inconclusive } from "../../kit/real-time.ts";
+import { conclusively, type Duration, Inconclusive, Stopwatch } from "../../kit/real-time.ts";
 import { random } from "../../kit/seeds.ts";
 import type { TcpProxy } from "../../kit/tcp-proxy.ts";
 import { until } from "../../kit/wait.ts";
@@ -9,8 +9,10 @@ import { type Endpoint, Recorder } from "../../process/faults/recorder.ts";
 import { Cluster, type Entry, type Node } from "../../process/processes.ts";
 import { Bursts } from "./bursts.ts";
 import {
+  endedProcesses,
   eventsOf,
   lateSignals,
+  lateWaits,
   lateWork,
   overlaps,
   putErrors,
@@ -20,6 +22,7 @@ import {
   watchErrors,
 } from "./checks.ts";
 import { DriverProcess, proxiesBefore } from "./driver-process.ts";
+import { failingCalls } from "./every-call.ts";
 
 /** Maximum milliseconds for each step of a recovery. A watch needs 12 s to notice a silent connection, and a loaded machine a minute to start a driver. */
 const WAIT_MS = 120_000;
@@ -229,13 +232,42 @@ export class ClientTrial implements AsyncDisposable {
     await until("a scheduled time runs", hasRun, 60_000 + WAIT_MS);
   }
 
+  /**
+   * Waits until each kind of call has succeeded in both drivers, the lock's holder has worked, and a job has run. Returns
+   * the duration of the calls.
+   */
+  async progressed(): Promise<Duration> {
+    const hasMore = (kind: "working" | "ran") => {
+      const before = eventsOf(this.#events, kind).length;
+      return () => eventsOf(this.#events, kind).length > before;
+    };
+    const [hasWorked, hasRun] = [hasMore("working"), hasMore("ran")];
+    const callAll = async () => {
+      const stopwatch = new Stopwatch();
+      const failing = await Promise.all(this.drivers.map((each) => failingCalls(each, WAIT_MS)));
+      if (failing.flat().length > 0) throw new Error(failing.flat().join("\n"));
+      return stopwatch.read();
+    };
+    const [duration] = await Promise.all([
+      callAll(),
+      this.until("the holder works", hasWorked),
+      this.until("a job runs", async () => hasRun() || void (await this.requestRun())),
+    ]);
+    return duration;
+  }
+
   /** Returns the broken promises that no stall of the machine can excuse. */
   async violations(): Promise<string[]> {
     const reports = this.drivers.map(({ key, events }) => ({ key, events: [...events] }));
     const runs = await this.#readRuns();
     await Promise.all(this.drivers.map((driver) => this.written(driver))); // their earlier events have arrived
     const all = this.#events;
+    const nodes = this.cluster.nodes.map(({ address, running, stderr }) => ({
+      name: `the node ${address}, whose log ends with ${JSON.stringify(stderr.slice(-500))},`,
+      running,
+    }));
     const errors = [
+      ...endedProcesses([...this.drivers, ...nodes]),
       ...lateWork(all, successions(all), "the next holder began"),
       ...lateWork(all, this.#leaseEnds, "the lease of its last request"),
       ...overlaps(all),
@@ -276,6 +308,15 @@ export class ClientTrial implements AsyncDisposable {
 
   lateSignals(): string[] {
     return lateSignals(this.#events, this.paused);
+  }
+
+  /** The waits of the bursts that have outlasted their timeout. A canceled call may have queued in its driver. */
+  lateWaits(marginMs: number): string[] {
+    const waits = this.drivers.flatMap(({ failedWaits }) => failedWaits);
+    return lateWaits(
+      waits.filter(({ end }) => end === "timeout"),
+      marginMs,
+    );
   }
 
   /** Numbers of the events that the checks have seen. */

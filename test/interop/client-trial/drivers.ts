@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { installPythonClient } from "../../kit/python.ts";
 import { RELEASE_57A2479A } from "../../kit/released.ts";
-import { buildGoProgram, GO_OUTPUT } from "../go-kit.ts";
+import { buildGoProgram, GO_CLIENT, GO_OUTPUT } from "../go-kit.ts";
 
 /** Returns the command of a driver, after it has built what that needs. `folder` is empty, for temporary files. */
 export type PrepareDriver = (folder: string) => Promise<readonly string[]>;
@@ -80,6 +80,24 @@ export function changedNodeProgram(path: string, changes: readonly CodeChange[])
     return ["node", join(folder, "control.mjs")];
   };
 }
+
+/** A program for Go, with this change in one file of its client. */
+export function changedGoProgram(path: string, file: string, change: CodeChange): PrepareDriver {
+  return async (folder) => {
+    const [original, changed] = [join(GO_CLIENT, file), join(folder, file)];
+    await Bun.write(changed, changedCode(await Bun.file(original).text(), [change]));
+    const overlay = join(folder, "overlay.json");
+    await Bun.write(overlay, JSON.stringify({ Replace: { [original]: changed } }));
+    const client = { name: "control", folder: GO_CLIENT, flags: ["-overlay", overlay] };
+    return [await buildGoProgram(path, client)];
+  };
+}
+
+/** The driver for Go, with a client whose caller awaits the release of a grant that was never confirmed. */
+export const AWAITING_RELEASE = changedGoProgram(here("driver.go"), "claim.go", [
+  /await\(ctx, released\)/,
+  "<-released",
+]);
 
 /** The driver for Node, with these changes of its client. */
 export function changedNodeDriver(...changes: readonly CodeChange[]): PrepareDriver {

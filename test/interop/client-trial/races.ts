@@ -33,7 +33,7 @@ export interface Scene {
   readonly recorder: Recorder;
   /** Broken promises that no stall of the machine can excuse. */
   readonly violations: string[];
-  /** Claims that were not released in time. A stall can cause that, and they then end with their lease. */
+  /** Broken promises that a stall can cause: claims that were not released in time, and waits that ended late. */
   readonly leaks: string[];
   /** Starts a driver with the addresses of these nodes, and waits until it has connected. */
   startDriver(...nodes: Node[]): Promise<DriverProcess>;
@@ -50,7 +50,7 @@ export interface Race {
 }
 
 export async function runRace(
-  race: Race,
+  race: Pick<Race, "run">,
   command: readonly string[],
 ): Promise<Pick<Scene, "violations" | "leaks"> & { readonly duration: Duration }> {
   using _ = await clusterPermit();

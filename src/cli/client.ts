@@ -14,10 +14,11 @@ import { silentLogger } from "../observe/logger.ts";
 import { currentTraceHeaders } from "../observe/trace-context.ts";
 import { DEFAULT_TIMEOUT_MS, MAX_STREAM_TIMEOUT_MS } from "../rpc/limits.ts";
 import type { Runtime } from "../runtime/runtime.ts";
-import { contentLines, unquoted } from "../runtime/text.ts";
+import { contentLines, settingText, unquoted } from "../runtime/text.ts";
 import type { CliContext } from "./context.ts";
 import { retryLine } from "./exit.ts";
 
+const TOKEN_VARIABLE = "HEDGEROW_TOKEN";
 /** Milliseconds added to a timeout, to receive the node's own error, which is more specific. */
 const GRACE_MS = 500;
 /** Milliseconds of failures after which one line explains why the command is waiting. */
@@ -32,6 +33,8 @@ export interface ServerChoice {
   /** URLs, at least one. They are tried in order, repeatedly. */
   readonly server: readonly string[];
   readonly tokenFile?: string | null;
+  /** The token to send if there is no file. Default: that of the variable HEDGEROW_TOKEN. */
+  readonly token?: string | null;
   readonly ca?: string | null;
   /** Accepts any certificate. Default false. */
   readonly insecure?: boolean;
@@ -152,7 +155,7 @@ export class OpenServers implements AsyncDisposable {
   static async open(context: CliContext, choice: ServerChoice): Promise<OpenServers> {
     const { server, tokenFile = null, ca = null, insecure = false } = choice;
     await using opened = new AsyncDisposableStack();
-    const token = tokenFile === null ? undefined : await tokenOf(tokenFile);
+    const token = tokenFile === null ? givenToken(context, choice) : await tokenOf(tokenFile);
     const tls = {
       ...(ca !== null && { ca: await readAuthorities(ca) }),
       ...(insecure && { rejectUnauthorized: false }),
@@ -236,6 +239,13 @@ async function tracing(runtime: Runtime, opened: AsyncDisposableStack): Promise<
   return [trace];
 }
 
+/** The token without a file; undefined if there is none. */
+function givenToken({ environment }: CliContext, { token }: ServerChoice): string | undefined {
+  if (token !== undefined) return token ?? undefined;
+  const text = settingText(environment[TOKEN_VARIABLE] ?? "");
+  return text === "" ? undefined : parseToken(text, TOKEN_VARIABLE);
+}
+
 /** Reads the file for each call, since tokens can change while a command runs. A pipe can be read only once. */
 async function tokenOf(path: string): Promise<() => Promise<string>> {
   let token = await readToken(path);
@@ -250,10 +260,15 @@ async function readToken(path: string): Promise<string> {
   if (first === undefined) {
     throw usageError(`--token-file ${path} holds no token: give one`);
   }
-  const token = unquoted(first.text.replace(/^r[wo]\s+/i, ""));
+  return parseToken(first.text, `--token-file ${path} line ${first.number}`);
+}
+
+/** Parses a token, which may follow `rw` or `ro`. Throws `invalid_argument` with the `source`, but without the text. */
+function parseToken(text: string, source: string): string {
+  const token = unquoted(text.replace(/^r[wo]\s+/i, ""));
   if (/^[\w.~+/-]+=*$/.test(token)) return token;
   const fix = "give one token of letters, digits and - . _ ~ + /";
-  throw usageError(`--token-file ${path} line ${first.number}: ${fix}`);
+  throw usageError(`${source}: ${fix}`);
 }
 
 async function readAuthorities(path: string): Promise<string> {

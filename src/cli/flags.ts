@@ -42,6 +42,10 @@ export const SERVE_FLAGS = {
       ...values.optionalPath,
       help: "client tokens, one per line: rw TOKEN (full access) or ro TOKEN (read only); reloaded on change; empty: no authentication",
     },
+    clientTokens: {
+      ...values.optionalSecret("ENTRY,..."),
+      help: "client tokens in place of that file, as in rw TOKEN,ro TOKEN; set the variable, since other users see arguments",
+    },
     clientTlsCert: {
       ...values.optionalPath,
       help: "PEM certificate and chain; enables TLS on the client listeners; reloaded on change",
@@ -94,6 +98,10 @@ export const SERVE_FLAGS = {
       ...values.optionalPath,
       help: "keys that sign these requests, one per line; every key signs; reloaded on change; empty: unsigned",
     },
+    callbackKeys: {
+      ...values.optionalSecret("LINES"),
+      help: "the lines of that file, in its place; set the variable, since other users see arguments",
+    },
   }),
   ...inSection("Logs", {
     logLevel: {
@@ -130,7 +138,7 @@ export const SERVER_FLAGS = inSection("Server", {
   },
   tokenFile: {
     ...values.optionalPath,
-    help: "file with the token to send, its first rw TOKEN or ro TOKEN line; empty: no token",
+    help: "file with the token to send, its first rw TOKEN or ro TOKEN line; empty: the token in HEDGEROW_TOKEN, or none",
   },
   ca: {
     ...values.optionalPath,

@@ -22,6 +22,7 @@ export interface ListenersConfig extends ClientLimits {
   readonly httpHosts: readonly string[];
   readonly corsOrigin: readonly string[];
   readonly clientTokenFile: string | null;
+  readonly clientTokens: string | null;
   readonly clientTlsCert: string | null;
   readonly clientTlsKey: string | null;
   readonly peerAddr: string;
@@ -169,10 +170,17 @@ async function readTls(config: ListenersConfig, context: ListenersContext) {
 }
 
 /** The clients' tokens; undefined if none are required. */
-async function openTokens({ clientTokenFile }: ListenersConfig, context: ListenersContext) {
-  if (clientTokenFile === null) return undefined;
-  const { openTokenFile } = await import("./access/tokens.ts");
-  return openTokenFile(clientTokenFile, context, context.names.clientTokenFile);
+async function openTokens(config: ListenersConfig, context: ListenersContext) {
+  const { clientTokenFile: path, clientTokens: list } = config;
+  const { names } = context;
+  if (path === null && list === null) return undefined;
+  if (path !== null && list !== null) {
+    const both = `${names.clientTokenFile} ${path} and ${names.clientTokens}`;
+    throw usageError(`both ${both} list client tokens: give one of them`);
+  }
+  const { openTokenFile, parseTokenList, tokensOf } = await import("./access/tokens.ts");
+  if (path !== null) return openTokenFile(path, context, names.clientTokenFile);
+  return { ...tokensOf(parseTokenList(list ?? "", names.clientTokens)), close() {} };
 }
 
 /** Loads 2 MB of modules, which only a node with gRPC needs. */

@@ -10,6 +10,7 @@ const OPTION_NAMES: SettingNames = {
   httpHosts: "the option http.hosts",
   corsOrigin: "the option http.corsOrigins",
   clientTokenFile: "http.tokenFile",
+  clientTokens: "http.tokens",
   clientTlsCert: "http.tls.cert",
   clientTlsKey: "http.tls.key",
 };
@@ -34,6 +35,7 @@ export function openLibraryListener(
     corsOrigin: http.corsOrigins,
     trustedProxies,
     clientTokenFile: http.tokenFile,
+    clientTokens: http.tokens,
     clientTlsCert: http.tls?.cert ?? null,
     clientTlsKey: http.tls?.key ?? null,
   };

@@ -6,6 +6,7 @@ export const FLAG_NAMES = {
   httpHosts: "--http-hosts",
   corsOrigin: "--cors-origin",
   clientTokenFile: "--client-token-file",
+  clientTokens: "--client-tokens",
   clientTlsCert: "--client-tls-cert",
   clientTlsKey: "--client-tls-key",
 };

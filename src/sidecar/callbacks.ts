@@ -9,6 +9,7 @@ import { Callback, type CallbackOptions } from "./callback.ts";
 import { parseKeys } from "./signature.ts";
 
 const KEY_FLAG = "--callback-key-file";
+const KEYS_FLAG = "--callback-keys";
 /** Interval at which the key file is read again, in milliseconds. */
 export const RELOAD_KEYS_MS = 5_000;
 /** Default concurrent requests. Each key with a slow handler occupies one. */
@@ -22,8 +23,10 @@ export interface CallbacksOptions extends Pick<
   readonly onSend: URL | null;
   readonly onBroadcast: URL | null;
   readonly onKey: URL | null;
-  /** null: requests are not signed. */
+  /** null: requests are signed only with `keyLines`. */
   readonly keyFile: string | null;
+  /** The lines of a key file, in its place. Default: none. */
+  readonly keyLines?: string | null;
   /** Maximum concurrent requests of each kind; null: the defaults. */
   readonly concurrency: number | null;
   /** Maximum concurrent fetches of this process. */
@@ -42,10 +45,10 @@ export interface Callbacks {
 
 /** Throws `invalid_argument` for an invalid key file, and for more requests than the process can make. */
 export async function openCallbacks(options: CallbacksOptions): Promise<Callbacks> {
-  const { onSend, onBroadcast, onKey, keyFile, logger } = options;
+  const { onSend, onBroadcast, onKey, logger } = options;
   const { runtime, nodeHeaders, graceMs, maxReplyBytes } = options;
   const concurrency = concurrencyOf(options);
-  const keys = keyFile === null ? null : await openKeys(keyFile, options);
+  const keys = await openKeys(options);
   const callbacks: Callback[] = [];
   const handlerOf = (kind: CallbackOptions["kind"], url: URL) => {
     const callback = new Callback({
@@ -63,7 +66,7 @@ export async function openCallbacks(options: CallbacksOptions): Promise<Callback
     return callback.handle;
   };
   const away = [onSend, onBroadcast, onKey].find((url) => url !== null && !isLoopbackUrl(url));
-  if (keyFile === null && away) {
+  if (keys === null && away) {
     const fix = `give ${KEY_FLAG} to sign them`;
     logger.warn(`the service at ${away.host} cannot know who sends it messages: ${fix}`);
   }
@@ -97,7 +100,17 @@ function concurrencyOf(options: CallbacksOptions): Record<CallbackOptions["kind"
   return { send: concurrency, broadcast: concurrency, key: concurrency };
 }
 
-async function openKeys(path: string, { runtime, logger }: CallbacksOptions) {
+/** Returns null if requests are not signed. */
+async function openKeys(options: CallbacksOptions) {
+  const { keyFile, keyLines = null } = options;
+  if (keyLines === null) return keyFile === null ? null : await openKeyFile(keyFile, options);
+  if (keyFile !== null)
+    throw usageError(`both ${KEY_FLAG} ${keyFile} and ${KEYS_FLAG} list keys: give one of them`);
+  const keys = parseKeys(keyLines, `${KEYS_FLAG} ...`);
+  return { current: () => keys, close() {} };
+}
+
+async function openKeyFile(path: string, { runtime, logger }: CallbacksOptions) {
   let warned: string | null = null;
   const read = async () => {
     const { text, warning } = await readSecretFile(KEY_FLAG, path);

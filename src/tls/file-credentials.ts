@@ -4,7 +4,7 @@ import type { Logger } from "../observe/logger.ts";
 import { pollForChanges } from "../runtime/poll-for-changes.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { NODE_DNS_NAME, purposeProblem } from "./certificates.ts";
-import { readCertificates, readKeyPair, unusableFileError } from "./pem.ts";
+import { readCertificates, readKeyPair, shownPath, unusableFileError } from "./pem.ts";
 import type { Credentials, TlsFiles, TlsMaterial } from "./tls.ts";
 
 interface FileOptions {
@@ -30,7 +30,7 @@ export async function openFileCredentials(options: FileOptions): Promise<Credent
     onChange: (material) => {
       listener(material); // if the listener throws, the next read reports the same files again
       current = material;
-      logger.info("new TLS files in use", { cert: files.cert });
+      logger.info("new TLS files in use", { cert: shownPath(files.cert) });
     },
     onProblem: (error) =>
       logger.warn("TLS files not usable, the previous ones stay in use", { error }),
@@ -60,7 +60,7 @@ async function readMaterial({ files, runtime }: FileOptions): Promise<TlsMateria
   const unfit = tlsProblem(cert, key);
   if (unfit !== null) throw refuse(unfit);
   const signed = chain.some((link) => authorities.some(({ publicKey }) => link.verify(publicKey)));
-  if (!signed) throw refuse(`is not signed by an authority of ${files.ca}`);
+  if (!signed) throw refuse(`is not signed by an authority of ${shownPath(files.ca)}`);
   const nowMs = runtime.clock.wallMicros() / 1e3;
   if (Date.parse(own.validTo) < nowMs) throw refuse(`expired on ${own.validTo}`);
   return { cert, key, ca: authorities.map((authority) => authority.toString()) };

@@ -7,6 +7,7 @@ import type { KeyAndCertificate } from "./certificates.ts";
 
 interface NamedFile {
   readonly flag: string;
+  /** A path, or the PEM text itself, for platforms that give secrets only as variables. */
   readonly path: string;
 }
 
@@ -21,18 +22,18 @@ interface KeyPair extends KeyAndCertificate {
 /** Reads both files. Throws `invalid_argument`, in one line, if they are unusable. */
 export async function readKeyPair(cert: NamedFile, key: NamedFile): Promise<KeyPair> {
   const certificates = await readCertificates(cert);
-  const { text, warning } = await readSecretFile(key.flag, key.path);
+  const { text, warning } = await readPem(key);
   const { privateKey, pem } = privateKeyOf(key, text);
   const own = certificates.find((certificate) => certificate.checkPrivateKey(privateKey));
   if (own === undefined)
-    throw unusableFileError(key, `is not the key of a certificate in ${cert.path}`);
+    throw unusableFileError(key, `is not the key of a certificate in ${shownPath(cert.path)}`);
   const chain = chainFrom(own, certificates);
   return { chain, cert: chain.join(""), key: pem, warning };
 }
 
 /** Reads at least one certificate. Throws `invalid_argument`. */
 export async function readCertificates(file: NamedFile): Promise<X509Certificate[]> {
-  const { text } = await readSecretFile(file.flag, file.path);
+  const { text } = await readPem(file);
   const blocks = blocksOf(text).filter(({ label }) => label.endsWith("CERTIFICATE"));
   if (blocks.length === 0) throw unusableFileError(file, "holds no PEM certificate");
   try {
@@ -43,7 +44,20 @@ export async function readCertificates(file: NamedFile): Promise<X509Certificate
 }
 
 export function unusableFileError({ flag, path }: NamedFile, problem: string): HedgerowError {
-  return new HedgerowError("invalid_argument", `${flag} ${path} ${problem}`);
+  return new HedgerowError("invalid_argument", `${flag} ${shownPath(path)} ${problem}`);
+}
+
+/** The path for messages. PEM text in its place may hold a private key. */
+export function shownPath(path: string): string {
+  return isPemText(path) ? "(PEM text)" : path;
+}
+
+function isPemText(path: string): boolean {
+  return /-----(BEGIN|END) /.test(path);
+}
+
+async function readPem({ flag, path }: NamedFile): ReturnType<typeof readSecretFile> {
+  return isPemText(path) ? { text: path, warning: null } : await readSecretFile(flag, path);
 }
 
 function privateKeyOf(file: NamedFile, text: string): { privateKey: KeyObject; pem: string } {

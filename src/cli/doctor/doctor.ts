@@ -5,6 +5,7 @@ import type {
   StatusRequestSchema,
   StatusResponse,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
+import { parseTokenList } from "../../http/access/tokens.ts";
 import { isWildcard } from "../../runtime/hosts.ts";
 import { joinAddress, splitAddress } from "../../node/address.ts";
 import { passed, type Finding } from "../../observe/finding.ts";
@@ -30,12 +31,12 @@ const ASK_TIMEOUT_MS = 1_000;
 const ASK_MEMBERS_TIMEOUT_MS = 6_000;
 const WHOLE_CLUSTER = { askMembers: true, askProcesses: true };
 
-const { peerAddr, httpAddr, grpcAddr, clientTokenFile, clientTlsCert } = SERVE_FLAGS;
+const { peerAddr, httpAddr, grpcAddr, clientTokenFile, clientTokens, clientTlsCert } = SERVE_FLAGS;
 const { store, lockTable, lockName, logTable, lease, join } = SERVE_FLAGS;
 
 export default command({
   flags: {
-    ...{ peerAddr, httpAddr, grpcAddr, clientTokenFile, clientTlsCert },
+    ...{ peerAddr, httpAddr, grpcAddr, clientTokenFile, clientTokens, clientTlsCert },
     ...{ store, lockTable, lockName, logTable, lease, join },
     ...JSON_FLAG,
   },
@@ -100,25 +101,26 @@ function storeOf(
   return { spec, lockTable, lockName, logTable: logTable ?? "" };
 }
 
-type NodeFlags = Pick<ServeConfig, "httpAddr" | "clientTokenFile" | "clientTlsCert">;
+type NodeFlags = Pick<ServeConfig, "httpAddr" | "clientTokenFile" | "clientTokens" | "clientTlsCert">;
 
 /** Status of the node on this machine with these flags; null if none is running. Throws `unauthenticated`. */
 async function readNodeStatus(
   context: CliContext,
-  { httpAddr, clientTokenFile: tokenFile, clientTlsCert }: NodeFlags,
+  { httpAddr, clientTokenFile: tokenFile, clientTokens, clientTlsCert }: NodeFlags,
   timeoutMs: number,
   request: MessageInitShape<typeof StatusRequestSchema> = {},
 ): Promise<StatusResponse | null> {
   const { host, port } = splitAddress(httpAddr);
   const at = joinAddress(host === "" || isWildcard(host) ? "127.0.0.1" : host, port);
   const url = `${clientTlsCert === null ? "http" : "https"}://${at}`;
+  const [listed] = clientTokens === null ? [] : parseTokenList(clientTokens, "--client-tokens");
   try {
     // `insecure`, since the certificate has the node's public name, not this machine's loopback address.
-    const choice = { server: [url], tokenFile, insecure: true };
+    const choice = { server: [url], tokenFile, token: listed?.token ?? null, insecure: true };
     return await readStatus(context, choice, timeoutMs, request);
   } catch (error) {
     if (!HedgerowError.is(error, "unauthenticated")) throw error;
-    const message = `the node on ${httpAddr} asks for a token: give its --client-token-file`;
+    const message = `the node on ${httpAddr} asks for a token: give its --client-token-file or HEDGEROW_CLIENT_TOKENS`;
     throw new HedgerowError(error.code, message, { cause: error });
   }
 }

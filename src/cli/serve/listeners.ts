@@ -54,7 +54,7 @@ function isOnAll({ flag, address }: Listener): boolean {
 
 /** Warns if other machines can reach a listener for clients, and the node has no tokens. */
 export function warnOfOpenListeners(config: ServeConfig, logger: Logger): void {
-  if (config.clientTokenFile !== null) return;
+  if (config.clientTokenFile !== null || config.clientTokens !== null) return;
   const [, ...listeners] = listenersOf(config);
   const open = listeners
     .filter(({ address }) => !isLoopback(splitAddress(address).host))

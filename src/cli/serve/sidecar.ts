@@ -22,6 +22,7 @@ export async function openSidecar(
     onBroadcast,
     onKey,
     callbackKeyFile: keyFile,
+    callbackKeys: keyLines,
     callbackConcurrency: concurrency,
   } = config;
   for (const [key, url] of Object.entries({ onSend, onBroadcast, onKey })) {
@@ -39,6 +40,7 @@ export async function openSidecar(
     if (config.callbackGrace !== DEFAULT_CALLBACK_GRACE_MS) {
       throw usageError(`--callback-grace keeps no request open: ${fix}`);
     }
+    if (keyLines !== null) throw usageError(`--callback-keys ... signs nothing: ${fix}`);
     if (keyFile === null) return { handlers: {}, close() {} };
     const message = `--callback-key-file ${keyFile} signs nothing: ${fix}`;
     throw usageError(message);
@@ -51,7 +53,7 @@ export async function openSidecar(
     return { label, node: address, token: token ?? "" };
   };
   return openCallbacks({
-    ...{ onSend, onBroadcast, onKey, keyFile, nodeHeaders, runtime, logger },
+    ...{ onSend, onBroadcast, onKey, keyFile, keyLines, nodeHeaders, runtime, logger },
     concurrency,
     graceMs: config.callbackGrace,
     fetchLimit: fetchLimit(),

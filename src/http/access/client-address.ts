@@ -21,6 +21,8 @@ export interface ClientLimits {
   readonly trustedProxies?: TrustedProxies | null | undefined;
   /** File of client tokens. If set, all tokens were checked before. Default: no tokens. */
   readonly clientTokenFile?: string | null | undefined;
+  /** Client tokens in place of that file. */
+  readonly clientTokens?: string | null | undefined;
 }
 
 const ADDRESS = createContextKey("", { description: "IP address of the client" });
@@ -49,12 +51,13 @@ export function callerOf(
 /** Identifies the client of a call, for limits per client: by its token, or by its address if it has no token. */
 export function clientOf(
   context: HandlerContext,
-  { trustedProxies, clientTokenFile }: Pick<ClientLimits, "trustedProxies" | "clientTokenFile">,
+  limits: Pick<ClientLimits, "trustedProxies" | "clientTokenFile" | "clientTokens">,
 ): string {
   const { requestHeader } = context;
   const call = { remoteAddress: clientAddressOf(context), headers: requestHeader };
-  const address = callerOf(call, { trustedProxies });
-  return clientTokenFile ? `${address} ${requestHeader.get("authorization")}` : address;
+  const address = callerOf(call, limits);
+  const hasTokens = Boolean(limits.clientTokenFile || limits.clientTokens);
+  return hasTokens ? `${address} ${requestHeader.get("authorization")}` : address;
 }
 
 /** Limits the concurrent streams of each client. */

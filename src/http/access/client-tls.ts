@@ -1,6 +1,6 @@
 import type { Logger } from "../../observe/logger.ts";
 import { purposeProblem } from "../../tls/certificates.ts";
-import { readKeyPair, unusableFileError } from "../../tls/pem.ts";
+import { readKeyPair, shownPath, unusableFileError } from "../../tls/pem.ts";
 import { pollForChanges } from "../../runtime/poll-for-changes.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { ListenerTls } from "../listener.ts";
@@ -51,7 +51,7 @@ export function followClientTls(
     textOf: ({ cert, key }) => `${cert}\n${key}`,
     onChange: (tls) => {
       renew(tls);
-      logger.info("new TLS files in use for clients", { cert: files.cert });
+      logger.info("new TLS files in use for clients", { cert: shownPath(files.cert) });
     },
     onProblem: (problem) => {
       const message = "invalid TLS files for clients: the previous ones stay in use";

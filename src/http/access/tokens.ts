@@ -25,11 +25,11 @@ interface ListedToken {
  * Parses a token file: lines `rw TOKEN` and `ro TOKEN`, empty lines, and comments with `#`. `source` names the file
  * in errors. Throws `invalid_argument` with the number of the line, but without tokens.
  */
-export function parseTokens(text: string, source: string): ListedToken[] {
+export function parseTokens(text: string, source: string, unit = "line"): ListedToken[] {
   const listed = new Map<string, Permission>();
   for (const line of contentLines(text)) {
     const refuse = (fix: string) =>
-      new HedgerowError("invalid_argument", `${source} line ${line.number}: ${fix}`);
+      new HedgerowError("invalid_argument", `${source} ${unit} ${line.number}: ${fix}`);
     const [, word = "", quoted = ""] = LINE.exec(line.text) ?? [];
     const token = unquoted(quoted);
     const permission = PERMISSIONS[word.toLowerCase()];
@@ -51,6 +51,12 @@ export function parseTokens(text: string, source: string): ListedToken[] {
     throw new HedgerowError("invalid_argument", message);
   }
   return [...listed].map(([token, permission]) => ({ token, permission }));
+}
+
+/** Parses the value of a setting: the lines of a token file, which commas may separate too. Throws as `parseTokens`. */
+export function parseTokenList(text: string, name: string): ListedToken[] {
+  const lines = text.replace(/^(?!\s*#).+/gm, (line) => line.replaceAll(",", "\n"));
+  return parseTokens(lines, `${name} ...`, "entry");
 }
 
 /** Checks tokens against a list. Compares the digests of all tokens, so the time of a check reveals nothing. */

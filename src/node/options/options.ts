@@ -33,10 +33,12 @@ export type GossipPace = "fast" | "lan" | "wan";
 
 /** The listener for the dashboard, the client API, probes and metrics. */
 export interface HttpOptions {
-  /** `host:port`, or `:port` for all interfaces. An address that other machines can reach needs `tokenFile` or `open`. */
+  /** `host:port`, or `:port` for all interfaces. An address that other machines can reach needs tokens or `open`. */
   readonly listen: string;
   /** File of client tokens, one per line: `rw TOKEN` or `ro TOKEN`. Reloaded on change. Probes need no token. */
   readonly tokenFile?: string | undefined;
+  /** Client tokens in place of that file, for example from a variable: `rw TOKEN,ro TOKEN`. */
+  readonly tokens?: string | undefined;
   /** true: anyone who reaches the address may read and write, without a token. Default false. */
   readonly open?: boolean | undefined;
   /**
@@ -364,6 +366,7 @@ const givenHttp = z
         kinds.listenAddress.schema,
       ),
       tokenFile: schemaOf({ ...kinds.optionalPath, fallback: "" }),
+      tokens: schemaOf({ ...kinds.optionalSecret("TEXT"), fallback: "" }),
       open: z._default(z.boolean(), false),
       hosts: schemaOf({ ...kinds.hostList, fallback: "" }),
       corsOrigins: schemaOf({ ...kinds.originList, fallback: "" }),
@@ -376,13 +379,17 @@ const givenHttp = z
   )
   .check(
     z.refine(
-      ({ listen, tokenFile, open }) =>
-        open || tokenFile !== null || isLoopback(splitAddress(listen).host),
+      ({ listen, tokenFile, tokens, open }) =>
+        open || tokenFile !== null || tokens !== null || isLoopback(splitAddress(listen).host),
       "other machines can reach this address: give { listen, tokenFile }, listen on 127.0.0.1, or let anyone read and write with { listen, open: true }",
     ),
     z.refine(
       ({ tokenFile, open }) => !open || tokenFile === null,
       "open: true admits clients without a token: leave out open or tokenFile",
+    ),
+    z.refine(
+      ({ tokens, open }) => !open || tokens === null,
+      "open: true admits clients without a token: leave out open or tokens",
     ),
   );
 

@@ -298,6 +298,11 @@ export function anyText(value: string) {
 
 export const optionalPath = readable("FILE", "give the path of a file", (text) => text || null);
 
+/** Text that no message may show; null for the empty text. */
+export function optionalSecret(value: string) {
+  return { ...readable(value, "", (text) => text || null), shown: () => "..." };
+}
+
 /** `sqlite:PATH`, `spanner:projects/P/instances/I/databases/D` or `postgres://HOST/DATABASE` */
 export const storeUrl = storeUrlWith(storeProblem);
 /** Like `storeUrl`; null for the empty text. */

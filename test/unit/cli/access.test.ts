@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { chmod, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { Hedgerow } from "../../../src/hedgerow.ts";
 import { cli } from "../../kit/cli/cli-kit.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { until } from "../../kit/wait.ts";
@@ -75,6 +76,50 @@ test("a client with an rw token can write, one with an ro token can read, others
   expect(refused.stderr).toContain("asks for a token: give its --client-token-file");
   const checked = await cli(["doctor", ...address, "--client-token-file", tokens]);
   expect(checked.stdout).toContain("is served by the node");
+});
+
+test("with tokens in variables alone, the node checks them, and commands and doctor send them", async () => {
+  const variables = { HEDGEROW_CLIENT_TOKENS: `rw ${RW}, ro ${RO}` };
+  const { process, url } = await serve(await testFolder(), [], undefined, variables);
+  const put = (token: string) =>
+    cli(["put", "key", "value"], { HEDGEROW_SERVER: url, HEDGEROW_TOKEN: token });
+  expect((await put("")).stderr).toEndWith("(unauthenticated)\n");
+  expect((await put(RO)).stderr).toEndWith("(forbidden)\n");
+  expect(await put(`${RW}\n`)).toMatchObject({ code: 0 });
+  expect((await put("two words")).stderr).toStartWith("hedgerow put: HEDGEROW_TOKEN: give one");
+  const checked = await cli(["doctor", "--http-addr", new URL(url).host], variables);
+  expect(checked.stdout).toContain("is served by the node");
+  expect(process.stderr + checked.stdout).not.toContain("0123456789abcdef");
+});
+
+test.each([
+  [{ HEDGEROW_CLIENT_TOKENS: `rw ${RW},${RO}` }, "HEDGEROW_CLIENT_TOKENS=... entry 2: give rw"],
+  [{ HEDGEROW_CLIENT_TOKENS: `rw ${RW}`, HEDGEROW_CLIENT_TOKEN_FILE: "t" }, "give one of them"],
+  [{ HEDGEROW_CALLBACK_KEYS: RW }, "HEDGEROW_CALLBACK_KEYS=... signs nothing"],
+  [
+    {
+      HEDGEROW_CLIENT_TLS_CERT: `-----BEGIN PRIVATE KEY-----${RW}-----END PRIVATE KEY-----`,
+      HEDGEROW_CLIENT_TLS_KEY: "key",
+    },
+    "HEDGEROW_CLIENT_TLS_CERT=(PEM text) holds no PEM certificate",
+  ],
+])("serve refuses the variables %j, and shows no secret", async (variables, problem) => {
+  const { code, stderr } = await cli(["serve", "--http-addr", "127.0.0.1:0"], variables);
+  expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining(problem) });
+  expect(stderr).not.toContain("0123456789abcdef");
+});
+
+test("the library takes its clients' tokens as text", async () => {
+  await using node = await Hedgerow.start({
+    store: "none",
+    tls: "none",
+    address: "127.0.0.1:0",
+    http: { listen: "127.0.0.1:0", tokens: `# a comment, with a comma\nro ${RO}` },
+  });
+  const statusWith = async (token: string) =>
+    (await fetch(`${node.httpUrl}/metrics`, { headers: { authorization: `Bearer ${token}` } }))
+      .status;
+  expect([await statusWith(RO), await statusWith(RW)]).toEqual([200, 401]);
 });
 
 test("a reachable listener without tokens logs one warning, and accepts extra host names", async () => {

@@ -117,3 +117,11 @@ test("for invalid files the error names the file and the problem", async () => {
   await rm(files.cert);
   await expect(readClientTls(files, clock)).rejects.toThrow("cannot be read: ENOENT");
 });
+
+test("PEM text in place of the paths gives the same certificate as the files", async () => {
+  const material = new TestCluster().member("a");
+  await write(material);
+  const oneLine = material.key.replaceAll("\n", "\\n");
+  const given = await readClientTls({ cert: material.cert, key: oneLine }, clock);
+  expect(given).toEqual(await readClientTls(files, clock));
+});

@@ -57,6 +57,15 @@ test("each kind of message goes to its own URL, and a kind without a URL has no 
   expect(logger.lines).toEqual([]); // services on loopback need no key
 });
 
+test("keys that are given as text sign the requests, and exclude a key file", async () => {
+  const onSend = service((request) => new Response(request.headers.get("hedgerow-signature")));
+  const keyLines = "first-0123456789abcdef\nsecond-0123456789abcdef";
+  const { handlers } = await open({ onSend, keyLines });
+  const reply = (await handlers.onSend?.(bytes("x"), context())) as Uint8Array;
+  expect(new TextDecoder().decode(reply).match(/[\da-f]{64}/g)).toHaveLength(2);
+  await expect(open({ onSend, keyLines, keyFile })).rejects.toThrow("give one of them");
+});
+
 test("more requests than Bun can make are refused, with a limit that fits", async () => {
   const url = service(() => new Response());
   const asked = { onSend: url, onKey: url, concurrency: 600 };

@@ -533,7 +533,7 @@ export class Core {
     if (election === null) return [...members, ...attached];
     const { lease, leader } = election;
     const shards = this.#owners?.shardHolder.stats ?? {};
-    const stored = storeMetrics({ lease, leader, log, locks, semaphores, shards });
+    const stored = storeMetrics({ lease, leader, election, log, locks, semaphores, shards });
     return [...members, ...stored, ...taskMetrics(this.tasks, this.schedules), ...attached];
   }
 

@@ -1,6 +1,7 @@
 import { version } from "../../package.json";
 import type { PeerStateName } from "../api/members.ts";
 import type { LeaderHint } from "../errors.ts";
+import type { Election } from "../leader/election.ts";
 import type { Lease } from "../lease/lease.ts";
 import { NO_EXPIRY } from "../keys/expiry/expiry.ts";
 import type { Log } from "../keys/log.ts";
@@ -28,6 +29,7 @@ import type { NodeRoute } from "./node-route.ts";
 export interface MeasuredStore {
   readonly lease: Lease;
   readonly leader: LeaderHint | null;
+  readonly election: Pick<Election, "directory" | "isAddressShared">;
   readonly log: Log;
   readonly locks: Locks;
   readonly semaphores: Semaphores;
@@ -114,7 +116,7 @@ export function memberMetrics(gossip: Gossip, observers: Observers, label: strin
 }
 
 export function storeMetrics(measured: MeasuredStore): Family[] {
-  const { lease, leader, log, locks, semaphores, shards } = measured;
+  const { lease, leader, election, log, locks, semaphores, shards } = measured;
   const isLeader = lease.heldLease() !== null;
   const [lock, permit] = [locks.stats, semaphores.stats];
   const { gains, losses, renewals, failures, iterations } = lease.stats;
@@ -125,6 +127,10 @@ export function storeMetrics(measured: MeasuredStore): Family[] {
   return metrics`
     gauge hedgerow_is_leader ${Number(isLeader)} 1 if this node leads, else 0.
     gauge hedgerow_leader_known ${Number(leader !== null)} 1 if this node knows a leader.
+    gauge hedgerow_leader_unreachable ${Number(election.directory.isCutOff)}
+      1 while the leader renews its lease, but this node cannot reach it.
+    gauge hedgerow_address_shared ${Number(election.isAddressShared)}
+      1 while another node leads with this node's peer address.
     gauge hedgerow_leader_token_timestamp_seconds ${leader === null ? [] : leader.token / 1e6}
       Fencing token of the known leader: when it took over, seconds since the epoch. Absent without one.
     gauge hedgerow_lease_remaining_seconds ${isLeader ? lease.heldForMs / 1e3 : 0}

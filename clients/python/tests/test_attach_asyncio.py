@@ -57,9 +57,11 @@ def test_close_lets_a_running_handler_finish_before_it_sets_lost(server: Node) -
 
 def test_a_canceled_handler_keeps_its_turn_until_it_has_ended(server: Node) -> None:
     events: list[str] = []
+    signals: list[asyncio.Event] = []
 
     async def on_key(data: bytes, owned: KeyMessage) -> None:
         events.append(data.decode())
+        signals.append(owned.lost)
         if data == b"slow":
             try:
                 await asyncio.sleep(LONG)
@@ -74,6 +76,7 @@ def test_a_canceled_handler_keeps_its_turn_until_it_has_ended(server: Node) -> N
             await eventually(lambda: events)
             slow.cancel()
             await node.send_to_owner("k", "next")
+            assert [signal.is_set() for signal in signals] == [True, False]
 
     asyncio.run(main())
     assert events == ["slow", "canceled, lost True", "ended", "next"]

@@ -71,7 +71,8 @@ def test_after_a_restart_of_the_node_a_key_keeps_its_turn(server: Node, caplog: 
         gate.set()
         second.result()
     assert events == [b"first", b"end", b"second", b"end"]
-    assert [("waits for its node" in each, "claim_lost" in each) for each in caplog.messages][:2] == [
+    messages = [each for each in caplog.messages if "not renewed in time" not in each]  # after a slow restart
+    assert [("waits for its node" in each, "claim_lost" in each) for each in messages][:2] == [
         (True, False),
         (False, True),
     ]

@@ -172,7 +172,7 @@ def test_at_a_hanging_address_the_timeout_of_a_wait_says_that_no_node_has_respon
     with (
         socket.create_server(("127.0.0.1", 0)) as hanging,
         connect(f"http://127.0.0.1:{hanging.getsockname()[1]}") as cluster,
-        raises("timeout", "no node has responded"),
+        raises("timeout", "no node has responded|this process was blocked"),
         cluster.lock("hanging", timeout=0.2),
     ):
         pass
@@ -183,7 +183,7 @@ def test_at_a_paused_node_a_put_times_out_a_lock_is_lost_and_close_ends_the_call
         with raises("claim_lost", "did not respond"), cluster.lock("l", lease=LEASE) as held:
             own_node.pause()
             put = pool.submit(cluster.put, "k", "v", timeout=600)
-            with raises("timeout", "check that its node runs"):
+            with raises("timeout", "check that its node runs|this process was blocked"):
                 cluster.put("k", "v", timeout=0.5)
             assert held.lost.wait(LONG)
         cluster.close()

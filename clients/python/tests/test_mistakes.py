@@ -116,7 +116,10 @@ FIRST_CALLS: list[Callable[[hedgerow.Cluster], object]] = [
     lambda cluster: cluster.watch("k"),
     lambda cluster: cluster.broadcast("m"),
 ]
-REFUSED_CALLS = [*FIRST_CALLS, lambda cluster: cluster.schedule("s", "@daily", print)]
+REFUSED_CALLS: list[Callable[[hedgerow.Cluster], object]] = [
+    *FIRST_CALLS,
+    lambda cluster: cluster.schedule("s", "@daily", print),
+]
 
 
 def test_an_address_without_a_node_is_unavailable() -> None:

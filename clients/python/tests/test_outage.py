@@ -4,6 +4,8 @@ import asyncio
 import socket
 import threading
 from pathlib import Path
+from typing import NoReturn
+from unittest.mock import patch
 
 import pytest
 from attached import attach, attach_node, echo, eventually
@@ -68,3 +70,19 @@ def test_in_the_background_a_refusal_is_logged_and_tried_again(node: Node, caplo
     with streaming_proxy(node) as proxy:
         proxy.refused["WatchPrefix"] = 403
         asyncio.run(main())
+
+
+def test_a_watch_beyond_a_limit_is_logged_once_and_goes_on_trying(node: Node, caplog: pytest.LogCaptureFixture) -> None:
+    def refuse(*_: object) -> NoReturn:
+        refusals.append(None)
+        raise hedgerow.HedgerowError("overloaded", "too many streams: raise --max-streams")
+
+    refusals: list[None] = []
+    with connect(node.url) as cluster:
+        with patch("hedgerow._connection.Connection.stream", refuse):
+            mirror = cluster.mirror("limited/", background=True)
+            until(lambda: len(refusals) > 3)
+            assert mirror.error is not None
+            assert mirror.error.code == "overloaded"
+        until(lambda: mirror.synced)
+    assert sum("--max-streams" in each for each in caplog.messages) == 1

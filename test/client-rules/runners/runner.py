@@ -3,6 +3,7 @@
 import asyncio
 import ctypes
 import inspect
+import itertools
 import json
 import logging
 import os
@@ -10,7 +11,7 @@ import random
 import sys
 import threading
 import traceback
-from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AsyncExitStack, suppress
 from dataclasses import dataclass, field
 from types import SimpleNamespace
@@ -42,6 +43,8 @@ class Call:
     ttl_ms: float | None = None
     lease_ms: float = 10_000
     linger_ms: float = 0
+    failures: int = 0
+    background: bool = False
 
 
 class Session:
@@ -55,7 +58,7 @@ class Session:
         self._cluster: Any = connect(addresses, **self._settings)
         self._cancels: dict[int, Callable[[], object]] = {}
         self._blocks: dict[str, AsyncExitStack] = {}
-        self._mirror: Mapping[str, hedgerow.Entry] = {}
+        self._mirror: Any = None
 
     def start(self, number: int, call: Json) -> None:
         self._cancels[number] = spawn(self._report(number, Call(**snake_case(call))))
@@ -98,7 +101,10 @@ class Session:
             case "history":
                 return len(await result_of(cluster.history(key, timeout=timeout)))
             case "mirror":
-                self._mirror = await result_of(cluster.mirror(key, timeout=timeout))
+                self._mirror = await result_of(cluster.mirror(key, timeout=timeout, background=call.background))
+            case "mirrorIsSynced":
+                assert self._mirror.synced == (self._mirror.error is None)
+                return self._mirror.synced
             case "mirroredKeys":
                 return " ".join(sorted(self._mirror))
             case "put":
@@ -135,11 +141,13 @@ class Session:
                 await self._release(name)
             case "attach":
                 attach = hedgerow.attach if USES_THREADS else hedgerow.attach_async
-                self._cluster = await result_of(attach(self._address, **self._settings))
+                self._cluster = await result_of(attach(self._address, background=call.background, **self._settings))
             case "whileLeader":
-                await result_of(cluster.while_leader(task_of("leading", call.linger_ms / 1000)))
+                await result_of(cluster.while_leader(task_of("leading", call)))
             case "whileOwner":
-                await result_of(cluster.while_owner(key, task_of("owning", call.linger_ms / 1000)))
+                await result_of(cluster.while_owner(key, task_of("owning", call)))
+            case "whileLocked":
+                await result_of(cluster.while_locked(name, task_of("holding", call)))
             case "close":
                 await result_of(cluster.close())
             case _:
@@ -163,9 +171,18 @@ class Session:
             await self._blocks.pop(name).aclose()
 
 
-def task_of(role: str, linger: float) -> Callable[[Any], object]:
+def task_of(role: str, call: Call) -> Callable[[Any], object]:
+    linger, attempts = call.linger_ms / 1000, itertools.count()
+
+    async def notice_abort(lost: Any) -> None:
+        await result_of(lost.wait())
+        notice(f"failed attempt: {(lost.source if USES_THREADS else lost).reason.code}")
+
     async def work(grant: Any) -> None:
         notice(f"{role} under {grant.token}")
+        if next(attempts) < call.failures:
+            spawn(notice_abort(grant.lost))
+            raise OSError("the disk is full")
         with suppress(asyncio.CancelledError):
             await result_of(grant.lost.wait())
         notice(f"no longer {role}")

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from ._attach.async_cluster import AsyncAttachedCluster, attach_async
     from ._attach.cluster import AttachedCluster, attach
     from ._attach.types import KeyMessage, KeySet, Message, Owned, OwnedChange, Term
+    from ._callbacks import to_thread
     from ._cluster import Cluster, Watch, connect
     from ._mirror import Mirror
     from ._tasks import Background
@@ -51,6 +52,7 @@ else:
         "attach_async": "._attach.async_cluster",
         "connect": "._cluster",
         "connect_async": "._async_cluster",
+        "to_thread": "._callbacks",
     }
 
     def __getattr__(name: str) -> object:
@@ -95,5 +97,6 @@ __all__ = [
     "attach_async",
     "connect",
     "connect_async",
+    "to_thread",
     "verify_callback",
 ]

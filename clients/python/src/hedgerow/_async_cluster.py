@@ -6,7 +6,7 @@ import itertools
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager
-from functools import cache, partial
+from functools import cache
 from typing import Self, TypeVar
 
 from protobuf.wkt import Duration
@@ -22,6 +22,7 @@ from ._arguments import (
     seconds_of,
     texts_of,
 )
+from ._callbacks import warning_if_blocking
 from ._calls import Calls
 from ._claim import Claim
 from ._claims import DEFAULT_LEASE, Claims, lease_ms_of, worker_name
@@ -33,10 +34,11 @@ from ._from_wire import entry_of, reply_of, run_of, schedule_of, written_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._loop_thread import enter_loop
 from ._mirror import Mirror, open_mirror
+from ._retried_task import FailureCounts
 from ._schedule import Schedule, local_time_zone
 from ._service import Response, Service
 from ._single_use import async_single_use
-from ._tasks import Background, BackgroundGroup, run_while_locked
+from ._tasks import Background, BackgroundGroup
 from ._types import (
     Batch,
     Entry,
@@ -54,6 +56,7 @@ from ._types import (
 )
 from ._updates import Update, Updates
 from ._watches import AsyncWatch, KeyWatch, PrefixWatch
+from ._while_locked import WhileLocked
 from ._wire_errors import stream_errors
 
 _Write = TypeVar("_Write", pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
@@ -106,6 +109,7 @@ class AsyncCluster:
         self._claims = Claims(calls)
         self._updates = Updates(self, calls)
         self._tasks = BackgroundGroup()
+        self._task_failures = FailureCounts()
         self._schedules = BackgroundGroup()
         self._last_schedule: Schedule | None = None
         """The schedule that `schedule` has returned last."""
@@ -408,7 +412,8 @@ class AsyncCluster:
         """Runs `task` in the background, on one process at a time. A loss of the lock cancels it.
 
         The client keeps the lock when the task returns. It calls the task again after an error, and after it has lost
-        and reacquired the lock.
+        and reacquired the lock. An error sets that attempt's `held.lost`. After five errors in a row, other waiters get
+        the lock first. Run blocking work with `hedgerow.to_thread`.
 
         Example:
             await cluster.while_locked("mailer", send_mail)
@@ -416,7 +421,8 @@ class AsyncCluster:
         check_text(name=name, label="-" if label is None else label)
         check_callable(task=task)
         lease_ms_of(lease)
-        return self._tasks.start(partial(run_while_locked, self._claims, name, lease, label, task))
+        task = warning_if_blocking(f"the task of lock {name!r}", task)
+        return self._tasks.start(WhileLocked(self._claims, name, lease, label, task, self._task_failures).run)
 
     async def schedule(
         self,
@@ -454,6 +460,7 @@ class AsyncCluster:
             catch_up=catch_up,
             worker=worker_name(),
         )
+        job = warning_if_blocking(f"the job of schedule {name!r}", job)
         schedule = Schedule(self._calls, request, job, seconds_of("grace", grace, 0))
         background = self._schedules.start(schedule.run)
         # A program with many schedules waits only once in an outage.

@@ -13,6 +13,7 @@ from ._errors import closed_error, is_outcome_unknown
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._queued_call import Outcome, QueuedCall
 from ._service import STREAM_TYPE, Service
+from ._timers import Timer
 from ._wire_errors import batched_error, connection_error, end_of_stream_error, interrupted_error, response_error
 
 _REFUSAL_CODES = ("not_supported", "not_found", "forbidden", "too_large", "invalid_argument")
@@ -36,7 +37,7 @@ class BatchRequest:
         self._pending = set(calls)
         self._has_started = False
         """Whether a response proves that the node has started the calls."""
-        self._timer: asyncio.TimerHandle | None = None
+        self._timer: Timer | None = None
         # In an empty context, the request joins no caller's trace.
         self.task = contextvars.Context().run(asyncio.create_task, self._run())
         self.task.add_done_callback(self._on_done)
@@ -135,7 +136,7 @@ class BatchRequest:
     def _expire_later(self) -> None:
         """One timer serves all calls."""
         delay = min(call.give_up_at for call in self._pending or self._calls) - now()
-        self._timer = asyncio.get_running_loop().call_later(delay, self._expire)
+        self._timer = Timer(delay, self._expire)
 
     def _expire(self) -> None:
         time = now()

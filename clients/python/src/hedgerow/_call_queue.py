@@ -12,6 +12,7 @@ from ._loop_thread import is_eager
 from ._queued_call import QueuedCall
 from ._service import Service
 from ._threads import SIGNAL_POLL
+from ._timers import Timer
 from ._wire_errors import connection_error
 
 LATE_AFTER = 0.02
@@ -43,7 +44,7 @@ class CallQueue:
         self._lone_wait: object = None
         """The last request that the node may hold."""
         self._batches: set[BatchRequest] = set()
-        self._timer: asyncio.TimerHandle | None = None
+        self._timer: Timer | None = None
         self._is_flush_requested = False
         """One thread wakes the loop for all, since each wake-up releases the GIL."""
         self._unsupported_until = -math.inf
@@ -126,7 +127,7 @@ class CallQueue:
         if not self._queued:
             return
         if not self._is_closed and (delay := self._busy_seconds()) > 0:
-            self._timer = self._timer or self._loop.call_later(delay, self._on_timer)
+            self._timer = self._timer or Timer(delay, self._on_timer)
             return
         for calls in _split(self._take_calls()):
             if len(calls) == 1 and not (calls[0].may_wait and self._has_lone_wait()):

@@ -10,6 +10,7 @@ from typing import Any, Protocol, cast
 from protobuf.wkt import Timestamp
 
 from ._arguments import Seconds, seconds_of
+from ._claim import logger
 from ._clock import backoff, now
 from ._connection import Connection, Method
 from ._errors import (
@@ -26,8 +27,11 @@ from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._log_time import LogTime
 from ._loop_thread import enter_loop, is_eager
 from ._older import uncomparable_version_error
+from ._queued_call import grace_of
 from ._service import Request, Response, Service
 from ._signal import Signal, interrupted_by
+from ._stalls import StallMonitor
+from ._timers import sleep
 
 _DRAIN_TIMEOUT = 2
 """Seconds that `close` waits for calls in progress."""
@@ -55,6 +59,7 @@ class Calls:
     def __init__(self, connections: Sequence[Connection], timeout: Seconds) -> None:
         self.timeout = seconds_of("timeout", timeout, maximum=_MAX_TIMEOUT)
         self.closed = Signal()
+        self.stalls = StallMonitor()
         self.watches = weakref.WeakSet[StreamReader]()
         """Open watches. `close` must end them, since a watch notices `closed` only during a read."""
         self._connections = connections
@@ -86,16 +91,23 @@ class Calls:
 
     async def attempt(self, method: Method[Request, Awaitable[Response]], request: Request, timeout: float) -> Response:
         """Calls the current address once. Fails over to the next address after a transient error."""
-        index = self._current
+        index, sent_at = self._current, now()
+        if is_eager():
+            timeout = min(timeout, _MAX_EAGER_ATTEMPT)
+        elif not self.closed.is_aborted:
+            self.stalls.watch(sent_at + timeout)
         try:
-            limit = min(timeout, _MAX_EAGER_ATTEMPT) if is_eager() else timeout
-            return await self._connections[index].call(method, request, limit, self.closed)
+            return await self._connections[index].call(method, request, timeout, self.closed)
         except HedgerowError as error:
             if is_transient(error):
                 self._fail_over(index)
             address = self._connections[index].address
             if unsupported := uncomparable_version_error(address, error, _conditions_of(request).values()):
                 raise unsupported from None
+            if error.code == "timeout":
+                problem, due_at = f"the call to {address} has timed out", sent_at + timeout + grace_of(timeout)
+                if blocked := self.stalls.timeout_error(sent_at, due_at, problem):
+                    raise blocked from None
             raise
 
     def withdraw(self, wait_id: str) -> bool:
@@ -113,7 +125,7 @@ class Calls:
     ) -> AsyncGenerator[Response | HedgerowError, None]:
         """Yields a stream's responses, and its error when it breaks. The next stream then opens with a new request."""
         give_up_at = math.inf if is_established else now() + self.timeout
-        failures = refusals = 0
+        failures, refusals, has_warned = 0, 0, False
         while True:
             index = self._current
             first_timeout = (
@@ -122,12 +134,15 @@ class Calls:
             try:
                 async with aclosing(self._connections[index].stream(method, request(), first_timeout)) as responses:
                     async for response in responses:
-                        give_up_at, failures, refusals = math.inf, 0, 0
+                        give_up_at, failures, refusals, has_warned = math.inf, 0, 0, False
                         yield response
                         if failure := error_of(response):
                             raise failure
             except HedgerowError as error:
                 pause = self.retry_delay(error, failures)
+                if error.code == "overloaded" and not has_warned:
+                    has_warned, give_up_at = True, math.inf  # the address is right
+                    logger.warning("%s has refused a watch: %s", self._connections[index].address, error)
                 if error.code == "unauthenticated" and refusals < _MAX_UNAUTHENTICATED_REOPENS:
                     refusals += 1
                 elif not is_transient(error) or (pause > 0 and now() + pause >= give_up_at):
@@ -136,7 +151,7 @@ class Calls:
                     self._fail_over(index)
                     failures += 1
                 yield error
-                await asyncio.sleep(max(_MIN_REOPEN_DELAY, pause))
+                await sleep(max(_MIN_REOPEN_DELAY, pause))
 
     def attempt_timeout(self, remaining: float, wait: float = 0) -> float:
         """Seconds for an attempt that may be repeated. A paused node must not use up the remaining time."""
@@ -149,9 +164,10 @@ class Calls:
 
     async def close(self) -> None:
         deadline = now() + _DRAIN_TIMEOUT
-        while self._in_progress and now() < deadline:  # noqa: ASYNC110
-            await asyncio.sleep(0.01)
+        while self._in_progress and now() < deadline:
+            await sleep(0.01)
         self.closed.abort(closed_error())
+        self.stalls.stop()
         await asyncio.gather(*(watch._close_stream() for watch in self.watches))
         for connection in self._connections:
             await connection.close()
@@ -210,7 +226,7 @@ class Calls:
             failures += 1
             await enter_loop()
             async with interrupted_by(self.closed):
-                await asyncio.sleep(pause)
+                await sleep(pause)
 
     def _fail_over(self, index: int) -> None:
         if self._current == index:

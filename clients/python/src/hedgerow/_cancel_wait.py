@@ -7,6 +7,7 @@ from ._calls import Calls
 from ._errors import HedgerowError
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._service import Response, Service
+from ._timers import result_within
 
 CANCELED_OPEN = 1
 """Maximum seconds for which a canceled request stays open."""
@@ -21,7 +22,7 @@ async def cancel_wait(calls: Calls, wait_id: str, request: asyncio.Task[Response
 
     sending = asyncio.create_task(send())
     try:
-        return await asyncio.wait_for(request, CANCELED_OPEN)
+        return await result_within(request, CANCELED_OPEN)
     except TimeoutError:
         await sending  # its timeout moves the client to the next address, which the canceled request does not
         raise

@@ -10,7 +10,9 @@ from protobuf.wkt import Duration
 from ._clock import now
 from ._errors import HedgerowError
 from ._signal import Signal, interrupted_by
+from ._stalls import BlockedError, StallMonitor
 from ._threads import native_lock
+from ._timers import Timer
 
 logger = logging.getLogger("hedgerow")
 
@@ -37,7 +39,7 @@ class Grant:
 class Claim:
     """A grant that is renewed until it is released or lost. Each lease counts from when its request was sent."""
 
-    def __init__(self, what: str, grant: Grant, sent_at: float) -> None:
+    def __init__(self, what: str, grant: Grant, sent_at: float, stalls: StallMonitor) -> None:
         self.id = grant.id
         self.lost = Signal(self._expiry, [self._expiry])
         self.has_work = True
@@ -45,6 +47,7 @@ class Claim:
         self._is_lost = False
         self._what = what
         self._grant = grant
+        self._stalls = stalls
         self._lease = grant.lease.to_seconds() if grant.lease else 0.0
         self._expiry_reason = _NOT_RENEWED
         self._confirmed = asyncio.Event()
@@ -57,19 +60,18 @@ class Claim:
             self._deadline, self._renew_at = sent_at + self._lease, sent_at + self._lease / 8
         else:  # until a renewal succeeds, the deadline only limits the wait for it
             self._deadline, self._renew_at = now() + self._lease, now()
-        self._timer: asyncio.Handle = asyncio.get_running_loop().call_soon(self._tick)
+        self._timer: asyncio.Handle | Timer = asyncio.get_running_loop().call_soon(self._tick)
+        stalls.watch(self._deadline)
 
     async def confirm(self) -> None:
-        """Returns when the work may start. Otherwise releases the claim, and raises `claim_lost`."""
-        try:
-            async with interrupted_by(self.lost):
-                await self._confirmed.wait()
-            self.lost.raise_if_set()
-        except BaseException:
-            await self.release()
-            raise
+        """Returns when the work may start. Otherwise raises `claim_lost`, and the caller must release the claim."""
+        async with interrupted_by(self.lost):
+            await self._confirmed.wait()
+        self.lost.raise_if_set()
 
     def lose(self, reason: str) -> None:
+        if not self._is_lost and self._confirmed.is_set() and isinstance(expiry := self._expiry(), BlockedError):
+            logger.warning("%s", expiry.message)
         self._is_lost, self.has_work = True, False
         self._timer.cancel()
         self.interrupt(reason)
@@ -114,7 +116,7 @@ class Claim:
             self._renewals.add(renewal)
             renewal.add_done_callback(self._renewals.discard)
         delay = min(max(self._renew_at, self._retry_at) - time, self._deadline - time, _MAX_TICK_INTERVAL)
-        self._timer = asyncio.get_running_loop().call_later(delay, self._tick)
+        self._timer = Timer(delay, self._tick)
 
     async def _renew(self) -> None:
         sent_at = now()
@@ -133,11 +135,16 @@ class Claim:
             deadline = sent_at + self._lease
             self._deadline = max(self._deadline, deadline) if self._confirmed.is_set() else deadline
         self._renew_at = now() + self._lease / 8
+        self._stalls.watch(self._deadline)
         self._confirmed.set()
 
     def _expiry(self) -> HedgerowError | None:
         with self._deadline_lock:
-            return self._lost_error(self._expiry_reason) if now() >= self._deadline else None
+            if now() < self._deadline:
+                return None
+        problem = f"{self._what} is lost: {_NOT_RENEWED}"
+        blocked = self._stalls.error_since(self._deadline - self._lease, "claim_lost", problem)
+        return blocked or self._lost_error(self._expiry_reason)
 
     def _lost_error(self, reason: str) -> HedgerowError:
         return HedgerowError("claim_lost", f"{self._what} is lost: {reason}")

@@ -8,11 +8,13 @@ import uuid
 import weakref
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from protobuf.wkt import Duration
 
 from ._arguments import Seconds, check_count, check_text, seconds_of
+from ._callbacks import WORK_CLOSE_TIMEOUT
 from ._calls import Calls
 from ._cancel_wait import CANCELED_OPEN, cancel_wait
 from ._claim import Claim, Grant, logger
@@ -22,6 +24,7 @@ from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._older import check_supports_holds
 from ._service import Service
 from ._signal import Signal, interrupted_by
+from ._timers import Timer, result_within, sleep, time_limit
 from ._types import Fence
 
 DEFAULT_LEASE = 10
@@ -36,8 +39,6 @@ _MIN_RESPONSE_TIMEOUT = 1
 """Minimum seconds for a node to respond. So even a very short wait gets a free lock."""
 _CANCELED_QUEUED = CANCELED_OPEN + 1
 """Seconds for which a canceled request may keep its owner in the leader's queue."""
-_WORK_STOP_TIMEOUT = 5
-"""Seconds that `close` waits for work under locks and permits. Docker kills a container after 10."""
 _MAX_DURATION = 24 * 86_400
 _WARNING_INTERVAL = 30
 
@@ -64,7 +65,7 @@ class Claims:
         self._cleanups: set[asyncio.Task[None]] = set()
         """Releases that continue after their caller is canceled."""
         self._canceled: list[str] = []
-        """The lock or semaphore of each request that was canceled within `_CANCELED_QUEUED`."""
+        """The lock or semaphore of each request that was canceled within `_CANCELED_QUEUED`, or awaits its release."""
         self._queues = weakref.WeakValueDictionary[str, asyncio.Lock]()
         self._warned_at = -math.inf
 
@@ -155,12 +156,12 @@ class Claims:
     async def end_work(self) -> None:
         """Ends the waits, and the work under the claims. A claim whose work takes too long is left to expire."""
         self._stopped.abort(closed_error())
-        reason, deadline = "the client is closed", now() + _WORK_STOP_TIMEOUT
+        reason, deadline = "the client is closed", now() + WORK_CLOSE_TIMEOUT
         working = [claim for claim in self._held if claim.has_work]
         for claim in working:
             claim.interrupt(reason)
-        while (working := [claim for claim in working if claim.has_work]) and now() < deadline:  # noqa: ASYNC110
-            await asyncio.sleep(0.01)
+        while (working := [claim for claim in working if claim.has_work]) and now() < deadline:
+            await sleep(0.01)
         for claim in working:
             claim.leave_to_expire(reason)
 
@@ -171,10 +172,11 @@ class Claims:
         while self._cleanups:
             await asyncio.wait(self._cleanups)
 
-    def _clean_up(self, cleanup: Coroutine[Any, Any, None]) -> None:
+    def _clean_up(self, cleanup: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         task = asyncio.create_task(cleanup)
         self._cleanups.add(task)
         task.add_done_callback(self._cleanups.discard)
+        return task
 
     async def _await_grant(self, what: str, request_grant: _RequestGrant, wait: float, waited: float) -> Grant:
         """After a cancellation the node ends the wait, and a grant that was already sent is released."""
@@ -183,7 +185,7 @@ class Claims:
             with suppress(HedgerowError):  # the client closes
                 async with interrupted_by(self._stopped):
                     await asyncio.wait([request])
-            return await asyncio.wait_for(request, CANCELED_OPEN)
+            return await result_within(request, CANCELED_OPEN)
 
         async def release_late_grant(is_batched: bool) -> None:
             with suppress(TimeoutError, HedgerowError):  # no grant, or one that ends with its lease
@@ -197,7 +199,7 @@ class Claims:
         except asyncio.CancelledError:
             self._clean_up(release_late_grant(self._calls.withdraw(wait_id)))
             self._canceled.append(what)
-            asyncio.get_running_loop().call_later(_CANCELED_QUEUED, self._canceled.remove, what)
+            Timer(_CANCELED_QUEUED, partial(self._canceled.remove, what))
             raise
         return request.result()
 
@@ -211,18 +213,19 @@ class Claims:
                 return await self._await_claim(what, lock, request_grant, since, since)
             queue = self._queues.setdefault(what, asyncio.Lock())  # one caller of a name waits at a node
             try:
-                async with asyncio.timeout(None if math.isinf(seconds) else seconds):
+                async with time_limit(seconds):
                     await queue.acquire()
             except TimeoutError:
                 raise _wait_timeout_error(what, seconds) from None
             # The node ends the wait at the deadline. If it does not respond, the client cancels the wait.
-            limit = max(_MIN_RESPONSE_TIMEOUT, seconds + _DEADLINE_GRACE) - (now() - since)
+            due_at = since + max(_MIN_RESPONSE_TIMEOUT, seconds + _DEADLINE_GRACE)
             try:
-                async with asyncio.timeout(None if math.isinf(limit) else limit):
+                async with time_limit(due_at - now()):
                     return await self._await_claim(what, lock, request_grant, since, since + seconds)
             except TimeoutError:
+                blocked = self._calls.stalls.timeout_error(since, due_at, f"the wait for {what} has timed out")
                 problem = f"{what}: no node has responded within {seconds} s"
-                raise HedgerowError("timeout", f"{problem}: try again, or raise the timeout") from None
+                raise blocked or HedgerowError("timeout", f"{problem}: try again, or raise the timeout") from None
             except HedgerowError as error:
                 if error.code in ("not_acquired", "taken", "claim_lost"):
                     raise _wait_timeout_error(what, seconds) from error
@@ -242,10 +245,10 @@ class Claims:
             wait = min(_MAX_WAIT, max(0, deadline - sent_at))
             try:
                 grant = await self._await_grant(what, request_grant, wait, sent_at - since)
-                return await self._confirm(Claim(what, grant, sent_at), lock)
+                return await self._confirm(what, Claim(what, grant, sent_at, self._calls.stalls), lock)
             except HedgerowError as error:
                 if error.code == "already_held" and what in self._canceled and deadline > since:
-                    await asyncio.sleep(min(0.1, deadline - now()))
+                    await sleep(min(0.1, deadline - now()))
                     if now() >= deadline:
                         raise HedgerowError("not_acquired", error.message) from error
                     continue
@@ -271,16 +274,20 @@ class Claims:
                 if pause > 0.5 and now() > self._warned_at + _WARNING_INTERVAL:
                     self._warned_at = now()
                     logger.warning("the wait for %s failed, and continues: %s", what, error)
-            await asyncio.sleep(pause)
+            await sleep(pause)
 
-    async def _confirm(self, claim: Claim, lock: str | None) -> Claim:
+    async def _confirm(self, what: str, claim: Claim, lock: str | None) -> Claim:
         self._held[claim] = lock
         if self._stopped.is_set():  # `close` has missed this claim
             claim.lose("the client is closed")
         try:
             await claim.confirm()
-        except BaseException:
+        except HedgerowError:
             await self.release(claim)
+            raise
+        except asyncio.CancelledError:  # the caller does not wait, since a silent node would delay it
+            self._canceled.append(what)
+            self._clean_up(self.release(claim)).add_done_callback(lambda _: self._canceled.remove(what))
             raise
         return claim
 

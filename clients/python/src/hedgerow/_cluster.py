@@ -258,7 +258,8 @@ class Cluster:
         """Runs `task` on a thread, on one process at a time. The task must return when `held.lost` is set.
 
         The client keeps the lock when the task returns. It calls the task again after an error, and after it has lost
-        and reacquired the lock.
+        and reacquired the lock. An error sets that attempt's `held.lost`. After five errors in a row, other waiters get
+        the lock first.
 
         Example:
             cluster.while_locked("mailer", send_mail)

@@ -1,6 +1,5 @@
 """Single attempts at one address."""
 
-import asyncio
 import ipaddress
 import math
 import os
@@ -13,13 +12,14 @@ from urllib.parse import urlsplit
 import pyqwest
 
 from ._arguments import check_type
-from ._errors import HedgerowError
+from ._errors import HedgerowError, message_of
 from ._fork import check_process
 from ._loop_thread import client_loop, is_eager
 from ._queued_call import grace_of
 from ._service import Request, Response, Service
 from ._shared_requests import SharedRequests
 from ._signal import Signal, interrupted_by
+from ._timers import time_limit
 from ._wire_errors import connection_error, stream_errors
 
 _Request_contra = TypeVar("_Request_contra", contravariant=True)
@@ -156,11 +156,11 @@ class Connection:
         try:
             return _headers_of(self._token())
         except Exception as error:  # renewals and background work retry only after a HedgerowError
-            raise HedgerowError("unauthenticated", f"the token function failed: {error}") from error
+            raise HedgerowError("unauthenticated", f"the token function failed: {message_of(error)}") from error
 
     async def _await_stream(self, step: Awaitable[Response], timeout: float) -> Response:
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 with stream_errors(self.address):
                     return await step
         except TimeoutError as error:

@@ -5,11 +5,14 @@ import uuid
 from collections.abc import Callable
 from functools import partial
 
+from ._callbacks import warning_if_blocking
 from ._claim import Claim, logger
 from ._claims import DEFAULT_LEASE, Claims
 from ._errors import HedgerowError
+from ._retried_task import RetriedTask
 from ._signal import Signal, any_signal
-from ._tasks import BackgroundGroup, run_until_success
+from ._tasks import BackgroundGroup
+from ._timers import time_limit
 from ._types import Held
 
 
@@ -19,13 +22,13 @@ class EphemeralLock:
     def __init__(self, claims: Claims, tasks: BackgroundGroup, on_lost: Callable[[], object] | None) -> None:
         self._claims = claims
         self._tasks = tasks
-        self._on_lost = on_lost
+        self._on_lost = None if on_lost is None else warning_if_blocking("on_ephemeral_lost", on_lost)
         self._acquiring = asyncio.Lock()
         self._held: Held[asyncio.Event] | None = None
 
     async def fence(self, timeout: float | None) -> Held[asyncio.Event]:
         try:
-            async with asyncio.timeout(timeout), self._acquiring:
+            async with time_limit(timeout), self._acquiring:
                 return await self._acquire()
         except TimeoutError:
             raise HedgerowError(
@@ -53,5 +56,5 @@ class EphemeralLock:
             return
         logger.warning("the leader deletes the ephemeral keys: put them again in on_ephemeral_lost: %s", ended.reason)
         await self._claims.release(claim)
-        if self._on_lost is not None:
-            await run_until_success("on_ephemeral_lost", self._on_lost, stopping)
+        if (on_lost := self._on_lost) is not None:
+            await RetriedTask("on_ephemeral_lost", lambda _: on_lost(), stopping, pause_range=(0.2, 5)).run()

@@ -64,5 +64,15 @@ def error_after_unknown_outcome(last: HedgerowError) -> HedgerowError:
     return HedgerowError("outcome_unknown", f"an earlier attempt may have succeeded; {last.message}")
 
 
+def message_of(error: BaseException) -> str:
+    """The type and text of a program's error, as valid Unicode. It also survives a faulty `__str__`."""
+    try:
+        text = str(error)
+    except Exception:
+        text = ""
+    message = f"{type(error).__name__}: {text}" if text else type(error).__name__
+    return message.encode(errors="replace").decode()
+
+
 def closed_error() -> HedgerowError:
     return HedgerowError("stopped", "the client is closed: connect again")

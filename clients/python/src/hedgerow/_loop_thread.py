@@ -10,7 +10,7 @@ from queue import SimpleQueue
 from typing import Any, TypeVar, cast
 
 from ._arguments import check_callable
-from ._errors import HedgerowError, closed_error
+from ._errors import HedgerowError, closed_error, message_of
 from ._fork import check_process, is_forked
 from ._threads import SIGNAL_POLL, Latch, has_greenlets, native_lock, native_queue, start_native_thread
 
@@ -171,7 +171,7 @@ def check_blocking(**arguments: object) -> None:
 
 async def call_in_thread(start: Callable[[Callable[[], None]], object], function: Callable[[], object]) -> None:
     """Runs a function with a `work_starter`. Threads cannot be canceled, so the first cancellation waits for it."""
-    result = concurrent.futures.Future[None]()
+    result = concurrent.futures.Future[BaseException | None]()  # as its exception, a TimeoutError would lose its stack
 
     def call() -> None:
         try:
@@ -179,9 +179,7 @@ async def call_in_thread(start: Callable[[Callable[[], None]], object], function
                 returned.close()
                 raise TypeError("the function returned a coroutine: use hedgerow.connect_async()")
         except BaseException as error:
-            # A future cannot carry StopIteration, and SystemExit would end the loop.
-            is_ordinary = isinstance(error, Exception) and not isinstance(error, StopIteration)
-            result.set_exception(error if is_ordinary else RuntimeError(f"the function raised {error!r}"))
+            result.set_result(error)
         else:
             result.set_result(None)
 
@@ -190,4 +188,8 @@ async def call_in_thread(start: Callable[[Callable[[], None]], object], function
     ended = asyncio.wrap_future(result)
     with suppress(asyncio.CancelledError):
         await asyncio.wait([ended])
-    await ended
+    error = await ended
+    if isinstance(error, Exception) and not isinstance(error, StopIteration):
+        raise error
+    if error is not None:  # a coroutine cannot raise StopIteration, and SystemExit would end the loop
+        raise RuntimeError(f"the function raised {message_of(error)}") from error

@@ -15,6 +15,7 @@ from ._fork import check_process
 from ._freshness import MAX_LAG
 from ._signal import Signal, interrupted_by
 from ._tasks import BackgroundGroup
+from ._timers import Timer, sleep, time_limit
 from ._types import Entry
 from ._watches import PrefixWatch
 
@@ -28,7 +29,7 @@ class Mirror(Mapping[str, Entry]):
         self._error: HedgerowError | None = None
         self._fresh_until = math.inf
         """Time at which the copy is too old, unless another batch is synced."""
-        self._lag_timer: asyncio.TimerHandle | None = None
+        self._lag_timer: Timer | None = None
         self._calls = calls
         self._prefix = prefix
         self._entries: dict[str, Entry] = {}
@@ -111,7 +112,7 @@ class Mirror(Mapping[str, Entry]):
                     return
                 failures = 0 if self._error is None else failures + 1
                 self._fail(error)
-            await asyncio.sleep(backoff(failures, 0.05, 5))
+            await sleep(backoff(failures, 0.05, 5))
 
     async def _follow(self) -> None:
         """Watches without a cursor. The first synced state replaces all entries."""
@@ -158,14 +159,18 @@ class Mirror(Mapping[str, Entry]):
         if self._lag_timer is not None:
             self._lag_timer.cancel()
         if time < math.inf:
-            self._lag_timer = asyncio.get_running_loop().call_later(time - now(), lambda: self._fail(self._lag_error()))
+            self._lag_timer = Timer(time - now(), lambda: self._fail(self._lag_error()))
+            self._calls.stalls.watch(time)
 
     def _lag_error(self) -> HedgerowError:
+        problem = f"the copy of {self._prefix!r} may be more than {MAX_LAG} s old"
+        blocked = self._calls.stalls.error_since(self._fresh_until - MAX_LAG, "unavailable", problem)
         fix = "check the node and the network, or write less to the prefix"
-        return HedgerowError("unavailable", f"the copy of {self._prefix!r} may be more than {MAX_LAG} s old: {fix}")
+        return blocked or HedgerowError("unavailable", f"{problem}: {fix}")
 
     def _fail(self, error: HedgerowError) -> None:
-        if self._error is None or self._error.code != error.code:
+        is_logged = error.code == "overloaded"  # by the watch
+        if not is_logged and (self._error is None or self._error.code != error.code):
             state = "is out of date" if self._has_copy else "has no copy yet"
             logger.warning("the mirror of %r %s, and tries again: %s", self._prefix, state, error)
         self._error = error
@@ -176,7 +181,7 @@ async def open_mirror(calls: Calls, prefix: str, group: BackgroundGroup, timeout
     """Returns the mirror when it is synced."""
     mirror = Mirror(calls, prefix, group)
     try:
-        async with asyncio.timeout(timeout):
+        async with time_limit(timeout):
             await mirror._opened
     except BaseException as error:
         mirror.close()

@@ -1,24 +1,26 @@
 """Requests the attempts of a schedule, renews each while its job runs, and reports its outcome."""
 
 import asyncio
-import inspect
 import math
 import uuid
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from functools import partial
 
 from protobuf.wkt import Duration
 
+from ._callbacks import Callback, is_interruption, log_failure
 from ._calls import Calls
 from ._cancel_wait import cancel_wait
 from ._claim import Claim, Grant, logger
 from ._clock import backoff, now
-from ._errors import HedgerowError, is_transient
+from ._errors import HedgerowError, is_transient, message_of
 from ._from_wire import time_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._service import Service
 from ._signal import Signal, any_signal, interrupted_by
-from ._tasks import pause, run_callback
+from ._tasks import pause
+from ._timers import Timer, wait_all
 from ._types import Run
 from ._zone import process_zone
 
@@ -61,7 +63,7 @@ class Schedule:
     async def declaration(self, timeout: float) -> None:
         """Raises a node's refusal. Returns when a node has accepted, each address has failed, or the time is over."""
         try:
-            await asyncio.wait([self._settled], timeout=timeout)
+            await wait_all([self._settled], timeout)
         finally:
             is_late = self._settled.cancel()
         if not is_late:
@@ -149,14 +151,16 @@ class Schedule:
             return (await self._calls.call(Service.renew_run, request, "read", timeout)).lease
 
         what = f"attempt {status.attempt} of {self._what}"
-        claim = Claim(what, Grant(token, granted.lease, renew, lambda _: asyncio.sleep(0)), sent_at)
+        claim = Claim(what, Grant(token, granted.lease, renew, lambda _: asyncio.sleep(0)), sent_at, self._calls.stalls)
         try:
             await claim.confirm()
             with any_signal(claim.lost) as stop:
                 run = Run[asyncio.Event](granted.lock, token, stop, time_of(status.time), status.attempt)
-                outcome, problem = await self._run_job(run, stop, stopping)
-            error = problem[:1000].encode(errors="replace").decode()
-            request = pb.FinishRunRequest(name=name, token=token, outcome=outcome, error=error)
+                try:
+                    outcome, problem = await self._run_job(run, stop, stopping)
+                finally:  # work that the job has left behind must stop before the next attempt can start
+                    stop.abort(HedgerowError("canceled", "the job has ended"))
+            request = pb.FinishRunRequest(name=name, token=token, outcome=outcome, error=problem[:1000])
             await self._calls.call(Service.finish_run, request, "idempotent")  # releases the lock
         except HedgerowError as error:
             logger.error("the outcome of %s is not recorded: %s", what, error)
@@ -167,35 +171,24 @@ class Schedule:
         """Returns the outcome and its reason. Raises `claim_lost`, and `stopped` if the job outlasts a stop."""
         if stopping.is_set():
             return "interrupted", "the schedule ended before the job began"
-        is_running = False
-
-        async def job() -> None:
-            nonlocal is_running
-            is_running = True
-            try:
-                if inspect.isawaitable(result := self._job(run)):
-                    await result
-            finally:
-                is_running = False
-
+        job = Callback(partial(self._job, run), stop)
         with ExitStack() as timers:
 
             def stop_after(seconds: float, reason: HedgerowError) -> None:
-                timers.callback(asyncio.get_running_loop().call_later(seconds, stop.abort, reason).cancel)
+                timers.callback(Timer(seconds, partial(stop.abort, reason)).cancel)
 
             if self._request.timeout is not None:
                 seconds = self._request.timeout.to_seconds()
                 stop_after(seconds, HedgerowError("timeout", f"not done within {seconds} s"))
             with stopping.listening(lambda: stop_after(self._grace, HedgerowError("stopped", "its process stopped"))):
-                error = await run_callback(job, stop, _JOB_STOP_TIMEOUT)
+                error = await job.error(_JOB_STOP_TIMEOUT)
+        if error is not None and not (stop.is_set() and is_interruption(error)):
+            log_failure(f"the job of {self._what} failed", error)
         if reason := stop.reason:
             if reason.code == "claim_lost":
                 raise reason
-            if is_running and reason.code == "stopped":  # FinishRun would let the next attempt start beside the job
+            if job.is_running and reason.code == "stopped":  # FinishRun would let the next attempt start beside the job
                 raise HedgerowError("stopped", "the job still runs, so its lock is left to expire: end it at `lost`")
             logger.warning("the job of %s was stopped: %s", self._what, reason)
             return "timed_out" if reason.code == "timeout" else "interrupted", reason.message
-        if error is None:
-            return "ok", ""
-        logger.error("the job of %s failed", self._what, exc_info=error)
-        return "failed", f"{type(error).__name__}: {error}"
+        return ("ok", "") if error is None else ("failed", message_of(error))

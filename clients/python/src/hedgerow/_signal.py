@@ -9,6 +9,7 @@ from typing import Any
 
 from ._clock import now
 from ._errors import HedgerowError
+from ._timers import Timer, time_limit
 from ._waiting_threads import POLL_INTERVAL, ExpiryCheck, Waiter, waiting_threads
 
 
@@ -42,6 +43,9 @@ class Signal(asyncio.Event):
 
     def is_set(self) -> bool:
         return self.reason is not None
+
+    def clear(self) -> None:
+        """Has no effect, since a loss is final."""
 
     def raise_if_set(self) -> None:
         if reason := self.reason:
@@ -142,17 +146,16 @@ def any_signal(*sources: Signal) -> Iterator[Signal]:
 def polling(signal: Signal) -> Iterator[None]:
     """Polls the signal during the block, to notify its listeners of a reason that only its `poll` returns."""
 
-    loop = asyncio.get_running_loop()
-    timer: asyncio.Handle
+    timer: Timer
 
     def check() -> None:
         nonlocal timer
         if reason := signal.reason:
             signal.abort(reason)
         else:
-            timer = loop.call_later(POLL_INTERVAL, check)
+            timer = Timer(POLL_INTERVAL, check)
 
-    timer = loop.call_later(POLL_INTERVAL, check)
+    timer = Timer(POLL_INTERVAL, check)
     try:
         yield
     finally:
@@ -167,22 +170,18 @@ class interrupted_by:  # noqa: N801
 
     def __init__(self, signal: Signal, timeout: float | None = None) -> None:
         self._signal = signal
-        self._scope = asyncio.timeout(timeout)
+        self._limit = time_limit(timeout)
 
     async def __aenter__(self) -> None:
         self._signal.raise_if_set()
-        await self._scope.__aenter__()
-        self._signal.add_listener(self._interrupt)
+        await self._limit.__aenter__()
+        self._signal.add_listener(self._limit.expire)
 
     async def __aexit__(self, *failure: Any) -> None:
-        self._signal.remove_listener(self._interrupt)
+        self._signal.remove_listener(self._limit.expire)
         try:
-            await self._scope.__aexit__(*failure)
+            await self._limit.__aexit__(*failure)
         except TimeoutError:
             if reason := self._signal.reason:
                 raise reason.copy() from None
             raise
-
-    def _interrupt(self) -> None:
-        if not self._scope.expired():
-            self._scope.reschedule(0)

@@ -13,6 +13,7 @@ from ._calls import Calls
 from ._clock import backoff, now
 from ._errors import HedgerowError
 from ._signal import interrupted_by
+from ._timers import sleep, time_limit
 from ._types import Entry, Fence, Updated
 from ._update_pacer import UpdatePacer
 
@@ -59,7 +60,7 @@ class Updates:
 
     async def sleep(self, seconds: float) -> None:
         async with interrupted_by(self.calls.closed):
-            await asyncio.sleep(seconds)
+            await sleep(seconds)
 
 
 class Update:
@@ -116,10 +117,10 @@ class Update:
             if not inspect.isawaitable(returned := change(self._value)):
                 return returned
             try:
-                async with asyncio.timeout(self._deadline - now()) as scope:
+                async with time_limit(self._deadline - now()) as limit:
                     return await returned
             except TimeoutError:
-                if scope.expired():
+                if limit.has_expired():
                     raise self._timeout_error() from None
                 raise
 

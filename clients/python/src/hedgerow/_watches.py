@@ -191,9 +191,10 @@ class PrefixWatch:
             async for response in stream:
                 if isinstance(response, HedgerowError):
                     entries, breaks = [], breaks + 1
-                    if breaks == 1 or not self._is_established or (self._state is None and not is_transient(response)):
+                    if breaks == 1 or not self._reports(response):
                         continue
-                    batch = Batch([], self._cursor, False, HedgerowError("unavailable", response.message))
+                    code = "overloaded" if response.code == "overloaded" else "unavailable"
+                    batch = Batch([], self._cursor, False, HedgerowError(code, response.message))
                 else:
                     breaks = 0
                     entries.extend(map(entry_of, response.entries))
@@ -207,6 +208,12 @@ class PrefixWatch:
                 if batch.entries or state != self._state or self._timed:
                     self._cursor, self._state, self._is_established = batch.cursor, state, True
                     yield batch
+
+    def _reports(self, error: HedgerowError) -> bool:
+        """Whether a batch reports the error. Before the first batch, only a mirror needs to know why it waits."""
+        if self._state is not None:
+            return True
+        return self._timed and (error.code == "overloaded" or (self._is_established and is_transient(error)))
 
     def _request(self) -> pb.WatchPrefixRequest:
         self._outages, self._freshness = 0, StreamFreshness()

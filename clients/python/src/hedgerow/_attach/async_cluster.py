@@ -2,12 +2,12 @@
 
 import asyncio
 import builtins
-import inspect
 from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
 from typing import Any, Self
 
 from .._arguments import Seconds, bytes_of, check_background, check_callable, check_count, check_type, seconds_of
 from .._async_cluster import AsyncCluster
+from .._callbacks import is_async, warning_if_blocking
 from .._calls import Calls
 from .._connection import Connection, File, Token
 from .._fork import check_process, is_forked
@@ -78,11 +78,6 @@ def given(**functions: Any) -> dict[str, Any]:
     return {name: function for name, function in functions.items() if function is not None}
 
 
-def is_async(function: Callable[..., object]) -> bool:
-    """Also recognizes a decorated async function, and an object with an async `__call__`."""
-    return any(map(inspect.iscoroutinefunction, (function, inspect.unwrap(function), type(function).__call__)))
-
-
 def connection_to(
     address: str,
     token: Token,
@@ -120,7 +115,9 @@ class AsyncAttachedCluster(AsyncCluster):
         self._attach_timeout = attach_timeout
         self._facade = facade or self
         by_kind = {_KINDS[name]: Handler(name, function) for name, function in handlers.items()}
-        self._process = AttachedProcess(self._facade, self._calls, connection, by_kind, on_gap, runner)
+        self._process = AttachedProcess(
+            self._facade, self._calls, connection, by_kind, on_gap, runner, self._task_failures
+        )
 
     put = refusing_none_fence(AsyncCluster.put)
     update = refusing_none_fence(AsyncCluster.update)
@@ -191,7 +188,8 @@ class AsyncAttachedCluster(AsyncCluster):
     async def while_leader(self, task: Callable[[Term[asyncio.Event]], object]) -> Background:
         """Runs `task` in the background in each term of this process. The end of the term cancels it.
 
-        The process goes on leading when the task returns. It calls the task again after an error.
+        The process goes on leading when the task returns. It calls the task again after an error, which sets that
+        attempt's `term.lost`. After five errors in a row, the node lets another process lead.
 
         Example:
             await node.while_leader(housekeeping)
@@ -201,12 +199,14 @@ class AsyncAttachedCluster(AsyncCluster):
             return task(Term[asyncio.Event](grant.name, grant.token, lost))
 
         check_callable(task=task)
-        return self._process.start_task("the task of while_leader", None, call)
+        task = warning_if_blocking(what := "the task of while_leader", task)
+        return self._process.start_task(what, None, call)
 
     async def while_owner(self, key: str, task: Callable[[Owned[asyncio.Event]], object]) -> Background:
         """Runs `task` in the background each time this process gains the key. The loss of the key cancels it.
 
-        The process keeps the key when the task returns. It calls the task again after an error.
+        The process keeps the key when the task returns. It calls the task again after an error, which sets that
+        attempt's `owned.lost`.
 
         Example:
             await node.while_owner("tenant-1", follow_orders)
@@ -218,7 +218,8 @@ class AsyncAttachedCluster(AsyncCluster):
         check_type(str, key=key)
         check_callable(task=task)
         key.encode()  # raises here for a key that has no shard
-        return self._process.start_task(f"the task of key {key!r}", key, call)
+        task = warning_if_blocking(what := f"the task of key {key!r}", task)
+        return self._process.start_task(what, key, call)
 
     async def observe_owned(self, observer: Callable[[OwnedChange], object]) -> Background:
         """Calls `observer` when this process gains or loses keys, in order and one change at a time.
@@ -230,7 +231,7 @@ class AsyncAttachedCluster(AsyncCluster):
             await node.observe_owned(forget_lost_documents)
         """
         check_callable(observer=observer)
-        return self._process.observe_owned(observer)
+        return self._process.observe_owned(warning_if_blocking("the observer of observe_owned", observer))
 
     async def observe(
         self, observer: Callable[[builtins.list[Member]], object], *, participants_only: bool = False
@@ -245,6 +246,7 @@ class AsyncAttachedCluster(AsyncCluster):
 
         check_callable(observer=observer)
         check_type(bool, participants_only=participants_only)
+        observer = warning_if_blocking("the observer of observe", observer)
         participants = _participants_of(self._process.members)
 
         def call(members: Sequence[Member]) -> object:

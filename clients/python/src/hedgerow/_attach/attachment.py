@@ -8,10 +8,11 @@ from typing import Any, Protocol
 from .._calls import Calls
 from .._clock import backoff, now
 from .._connection import Connection
-from .._errors import HedgerowError
+from .._errors import HedgerowError, is_outcome_unknown
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._service import Service
 from .._signal import Signal
+from .._timers import sleep, time_limit
 from .grant import Grant
 from .grants import Grants
 from .result_sender import ResultSender
@@ -25,6 +26,7 @@ class AttachmentListener(Protocol):
     """The process, which outlasts its attachments."""
 
     def roles(self) -> pb.ProcessRoles: ...
+    def task_failures(self) -> pb.TaskFailures: ...
     def on_grants(self, gained: Sequence[Grant], lost: Sequence[Grant]) -> None: ...
     def on_members(self, members: Sequence[pb.MemberStatus]) -> None: ...
     async def on_stream_open(self) -> None: ...
@@ -44,7 +46,7 @@ class Attachment:
         self.lease = node.lease.to_seconds() if node.lease else 0.0
         self.ended = Signal()
         self.is_stream_open = False
-        self.grants = Grants(node, listener.on_grants, self.renew_soon)
+        self.grants = Grants(node, listener.on_grants, self.renew_soon, calls.stalls)
         self.results = ResultSender(self._send_results, self._on_error)
         self._calls = calls
         self._connection = connection
@@ -82,7 +84,7 @@ class Attachment:
 
     async def detach(self, timeout: float) -> None:
         """Stops reading the stream, sends the remaining results, and calls Detach. May raise TimeoutError."""
-        async with asyncio.timeout(timeout):
+        async with time_limit(timeout):
             for task in self._tasks:
                 task.cancel()
             await self.results.drain()
@@ -119,6 +121,7 @@ class Attachment:
             applied=self.grants.applied,
             in_use=self.grants.in_use(),
             roles=self._listener.roles(),
+            task_failures=self._listener.task_failures(),
         )
         sent_at = now()
         try:
@@ -139,9 +142,11 @@ class Attachment:
         await self._renewed.wait()  # the node must know the roles
         failures = 0
         while True:
+            heard_at = now()
             try:
                 async with aclosing(self._watch()) as stream:
                     async for response in stream:
+                        heard_at = now()
                         if response.members:
                             self._listener.on_members(response.members)
                         if self.is_stream_open:
@@ -151,12 +156,13 @@ class Attachment:
                             self.is_stream_open = True
                         self._accept(response)
             except HedgerowError as error:
-                self._on_error(error)
+                is_cut = is_outcome_unknown(error)
+                self._on_error(self._after_block(error, heard_at, "the stream has ended") if is_cut else error)
             finally:
                 if self.is_stream_open:
                     self.is_stream_open = False
                     self._listener.on_gap()
-            await asyncio.sleep(backoff(failures, 0.02, 1))
+            await sleep(backoff(failures, 0.02, 1))
             failures += 1
 
     async def _watch(self) -> AsyncGenerator[pb.WatchAttachmentResponse, None]:
@@ -191,8 +197,14 @@ class Attachment:
         if not await self._shortcut.send(request, self.lease / 4):
             await self._calls.attempt(Service.finish_deliveries, request, self.lease / 2)
 
+    def _after_block(self, error: HedgerowError, since: float, problem: str) -> HedgerowError:
+        """Replaces an error whose cause is that this process was blocked."""
+        return self._calls.stalls.error_since(since, error.code, problem, minimum=self.lease / 4) or error
+
     def _on_error(self, error: HedgerowError) -> None:
-        if error.code in ENDING_CODES:
+        if error.code == "claim_lost":
+            self.end(self._after_block(error, self._renewed_at, "the attachment has ended"))
+        elif error.code in ENDING_CODES:
             self.end(error)
         else:
             self._listener.on_error(error)
@@ -201,6 +213,6 @@ class Attachment:
 async def wait_for_event(event: asyncio.Event, timeout: float) -> bool:
     """Returns whether the event is set."""
     with suppress(TimeoutError):
-        async with asyncio.timeout(timeout):
+        async with time_limit(timeout):
             await event.wait()
     return event.is_set()

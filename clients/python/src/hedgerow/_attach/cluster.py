@@ -5,7 +5,7 @@ import builtins
 import inspect
 import sys
 import threading
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from functools import partial
 from typing import Any
 
@@ -16,6 +16,7 @@ from .._fork import is_forked
 from .._loop_thread import call_in_thread
 from .._tasks import Background
 from .._threads import has_greenlets
+from .._timers import Timer
 from .._types import Member
 from .async_cluster import AsyncAttachedCluster, HandlerReply, attach_wait_of, connection_to, given
 from .fences import refusing_none_fence
@@ -65,7 +66,8 @@ def attach(
         attach_timeout: Maximum wait for a node that is starting. Default: 60 seconds.
         background: Returns at once, and attaches through any outage. Until then the process leads nothing and owns
             nothing. A refusal is logged, and the process tries again.
-        max_handler_threads: Maximum handlers that run at once. Further messages wait. Tasks have their own threads.
+        max_handler_threads: Maximum handlers that run at once. Further messages wait, and fail shortly before
+            their timeout. Tasks have their own threads.
     """
     handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
     _check_blocking(**handlers, **given(on_gap=on_gap, on_ephemeral_lost=on_ephemeral_lost))
@@ -162,7 +164,8 @@ class AttachedCluster(Cluster):
     def while_leader(self, task: Callable[[Term[threading.Event]], object]) -> Background:
         """Runs `task` on a thread in each term of this process. The task must return when `term.lost` is set.
 
-        The process goes on leading when the task returns. It calls the task again after an error.
+        The process goes on leading when the task returns. It calls the task again after an error, which sets that
+        attempt's `term.lost`. After five errors in a row, the node lets another process lead.
 
         Example:
             node.while_leader(lambda term: node.put("leader", node.name, fence=term))
@@ -177,7 +180,8 @@ class AttachedCluster(Cluster):
     def while_owner(self, key: str, task: Callable[[Owned[threading.Event]], object]) -> Background:
         """Runs `task` on a thread each time this process gains the key. It must return when `owned.lost` is set.
 
-        The process keeps the key when the task returns. It calls the task again after an error.
+        The process keeps the key when the task returns. It calls the task again after an error, which sets that
+        attempt's `owned.lost`.
 
         Example:
             node.while_owner("tenant-1", follow_orders)
@@ -245,10 +249,10 @@ class AttachedCluster(Cluster):
         except BaseException:
             self._close()
             raise
-        loop.call_soon_threadsafe(loop.call_later, _HANDLER_START_DELAY, self._async._process.start_handlers)
+        loop.call_soon_threadsafe(Timer, _HANDLER_START_DELAY, self._async._process.start_handlers)
 
-    def _call_in_thread(self, function: Callable[..., object], *arguments: object) -> Awaitable[None]:
-        return call_in_thread(self._start_work, self._marking_worker()(partial(function, *arguments)))
+    async def _call_in_thread(self, function: Callable[..., object], *arguments: object) -> None:
+        await call_in_thread(self._start_work, self._marking_worker()(partial(function, *arguments)))
 
     def _close(self) -> None:
         super()._close()

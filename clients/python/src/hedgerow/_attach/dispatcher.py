@@ -1,6 +1,7 @@
 """Gives each delivery to its handler, one of a key at a time."""
 
 import asyncio
+import math
 from collections.abc import Mapping
 from functools import partial
 
@@ -13,6 +14,8 @@ from .runners import HandlerRunner
 
 _CANCEL_DELAY = WORK_STOP_TIMEOUT / 2
 """Seconds for which a handler may continue after the loss of its grant. A planned move then fails no quick message."""
+_MAX_WAIT_SHARE = 0.9
+"""Share of its timeout for which a message waits for a thread. Its sender then still gets the cause in time."""
 
 
 class Dispatcher:
@@ -80,7 +83,9 @@ class Dispatcher:
             self._unannounced.add(call)
         else:
             invoke = partial(call.invoke, self._runner.event_of(call.lost))
-            call.cancel = self._runner.start(invoke, partial(self._finish, call))
+            # A broadcast is handled even if its sender has left.
+            max_wait = math.inf if call.grant is None else call.timeout * _MAX_WAIT_SHARE
+            call.cancel = self._runner.start(invoke, partial(self._finish, call), max_wait)
 
     def _interrupt(self, call: HandlerCall) -> None:
         if call.grant is None:

@@ -7,7 +7,9 @@ from .._clock import now
 from .._errors import HedgerowError
 from .._fork import is_forked
 from .._signal import Signal
+from .._stalls import StallMonitor
 from .._threads import native_lock
+from .._timers import Timer
 
 LEADERSHIP = -1
 """The slot of the leadership. The slot of a shard is its number."""
@@ -17,10 +19,15 @@ NOT_RENEWED = "not renewed in time"
 
 
 class Lease:
-    """A deadline that any thread may read. An expired lease stays expired."""
+    """A deadline that any thread may read. An expired lease stays expired.
 
-    def __init__(self, deadline: float) -> None:
+    `sent_at` is the time at which its last renewal was sent.
+    """
+
+    def __init__(self, deadline: float, sent_at: float, stalls: StallMonitor) -> None:
         self._deadline = deadline
+        self._sent_at = sent_at
+        self._stalls = stalls
         self._lock = native_lock(reentrant=True)  # a signal handler may read it
 
     def remaining(self) -> float:
@@ -32,12 +39,17 @@ class Lease:
     def has_expired(self) -> bool:
         return self.remaining() == 0
 
-    def renew(self, deadline: float) -> bool:
+    def renew(self, deadline: float, sent_at: float) -> bool:
         """Returns False if the lease has expired."""
         with self._lock:
             if is_running := self.remaining() > 0:
-                self._deadline = deadline
+                self._deadline, self._sent_at = deadline, sent_at
             return is_running
+
+    def expiry_error(self, loss: str) -> HedgerowError:
+        """`loss` says what is lost, as in "shard 3 is lost"."""
+        problem = f"{loss}: {NOT_RENEWED}"
+        return self._stalls.error_since(self._sent_at, "claim_lost", problem) or HedgerowError("claim_lost", problem)
 
 
 class Grant:
@@ -53,8 +65,9 @@ class Grant:
         self.announced = asyncio.Event()
         """Set when the observers know the grant. They must drop the state of an earlier token before work starts."""
         self._on_unused = on_unused
+        self._loss = "the leadership is lost" if slot == LEADERSHIP else f"shard {slot} is lost"
         self._users = 1
-        self._timer: asyncio.TimerHandle | None = None
+        self._timer: Timer | None = None
 
     def retain(self) -> None:
         self._users += 1
@@ -67,12 +80,8 @@ class Grant:
 
     def lose(self, reason: str) -> None:
         """Sets `lost`. The holder must then call `release`."""
-        self._timer = asyncio.get_running_loop().call_later(WORK_STOP_TIMEOUT, self._on_unused, self)
-        self.lost.abort(self._lost_error(reason))
+        self._timer = Timer(WORK_STOP_TIMEOUT, lambda: self._on_unused(self))
+        self.lost.abort(HedgerowError("claim_lost", f"{self._loss}: {reason}"))
 
     def _expiry(self) -> HedgerowError | None:
-        return self._lost_error(NOT_RENEWED) if self.lease.has_expired() else None
-
-    def _lost_error(self, reason: str) -> HedgerowError:
-        what = "the leadership" if self.slot == LEADERSHIP else f"shard {self.slot}"
-        return HedgerowError("claim_lost", f"{what} is lost: {reason}")
+        return self.lease.expiry_error(self._loss) if self.lease.has_expired() else None

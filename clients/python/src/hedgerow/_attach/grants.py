@@ -1,11 +1,15 @@
 """Decides which grants a process holds, and for how long."""
 
 import asyncio
+from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 
 from protobuf.wkt import Duration
 
+from .._claim import logger
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._stalls import StallMonitor
+from .._timers import Timer
 from .grant import LEADERSHIP, NOT_RENEWED, Grant, Lease
 
 _MAX_TICK_INTERVAL = 1
@@ -23,6 +27,7 @@ class Grants:
         node: pb.AttachResponse,
         on_change: Callable[[Sequence[Grant], Sequence[Grant]], None],
         on_report_due: Callable[[], None],
+        stalls: StallMonitor,
     ) -> None:
         self.applied = 0
         """Sequence of the newest response that was applied."""
@@ -32,12 +37,13 @@ class Grants:
         self._node = node
         self._on_change = on_change
         self._on_report_due = on_report_due
+        self._stalls = stalls
         self._held: dict[int, Grant] = {}
         self._in_use: dict[Grant, None] = {}
         self._listed: dict[int, str] = {}
         """The tokens of the response `applied`, by slot."""
-        self._leader_lease = self._shards_lease = Lease(0)
-        self._timer: asyncio.TimerHandle | None = None
+        self._leader_lease = self._shards_lease = Lease(0, 0, stalls)
+        self._timer: Timer | None = None
         self._is_closed = False
 
     def get(self, slot: int) -> Grant | None:
@@ -57,8 +63,8 @@ class Grants:
         self.applied, self._listed = sequence, listed
         omitted = [grant for slot, grant in self._held.items() if listed.get(slot) != grant.token]
         self._lose(omitted, "the node has given it up")
-        self._leader_lease = _renewed(self._leader_lease, sent_at, response.leader_lease)
-        self._shards_lease = _renewed(self._shards_lease, sent_at, response.shards_lease)
+        self._leader_lease = self._renewed(self._leader_lease, sent_at, response.leader_lease)
+        self._shards_lease = self._renewed(self._shards_lease, sent_at, response.shards_lease)
         self._expire()
         if listed != previous:
             self._gain((slot, token) for slot, token in listed.items() if previous.get(slot) != token)
@@ -90,6 +96,10 @@ class Grants:
             self._on_change(gained, ())
 
     def _lose(self, lost: Sequence[Grant], reason: str) -> None:
+        for (lease, leads), count in Counter((grant.lease, grant.slot == LEADERSHIP) for grant in lost).items():
+            if lease.has_expired():
+                loss = "the leadership is" if leads else "1 shard is" if count == 1 else f"{count} shards are"
+                logger.warning("%s", lease.expiry_error(f"{loss} lost").message)
         for grant in lost:
             del self._held[grant.slot]
             grant.lose(reason)
@@ -105,9 +115,7 @@ class Grants:
         running = {lease: left for lease in (self._leader_lease, self._shards_lease) if (left := lease.remaining())}
         self._lose([grant for grant in self._held.values() if grant.lease not in running], NOT_RENEWED)
         if running and not self._is_closed:
-            self._timer = asyncio.get_running_loop().call_later(
-                min(_MAX_TICK_INTERVAL, *running.values()), self._expire
-            )
+            self._timer = Timer(min(_MAX_TICK_INTERVAL, *running.values()), self._expire)
 
     def _forget(self, grant: Grant) -> None:
         if grant in self._in_use:
@@ -116,11 +124,11 @@ class Grants:
             if not self._in_use:
                 self.unused.set()
 
-
-def _renewed(lease: Lease, sent_at: float, granted: Duration | None) -> Lease:
-    """Returns a new lease in place of an expired one, whose grants stay lost."""
-    deadline = sent_at + (granted.to_seconds() if granted else 0)
-    return lease if lease.renew(deadline) else Lease(deadline)
+    def _renewed(self, lease: Lease, sent_at: float, granted: Duration | None) -> Lease:
+        """Returns a new lease in place of an expired one, whose grants stay lost."""
+        deadline = sent_at + (granted.to_seconds() if granted else 0)
+        self._stalls.watch(deadline)
+        return lease if lease.renew(deadline, sent_at) else Lease(deadline, sent_at, self._stalls)
 
 
 def _tokens_of(grants: pb.Grants | None) -> dict[int, str]:

@@ -9,15 +9,17 @@ from typing import Any
 
 from opentelemetry import context, propagate
 
+from .._callbacks import is_interruption, log_failure
 from .._claim import logger
 from .._clock import now
-from .._errors import HedgerowError
+from .._errors import HedgerowError, message_of
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._signal import Signal
-from .._tasks import is_interruption
+from .._timers import Timer
 from .attachment import Attachment
 from .grant import Grant
 from .result_sender import Outcome
+from .runners import NoThreadError
 from .types import KeyMessage, Message
 
 _MAX_FAILURE_LENGTH = 500
@@ -62,10 +64,15 @@ class HandlerCall:
         self._source = source = attachment.ended if grant is None else grant.lost
         self.lost = Signal(lambda: source.reason, source.expiry_checks)
         self._deadline = now() + delivery.timeout_ms / 1000
-        self._timer = asyncio.get_running_loop().call_later(delivery.timeout_ms / 1000, self._time_out)
+        self._timer = Timer(delivery.timeout_ms / 1000, self._time_out)
         source.add_listener(self._follow_source)
         if grant is not None:
             grant.retain()
+
+    @property
+    def timeout(self) -> float:
+        """Seconds until the sender's timeout."""
+        return max(0, self._deadline - now())
 
     def abort(self, reason: HedgerowError) -> None:
         if not self.lost.is_aborted:
@@ -75,11 +82,11 @@ class HandlerCall:
     def cancel_after(self, seconds: float) -> None:
         if self.cancel is not None:
             self._timer.cancel()
-            self._timer = asyncio.get_running_loop().call_later(seconds, self.cancel)
+            self._timer = Timer(seconds, self.cancel)
 
     def invoke(self, lost: Any) -> object:
         """Calls the handler, unless the grant is lost or the sender has left. It runs on the handler's thread."""
-        delivery, grant, timeout = self.delivery, self.grant, max(0, self._deadline - now())
+        delivery, grant, timeout = self.delivery, self.grant, self.timeout
         if grant is not None and (timeout == 0 or self.lost.is_set()):
             return None
         _current.set(self)
@@ -110,9 +117,9 @@ class HandlerCall:
         self.abort(HedgerowError("timeout", "the sender's timeout is over"))
 
     def _outcome_of(self, reply: object, error: BaseException | None) -> Outcome:
-        if not self.has_started:
-            return None
         name = self._handler.name
+        if not self.has_started:
+            return f"{name} was not called, since {error}" if isinstance(error, NoThreadError) else None
         if error is None:
             try:
                 return _bytes_of_reply(reply, self.attachment.node.max_message_bytes)
@@ -123,8 +130,8 @@ class HandlerCall:
         if reason is not None and isinstance(error, asyncio.CancelledError):
             return f"{name} was canceled: {reason.message}"
         if reason is None or not is_interruption(error):
-            logger.error("%s failed", name, exc_info=error)
-        return _message_of(error)
+            log_failure(f"{name} failed", error)
+        return message_of(error)[:_MAX_FAILURE_LENGTH]
 
 
 def _bytes_of_reply(reply: object, limit: int) -> bytes:
@@ -137,12 +144,3 @@ def _bytes_of_reply(reply: object, limit: int) -> bytes:
     if len(data) > limit:
         raise ValueError(f"it has {len(data)} bytes: return at most {limit}, or raise the nodes' --max-message")
     return data
-
-
-def _message_of(error: BaseException) -> str:
-    try:
-        text = str(error)
-    except Exception:  # a faulty __str__ must not leave the delivery without a result
-        text = ""
-    message = f"{type(error).__name__}: {text}" if text else type(error).__name__
-    return message[:_MAX_FAILURE_LENGTH].encode(errors="replace").decode()

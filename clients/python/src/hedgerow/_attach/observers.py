@@ -6,9 +6,9 @@ from collections.abc import Callable
 from functools import partial
 from typing import Generic, TypeVar
 
-from .._claim import logger
+from .._callbacks import Callback, log_failure
 from .._signal import Signal
-from .._tasks import Background, BackgroundGroup, run_callback
+from .._tasks import Background, BackgroundGroup
 
 Value = TypeVar("Value")
 
@@ -58,8 +58,8 @@ class Observers(Generic[Value]):
                         await observer.woken.wait()
                         continue
                     value, handled = observer.pending.popleft()
-                    if (error := await run_callback(partial(function, value), stopping)) is not None:
-                        logger.error("%s failed", self._name, exc_info=error)
+                    if (error := await Callback(partial(function, value), stopping).error()) is not None:
+                        log_failure(f"{self._name} failed", error)
                     handled.set_result(None)
         finally:
             self._observers.remove(observer)

@@ -2,6 +2,7 @@
 
 from .._claim import logger
 from .._errors import HedgerowError, is_transient
+from .._stalls import BlockedError
 
 
 class OutageLog:
@@ -13,6 +14,10 @@ class OutageLog:
         self._address = address
 
     def add(self, error: HedgerowError) -> None:
+        if isinstance(error, BlockedError):  # no outage; the grants log their own loss
+            if error.code == "claim_lost":
+                logger.warning("the process attaches again: %s", error)
+            return
         previous, self.last_error = self.last_error, error
         if is_transient(error):
             if previous is None:

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 
 from .._tasks import BackgroundGroup
+from .._timers import wait_all
 from .grant import LEADERSHIP, WORK_STOP_TIMEOUT, Grant
 from .observers import Observers
 from .types import KeySet, OwnedChange
@@ -36,7 +37,7 @@ class OwnedNotifier:
     async def _wait_for_observers(
         self, handled: Sequence[asyncio.Future[None]], gained: Sequence[Grant], lost: Sequence[Grant]
     ) -> None:
-        await asyncio.wait(handled, timeout=WORK_STOP_TIMEOUT)
+        await wait_all(handled, WORK_STOP_TIMEOUT)
         for grant in lost:
             grant.release()
         self._announce(gained)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Literal
 
+from .._callbacks import WORK_CLOSE_TIMEOUT, warning_if_blocking
 from .._calls import Calls
 from .._claim import logger
 from .._claims import worker_name
@@ -13,9 +14,11 @@ from .._clock import backoff, now
 from .._connection import Connection
 from .._errors import HedgerowError, closed_error, is_transient
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._retried_task import FailureCounts, RetriedTask
 from .._service import Service
 from .._signal import Signal, any_signal, interrupted_by
-from .._tasks import Background, BackgroundGroup, run_until_success
+from .._tasks import Background, BackgroundGroup
+from .._timers import sleep
 from .._types import Member
 from .attachment import ENDING_CODES, Attachment, wait_for_event
 from .dispatcher import Dispatcher
@@ -34,8 +37,6 @@ _ATTACH_TIMEOUT = 5
 """Seconds for one call of Attach."""
 _DRAIN_TIMEOUT = 0.5
 """Seconds for which `close` waits for running handlers before it sets their `lost`."""
-_CLOSE_TIMEOUT = 5
-"""Seconds that `close` waits for handlers and tasks."""
 _DETACH_TIMEOUT = 2
 _HANDLER_ROLES: Mapping[pb.DeliveryKind, Role] = {pb.DeliveryKind.SEND: "leads", pb.DeliveryKind.KEY: "owns"}
 _MISSING_ROLES: Mapping[Role, str] = {
@@ -55,12 +56,17 @@ class AttachedProcess:
         handlers: Mapping[pb.DeliveryKind, Handler],
         on_gap: Callable[[], object] | None,
         runner: HandlerRunner,
+        failures: FailureCounts,
     ) -> None:
         self.members: tuple[Member, ...] = ()
         self._calls = calls
         self._connection = connection
         self._handlers = handlers
-        self._on_gap = on_gap
+        self._on_gap = None if on_gap is None else warning_if_blocking("on_gap", on_gap)
+        self._failures = failures
+        self._earlier_failures = FailureCounts()
+        """The counts at the start of the newest attachment."""
+        self._leader_tasks: set[RetriedTask] = set()
         self._dispatcher = Dispatcher(node, handlers, runner)
         self._tasks = BackgroundGroup()
         self._observing = BackgroundGroup()
@@ -165,7 +171,7 @@ class AttachedProcess:
             attachment.renew_soon()
         self._dispatcher.abort_all(reason)
         _, has_ended = await asyncio.gather(
-            self._tasks.close(_CLOSE_TIMEOUT), wait_for_event(self._dispatcher.idle, _CLOSE_TIMEOUT)
+            self._tasks.close(WORK_CLOSE_TIMEOUT), wait_for_event(self._dispatcher.idle, WORK_CLOSE_TIMEOUT)
         )
         if not has_ended:
             logger.warning("the client closes while a handler runs: return when `lost` is set")
@@ -189,6 +195,13 @@ class AttachedProcess:
             handles_send=leads and pb.DeliveryKind.SEND in self._handlers,
             handles_broadcast=pb.DeliveryKind.BROADCAST in self._handlers,
             handles_key=owns and pb.DeliveryKind.KEY in self._handlers,
+        )
+
+    def task_failures(self) -> pb.TaskFailures:
+        counts = self._failures - self._earlier_failures
+        keeps_failing = any(task.keeps_failing for task in self._leader_tasks)
+        return pb.TaskFailures(
+            leader=counts["leader"], owner=counts["owner"], lock=counts["lock"], leader_keeps_failing=keeps_failing
         )
 
     def on_grants(self, gained: Sequence[Grant], lost: Sequence[Grant]) -> None:
@@ -245,7 +258,7 @@ class AttachedProcess:
                 except HedgerowError as error:
                     self.on_error(error)
                     is_refusal = not is_transient(error) and error.code not in ENDING_CODES
-                    await asyncio.sleep(backoff(failures, 1, 10) if is_refusal else backoff(failures, 0.05, 1))
+                    await sleep(backoff(failures, 1, 10) if is_refusal else backoff(failures, 0.05, 1))
                 failures += 1
         finally:
             self._settled.set()  # `attach` raises an unexpected error
@@ -263,6 +276,7 @@ class AttachedProcess:
                 "not_supported", "the response has no attachment, so no node sent it: check the address"
             )
         self._connection.set_attachment(node.attachment)
+        self._earlier_failures = self._failures.copy()
         self._attachment = Attachment(self._calls, self._connection, node, self)
         for kind, role in _HANDLER_ROLES.items():
             try:
@@ -313,9 +327,14 @@ class AttachedProcess:
             except HedgerowError:  # it was stopped
                 return
             with any_signal(grant.lost, stopping) as stop:
+                count_failure = partial(self._failures.update, ["leader" if key is None else "owner"])
+                retried = RetriedTask(what, partial(task, grant), stop, count_failure)
                 grant.retain()
+                if key is None:
+                    self._leader_tasks.add(retried)
                 try:
-                    await run_until_success(what, partial(task, grant, stop), stop)
+                    await retried.run()
                 finally:
+                    self._leader_tasks.discard(retried)
                     grant.release()
                 await stop.wait()

@@ -11,6 +11,7 @@ from protobuf import Oneof
 from .._clock import backoff
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
+from .._timers import sleep
 
 Outcome = bytes | str | None
 """A reply, the message of a failure, or None for a delivery whose handler was not called."""
@@ -86,7 +87,7 @@ class ResultSender:
                 if error.code == "too_large":  # a proxy would refuse each repetition, and later results would wait
                     failure = f"the reply was not sent: {error.message}"
                     batch = [(number, failure if isinstance(each, bytes) else each) for number, each in batch]
-                await asyncio.sleep(backoff(failures, 0.02, 1))
+                await sleep(backoff(failures, 0.02, 1))
 
 
 def _result_of(number: int, outcome: Outcome) -> pb.DeliveryResult:

@@ -3,39 +3,56 @@
 import asyncio
 import contextvars
 import inspect
+import math
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Protocol
 
+from .._claim import logger
+from .._clock import now
 from .._signal import Signal
 from .._threads import has_greenlets, work_starter
+from .._timers import Timer
 from .thread_pool import ThreadPool
+
+_WARNING_INTERVAL = 30
 
 OnEnd = Callable[[object, BaseException | None], None]
 """Called on the loop, with a function's result or error."""
+
+
+class NoThreadError(Exception):
+    """A function was not called, since it has waited too long for a thread."""
 
 
 class HandlerRunner(Protocol):
     def event_of(self, signal: Signal) -> Any:
         """Returns the event that the program's functions get. Any thread may call it."""
 
-    def start(self, function: Callable[[], object], on_end: OnEnd) -> Callable[[], object]:
-        """Runs the function in a context of its own. Returns a function that cancels it, where that is possible."""
+    def start(self, function: Callable[[], object], on_end: OnEnd, max_wait: float) -> Callable[[], object]:
+        """Runs the function in a context of its own. Returns a function that cancels it, where that is possible.
+
+        A function that has no thread after `max_wait` seconds ends with `NoThreadError`.
+        """
 
 
 class TaskRunner:
     def event_of(self, signal: Signal) -> Any:
         return signal
 
-    def start(self, function: Callable[[], object], on_end: OnEnd) -> Callable[[], object]:
+    def start(self, function: Callable[[], object], on_end: OnEnd, max_wait: float) -> Callable[[], object]:
         async def call() -> object:
             result = function()
             return await result if inspect.isawaitable(result) else result
 
         def end(task: asyncio.Task[object]) -> None:
-            error = asyncio.CancelledError() if task.cancelled() else task.exception()
-            on_end(task.result() if error is None else None, error)
+            try:
+                result = task.result()
+            except BaseException as error:
+                on_end(None, error)
+            else:
+                on_end(result, None)
 
         task = asyncio.create_task(call())
         task.add_done_callback(end)
@@ -47,6 +64,10 @@ class ThreadRunner:
 
     def __init__(self, limit: int) -> None:
         self._pool = ThreadPool(limit)
+        self._limit = math.inf if has_greenlets() else limit
+        self._open = 0
+        """Number of functions that run or wait."""
+        self._warn_at = -math.inf
         self._submit = work_starter() if has_greenlets() else self._pool.submit
         self._ended: deque[tuple[OnEnd, object, BaseException | None]] = deque()
         self._is_report_requested = False
@@ -55,12 +76,22 @@ class ThreadRunner:
     def event_of(self, signal: Signal) -> Any:
         return signal.for_threads
 
-    def start(self, function: Callable[[], object], on_end: OnEnd) -> Callable[[], object]:
+    def start(self, function: Callable[[], object], on_end: OnEnd, max_wait: float) -> Callable[[], object]:
+        def end(result: object, error: BaseException | None) -> None:
+            self._open -= 1
+            if timer is not None:
+                timer.cancel()
+            on_end(result, error)
+
+        def give_up() -> None:
+            if self._pool.withdraw(work):
+                end(None, self._no_thread_error())
+
         def work() -> None:
             try:
-                self._ended.append((on_end, contextvars.Context().run(function), None))
+                self._ended.append((end, contextvars.Context().run(function), None))
             except BaseException as error:
-                self._ended.append((on_end, None, error))
+                self._ended.append((end, None, error))
             if not self._is_report_requested:
                 self._is_report_requested = True
                 with suppress(RuntimeError):  # the client has closed
@@ -68,14 +99,24 @@ class ThreadRunner:
 
         def cancel() -> None:
             if self._pool.withdraw(work):
-                loop.call_soon(on_end, None, asyncio.CancelledError())
+                loop.call_soon(end, None, asyncio.CancelledError())
 
         loop = asyncio.get_running_loop()
+        self._open += 1
+        timer = Timer(max_wait, give_up) if self._open > self._limit and max_wait < math.inf else None
         self._submit(work)
         return (lambda: None) if has_greenlets() else cancel
 
     def close(self) -> None:
         self._pool.close()
+
+    def _no_thread_error(self) -> NoThreadError:
+        fix = "raise max_handler_threads, or let fewer handlers wait for other messages"
+        error = NoThreadError(f"all {self._limit} threads for handlers are busy: {fix}")
+        if now() >= self._warn_at:
+            self._warn_at = now() + _WARNING_INTERVAL
+            logger.warning("messages fail, since %s", error)
+        return error
 
     def _report(self) -> None:
         self._is_report_requested = False

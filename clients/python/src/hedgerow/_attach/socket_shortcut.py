@@ -11,6 +11,7 @@ from .._envelopes import END_OF_STREAM, envelope_of, take_envelope
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
 from .._service import STREAM_TYPE
 from .._threads import has_greenlets
+from .._timers import time_limit
 from .._wire_errors import connection_error, end_of_stream_error, interrupted_error
 
 _Socket = tuple[asyncio.StreamReader, asyncio.StreamWriter]
@@ -29,7 +30,8 @@ class SocketShortcut:
     def __init__(self, connection: Connection) -> None:
         self._url = url = urlsplit(connection.address)
         self._connection = connection
-        self._host, self._port = url.hostname or "", url.port or 80
+        # A name would be resolved in the loop's default executor, which the program's own work may fill.
+        self._host, self._port = "127.0.0.1" if url.hostname == "localhost" else url.hostname or "", url.port or 80
         self._is_usable = url.scheme == "http" and is_loopback(self._host) and not has_greenlets()
         self._idle: list[_Socket] = []
 
@@ -37,7 +39,7 @@ class SocketShortcut:
         """Returns whether the node has the results."""
         if self._is_usable:
             with suppress(*_SOCKET_ERRORS):
-                async with asyncio.timeout(timeout):
+                async with time_limit(timeout):
                     return await self._post(self._encode("FinishDeliveries", "application/proto", request.to_binary()))
         return False
 
@@ -47,7 +49,7 @@ class SocketShortcut:
         """Ends without a response if the stream does not open. An open stream raises at its end."""
         address = self._connection.address
         try:
-            async with asyncio.timeout(idle_timeout):
+            async with time_limit(idle_timeout):
                 opened = await self._open_stream(request) if self._is_usable else None
         except TimeoutError as error:
             raise connection_error(address, error) from None
@@ -58,7 +60,7 @@ class SocketShortcut:
         try:
             while True:
                 while (envelope := take_envelope(buffer)) is None:
-                    async with asyncio.timeout(idle_timeout):
+                    async with time_limit(idle_timeout):
                         buffer += await read()
                 flags, message = envelope
                 if flags == END_OF_STREAM:

@@ -29,7 +29,7 @@ export interface MirrorSource {
   /** Logs a failure, whether or not the user has an `onError`. */
   logError(error: HedgerowError): void;
   /** Aborts when the node stops or the client closes. The next watch then fails with `stopped`. */
-  readonly shutdown?: AbortSignal;
+  readonly shutdown: AbortSignal;
 }
 
 /** Maximum age of a synced mirror's copy, in milliseconds. */
@@ -179,7 +179,7 @@ class WatchMirror implements Mirror {
         if (signal.aborted || !this.#recover(HedgerowError.from(error))) return;
       }
       const pauseMs = backoffMs(random, failures, PAUSE_MS.first, PAUSE_MS.longest);
-      const ended = anySignal(signal, this.source.shutdown ?? signal);
+      const ended = anySignal(signal, this.source.shutdown);
       await sleep(clock, pauseMs, ended.signal).catch(() => {}); // the next watch reports a stop
       ended.leave();
     }
@@ -246,7 +246,7 @@ class WatchMirror implements Mirror {
       return true;
     }
     this.#opening?.reject(error);
-    return this.#opening === null && error.code !== "stopped" && !this.source.shutdown?.aborted;
+    return this.#opening === null && error.code !== "stopped" && !this.source.shutdown.aborted;
   }
 
   #fail(error: HedgerowError): void {

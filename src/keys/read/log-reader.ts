@@ -1,4 +1,4 @@
-import { errorFields, usageError } from "../../errors.ts";
+import { usageError } from "../../errors.ts";
 import { CallLimiter } from "../../concurrency/call-limiter.ts";
 import { PendingNotices } from "../../concurrency/pending-notices.ts";
 import { ClaimService } from "../../gen/hedgerow/v1/claims_pb.ts";
@@ -17,7 +17,7 @@ import type {
   VersionPage,
 } from "../../api/keys.ts";
 import { readKeyPage } from "./key-page.ts";
-import { type MirrorSource, openMirror } from "../../portable/mirror.ts";
+import { logMirrorError, type MirrorSource, openMirror } from "../../portable/mirror.ts";
 import { entryLimitsOf, type StoredLogOptions } from "../options.ts";
 import { OMITS_LARGE_VALUE, readPage, readVersions, type ValueLimit } from "./page.ts";
 import { readListPage } from "./snapshot.ts";
@@ -28,6 +28,7 @@ import type {
   WatchBatch,
   WatchOptions,
 } from "../../api/watches.ts";
+import { checkPrefix } from "./prefix-rules.ts";
 import { CommitReporter } from "../watch/commit-reporter.ts";
 import { FeedServer } from "../watch/feed-server.ts";
 import { Watchers } from "../watch/watchers.ts";
@@ -120,11 +121,13 @@ export class LogReader {
 
   /** See HedgerowNode.mirror. */
   mirror(prefix: string, options?: MirrorOptions): Promise<Mirror> {
-    const { runtime, logger } = this.options;
+    const { runtime, logger, shutdown } = this.options;
+    if (options?.background) checkPrefix(prefix); // its watch would report that only to `onError`
     const source: MirrorSource = {
       runtime,
       watch: (cursor, signal) => this.watchPrefix({ prefix, cursor, signal }),
-      logError: (error) => logger.warn("a mirror has failed", { prefix, ...errorFields(error) }),
+      logError: (error) => logMirrorError(logger, prefix, error),
+      shutdown,
     };
     return openMirror(source, options);
   }

@@ -17,7 +17,9 @@ async function mirrorOf(batches: Iterable<MirrorBatch>, options: MirrorOptions =
     taken.resolve();
     await new Promise((resolve) => signal.addEventListener("abort", resolve));
   }
-  const mirror = await openMirror({ runtime: systemRuntime(), watch, logError() {} }, options);
+  const { signal: shutdown } = new AbortController();
+  const source = { runtime: systemRuntime(), watch, logError() {}, shutdown };
+  const mirror = await openMirror(source, options);
   await taken.promise;
   return mirror;
 }

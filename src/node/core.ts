@@ -1,7 +1,7 @@
 import type { AttachServer } from "../attach/attach-server.ts";
 import type { GrantedLeadership } from "../attach/granted-leadership.ts";
 import type { Grantee } from "../attach/granted-role.ts";
-import { HedgerowError, messageOf } from "../errors.ts";
+import { HedgerowError } from "../errors.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import { LeaderDirectory } from "../leader/directory.ts";
 import { Election } from "../leader/election.ts";
@@ -23,6 +23,7 @@ import { Messaging } from "../messaging/messaging.ts";
 import { Streams } from "../messaging/streams.ts";
 import type { Family } from "../observe/families.ts";
 import type { Logger } from "../observe/logger.ts";
+import { thrownFields } from "../observe/thrown-fields.ts";
 import { untilEnded } from "../portable/held-task.ts";
 import type { PeerRoute, Peers, StreamRoute } from "../rpc/port.ts";
 import { Operation } from "../runtime/operation.ts";
@@ -771,6 +772,6 @@ export class Core {
   #callBackFailed(name: string, error: unknown): void {
     // An observer's calls to a stopping node are expected to fail.
     if (this.#resigning !== null && HedgerowError.is(error, "stopped", "not_enough_nodes")) return;
-    this.config.logger.error("callback failed", { name, error: messageOf(error) });
+    this.config.logger.error("callback failed", { name, ...thrownFields(error) });
   }
 }

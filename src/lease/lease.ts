@@ -1,6 +1,7 @@
 import { errorFields, HedgerowError, messageOf } from "../errors.ts";
 import type { Logger } from "../observe/logger.ts";
 import { RateLimitedWarner } from "../observe/rate-limited-warner.ts";
+import { BLOCKED_FIX, BlockMeter, blockedText } from "../portable/block-meter.ts";
 import { Operation } from "../runtime/operation.ts";
 import { backoffMs, type CallOptions, type Runtime } from "../runtime/runtime.ts";
 import { isUnanswered } from "../store/outage-logger.ts";
@@ -91,6 +92,7 @@ export class Lease implements Leadership {
   /** Calls to the store in progress. A signal for all of them would double the memory of each held lock. */
   readonly #calls = new Set<Operation>();
   readonly #warner: RateLimitedWarner;
+  readonly #blocks: BlockMeter;
   #stopping = false;
   #running: Promise<void> | null = null;
 
@@ -98,6 +100,7 @@ export class Lease implements Leadership {
     this.#state = leaseState.contendFrom(this.#now());
     this.#timing = options.timing;
     this.#warner = options.warner ?? new RateLimitedWarner(options.runtime.clock, options.logger);
+    this.#blocks = new BlockMeter(options.runtime.clock);
   }
 
   /** Time of the last take-over or renewal, microseconds since the epoch; null while the lease is not held. */
@@ -121,6 +124,12 @@ export class Lease implements Leadership {
   get heldForMs(): number {
     const state = this.#state;
     return state.kind === "leading" ? Math.max(0, state.deadline - this.#now()) : 0;
+  }
+
+  /** Why the lease has expired, for errors and logs. */
+  get expiryReason(): string {
+    const blockedMs = this.#blockedMs();
+    return `not renewed in time${blockedMs > 0 ? `, since ${blockedText(blockedMs)}` : ""}`;
   }
 
   invalidate(token: number): void {
@@ -243,7 +252,7 @@ export class Lease implements Leadership {
       if (step.kind === "wait") await this.#sleepUntil(step.until);
       else if (step.kind === "read") await this.#contend();
       else if (step.kind === "renew") this.#startRenewal(step.state);
-      else this.#lose("not renewed in time");
+      else this.#expire();
     }
   }
 
@@ -402,6 +411,22 @@ export class Lease implements Leadership {
     this.#announce(true, token, "taken over");
   }
 
+  #expire(): void {
+    const blockedMs = Math.round(this.#blockedMs());
+    if (blockedMs > 0 && this.#announcedToken !== null) {
+      const message = `a lease has expired while this process was blocked: ${BLOCKED_FIX}`;
+      this.#warner.warn("blocked", message, { lock: this.options.rowName, blockedMs });
+    }
+    this.#lose(this.expiryReason);
+  }
+
+  /** Milliseconds for which this process was blocked, if the lease has just expired for that reason; else 0. */
+  #blockedMs(): number {
+    const state = this.#state;
+    if (state.kind !== "leading" || this.#now() < state.deadline) return 0;
+    return this.#blocks.blockedMsOfLease(state.sentAt, state.deadline);
+  }
+
   #lose(why: string): void {
     const state = this.#state;
     if (state.kind === "leading") {
@@ -462,6 +487,7 @@ export class Lease implements Leadership {
   }
 
   #sleepUntil(until: number): Promise<void> {
+    this.#blocks.expectTimer(until - this.#now());
     return new Promise((resolve) => {
       const wake = () => {
         timer.cancel();

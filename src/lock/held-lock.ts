@@ -29,6 +29,10 @@ export class HeldLock extends HeldClaim {
     this.lease.invalidate(Number(this.token));
   }
 
+  protected override expire(): void {
+    this.lose(this.lease.expiryReason);
+  }
+
   protected override get remainingMs(): number {
     return this.lease.heldForMs;
   }

@@ -1,5 +1,6 @@
 // Files for `hedgerow import`, in chunks of any size, truncated and damaged.
 import { expect } from "bun:test";
+import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 import { KeySpool, type SpooledKey } from "../../src/cli/transfer/key-spool.ts";
 import { ProgressLine } from "../../src/cli/transfer/progress-line.ts";
@@ -21,20 +22,26 @@ const entryLists = fc.uniqueArray(fc.record({ key: text.map((key) => `k${key}`),
 const files = fc
   .tuple(
     entryLists,
-    fc.nat(2),
+    fc.nat(4),
     fc.nat(2),
     fc.constantFrom("", "\ufeff"),
     fc.constantFrom("utf8", "utf16le"),
+    fc.boolean(),
   )
-  .map(([entries, format, indent, mark, encoding]) => {
+  .map(([entries, format, indent, mark, encoding, isPacked]) => {
     const kvs = entries.map(({ key, value }) => ({ key: base64(key), value: base64(value) }));
     const items = entries.map(({ key, value }) => ({ key, flags: 0, value: base64(value) }));
+    const lines = exportOf(entries).trimEnd();
+    const objects = lines.split("\n").map((line) => JSON.parse(line));
     const formats = [
-      exportOf(entries).trimEnd(),
+      lines,
+      objects.map((object) => JSON.stringify(object, null, indent)).join("\n"),
+      JSON.stringify(objects, null, indent),
       JSON.stringify({ header: {}, kvs, count: kvs.length }, null, indent),
       JSON.stringify(items, null, indent),
     ];
-    return { entries, bytes: Buffer.from(mark + formats[format], encoding) };
+    const bytes = Buffer.from(mark + formats[format], encoding);
+    return { entries, bytes: isPacked ? gzipSync(bytes) : bytes };
   });
 
 async function read(bytes: Uint8Array, chunkBytes: number): Promise<SpooledKey[]> {

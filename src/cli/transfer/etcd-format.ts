@@ -12,13 +12,13 @@ const KEYS_ONLY_PROBLEM =
   'no key has a value: run etcdctl without --keys-only, or add "value":"" to an entry if all values are empty';
 
 /** Reads the output of `etcdctl get -w json`. `leaseTtlMs` is the lifetime of keys with a lease; null: refuses them. */
-export async function* readEtcdEntries(
+export async function* readEtcdResponse(
   reader: JsonReader,
   leaseTtlMs: number | null,
 ): AsyncGenerator<InputEntry> {
   let found = 0;
-  let hasValues = false;
   let count: unknown = 0; // etcd omits zeros and empty values
+  let hasValues = false;
   for await (const name of reader.readNames()) {
     if (name === "kvs") {
       for await (const item of reader.readItems()) {
@@ -30,12 +30,32 @@ export async function* readEtcdEntries(
       if (name === "count") count = value;
     }
   }
-  await reader.expectEnd();
   if (Number(count) !== found) {
     const problem = `etcd counted ${Number(count)} keys, and the input has ${found}`;
     throw usageError(`${problem}: run etcdctl without --limit, or correct "count" after an edit`);
   }
   if (found > 0 && !hasValues) throw usageError(KEYS_ONLY_PROBLEM);
+}
+
+/** Whether an item is one of etcd's `kvs`. Only its revisions show that its texts are base64. */
+export function isEtcdEntry(item: unknown): boolean {
+  const fields = jsonFields(item);
+  return "create_revision" in fields || "mod_revision" in fields;
+}
+
+/** Reads the `kvs` of a response without the rest. There is at least one. */
+export async function* readEtcdEntries(
+  reader: JsonReader,
+  items: AsyncIterable<unknown>,
+  leaseTtlMs: number | null,
+): AsyncGenerator<InputEntry> {
+  let found = 0;
+  let hasValues = false;
+  for await (const item of items) {
+    hasValues ||= "value" in jsonFields(item);
+    yield entryOf(reader, item, ++found, leaseTtlMs);
+  }
+  if (!hasValues) throw usageError(KEYS_ONLY_PROBLEM);
 }
 
 function entryOf(

@@ -1,6 +1,6 @@
 import { parseTtl } from "../../api/checks/keys.ts";
 import { usageError } from "../../errors.ts";
-import type { InputEntry, KeyInput } from "./input-format.ts";
+import type { InputEntry } from "./input-format.ts";
 import { jsonFields, type JsonReader } from "./json-reader.ts";
 import type { SpooledKey } from "./key-spool.ts";
 
@@ -28,40 +28,56 @@ export function exportTrailer(count: number): string {
   return `${JSON.stringify({ end: true, count })}\n`;
 }
 
-/** Reads the first line. Throws `invalid_argument` for another format or version. */
-export async function openExport(reader: JsonReader): Promise<KeyInput> {
-  const { format, version, time } = jsonFields(await reader.readLine());
-  if (format !== FORMAT) throw reader.lineError("is not the header of an export", FORMATS_FIX);
+export const FORMATS_FIX =
+  'give the output of "hedgerow export", "etcdctl get --prefix -w json" or "consul kv export"';
+
+export function isExportHeader(value: unknown): boolean {
+  return jsonFields(value).format === FORMAT;
+}
+
+/**
+ * Reads one export up to its last object. `readNext` reads each object after the header, and returns undefined if there
+ * is none. Throws `invalid_argument` for another format or version.
+ */
+export async function* readExport(
+  reader: JsonReader,
+  header: unknown,
+  readNext: () => Promise<unknown>,
+): AsyncGenerator<InputEntry> {
+  const exportedAt = timeOfHeader(reader, header);
+  for (let count = 0; ; count++) {
+    const lastLine = reader.line;
+    const value = await readNext();
+    if (value === undefined || isExportHeader(value)) {
+      const problem = `the export ends after line ${lastLine}, without its last line`;
+      throw usageError(`${problem}: copy the whole file, or export again`);
+    }
+    const fields = jsonFields(value);
+    if (fields.end === true) {
+      if (fields.count === count) return;
+      const fix = "export again, or correct the count if you added or removed lines";
+      throw reader.lineError(`has another "count" than the ${count} of the keys before it`, fix);
+    }
+    yield entryOf(reader, fields, exportedAt);
+  }
+}
+
+function timeOfHeader(reader: JsonReader, header: unknown): number {
+  if (!isExportHeader(header))
+    throw reader.lineError("is not the header of an export", FORMATS_FIX);
+  const { version, time } = jsonFields(header);
   if (typeof version === "number" && version > VERSION)
     throw reader.lineError(`names version ${version} of the format`, "use a newer hedgerow");
   const exportedAt = typeof time === "string" && RFC_3339.test(time) ? Date.parse(time) : NaN;
   if (version !== VERSION || Number.isNaN(exportedAt))
     throw reader.lineError('needs "version": 1, and a "time" as in RFC 3339');
-  return { exportedAt, entries: readEntries(reader) };
-}
-
-export const FORMATS_FIX =
-  'give the output of "hedgerow export", "etcdctl get --prefix -w json" or "consul kv export"';
-
-async function* readEntries(reader: JsonReader): AsyncGenerator<InputEntry> {
-  let lastLine = reader.line;
-  for (let count = 0; (await reader.peek()) !== ""; count++) {
-    const fields = jsonFields(await reader.readLine());
-    if (fields.end === true) {
-      if (fields.count === count) return await reader.expectEnd();
-      const fix = "export again, or correct the count if you added or removed lines";
-      throw reader.lineError(`has another "count" than the ${count} of the keys before it`, fix);
-    }
-    lastLine = reader.line;
-    yield entryOf(reader, fields);
-  }
-  const problem = `the export ends after line ${lastLine}, without its last line`;
-  throw usageError(`${problem}: copy the whole file, or export again`);
+  return exportedAt;
 }
 
 function entryOf(
   reader: JsonReader,
   { key, value, ttlMs = null, ...others }: Readonly<Record<string, unknown>>,
+  exportedAt: number,
 ): InputEntry {
   if (typeof key !== "string" || typeof value !== "string")
     throw reader.lineError('needs the texts "key" and "value"');
@@ -69,7 +85,7 @@ function entryOf(
     throw reader.lineError('has a field other than "key", "value" and "ttlMs"');
   if (ttlMs !== null && !isLifetime(ttlMs))
     throw reader.lineError('needs whole milliseconds as "ttlMs", from 1 to those of 3650 days');
-  return { position: `line ${reader.line}`, key, value, ttlMs };
+  return { position: `line ${reader.line}`, key, value, ttlMs, exportedAt };
 }
 
 function isLifetime(ms: unknown): ms is number {

@@ -1,4 +1,5 @@
 import { appendFile, writeFile } from "node:fs/promises";
+import { extname } from "node:path";
 import { durationMs } from "@bufbuild/protobuf/wkt";
 import { HedgerowError, messageOf, usageError } from "../../errors.ts";
 import type { Entry, ListResponse } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -9,6 +10,7 @@ import type { CliContext } from "../context.ts";
 import { createWhole } from "../create-whole.ts";
 import { BULK_CLIENT_FLAGS, typedFlags, values } from "../flags.ts";
 import { exportHeader, exportLine, exportTrailer } from "./export-format.ts";
+import { gzipChunks } from "./gzip-chunks.ts";
 import { KeySpool, type SpooledKey } from "./key-spool.ts";
 import { groupedDigits, keyCount, ProgressLine } from "./progress-line.ts";
 import { readClusterClock } from "./read-cluster-clock.ts";
@@ -16,6 +18,8 @@ import { readClusterClock } from "./read-cluster-clock.ts";
 /** Limits of one write to the output. */
 const CHUNK_KEYS = 1_000;
 const CHUNK_BYTES = 512 * 1024;
+const GZIP_ENDING = /\.gz$/i;
+const OTHER_PACKED_ENDING = /\.(zip|zst|xz|bz2|tgz)$/i;
 
 export default command({
   operands: { "[FILE]": "file to create; - or none: stdout" },
@@ -38,6 +42,13 @@ export default command({
     using spool = new KeySpool();
     using progress = new ProgressLine(context);
     let ephemeral = 0;
+    const mayBePrefix = file !== "-" && config.prefix === "";
+    // This warning comes first, since a prefix is seldom a path that the user can write.
+    const looksLikePrefix = mayBePrefix && extname(file) === "";
+    if (looksLikePrefix) await progress.remark(prefixWarning(file));
+    if (OTHER_PACKED_ENDING.test(file))
+      await progress.remark(`${file} will be plain text: end its name in .gz to pack it`);
+    let isPrefixOfKey = false;
 
     // Reads the whole snapshot before the first chunk, since it could expire while a slow reader takes the output.
     async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -47,6 +58,7 @@ export default command({
         for await (const entries of readSnapshot(client, config.prefix)) {
           ephemeral += entries.filter((entry) => entry.ephemeral).length;
           for (const key of exportedKeys(entries, time)) spool.add(key);
+          isPrefixOfKey ||= mayBePrefix && entries.some(({ key }) => key.startsWith(file));
           progress.update("read", spool.count);
         }
         return time;
@@ -56,12 +68,22 @@ export default command({
     }
 
     if (file === "-") for await (const chunk of chunks()) await context.stdout.writeBytes(chunk);
-    else await createExportFile(context, file, chunks());
+    else
+      await createExportFile(
+        context,
+        file,
+        GZIP_ENDING.test(file) ? gzipChunks(chunks()) : chunks(),
+      );
     if (context.stop.aborted) return; // the last write to stdout may have failed
+    if (isPrefixOfKey && !looksLikePrefix) await progress.remark(prefixWarning(file));
     const leftOut = ephemeral === 0 ? "" : `, and left out ${groupedDigits(ephemeral)} ephemeral`;
     await progress.remark(`exported ${keyCount(spool.count)}${leftOut}`);
   },
 });
+
+function prefixWarning(file: string): string {
+  return `${file} names the file for all keys: if you meant a prefix, give it with --prefix`;
+}
 
 /** Yields the pages of one moment. Throws `expired` if the cluster no longer has that moment's versions. */
 async function* readSnapshot(client: HedgerowClient, prefix: string): AsyncGenerator<Entry[]> {

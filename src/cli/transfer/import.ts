@@ -37,7 +37,7 @@ export default command({
     const { dryRun, replace, skipInvalid, leaseTtl } = config;
     using spool = new KeySpool();
     using progress = new ProgressLine(context);
-    const { exportedAt, invalid } = await readInput(context, {
+    const { invalid } = await readInput(context, {
       file,
       leaseTtlMs: leaseTtl,
       spool,
@@ -49,9 +49,7 @@ export default command({
     }
     const counts = await withBulkClient(context, config, async (client) => {
       const now = await readClusterClock(client, context.runtime.clock);
-      // A clock that is behind the exporting cluster's must not extend a lifetime.
-      const elapsedMs = () => (exportedAt === null ? 0 : Math.max(0, now() - exportedAt));
-      const importer = new KeyImporter({ client, replace, dryRun, elapsedMs, progress });
+      const importer = new KeyImporter({ client, replace, dryRun, now, progress });
       try {
         return await importer.importAll(spool);
       } catch (error) {

@@ -8,18 +8,12 @@ export interface InputEntry {
   readonly value: string;
   /** Remaining lifetime in whole milliseconds; null: the key stays. */
   readonly ttlMs: number | null;
+  /** Time from which the lifetime counts, in milliseconds since the epoch. Default: the key's import. */
+  readonly exportedAt?: number | undefined;
   /** The reason why the entry cannot be imported, with its fix. */
   readonly problem?: string | undefined;
   /** A part of the entry that does not move. */
   readonly warning?: string | undefined;
-}
-
-/** An opened input of any format. */
-export interface KeyInput {
-  /** Time from which the lifetimes count, in milliseconds since the epoch; null: from each key's import. */
-  readonly exportedAt: number | null;
-  /** Throws `invalid_argument` if the input is damaged or incomplete. */
-  readonly entries: AsyncIterable<InputEntry>;
 }
 
 /** null if the value is no text in base64. */

@@ -22,6 +22,8 @@ type EndFinder = (chunk: Uint8Array, from: number) => number;
  */
 export class JsonReader {
   #line = 1;
+  /** Line feeds within the last value, which count from the next `peek`. */
+  #linesOfValue = 0;
   #chunk: Uint8Array = new Uint8Array();
   #at = 0;
 
@@ -34,6 +36,8 @@ export class JsonReader {
 
   /** Skips white space, and returns the next character without consuming it; empty at the input's end. */
   async peek(): Promise<string> {
+    this.#line += this.#linesOfValue;
+    this.#linesOfValue = 0;
     do {
       for (; this.#at < this.#chunk.length; this.#at++) {
         const byte = this.#chunk[this.#at] as number;
@@ -59,21 +63,26 @@ export class JsonReader {
     return this.#parse(await this.#readPiece((chunk, from) => chunk.indexOf(LINE_FEED, from)));
   }
 
-  /** Reads the next value, which may span lines. */
+  /** Reads the next value, which may span lines. The number of its first line stays until the next `peek`. */
   async readValue(): Promise<unknown> {
     await this.peek();
     const piece = await this.#readPiece(valueEndFinder());
     const value = this.#parse(piece);
     for (let i = piece.indexOf(LINE_FEED); i !== -1; i = piece.indexOf(LINE_FEED, i + 1))
-      this.#line++;
+      this.#linesOfValue++;
     return value;
   }
 
   /** Yields the items of the next value, an array. */
   async *readItems(): AsyncGenerator<unknown> {
+    for await (const _ of this.visitItems()) yield await this.readValue();
+  }
+
+  /** Yields before each item of the next value, an array. The caller must then read the item. */
+  async *visitItems(): AsyncGenerator<void> {
     await this.#expect("[");
     if (await this.#skip("]")) return;
-    do yield await this.readValue();
+    do yield;
     while (await this.#skip(","));
     await this.#expect("]");
   }
@@ -88,11 +97,6 @@ export class JsonReader {
       yield name;
     } while (await this.#skip(","));
     await this.#expect("}");
-  }
-
-  async expectEnd(): Promise<void> {
-    if ((await this.peek()) === "") return;
-    throw this.lineError("follows the end of the export", "import one export at a time");
   }
 
   /** The error for the present line. `problem` continues the sentence "line 7 ...". */

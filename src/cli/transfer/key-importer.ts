@@ -26,8 +26,8 @@ interface KeyImporterOptions {
   readonly client: HedgerowClient;
   readonly replace: boolean;
   readonly dryRun: boolean;
-  /** Milliseconds that have passed of each key's lifetime. */
-  readonly elapsedMs: () => number;
+  /** The cluster's time, in milliseconds since the epoch. */
+  readonly now: () => number;
   readonly progress: ProgressLine;
 }
 
@@ -84,8 +84,10 @@ export class KeyImporter {
 
   /** `existing` has the cluster's entry for each key of the batch. */
   #plan(batch: readonly SpooledKey[], existing: readonly (Entry | undefined)[]): PlannedKey[] {
-    const elapsedMs = this.options.elapsedMs();
-    return batch.map(({ key, value, ttlMs }, i) => {
+    const now = this.options.now();
+    return batch.map(({ key, value, ttlMs, exportedAt = now }, i) => {
+      // A clock that is behind the exporting cluster's must not extend a lifetime.
+      const elapsedMs = Math.max(0, now - exportedAt);
       const wanted = { key, value, ttlMs: ttlMs === null ? null : ttlMs - elapsedMs };
       return { ...wanted, outcome: outcomeOf(wanted, existing[i], this.options.replace) };
     });

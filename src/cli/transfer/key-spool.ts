@@ -7,9 +7,18 @@ export interface SpooledKey {
   readonly value: string;
   /** Remaining lifetime in whole milliseconds; null: the key stays. */
   readonly ttlMs: number | null;
+  /** Time from which the lifetime counts, in milliseconds since the epoch. Default: the key's import. */
+  readonly exportedAt?: number | undefined;
 }
 
-type SpoolRow = [key: Uint8Array, value: Uint8Array, ttlMs: number | null];
+type SpoolRow = [key: Uint8Array, value: Uint8Array, ttlMs: number | null, since: number | null];
+
+interface StoredRow {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly ttl: number | null;
+  readonly since: number | null;
+}
 
 /**
  * Keeps any number of keys in a temporary table. SQLite moves the table into a file without a name when its cache is
@@ -19,27 +28,33 @@ export class KeySpool implements Disposable {
   #count = 0;
   readonly #database = new Database(":memory:");
   readonly #insert: Statement<never, SpoolRow>;
-  readonly #selectAll: Statement<{ key: Uint8Array; value: Uint8Array; ttl: number | null }, []>;
+  readonly #selectAll: Statement<StoredRow, []>;
+  readonly #selectSame: Statement<unknown, [key: Uint8Array, value: Uint8Array, stays: boolean]>;
 
   constructor() {
     // Blobs, since SQLite may drop a byte order mark at the start of a text.
     this.#database.run(`PRAGMA temp_store = FILE;
-      CREATE TEMP TABLE spool (key BLOB UNIQUE, value BLOB, ttl INTEGER);
+      CREATE TEMP TABLE spool (key BLOB UNIQUE, value BLOB, ttl INTEGER, since INTEGER);
       BEGIN`);
-    this.#insert = this.#database.query("INSERT OR IGNORE INTO spool VALUES (?, ?, ?)");
-    this.#selectAll = this.#database.query("SELECT key, value, ttl FROM spool ORDER BY key");
+    this.#insert = this.#database.query("INSERT OR IGNORE INTO spool VALUES (?, ?, ?, ?)");
+    this.#selectAll = this.#database.query("SELECT key, value, ttl, since FROM spool ORDER BY key");
+    this.#selectSame = this.#database.query(
+      "SELECT 1 FROM spool WHERE key = ? AND value = ? AND (ttl IS NULL) = ?",
+    );
   }
 
   get count(): number {
     return this.#count;
   }
 
-  /** Returns false, and keeps the first value, if the spool has the key already. */
-  add({ key, value, ttlMs }: SpooledKey): boolean {
+  /** Keeps the first entry of a key. Returns false if that entry has another value, or only one of both has a lifetime. */
+  add({ key, value, ttlMs, exportedAt }: SpooledKey): boolean {
     try {
-      const { changes } = this.#insert.run(Buffer.from(key), Buffer.from(value), ttlMs);
+      const bytes = [Buffer.from(key), Buffer.from(value)] as const;
+      const since = ttlMs === null ? null : (exportedAt ?? null);
+      const { changes } = this.#insert.run(...bytes, ttlMs, since);
       this.#count += changes;
-      return changes === 1;
+      return changes === 1 || this.#selectSame.get(...bytes, ttlMs === null) !== null;
     } catch (error) {
       throw error instanceof SQLiteError ? temporaryFileError(error) : error;
     }
@@ -50,14 +65,15 @@ export class KeySpool implements Disposable {
     const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
     let batch: SpooledKey[] = [];
     let batchBytes = 0;
-    for (const { key, value, ttl } of this.#selectAll.iterate()) {
+    for (const { key, value, ttl, since } of this.#selectAll.iterate()) {
       const bytes = key.length + value.length;
       if (batch.length === maxKeys || (batch.length > 0 && batchBytes + bytes > maxBytes)) {
         yield batch;
         batch = [];
         batchBytes = 0;
       }
-      batch.push({ key: decoder.decode(key), value: decoder.decode(value), ttlMs: ttl });
+      const lifetime = { ttlMs: ttl, exportedAt: since ?? undefined };
+      batch.push({ key: decoder.decode(key), value: decoder.decode(value), ...lifetime });
       batchBytes += bytes;
     }
     if (batch.length > 0) yield batch;

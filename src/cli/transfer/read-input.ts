@@ -4,19 +4,14 @@ import { checkValue } from "../../limits.ts";
 import { checkUserKey } from "../../store/reserved-names.ts";
 import type { CliContext } from "../context.ts";
 import { chunksUntil } from "../operand.ts";
-import { readConsulEntries } from "./consul-format.ts";
-import { ETCD_START, readEtcdEntries } from "./etcd-format.ts";
-import { FORMATS_FIX, openExport } from "./export-format.ts";
-import type { InputEntry, KeyInput } from "./input-format.ts";
+import { unpackedChunks } from "./gzip-chunks.ts";
+import type { InputEntry } from "./input-format.ts";
 import { JsonReader } from "./json-reader.ts";
 import type { KeySpool } from "./key-spool.ts";
 import type { ProgressLine } from "./progress-line.ts";
+import { readEntries } from "./read-entries.ts";
 import { utf8Chunks } from "./utf8-chunks.ts";
 
-/** Bytes at the input's start that show its format. */
-const PREVIEW_BYTES = 64;
-/** Matches a first line that has only a brace. */
-const INDENTED_START = /^\{\s*\n/;
 /** Maximum characters of a key in a message. */
 const SHOWN_KEY_LENGTH = 200;
 
@@ -29,7 +24,7 @@ interface InputOptions {
   readonly progress: ProgressLine;
 }
 
-interface InputSummary extends Pick<KeyInput, "exportedAt"> {
+interface InputSummary {
   /** Number of entries that cannot be imported. */
   readonly invalid: number;
 }
@@ -44,9 +39,9 @@ export async function readInput(
 ): Promise<InputSummary> {
   const chunks = fileChunks(context, file);
   try {
-    const { exportedAt, entries } = await openInput(new JsonReader(utf8Chunks(chunks)), leaseTtlMs);
+    const reader = new JsonReader(utf8Chunks(unpackedChunks(chunks)));
     let invalid = 0;
-    for await (const entry of entries) {
+    for await (const entry of readEntries(reader, leaseTtlMs)) {
       const problem = entry.problem ?? limitProblem(entry) ?? addToSpool(spool, entry);
       if (problem !== undefined) invalid++;
       const remark = problem ?? entry.warning;
@@ -54,7 +49,7 @@ export async function readInput(
         await progress.remark(`${entry.position}, ${quotedKey(entry.key)}: ${remark}`);
       progress.update("read", spool.count + invalid);
     }
-    return { exportedAt, invalid };
+    return { invalid };
   } finally {
     await chunks.return(undefined); // an open stdin would keep the process running
   }
@@ -77,22 +72,6 @@ async function* fileChunks({ stdin, stop }: CliContext, file: string): AsyncGene
   if (stop.aborted) throw new HedgerowError("canceled", "stopped: nothing was written");
 }
 
-async function openInput(reader: JsonReader, leaseTtlMs: number | null): Promise<KeyInput> {
-  const first = await reader.peek();
-  if (first === "") throw usageError(`the input is empty: ${FORMATS_FIX}`);
-  if (first === "[") return { exportedAt: null, entries: readConsulEntries(reader) };
-  if (first !== "{") throw reader.lineError("is not the start of an export", FORMATS_FIX);
-  const start = await reader.preview(PREVIEW_BYTES);
-  if (ETCD_START.test(start))
-    return { exportedAt: null, entries: readEtcdEntries(reader, leaseTtlMs) };
-  if (INDENTED_START.test(start))
-    throw reader.lineError(
-      "starts an indented object, not an export with one object a line",
-      FORMATS_FIX,
-    );
-  return await openExport(reader);
-}
-
 /** The reason why not every store accepts the entry; undefined if all do. */
 function limitProblem({ key, value }: InputEntry): string | undefined {
   if (key.startsWith(SCHEDULE_ROWS))
@@ -107,7 +86,8 @@ function limitProblem({ key, value }: InputEntry): string | undefined {
   }
 }
 
-/** Returns the problem of a repeated key. */
+/** Returns the problem of a key that an earlier entry contradicts. Exports of overlapping prefixes repeat keys. */
 function addToSpool(spool: KeySpool, entry: InputEntry): string | undefined {
-  return spool.add(entry) ? undefined : "an earlier entry has the same key: remove one of them";
+  if (spool.add(entry)) return undefined;
+  return "an earlier entry has the same key with another value or lifetime: remove one of them";
 }

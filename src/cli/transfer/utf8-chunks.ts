@@ -3,14 +3,20 @@ import { encodingOf } from "../../runtime/text.ts";
 
 const BYTE_ORDER_MARK = Buffer.from("\ufeff");
 
-/** Converts a file in UTF-8 or UTF-16 to UTF-8 without a byte order mark. The caller must check UTF-8 itself. */
-export async function* utf8Chunks(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
+/** Takes chunks until they have at least `length` bytes, or end. */
+export async function readHead(chunks: AsyncIterator<Uint8Array>, length: number): Promise<Buffer> {
   let head = Buffer.alloc(0);
-  while (head.length < BYTE_ORDER_MARK.length) {
+  while (head.length < length) {
     const { done, value } = await chunks.next();
     if (done) break;
     head = Buffer.concat([head, value]);
   }
+  return head;
+}
+
+/** Converts a file in UTF-8 or UTF-16 to UTF-8 without a byte order mark. The caller must check UTF-8 itself. */
+export async function* utf8Chunks(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const head = await readHead(chunks, BYTE_ORDER_MARK.length);
   const encoding = encodingOf(head);
   if (encoding === "utf-8") {
     const hasMark = BYTE_ORDER_MARK.equals(head.subarray(0, BYTE_ORDER_MARK.length));

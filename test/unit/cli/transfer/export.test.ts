@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
 import { runProgram } from "../../../../src/cli/program.ts";
 import { cursorExpiredError } from "../../../../src/keys/read/cursor.ts";
 import { temporaryFolder } from "../../../kit/at-end.ts";
@@ -117,6 +118,31 @@ test("a prefix in place of the file creates no file, and the error names --prefi
   const { code, stderr } = await run(["export", `${folder}/config/`]);
   expect([code, stderr]).toEqual([2, expect.stringContaining("give a prefix with --prefix")]);
   expect(readdirSync(folder)).toEqual([]);
+});
+
+test("a file's name that may be meant as a prefix gets a warning that names --prefix", async () => {
+  const { node, run } = await startTransferCluster();
+  const folder = await temporaryFolder();
+  await node.put(`${folder}/app.v1/key`, "value");
+  const warnings = async (name: string, ...flags: string[]) => {
+    const { code, stderr } = await run(["export", `${folder}/${name}`, ...flags]);
+    return [code, stderr.match(/if you meant a prefix, give it with --prefix\n/g)?.length ?? 0];
+  };
+  expect(await warnings("app")).toEqual([0, 1]);
+  expect(await warnings("app.v1")).toEqual([0, 1]);
+  expect(await warnings("missing/app")).toEqual([2, 1]);
+  expect(await warnings("keys.jsonl")).toEqual([0, 0]);
+  expect(await warnings("part", "--prefix", "/")).toEqual([0, 0]);
+});
+
+test("a file whose name ends in .gz is gzip, and another packed ending gets a warning", async () => {
+  const { run } = await clusterOfPages(() => {});
+  const file = join(await temporaryFolder(), "keys.jsonl.gz");
+  expect(await run(["export", file])).toMatchObject({ code: 0, stderr: "exported 2,500 keys\n" });
+  const text = gunzipSync(await Bun.file(file).bytes()).toString();
+  expect(linesOf(text).slice(1, -1)).toEqual(numberedKeys(2_500));
+  expect((await run(["import", file])).stdout).toBe("2,500 keys: 2,500 unchanged\n");
+  expect((await run(["export", `${file}.zip`])).stderr).toContain("will be plain text");
 });
 
 test("an existing file stays, and a missing folder is named", async () => {

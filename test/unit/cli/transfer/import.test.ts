@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { gzipSync } from "node:zlib";
 import { runProgram } from "../../../../src/cli/program.ts";
 import { HedgerowError } from "../../../../src/errors.ts";
 import { cli, cliKit } from "../../../kit/cli/cli-kit.ts";
@@ -54,6 +55,61 @@ test.each(Object.entries(FORMATS))(
       });
   },
 );
+
+const jq = (value: unknown) => `${JSON.stringify(value, null, 2)}\n`;
+const objectsOf = (text: string): unknown[] =>
+  text
+    .trimEnd()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+
+test("exports in a row, after jq and as gzip give the same keys", async () => {
+  const { run, values } = await startTransferCluster();
+  // The parts overlap.
+  const parts = [ODD_ENTRIES.slice(0, 4), [], ODD_ENTRIES.slice(3)];
+  const kvs = parts.map((part) =>
+    part.map(({ key, value }) => ({ key: base64(key), mod_revision: 7, value: base64(value) })),
+  );
+  const consul = parts.map((part) =>
+    part.map(({ key, value }) => ({ key, flags: 0, value: base64(value) })),
+  );
+  const ours = parts.map((part) => exportOf(part));
+  const etcd = kvs.map((part) => etcdOf(part));
+  const inputs = {
+    "etcd's in a row": etcd.join(""),
+    "etcd's after jq -s": jq(objectsOf(etcd.join(""))),
+    "etcd's after jq .kvs": kvs.map(jq).join(""),
+    "Consul's in a row": consul.map(consulOf).join(""),
+    "Consul's after jq -s": jq(consul),
+    "ours in a row": ours.join(""),
+    "ours after jq .": objectsOf(ours.join("")).map(jq).join(""),
+    "ours after jq -s": jq(objectsOf(ours.join(""))),
+    "ours after jq -cs": JSON.stringify(objectsOf(FORMATS.Hedgerow)),
+    "of two systems": `${ours[0]}${etcd[2]}`,
+    gzip: gzipSync(FORMATS.Hedgerow),
+    "gzip of UTF-16": gzipSync(Buffer.from(FORMATS.etcd, "utf16le")),
+    "gzip files in a row": Buffer.concat(ours.map((text) => gzipSync(text))),
+  };
+  let outcome = "created";
+  for (const [name, input] of Object.entries(inputs)) {
+    const stdout = `6 keys: 6 ${outcome}\n`;
+    expect(await run(["import"], input), name).toEqual({ code: 0, stdout, stderr: "" });
+    outcome = "unchanged";
+  }
+  expect(await values()).toEqual(ODD_VALUES);
+});
+
+test("in a file with two exports each lifetime counts from its own export, and errors name the export", async () => {
+  const { run, values } = await startTransferCluster();
+  const hoursAgo = (hours: number, key: string) =>
+    exportOf([{ key, value: "", ttlMs: 7_200_000 }], new Date(Date.now() - hours * 3_600_000));
+  const { stdout } = await run(["import"], hoursAgo(3, "ended") + hoursAgo(1, "alive"));
+  expect([stdout, await values()]).toEqual(["2 keys: 1 created, 1 expired\n", { alive: "" }]);
+  const twice = ["old", "new"].map((value) => etcdOf([{ key: "YQ==", value: base64(value) }]));
+  expect((await run(["import"], twice.join(""))).stderr).toStartWith(
+    'export 2, entry 1, "a": an earlier entry has the same key with another value',
+  );
+});
 
 test("existing keys are kept and named, a dry run writes nothing, and --replace writes only what differs", async () => {
   const { node, run, values } = await startTransferCluster();
@@ -181,7 +237,7 @@ test.each<[string, string | Uint8Array]>([
   ["the input is empty", ""],
   ["line 1 is not the start of an export", "key\nvalue\n"],
   ["line 1 is not the header of an export", FIRST + SECOND + TRAILER],
-  ["line 1 starts an indented object", JSON.stringify({ name: "secret" }, null, 2)],
+  ["line 1 is not the header of an export", JSON.stringify({ name: "secret" }, null, 2)],
   ["line 1 names version 2 of the format", HEADER.replace('"version":1', '"version":2')],
   ['line 1 needs "version": 1, and a "time"', HEADER.replace("Z", "")],
   ["line 3 is not valid JSON", withThirdLine('{"key":"a","value":"secret}')],
@@ -193,7 +249,22 @@ test.each<[string, string | Uint8Array]>([
   ["line 3 is incomplete", HEADER + FIRST + SECOND.slice(0, 10)],
   ["the export ends after line 3, without its last line", HEADER + FIRST + SECOND],
   ['line 3 has another "count" than the 1 ', HEADER + FIRST + TRAILER],
-  ["line 5 follows the end of the export", HEADER + FIRST + SECOND + TRAILER + HEADER],
+  ["the export ends after line 5, without its", HEADER + FIRST + SECOND + TRAILER + HEADER],
+  ["the export ends after line 2, without its", HEADER + FIRST + HEADER + FIRST + SECOND + TRAILER],
+  ["the export ends after line 7, without its", jq(objectsOf(HEADER + FIRST))],
+  ["line 5 is not the header of an export", HEADER + FIRST + SECOND + TRAILER + FIRST],
+  [
+    "line 6 has a field other than",
+    objectsOf(`${HEADER}{"key":"a","value":"","ttl":1}`).map(jq).join(""),
+  ],
+  ["no key has a value", jq([{ key: "YQ==", mod_revision: 7 }])],
+  ["line 1 has entry 1 without Consul's", "[[[]]]"],
+  ["the input is damaged or incomplete gzip", gzipSync(FORMATS.Hedgerow).subarray(0, -1)],
+  [
+    "the input is damaged or incomplete gzip",
+    Buffer.concat([gzipSync(FORMATS.etcd), Buffer.from("\0secret")]),
+  ],
+  ["the input is packed as zstd: unpack it first", Bun.zstdCompressSync(FORMATS.Hedgerow)],
   ["the input is damaged UTF-16", Buffer.from(HEADER, "utf16le").subarray(0, -1)],
   ["etcd counted 2 keys, and the input has 1", etcdOf([{ key: "YQ==" }], 2)],
   ["line 1 has etcd's entry 2 without", etcdOf([{ key: "YQ==" }, { key: "?" }])],

@@ -1,5 +1,6 @@
 import { failed, failedBy, type Finding, passed } from "../../observe/finding.ts";
 import type { CheckOptions, StoreReport } from "../adapter.ts";
+import { checkBackupRights } from "./backup-rights.ts";
 import { shownAddress } from "./connection/address.ts";
 import { NEEDS_ORDER } from "./schema/background-migration.ts";
 import { type DatabaseCatalog, readCatalog } from "./schema/catalog.ts";
@@ -32,6 +33,7 @@ export async function checkPostgres(url: string, options: CheckOptions): Promise
     const tables = qualifyTables(options, catalog.schema);
     findings.push(...(await findLongLocks(lane, catalog, tables, CALL)));
     notes.push(...(await findOldSnapshots(lane, CALL)));
+    if (catalog.missing.length === 0) notes.push(...(await checkBackupRights(lane, tables, CALL)));
     if (catalog.missing.length === 0 && options.logTable !== "") {
       notes.push(orderFinding(await readOrderState(lane, tables, CALL)));
     }

@@ -10,6 +10,8 @@ interface ManagedPostgres {
   /** Replacements for the parts of the manual's URLs. The server has no TLS, and takes any password. */
   readonly examples: Readonly<Record<string, string>>;
   readonly host: string;
+  /** Variables with which a shell finds PostgreSQL's programs, and connects as the administrator. */
+  readonly env: Readonly<Record<string, string>>;
   /** Makes the role `hedgerow` need TLS. Writes the root certificate to `path`, and returns the examples for `verify-full`. */
   readonly requireTls: (path: string) => Promise<Record<string, string>>;
 }
@@ -18,7 +20,7 @@ interface ManagedPostgres {
 export async function managedPostgres(): Promise<ManagedPostgres> {
   const server = await PostgresServer.start();
   atEnd(() => server[Symbol.asyncDispose]());
-  await server.sql("CREATE ROLE admin LOGIN CREATEROLE");
+  await server.sql("CREATE ROLE admin LOGIN CREATEROLE CREATEDB");
   await server.sql("CREATE DATABASE my_database OWNER admin");
   const { host } = server;
   const psql = join(findPostgres() ?? "", "psql");
@@ -33,6 +35,12 @@ export async function managedPostgres(): Promise<ManagedPostgres> {
       OWNER: "admin",
     },
     host,
+    env: {
+      PATH: `${findPostgres()}:${process.env.PATH}`,
+      PGHOST: "127.0.0.1",
+      PGPORT: `${server.port}`,
+      PGUSER: "admin",
+    },
     requireTls: async (path) => {
       const data = join(server.folder, "data");
       await writeCertificate(path, join(data, "server.key"));

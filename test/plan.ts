@@ -95,6 +95,7 @@ const SLOW_SIBLINGS = [
   "test/unit/cli/slow/doctor-cluster.test.ts",
 ];
 const QUERY_PLANS = "test/unit/store/postgres/plans.test.ts";
+const RESTORES = "test/repo/docs/restore.test.ts";
 const ATTACH_TIMES = inFolder("interop", "attach-times", "attach-idle");
 
 export const LONG_RUN_ONLY: readonly string[] = [
@@ -113,6 +114,7 @@ export const LONG_RUN_ONLY: readonly string[] = [
   ATTACH_TIMES,
   SLOW_SIBLINGS,
   QUERY_PLANS,
+  RESTORES,
 ].flat();
 
 const SIMULATIONS = [
@@ -214,6 +216,7 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     files: [
       ...SPANNER,
       QUERY_PLANS,
+      RESTORES,
       ...inFolder("unit/store/postgres", "faults", "migration", "table-order"),
     ],
     // The emulator compares each key of a lookup with each row. With a part of a core, that outlasts a read's deadline.

@@ -148,6 +148,11 @@ export class Gossip {
     this.#onTableChange();
   }
 
+  /** Adds bits to this node's `handlers`, and announces new ones. */
+  addHandlers(bits: number): void {
+    if (this.#table.addHandlers(bits, this.#now())) this.#onTableChange();
+  }
+
   /**
    * Publishes `body` to all members, within about a second. The new notice replaces the previous one. May send
    * additional messages. Maximum 64 bytes, otherwise throws `too_large`.

@@ -27,6 +27,8 @@ export interface MemberRecord {
   readonly passive?: true | undefined;
   /** Set while the member runs with `--attach`, and no process offers to lead there. Older releases drop it, too. */
   readonly lacksProcess?: true | undefined;
+  /** A bit for each kind of the user's message handlers that the member has had. Older releases drop them, too. */
+  readonly handlers?: number | undefined;
 }
 
 /** Upper limit against forged values. Wall clocks reach it in the year 10889. */
@@ -83,6 +85,7 @@ export function toWire(record: MemberRecord): Member {
     release: record.release ?? "",
     passive: record.passive ?? false,
     lacksProcess: record.lacksProcess ?? false,
+    handlers: record.handlers ?? 0,
   });
   wire.set(record, message);
   return message;
@@ -108,8 +111,13 @@ export function fromWire(member: Member): MemberRecord {
   const { address, version, liveness, state, accusers } = member;
   const release = member.release.slice(0, MAX_RELEASE_LENGTH) || undefined;
   const name = member.name || address;
-  const { passive, lacksProcess } = member;
-  const own = { release, ...(passive && { passive }), ...(lacksProcess && { lacksProcess }) };
+  const { passive, lacksProcess, handlers } = member;
+  const own = {
+    release,
+    ...(passive && { passive }),
+    ...(lacksProcess && { lacksProcess }),
+    ...(handlers !== 0 && { handlers }),
+  };
   const record = { name, address, incarnation, version, liveness, state, ...own };
   return isAccused(record) ? { ...record, accusers } : record;
 }

@@ -235,6 +235,14 @@ export class MemberTable {
     this.#updateSelf({ lacksProcess: hasProcess ? undefined : true }, now);
   }
 
+  /** Adds bits to this node's `handlers`. Returns whether any is new. */
+  addHandlers(bits: number, now: number): boolean {
+    const { handlers = 0 } = this.#self;
+    if ((handlers | bits) === handlers) return false;
+    this.#updateSelf({ handlers: handlers | bits }, now);
+    return true;
+  }
+
   leave(now: number): void {
     this.#updateSelf({ liveness: Liveness.LEFT }, now);
   }

@@ -115,7 +115,7 @@ export class HandlerRunner {
     } catch (error) {
       // Even a HedgerowError that the handler throws is the handler's failure, and must not be retried.
       if (signal.aborted && error === signal.reason) throw error;
-      throw error instanceof RelayError ? error.error : handlerFailedError(error);
+      throw handlerFailedError(error);
     } finally {
       this.#awaited--;
       if (signal.aborted) void this.#abandon(work, message, guard);
@@ -223,8 +223,9 @@ export class StreamHandlerRunner {
   }
 }
 
-/** Wraps any error of a handler, since it must not look like one of Hedgerow's own. */
+/** Wraps any error of a user's handler, since it must not look like one of Hedgerow's own. */
 export function handlerFailedError(error: unknown): HedgerowError {
+  if (error instanceof RelayError) return error.error;
   return new HedgerowError("handler_failed", messageOf(error), { cause: error });
 }
 

@@ -248,6 +248,15 @@ test("a member's release stays known when a node of the first release sends a re
   expect(release()).toBeUndefined();
 });
 
+test("a member's handlers stay known when an older release forwards its record without them", () => {
+  const table = tableOf();
+  table.merge(fromWire(toWire(record("b", { version: 1, handlers: 1 }))), 0);
+  table.merge(record("b", { version: 2 }), 0);
+  expect(table.find("b")?.handlers).toBe(1);
+  table.merge(record("b", { version: 2, handlers: 5 }), 0);
+  expect(table.find("b")?.handlers).toBe(5);
+});
+
 test("the mark of a member without a process belongs to one version, and returns after an older release has dropped it", () => {
   const table = tableOf();
   const mark = () => table.find("b")?.lacksProcess;

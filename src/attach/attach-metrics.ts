@@ -7,10 +7,11 @@ export interface MeasuredAttachments {
   readonly roles: readonly Roles[];
   readonly expiredAttachments: number;
   readonly expiredGrants: Readonly<Record<"leader" | "shard", number>>;
+  readonly handlerFailures: Readonly<Record<"send" | "key" | "broadcast", number>>;
 }
 
 export function attachMetrics(measured: MeasuredAttachments): Family[] {
-  const { roles, expiredAttachments, expiredGrants } = measured;
+  const { roles, expiredAttachments, expiredGrants, handlerFailures } = measured;
   const countWith = (role: keyof Roles) => roles.filter((offered) => offered[role]).length;
   const byRole = by("role", {
     leadership: countWith("leads"),
@@ -24,5 +25,7 @@ export function attachMetrics(measured: MeasuredAttachments): Family[] {
     counter hedgerow_attachments_expired_total ${expiredAttachments}
       Attachments whose process stopped renewing without detaching.
     counter hedgerow_grants_expired_total ${by("kind", expiredGrants)}
-      Grants of the leadership (leader) or a shard that ended by time, without the process's confirmation.`;
+      Grants of the leadership (leader) or a shard that ended by time, without the process's confirmation.
+    counter hedgerow_handler_failures_total ${by("kind", handlerFailures)}
+      Messages whose handler failed in an attached process while its sender waited: send, key or broadcast.`;
 }

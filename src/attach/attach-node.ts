@@ -1,6 +1,8 @@
 import type { MemberInfo } from "../api/members.ts";
 import type { Log } from "../keys/log.ts";
 import type { Election } from "../leader/election.ts";
+import type { LeaderRotation } from "../leader/leader-rotation.ts";
+import type { UserHandlers } from "../messaging/user-handlers.ts";
 import type { Logger } from "../observe/logger.ts";
 import type { Owners } from "../owners/owners.ts";
 import type { Sharding } from "../owners/sharding.ts";
@@ -23,6 +25,9 @@ export interface AttachNode {
   };
   /** null without a store. */
   readonly election: Election | null;
+  /** Its members throw `not_supported` without a store. */
+  readonly rotation: Pick<LeaderRotation, "onTaskKeepsFailing">;
+  readonly userHandlers: Pick<UserHandlers, "announce" | "checkBuiltInReply">;
   /** Throws `not_supported` if keys have no owners. */
   readonly owners: Owners;
   /** Address of the known leader; null if none is known. */

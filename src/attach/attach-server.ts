@@ -11,6 +11,7 @@ import type { Runtime } from "../runtime/runtime.ts";
 import { ShardRowNames } from "../store/shard-rows.ts";
 import { attachMetrics } from "./attach-metrics.ts";
 import type { AttachNode } from "./attach-node.ts";
+import type { TaskFailureCounts } from "./attachment.ts";
 import { Attachments } from "./attachments.ts";
 import { Grants } from "./grants.ts";
 import { MessageRelay } from "./message-relay.ts";
@@ -32,6 +33,8 @@ const NEW_MEMBER_MS = 5_000;
 export class AttachServer {
   readonly grants: Grants;
   readonly relay: MessageRelay;
+  /** Failures of the tasks of all processes since the node's start. */
+  readonly taskFailures: TaskFailureCounts = { whileLeader: 0, whileOwner: 0, whileLocked: 0 };
   readonly #attachments: Attachments;
   #isStopping = false;
 
@@ -80,6 +83,14 @@ export class AttachServer {
   ): MessageInitShape<typeof wire.RenewAttachmentResponseSchema> {
     const attachment = this.#attachments.get(request.attachment);
     attachment.renew(request.sequence, request.roles);
+    if (request.taskFailures !== undefined)
+      attachment.countTaskFailures(request.taskFailures, this.taskFailures);
+    const {
+      handlesSend: onSend,
+      handlesBroadcast: onBroadcast,
+      handlesKey: onKey,
+    } = attachment.roles;
+    this.node.userHandlers.announce({ onSend, onBroadcast, onKey });
     return this.grants.renew(attachment, request);
   }
 
@@ -142,6 +153,7 @@ export class AttachServer {
       roles: Array.from(this.#attachments.all(), ({ roles }) => roles),
       expiredAttachments: this.#attachments.expired,
       expiredGrants: this.grants.expired,
+      handlerFailures: this.relay.handlerFailures,
     });
   }
 

@@ -1,5 +1,5 @@
 import { HedgerowError } from "../errors.ts";
-import type { ProcessRoles } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { ProcessRoles, TaskFailures } from "../gen/hedgerow/v1/hedgerow_pb.ts";
 import type { Clock, Timer } from "../runtime/runtime.ts";
 import { Outbox } from "./outbox.ts";
 
@@ -7,6 +7,9 @@ import { Outbox } from "./outbox.ts";
 export type Roles = Readonly<Omit<ProcessRoles, "$typeName" | "$unknown">>;
 
 export type AttachmentEnd = "expired" | "detached";
+
+/** Numbers of failures by the kind of task. */
+export type TaskFailureCounts = Record<"whileLeader" | "whileOwner" | "whileLocked", number>;
 
 const NO_ROLES: Roles = {
   leads: false,
@@ -36,6 +39,7 @@ export class Attachment {
   readonly attachedAt: number;
   #roles = NO_ROLES;
   #sequence = 0n;
+  readonly #taskFailures: TaskFailureCounts = { whileLeader: 0, whileOwner: 0, whileLocked: 0 };
   #renewedAt: number;
   #expiry: Timer | null = null;
 
@@ -84,6 +88,20 @@ export class Attachment {
     this.#roles = { leads, owns, handlesSend, handlesBroadcast, handlesKey };
     this.#renewedAt = this.options.clock.now();
     this.#scheduleExpiry();
+  }
+
+  /** Adds to `total` the failures that no earlier renewal has reported. */
+  countTaskFailures({ leader, owner, lock }: TaskFailures, total: TaskFailureCounts): void {
+    const reported = [
+      ["whileLeader", leader],
+      ["whileOwner", owner],
+      ["whileLocked", lock],
+    ] as const;
+    for (const [kind, count] of reported) {
+      const added = Math.max(0, Number(count) - this.#taskFailures[kind]);
+      this.#taskFailures[kind] += added;
+      total[kind] += added;
+    }
   }
 
   /** Asks the process to renew at once. Without an open stream, the next stream asks. */

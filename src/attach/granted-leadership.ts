@@ -120,6 +120,20 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
     return this.#drain.ended.then(() => this.#withdrawGrants() ?? undefined);
   }
 
+  /** Ends the grant as a step-down does, calls `activateNext`, and takes a new token for the next active process. */
+  async handOver(activateNext: () => void): Promise<void> {
+    const { finishTerm, election } = this.options;
+    const claim = this.term;
+    if (claim === null || this.#isChanging) return activateNext();
+    await this.#change(async () => {
+      await this.endGrant();
+      activateNext();
+      await finishTerm();
+      if (this.#isStopped) return;
+      await election.lease.replaceToken(claim.token, "another attached process gets its turn");
+    });
+  }
+
   /** Like `endGrant`, but no later term is granted either. */
   stop(): Promise<void> | null {
     this.#isStopped = true;

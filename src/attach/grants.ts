@@ -110,6 +110,7 @@ export class Grants {
       request,
       (shard) => inUse?.shardTokens[shard],
     );
+    if (request.taskFailures?.leaderKeepsFailing === true) this.#onLeaderKeepsFailing(attachment);
     const afterMs = Math.min(attachment.leaseMs / 3, leader.renewAfterMs, shards.renewAfterMs);
     const shardTokens = shards.claims.map(({ shard, token }) => [shard, String(token)] as const);
     return {
@@ -173,12 +174,46 @@ export class Grants {
       const able = [...this.options.attachments.all().filter(({ roles }) => roles[name])];
       const active = able.find((each) => each === role.active) ?? this.#successor(role, able);
       if (active !== null) this.#compareHandlers(name, active, able);
-      if (active === role.active) continue;
-      role.activate(active);
-      role.ledger.withdrawAll();
-      if (active !== renewing) active?.requestRenewal();
-      this.#signalChange();
+      if (active !== role.active) this.#activate(role, active, renewing);
     }
+  }
+
+  #activate(
+    role: GrantedRole<Attachment>,
+    next: Attachment | null,
+    renewing: Attachment | null,
+  ): void {
+    role.activate(next);
+    role.ledger.withdrawAll();
+    if (next !== renewing) next?.requestRenewal();
+    this.#signalChange();
+  }
+
+  /** Counts only if the process uses the current term. */
+  #onLeaderKeepsFailing(failing: Attachment): void {
+    const { leadership } = this;
+    if (leadership === null || this.leaderGrant()?.attachment !== failing) return;
+    const next = () => (leadership.active === failing ? this.#standbyAfter(failing) : null);
+    const activate = () => {
+      const standby = next();
+      if (standby !== null) this.#activate(leadership, standby, null);
+    };
+    this.options.node.rotation.onTaskKeepsFailing({
+      exist: () => next() !== null,
+      activateNext: async () => {
+        if (next() !== null) await leadership.handOver(activate);
+      },
+    });
+  }
+
+  /** The next process that can lead, in the cyclic order of their ages. A process of a crash loop gets no turn. */
+  #standbyAfter(active: Attachment): Attachment | null {
+    const all = [...this.options.attachments.all()];
+    const index = all.indexOf(active);
+    const isLooping = this.#crashes.isLooping(all);
+    const canLead = (each: Attachment) =>
+      each.roles.leads && !each.seemsDead && (!isLooping || isStable(each));
+    return [...all.slice(index + 1), ...all.slice(0, index)].find(canLead) ?? null;
   }
 
   /** The oldest process that seems alive. In a crash loop it must be stable, unless no other node can do the work. */

@@ -21,6 +21,8 @@ const MAX_WAIT_SHARE = 0.9;
 /** Limits of the broadcasts that one process has not finished. */
 const MAX_BROADCASTS = { count: SERVICE_BOUNDS.waiting, bytes: SERVICE_BOUNDS.waitingBytes };
 const EMPTY = new Uint8Array();
+/** The kind of the messages of each call, in metrics. */
+const KINDS = { send: "send", sendToOwner: "key", broadcast: "broadcast" } as const;
 
 interface MessageRelayOptions {
   readonly node: AttachNode;
@@ -32,7 +34,7 @@ interface MessageRelayOptions {
 /** How messages of one kind find their process. */
 interface Destination {
   /** Name of the sender's call, and of the process's handler, in errors. */
-  readonly what: string;
+  readonly what: "send" | "sendToOwner";
   readonly handler: string;
   readonly role: "handlesSend" | "handlesKey";
   /** Counts the messages that a process has. A shard's claim counts those of its keys by itself. */
@@ -52,6 +54,8 @@ type Handled = Exclude<DeliveryOutcome, { case: "undelivered" | "refused" }>;
  * leader and to owners have only the limits of the library's handlers, since a handler may wait for another message.
  */
 export class MessageRelay {
+  /** Numbers of messages whose handlers have failed, by kind. */
+  readonly handlerFailures = { send: 0, key: 0, broadcast: 0 };
   readonly #toLeader: Destination;
   readonly #toOwner: Destination;
   readonly #inProgress = new CallGate();
@@ -96,7 +100,10 @@ export class MessageRelay {
     return this.#relay(this.#toOwner, message);
   }
 
-  /** Waits for all processes that handle broadcasts. Fails if one has failed; else replies as the oldest one. */
+  /**
+   * Waits for all processes that handle broadcasts. Fails if one has failed; else replies as the oldest one. If none has
+   * got the broadcast, the reply is empty only while no member has a handler.
+   */
   async onBroadcast(data: Uint8Array, context: MessageContext): Promise<Uint8Array> {
     const message = this.#messageOf(DeliveryKind.BROADCAST, data, context);
     const sent = this.#broadcastReceivers().map((each) => this.#broadcastTo(each, message));
@@ -106,6 +113,7 @@ export class MessageRelay {
       if (result.status === "rejected") throw new RelayError(HedgerowError.from(result.reason));
       first ??= result.value;
     }
+    if (first === null) this.options.node.userHandlers.checkBuiltInReply("onBroadcast");
     return first ?? EMPTY;
   }
 
@@ -160,7 +168,7 @@ export class MessageRelay {
         const deliver = () => grant.attachment.outbox.deliver(message, grant.token);
         const outcome = await (to.deliveries?.run(deliver) ?? deliver());
         if (outcome.case === "refused") throw to.refusedError();
-        if (outcome.case !== "undelivered") return this.#replyOf(to.what, outcome);
+        if (outcome.case !== "undelivered") return this.#replyOf(to.what, message, outcome);
       }
     } catch (error) {
       throw new RelayError(HedgerowError.from(error));
@@ -236,15 +244,17 @@ export class MessageRelay {
     open.count--;
     open.bytes -= length;
     if (outcome.case !== "undelivered" && outcome.case !== "refused")
-      return this.#replyOf("broadcast", outcome);
+      return this.#replyOf("broadcast", message, outcome);
     outbox.reportGap();
     return null;
   }
 
   /** Throws `handler_failed` and `outcome_unknown`. */
-  #replyOf(what: string, outcome: Handled): Uint8Array {
+  #replyOf(what: keyof typeof KINDS, { signal }: OutgoingMessage, outcome: Handled): Uint8Array {
     if (outcome.case === "reply") return outcome.value;
     if (outcome.case === "failure") {
+      // A handler that obeys its signal reports a failure, too.
+      if (!signal.aborted) this.handlerFailures[KINDS[what]]++;
       const text = outcome.value.slice(0, MAX_ERROR_CHARACTERS).toWellFormed();
       throw new HedgerowError("handler_failed", text || "the handler failed");
     }

@@ -6,6 +6,7 @@ import type { LeaderAccess } from "../leader/call-leader.ts";
 import { LeaderDirectory } from "../leader/directory.ts";
 import { Election } from "../leader/election.ts";
 import type { LeaderHandover } from "../leader/leader-handover.ts";
+import { LeaderRotation } from "../leader/leader-rotation.ts";
 import { otherLocks } from "../lease/other-clusters.ts";
 import { endWork } from "../portable/end-work.ts";
 import type { HeldClaim } from "../portable/held-claim.ts";
@@ -21,6 +22,7 @@ import { Observers } from "../members/observers.ts";
 import type { TableChange } from "../members/change-collector.ts";
 import { Messaging } from "../messaging/messaging.ts";
 import { Streams } from "../messaging/streams.ts";
+import { handlerBits, UserHandlers } from "../messaging/user-handlers.ts";
 import type { Family } from "../observe/families.ts";
 import type { Logger } from "../observe/logger.ts";
 import { thrownFields } from "../observe/thrown-fields.ts";
@@ -136,6 +138,8 @@ export class Core {
   readonly semaphores: Semaphores;
   readonly claims: ClusterClaims;
   readonly handover: LeaderHandover;
+  readonly rotation: LeaderRotation;
+  readonly userHandlers: UserHandlers;
   readonly messaging: Messaging;
   readonly streams: Streams;
   readonly tasks: NodeTasks;
@@ -190,12 +194,20 @@ export class Core {
     };
 
     this.#observers = new Observers(clock, (error) => this.#callBackFailed("observer", error));
+    const { demoHandlers = [] } = config;
+    const ownHandlers = handlerBits(
+      (name) => config[name] !== undefined && !demoHandlers.includes(name),
+    );
     const gossip: Gossip = this.#add(
       new Gossip({
         ...access,
         timing: config.gossip,
         cluster: { label, leaseMs },
-        self: { ...newRecord(config), ...(this.#grantsClaims && { lacksProcess: true }) },
+        self: {
+          ...newRecord(config),
+          ...(this.#grantsClaims && { lacksProcess: true }),
+          ...(ownHandlers !== 0 && { handlers: ownHandlers }),
+        },
         onChange: (change) => this.#onMembersChange(change),
         onAccused: () => this.attachServer?.relay.reportGap(),
         onNotice: (address, body, stamp) => this.spill.receiveCapacity(address, body, stamp),
@@ -235,6 +247,18 @@ export class Core {
     const leadership = election?.lease ?? NO_LEADERSHIP;
     const leaderTimeoutMs = leaderCallTimeoutMs(leaseMs);
     const shared = { ...access, leadership, protections, members, leaderTimeoutMs };
+    this.rotation =
+      store === null
+        ? missingPart("a leader")
+        : this.#add(
+            new LeaderRotation({
+              ...shared,
+              lockName,
+              settings: store.settings,
+              handover: this.handover,
+              candidates: () => groups.candidates(),
+            }),
+          );
 
     this.log =
       store === null
@@ -305,7 +329,10 @@ export class Core {
               leader: () => this.leader,
             }),
           );
-    const handlers = dependencies.createAttachServer === undefined ? config : this.#relayHandlers();
+    const userHandlers = new UserHandlers({ self: address, gossip, demoHandlers });
+    this.userHandlers = userHandlers;
+    const handlers =
+      dependencies.createAttachServer === undefined ? this.#ownHandlers() : this.#relayHandlers();
     this.#owners = this.#createOwners(shared, handlers);
 
     const messaging = {
@@ -313,8 +340,8 @@ export class Core {
       onSend: handlers.onSend,
       onBroadcast: handlers.onBroadcast,
       onBroadcastDropped: () => this.attachServer?.relay.reportGap(),
-      onStream: config.onStream,
-      onStreamBroadcast: config.onStreamBroadcast,
+      onStream: userHandlers.guard("onStream", config.onStream),
+      onStreamBroadcast: userHandlers.guard("onStreamBroadcast", config.onStreamBroadcast),
       limits: config.limits,
       maxCalls: config.maxCalls,
       members: () => groups.receivers(),
@@ -328,7 +355,14 @@ export class Core {
     this.messaging = this.#add(new Messaging({ ...messaging, members: withGoNodes }));
     this.streams = this.#add(new Streams(messaging));
     const { locks, log } = this;
-    this.tasks = this.#add(new NodeTasks({ ...shared, lockName, owners: () => this.owners }));
+    this.tasks = this.#add(
+      new NodeTasks({
+        ...shared,
+        lockName,
+        owners: () => this.owners,
+        onLeaderKeepsFailing: () => this.rotation.onTaskKeepsFailing(),
+      }),
+    );
     this.schedules =
       store === null
         ? missingPart("a schedule")
@@ -393,6 +427,15 @@ export class Core {
   #add<Part extends NodePart>(part: Part): Part {
     this.#parts.push(part);
     return part;
+  }
+
+  #ownHandlers(): MessageHandlers {
+    const { userHandlers, config } = this;
+    return {
+      onSend: userHandlers.guard("onSend", config.onSend),
+      onBroadcast: userHandlers.guard("onBroadcast", config.onBroadcast),
+      onKey: userHandlers.guard("onKey", config.onKey),
+    };
   }
 
   /** The handlers that pass messages to attached processes. The relay is created after the parts that call it. */
@@ -535,7 +578,11 @@ export class Core {
     const { lease, leader } = election;
     const shards = this.#owners?.shardHolder.stats ?? {};
     const stored = storeMetrics({ lease, leader, election, log, locks, semaphores, shards });
-    return [...members, ...stored, ...taskMetrics(this.tasks, this.schedules), ...attached];
+    const tasks = taskMetrics(
+      this.attachServer?.taskFailures ?? this.tasks.failures,
+      this.schedules,
+    );
+    return [...members, ...stored, ...tasks, ...attached];
   }
 
   get state(): api.PeerStateName {

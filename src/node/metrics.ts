@@ -164,7 +164,10 @@ export function storeMetrics(measured: MeasuredStore): Family[] {
       How often this node lost all its shards at once: its session ended or was renewed too late.`;
 }
 
-export function taskMetrics({ failures }: NodeTasks, { monitor, survey }: Schedules): Family[] {
+export function taskMetrics(
+  failures: Readonly<NodeTasks["failures"]>,
+  { monitor, survey }: Schedules,
+): Family[] {
   const surveyed = survey.poll();
   const reports = new Map(surveyed?.map((report) => [report.info.name, report]));
   const names = [...new Set([...monitor.stats.keys(), ...reports.keys()])];
@@ -207,7 +210,7 @@ export function taskMetrics({ failures }: NodeTasks, { monitor, survey }: Schedu
       How long an attempt has been due while no process runs one. Leader only.
     gauge hedgerow_schedule_overrun_seconds ${onLeader((report) => report?.overrunMs)}
       How long the running attempt has lasted beyond the schedule's next time. Leader only.
-    counter hedgerow_task_failures_total ${failed} How often tasks of whileLeader, whileOwner and whileLocked threw.`;
+    counter hedgerow_task_failures_total ${failed} How often tasks of whileLeader, whileOwner and whileLocked threw, also in attached processes.`;
 }
 
 /**

@@ -19,6 +19,8 @@ interface NodeTasksOptions extends AbandonedHandlersOptions {
   readonly leadership: Leadership;
   /** Throws `not_supported` if keys have no owners. */
   readonly owners: () => Owners;
+  /** Called at each failure of a `whileLeader` task that keeps failing. */
+  readonly onLeaderKeepsFailing: () => void;
 }
 
 /** Application work that exactly one node does: the leader, a key's owner, or a lock's holder. A `HeldTask` runs each task. */
@@ -68,8 +70,9 @@ export class NodeTasks {
 
   /** The returned function ends the task. */
   whileLeader(task: (term: LeaderTerm) => unknown): () => void {
-    const { lockName, leadership } = this.options;
-    const held = new HeldTask("whileLeader", this.#counting("whileLeader"), (signal) => {
+    const { lockName, leadership, onLeaderKeepsFailing } = this.options;
+    const options = { ...this.#counting("whileLeader"), onKeepsFailing: onLeaderKeepsFailing };
+    const held = new HeldTask("whileLeader", options, (signal) => {
       const claim = leadership.heldLease();
       if (claim === null) throw new HedgerowError("not_leader", "this node no longer leads");
       const term = { name: lockRowName(lockName), token: String(claim.token), signal };

@@ -9,7 +9,7 @@ import { parseExposition, sampleOf } from "../../../kit/observe/exposition.ts";
 import { RELEASE_3CA1CB9, RELEASE_57A2479A } from "../../../kit/released.ts";
 import { until } from "../../../kit/wait.ts";
 import { attachingNode, EXPIRING, SHARDS, WITH_SHARDS, WITHOUT_STORE } from "./nodes.ts";
-import { apiAt, LEADER, LISTENER, OWNER, RawProcess } from "./raw-process.ts";
+import { apiAt, LEADER, LISTENER, OWNER, outcomeOf, RawProcess } from "./raw-process.ts";
 
 const status = async (url: string, ...flags: string[]) =>
   (await cli(["status", "--server", url, ...flags])).stdout;
@@ -120,6 +120,30 @@ test("doctor compares the onSend of an attached process with the callback of ano
   attached.roles = LEADER;
   await attached.renew();
   expect(await doctor(url, ["handlers"])).toEqual([]);
+});
+
+test("the metrics count each failure of a process's tasks and handlers once", async () => {
+  const { api, url } = await attachingNode([...WITH_SHARDS, "--lease", "60s"]);
+  for (const leaders of [[2n, 9n, 9n], [1n]]) {
+    const { attachment } = await api.attach({});
+    for (const [i, leader] of leaders.entries()) {
+      const taskFailures = { leader, owner: 2n, lock: 3n };
+      await api.renewAttachment({ attachment, sequence: BigInt(i + 1), taskFailures });
+    }
+    await api.detach({ attachment });
+  }
+  const process = await RawProcess.attach(url, { ...LEADER, ...OWNER, ...LISTENER });
+  const toKey = () => api.sendToOwner({ key: "k" });
+  for (const send of [() => api.send({}), toKey, toKey, () => Array.fromAsync(api.broadcast({}))]) {
+    const sent = outcomeOf(send());
+    await process.finish(await process.next(), { case: "failure", value: "no disk" });
+    await sent;
+  }
+  const page = parseExposition(await (await fetch(`${url}/metrics`)).text());
+  const each = (name: string, ...kinds: string[]) =>
+    kinds.map((kind) => sampleOf(page, name, `{kind="${kind}"}`));
+  expect(each("hedgerow_task_failures_total", "leader", "owner", "lock")).toEqual([10, 4, 6]);
+  expect(each("hedgerow_handler_failures_total", "send", "key", "broadcast")).toEqual([1, 2, 1]);
 });
 
 test("the metrics count a crashed process and its grants, but not a detached one", async () => {

@@ -1,4 +1,5 @@
 import { messageOf } from "../errors.ts";
+import { SHARED_ADDRESS_FIX } from "../leader/network-problems.ts";
 import { GossipService } from "../gen/hedgerow/v1/gossip_pb.ts";
 import { type Address, type PeerRoute, serve } from "../rpc/port.ts";
 import type { Timer } from "../runtime/runtime.ts";
@@ -23,6 +24,8 @@ const DEATH_WATCH_MS = 100;
 const MAX_ROUNDS = 2;
 /** Fraction of rounds in which one node of the cluster tries to reach a dead member. */
 const LOST_SHARE = 0.5;
+/** Rises of this node's incarnation that prove a second process at its address. A predecessor causes at most one. */
+const SHARED_ADDRESS_RISES = 3;
 
 interface GossipOptions extends Omit<
   GossipRpcOptions,
@@ -56,11 +59,14 @@ export class Gossip {
   /** Callers that wait until this node's newest record has been sent. */
   readonly #announceWaiters: (() => void)[] = [];
   #rounds = 0;
+  #lastIncarnation: number;
+  #incarnationRises = 0;
   #running = false;
 
   constructor(private readonly options: GossipOptions) {
     const { self, timing, runtime, logger, peers, directory, cluster, onFatal } = options;
     this.#table = new MemberTable(self, timing, runtime.clock.now());
+    this.#lastIncarnation = self.incarnation;
     this.#notices = new Notices(self.name, () => runtime.clock.wallMicros());
     this.#health = new LocalHealth(timing.maxHealthScore);
     const { stats } = this;
@@ -219,6 +225,7 @@ export class Gossip {
   #onTableChange(): void {
     this.#report();
     this.#passNotices();
+    this.#checkIncarnation();
     if (!this.#running) return;
     if (this.#timers.updates === undefined) {
       this.#scheduleUpdates(
@@ -227,6 +234,16 @@ export class Gossip {
     }
     if (this.#timers.deaths === undefined) this.#scheduleDeaths();
     this.#resolveAnnounced();
+  }
+
+  /** Logs once that two processes with this node's name and address keep replacing each other's record. */
+  #checkIncarnation(): void {
+    const { incarnation, address } = this.#table.self;
+    if (incarnation === this.#lastIncarnation) return;
+    this.#lastIncarnation = incarnation;
+    if (++this.#incarnationRises !== SHARED_ADDRESS_RISES) return;
+    const problem = `another node keeps announcing this node's address ${address}`;
+    this.options.logger.error(`${problem}: ${SHARED_ADDRESS_FIX}`);
   }
 
   get #hasLeft(): boolean {

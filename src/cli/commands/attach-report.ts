@@ -1,5 +1,20 @@
 import type { AttachReport, ProcessStatus } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 
+const LEADERSHIP = "leadership";
+
+/** The report as people read it: only the leader's process is active for the leadership. Those of other nodes stand by. */
+export function withOneLeader(report: AttachReport, leader: string): AttachReport {
+  const onStandby = (process: ProcessStatus): ProcessStatus => {
+    if (!process.active.includes(LEADERSHIP)) return process;
+    const active = process.active.filter((role) => role !== LEADERSHIP);
+    return { ...process, active, standby: [LEADERSHIP, ...process.standby] };
+  };
+  const nodes = report.nodes.map((node) =>
+    node.address === leader ? node : { ...node, processes: node.processes.map(onStandby) },
+  );
+  return { ...report, nodes };
+}
+
 /** The heading, and a row per process. A node without processes has a row, too. */
 export function attachReportRows({ nodes }: AttachReport): string[][] {
   const listed = (roles: readonly string[]) => roles.join(", ") || "-";

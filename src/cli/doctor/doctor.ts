@@ -14,6 +14,7 @@ import { NO_STORE } from "../../store/open.ts";
 import { describeZoneRules } from "../../schedules/zone-rules.ts";
 import { readStatus } from "../client.ts";
 import { command } from "../command.ts";
+import { withOneLeader } from "../commands/attach-report.ts";
 import type { CliContext } from "../context.ts";
 import { checkClocks } from "./clock.ts";
 import { checkCluster } from "./cluster.ts";
@@ -71,7 +72,7 @@ export default command({
         hasOwnLeader ? storage.leader : undefined,
         answered?.attach?.nodes,
       ),
-      ...checkProcesses(answered?.attach),
+      ...checkProcesses(answered?.attach && withOneLeader(answered.attach, answered.leader)),
     ];
     const rows = findings.map(({ ok, check, says }) => [ok ? "ok" : "FAIL", check, says]);
     const stdout = maskedOutput(context.stdout, context);

@@ -58,7 +58,8 @@ test("status at any member lists the processes of each node with --attach, and t
     return printed.includes("|web/1|") && printed.includes("|none|") ? printed : null;
   });
   expect(text).toContain("\nNODE|PROCESS|ACTIVE FOR|STANDBY FOR\n");
-  expect(text).toContain(`\n${busy.peer}|web/1|leadership, broadcasts|-\n`);
+  // The first node leads.
+  expect(text).toContain(`\n${busy.peer}|web/1|broadcasts|leadership\n`);
   expect(text).toContain(`\n${busy.peer}|web/2\\n|keys|leadership\n`);
   expect(text).toContain(`\n${empty.peer}|none|-|-\n`);
 

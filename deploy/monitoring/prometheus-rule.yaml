@@ -33,7 +33,7 @@ spec:
             description: Puts, locks and messages to the leader wait or fail. Check that the pods reach the database.
             runbook: docs/operate/runbook.md#the-database-is-away
         - alert: HedgerowLeaderUnknown
-          expr: hedgerow_leader_known == 0
+          expr: hedgerow_leader_known == 0 unless hedgerow_address_shared == 1
           for: 2m
           labels:
             severity: warning
@@ -41,6 +41,25 @@ spec:
             summary: "{{ $labels.instance }} knows no leader."
             description: Calls that need the leader fail on this node. Check that the node reaches the database.
             runbook: docs/operate/runbook.md#the-database-is-away
+        # The range bridges a change of the leader.
+        - alert: HedgerowLeaderUnreachable
+          expr: max_over_time(hedgerow_leader_unreachable[1m]) == 1
+          for: 2m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $labels.instance }} reaches the database, but not the leader."
+            description: Messages and semaphores fail on this node. Open the peer port between the nodes, and check their --peer-addr.
+            runbook: docs/operate/runbook.md#nodes-do-not-reach-each-other
+        - alert: HedgerowAddressShared
+          expr: hedgerow_address_shared == 1
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $labels.instance }} has the same peer address as the leader."
+            description: This node cannot join. Give each node its own --peer-addr that the others reach.
+            runbook: docs/operate/runbook.md#nodes-do-not-reach-each-other
         - alert: HedgerowLeaderChangesOften
           expr: sum by (namespace, job) (increase(hedgerow_lease_transitions_total{to="lost"}[1h])) > 3
           labels:
@@ -70,6 +89,26 @@ spec:
             summary: "{{ $value | humanizePercentage }} of the calls {{ $labels.call }} of {{ $labels.job }} fail."
             description: The label code of hedgerow_calls_total has the error codes. docs/reference/errors.md lists a fix for each code.
             runbook: docs/operate/runbook.md#the-leader-is-sick
+        - alert: HedgerowHandlerFails
+          expr: |
+            sum by (namespace, job, call) (rate(hedgerow_calls_total{code="handler_failed"}[15m]))
+              / sum by (namespace, job, call) (rate(hedgerow_calls_total[15m])) > 0.01
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "Handlers fail for {{ $value | humanizePercentage }} of the calls {{ $labels.call }} of {{ $labels.job }}."
+            description: A handler of your service throws. The service's log has the error.
+            runbook: docs/operate/runbook.md#a-handler-fails
+        # A broadcast succeeds although handlers fail, so hedgerow_calls_total does not count them.
+        - alert: HedgerowBroadcastHandlerFails
+          expr: increase(hedgerow_handler_failures_total{kind="broadcast"}[15m]) > 3
+          labels:
+            severity: warning
+          annotations:
+            summary: "A process of {{ $labels.instance }} keeps failing to handle broadcasts."
+            description: The attached process may have stale data. Its log and the dashboard have the error.
+            runbook: docs/operate/runbook.md#a-handler-fails
         - alert: HedgerowMembersDiffer
           expr: |
             max by (namespace, job) (hedgerow_cluster_node_gossip_alive_peers)
@@ -150,13 +189,22 @@ spec:
             summary: The schedule {{ $labels.schedule }} of {{ $labels.job }} has skipped a time, and not succeeded since.
             description: '"hedgerow schedules runs NAME" shows the reason, and "hedgerow schedules run NAME" runs the job now.'
             runbook: docs/operate/runbook.md#a-job-failed
+        - alert: HedgerowSchedulePaused
+          expr: max by (namespace, job, schedule) (last_over_time(hedgerow_schedule_paused[3m])) == 1
+          for: 1d
+          labels:
+            severity: info
+          annotations:
+            summary: The schedule {{ $labels.schedule }} of {{ $labels.job }} has been paused for a day.
+            description: 'End the pause with "hedgerow schedules resume NAME", or remove the schedule.'
+            runbook: docs/operate/runbook.md#a-job-failed
         - alert: HedgerowTaskFails
           expr: sum by (namespace, job, kind) (increase(hedgerow_task_failures_total[15m])) > 3
           labels:
             severity: warning
           annotations:
             summary: A task of the {{ $labels.kind }} in {{ $labels.job }} keeps failing.
-            description: A function of whileLeader or whileOwner throws. The pod's log has the error, in the lines "task failed".
+            description: A function of whileLeader, whileOwner or whileLocked throws. The service's log has the error, in the lines "task failed".
             runbook: docs/operate/runbook.md#a-job-failed
         - alert: HedgerowSpillNearlyFull
           expr: |

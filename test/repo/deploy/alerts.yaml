@@ -273,3 +273,62 @@ tests:
         exp_samples:
           - { labels: '{alertname="HedgerowProcessMissing", instance="down"}', value: 1 }
           - { labels: '{alertname="HedgerowProcessMissing", instance="crashing"}', value: 1 }
+  - name: handlers that keep failing alert, and rare failures do not
+    interval: 1m
+    input_series:
+      - { series: 'hedgerow_build_info{job="h", instance="a"}', values: "1x30" }
+      - {
+          series: 'hedgerow_calls_total{job="h", call="send_to_owner", code="handler_failed"}',
+          values: "0+6x30",
+        }
+      - {
+          series: 'hedgerow_calls_total{job="h", call="send", code="handler_failed"}',
+          values: "0+1x30",
+        }
+      - { series: 'hedgerow_calls_total{job="h", call="send", code="ok"}', values: "0+1000x30" }
+      - {
+          series: 'hedgerow_handler_failures_total{job="h", instance="a", kind="broadcast"}',
+          values: "0+1x30",
+        }
+      - {
+          series: 'hedgerow_handler_failures_total{job="h", instance="b", kind="broadcast"}',
+          values: "0x15 1x15",
+        }
+    promql_expr_test:
+      - expr: count by (alertname, call, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="HedgerowHandlerFails", call="send_to_owner"}', value: 1 }
+          - { labels: '{alertname="HedgerowBroadcastHandlerFails", instance="a"}', value: 1 }
+  - name: a node that is cut off or has the leader's address alerts with that cause, and a short cut does not
+    interval: 1m
+    input_series:
+      - { series: 'hedgerow_build_info{job="h", instance="a"}', values: "1x10" }
+      - { series: 'hedgerow_leader_unreachable{job="h", instance="a"}', values: "1x10" }
+      - { series: 'hedgerow_leader_unreachable{job="h", instance="b"}', values: "0x3 1 0x6" }
+      - { series: 'hedgerow_address_shared{job="h", instance="c"}', values: "1x10" }
+      - { series: 'hedgerow_leader_known{job="h", instance="c"}', values: "0x10" }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[10m]))
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="HedgerowLeaderUnreachable", instance="a"}', value: 1 }
+          - { labels: '{alertname="HedgerowAddressShared", instance="c"}', value: 1 }
+  - name: a schedule alerts once it has been paused for a day
+    interval: 2m
+    input_series:
+      - { series: 'hedgerow_build_info{job="h", instance="a"}', values: "1x730" }
+      - {
+          series: 'hedgerow_schedule_paused{job="h", instance="a", schedule="report"}',
+          values: "1x730",
+        }
+      - {
+          series: 'hedgerow_schedule_paused{job="h", instance="a", schedule="export"}',
+          values: "1x300 0x430",
+        }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 23h, exp_samples: [] }
+      - expr: count by (alertname, schedule) (ALERTS{alertstate="firing"})
+        eval_time: 24h10m
+        exp_samples:
+          - { labels: '{alertname="HedgerowSchedulePaused", schedule="report"}', value: 1 }

@@ -40,6 +40,15 @@ test("alerts and dashboard use metrics that a node exposes", async () => {
   expect(unknown).toEqual([]);
 });
 
+test.each([
+  "hedgerow_handler_failures_total",
+  "hedgerow_attached_processes",
+  "hedgerow_grants_expired_total",
+  "hedgerow_schedule_paused",
+])("the dashboard shows %s", async (metric) => {
+  expect(await read("dashboard.json")).toContain(`${metric}{`);
+});
+
 test("prometheus-rule.yaml has the rules of alerts.yaml", async () => {
   const { spec } = Bun.YAML.parse(await read("prometheus-rule.yaml")) as { readonly spec: unknown };
   expect(spec).toEqual(Bun.YAML.parse(await read("alerts.yaml")));

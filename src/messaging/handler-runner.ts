@@ -1,4 +1,4 @@
-import { HedgerowError, messageOf } from "../errors.ts";
+import { HedgerowError, isError, messageOf } from "../errors.ts";
 import type { StreamOpening } from "../gen/hedgerow/v1/peer_pb.ts";
 import type { LeaderAccess } from "../leader/call-leader.ts";
 import type { Replies, ServedCall, ServedStream, PeerStreamInput } from "../rpc/port.ts";
@@ -225,7 +225,7 @@ export class StreamHandlerRunner {
 
 /** Wraps any error of a user's handler, since it must not look like one of Hedgerow's own. */
 export function handlerFailedError(error: unknown): HedgerowError {
-  if (error instanceof RelayError) return error.error;
+  if (isError(error) && error instanceof RelayError) return error.error;
   return new HedgerowError("handler_failed", messageOf(error), { cause: error });
 }
 

@@ -7,22 +7,15 @@ import type {
   UniversalClientRequest,
   UniversalClientResponse,
 } from "@connectrpc/connect/protocol";
-import { createNodeHttpClient, Http2SessionManager } from "@connectrpc/connect-node";
+import { createNodeHttpClient } from "@connectrpc/connect-node";
 import { HedgerowError, isError } from "../../errors.ts";
 import { errorFromFetch, toConnectError } from "../../rpc/errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { Operation } from "../../runtime/operation.ts";
 import type { Clock } from "../../runtime/runtime.ts";
 import type { ConnectTls, OpenHttp } from "../connect-options.ts";
+import { NodeHttp2Connection, RESPONSE_MS, silentServerError } from "./node-http2-connection.ts";
 import { NodeHttp2Request } from "./node-http2-request.ts";
-
-/** Maximum calls of one connection. Nodes take 256, and proxies as few as 100. */
-const MAX_STREAMS = 100;
-const PINGS = { pingIntervalMs: 5_000, pingTimeoutMs: 5_000 };
-/** Megabytes of a connection's buffers. Node's default of 10 refuses streams beside large messages. */
-const MAX_SESSION_MEMORY = 1_000;
-/** Milliseconds within which a server must respond to a first connection. */
-const PROBE_MS = 5_000;
 
 /** Sends requests by HTTP/2, or by HTTP/1.1 to servers without it. Idle connections do not keep a process alive. */
 export class NodeHttp implements OpenHttp {
@@ -51,70 +44,110 @@ export class NodeHttp implements OpenHttp {
   }
 }
 
+interface OpenedStream {
+  readonly stream: ClientHttp2Stream;
+  readonly connection: NodeHttp2Connection;
+}
+
 /** The connections to one server. */
 class ServerConnections {
-  readonly #sessions: SessionPool;
+  /** As many HTTP/2 connections as the calls need. */
+  readonly #connections = new Set<NodeHttp2Connection>();
   readonly #agent: HttpAgent;
   readonly #http1: UniversalClientFn;
-  readonly #http2: UniversalClientFn;
   readonly #closed = new AbortController();
-  /** The client for the server's protocol; null while that is unknown. */
-  #client: UniversalClientFn | null = null;
-  #probing: Promise<UniversalClientFn> | null = null;
+  /** Null while the server's protocol is unknown. */
+  #hasHttp2: boolean | null = null;
+  #probing: Promise<boolean> | null = null;
 
   constructor(
     private readonly clock: Clock,
     private readonly origin: string,
     private readonly tls: ConnectTls,
   ) {
-    this.#sessions = new SessionPool(origin, tls);
     const Agent = origin.startsWith("https:") ? HttpsAgent : HttpAgent;
     this.#agent = new Agent({ ...tls, keepAlive: true });
     this.#http1 = createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
-    this.#http2 = createNodeHttpClient({ httpVersion: "2", sessionProvider: () => this.#sessions });
   }
 
   async send(
     request: UniversalClientRequest,
     isStreamed: boolean,
   ): Promise<UniversalClientResponse> {
-    const client = this.#client ?? (await this.#findClient(request.signal));
+    const hasHttp2 = this.#hasHttp2 ?? (await this.#findProtocol(request.signal));
     try {
-      if (client === this.#http2 && !isStreamed) return await this.#exchange(request);
-      const response = await client(request);
+      if (hasHttp2 && !isStreamed) return await this.#sendWhole(request);
+      const response = await (hasHttp2 ? this.#sendStreamed(request) : this.#http1(request));
       return { ...response, body: this.#wholeBody(response, request.signal) };
     } catch (error) {
-      this.#client = null; // another server may listen there next
+      this.#hasHttp2 = null; // another server may listen there next
       throw request.signal?.aborted ? error : reasonOf(error);
     }
   }
 
   close(): void {
     this.#closed.abort();
-    this.#sessions.close();
+    for (const connection of this.#connections) connection.destroy(closedClientError());
     this.#agent.destroy();
   }
 
-  async #exchange(request: UniversalClientRequest): Promise<UniversalClientResponse> {
+  async #sendWhole(request: UniversalClientRequest): Promise<UniversalClientResponse> {
     const { url, method, header, body, signal } = request;
     const bytes = await joined(body);
     const { pathname, search } = new URL(url);
-    const opening = this.#sessions.request(method, pathname + search, headersOf(header));
-    const stream = await unlessAborted(opening, signal);
+    const opening = this.#openStream(method, pathname + search, headersOf(header), signal);
+    const { stream, connection } = await unlessAborted(opening, signal);
     return await new NodeHttp2Request(stream, {
       signal,
-      onChunk: () => this.#sessions.notifyResponseByteRead(stream),
+      onChunk: () => connection.noteAlive(),
       bodyError: (reason) => this.#bodyError(reason),
     }).send(bytes);
+  }
+
+  #sendStreamed(request: UniversalClientRequest): Promise<UniversalClientResponse> {
+    let opened: OpenedStream | undefined;
+    const sessions = {
+      authority: this.origin,
+      request: async (method: string, path: string, headers: OutgoingHttpHeaders) => {
+        opened = await this.#openStream(method, path, headers, request.signal);
+        return opened.stream;
+      },
+      notifyResponseByteRead: () => opened?.connection.noteAlive(),
+    };
+    return createNodeHttpClient({ httpVersion: "2", sessionProvider: () => sessions })(request);
+  }
+
+  async #openStream(
+    method: string,
+    path: string,
+    headers: OutgoingHttpHeaders,
+    signal: AbortSignal | undefined,
+  ): Promise<OpenedStream> {
+    for (;;) {
+      const connection = this.#freeConnection();
+      const all = { ...headers, ":method": method, ":path": path };
+      const stream = await connection.openStream(all, signal);
+      if (stream !== null) return { stream, connection };
+    }
+  }
+
+  #freeConnection(): NodeHttp2Connection {
+    for (const connection of this.#connections) if (connection.takesCalls) return connection;
+    if (this.#closed.signal.aborted) throw closedClientError();
+    const onEnd = () => void this.#connections.delete(added);
+    const added = new NodeHttp2Connection(this.clock, this.origin, this.tls, onEnd);
+    this.#connections.add(added);
+    return added;
   }
 
   #bodyError(reason: unknown): ConnectError {
     return toConnectError(errorFromFetch(reasonOf(reason), this.origin));
   }
 
-  async #findClient(signal: AbortSignal | undefined): Promise<UniversalClientFn> {
+  /** Resolves with whether the server speaks HTTP/2. */
+  async #findProtocol(signal: AbortSignal | undefined): Promise<boolean> {
     this.#probing ??= this.#speaksHttp2()
-      .then((speaks) => (this.#client = speaks ? this.#http2 : this.#http1))
+      .then((speaks) => (this.#hasHttp2 = speaks))
       .finally(() => (this.#probing = null));
     using waiting = new Operation(this.clock, "connect", { signal }, Infinity);
     return await waiting.race(this.#probing).catch((error: unknown) => {
@@ -124,7 +157,7 @@ class ServerConnections {
 
   /** Sends no request, so any failure means that nothing was done. */
   async #speaksHttp2(): Promise<boolean> {
-    using probe = new Operation(this.clock, "connect", {}, PROBE_MS, this.#closed.signal);
+    using probe = new Operation(this.clock, "connect", {}, RESPONSE_MS, this.#closed.signal);
     const session = connect(this.origin, this.tls);
     const speaks = new Promise<boolean>((resolve, reject) => {
       session.once("remoteSettings", () => resolve(true));
@@ -137,9 +170,7 @@ class ServerConnections {
     try {
       return await probe.race(speaks);
     } catch (error) {
-      if (!HedgerowError.is(error, "timeout")) throw error;
-      const problem = `${this.origin} does not respond to a connection`;
-      throw new HedgerowError("unavailable", `${problem}: check the address and the network`);
+      throw HedgerowError.is(error, "timeout") ? silentServerError(this.origin) : error;
     } finally {
       session.destroy();
     }
@@ -160,44 +191,8 @@ class ServerConnections {
   }
 }
 
-/** As many HTTP/2 connections to one server as its calls need. */
-class SessionPool {
-  readonly #sessions: { readonly manager: Http2SessionManager; streams: number }[] = [];
-
-  constructor(
-    readonly authority: string,
-    private readonly tls: ConnectTls,
-  ) {}
-
-  async request(method: string, path: string, headers: OutgoingHttpHeaders) {
-    const session = this.#sessions.find(({ streams }) => streams < MAX_STREAMS) ?? this.#add();
-    session.streams++;
-    try {
-      const stream = await session.manager.request(method, path, headers, {});
-      return stream.once("close", () => session.streams--);
-    } catch (error) {
-      session.streams--;
-      throw error;
-    }
-  }
-
-  notifyResponseByteRead(stream: ClientHttp2Stream): void {
-    for (const { manager } of this.#sessions) manager.notifyResponseByteRead(stream);
-  }
-
-  close(): void {
-    for (const { manager } of this.#sessions) manager.abort();
-  }
-
-  #add() {
-    const options = { ...this.tls, maxSessionMemory: MAX_SESSION_MEMORY };
-    const session = {
-      manager: new Http2SessionManager(this.authority, PINGS, options),
-      streams: 0,
-    };
-    this.#sessions.push(session);
-    return session;
-  }
+function closedClientError(): Error {
+  return new Error("the client is closed");
 }
 
 async function joined(body: UniversalClientRequest["body"]): Promise<Uint8Array> {
@@ -216,17 +211,17 @@ function headersOf(header: Headers): OutgoingHttpHeaders {
 
 /** Rejects when the signal aborts, since a connection may take long. A stream that opens later is closed. */
 function unlessAborted(
-  opening: Promise<ClientHttp2Stream>,
+  opening: Promise<OpenedStream>,
   signal: AbortSignal | undefined,
-): Promise<ClientHttp2Stream> {
+): Promise<OpenedStream> {
   if (signal === undefined) return opening;
   return new Promise((resolve, reject) => {
     const abort = () => reject(signal.reason);
     const unfollow = onAbort(signal, abort);
     if (signal.aborted) abort();
-    const open = (stream: ClientHttp2Stream) => {
-      if (signal.aborted) stream.on("error", abort).close(constants.NGHTTP2_CANCEL);
-      else resolve(stream);
+    const open = (opened: OpenedStream) => {
+      if (signal.aborted) opened.stream.close(constants.NGHTTP2_CANCEL);
+      else resolve(opened);
     };
     opening.then(open, reject).finally(unfollow);
   });

@@ -52,7 +52,8 @@ export class MemberObservers<Member extends { readonly name: string; readonly ad
     this.#members = members;
     if (this.#due) return;
     this.#due = true;
-    queueMicrotask(() => {
+    // Jest's fake timers hold back `queueMicrotask`.
+    void Promise.resolve().then(() => {
       this.#due = false;
       for (const registration of this.#registrations) void this.#call(registration);
     });

@@ -1,3 +1,4 @@
+import { realTime } from "./real-time.ts";
 import { type Clock, type Random, type Runtime, ulid } from "./runtime.ts";
 
 // The runtime of every platform with fetch: browsers, Node, Deno, Bun. Only for the exported client, which must use
@@ -5,12 +6,9 @@ import { type Clock, type Random, type Runtime, ulid } from "./runtime.ts";
 
 const clock: Clock = {
   // This clock stops during suspend. Calls then wait longer, which does no other harm.
-  now: () => performance.now(),
-  wallMicros: () => Date.now() * 1e3,
-  schedule(ms, run) {
-    const timer = setTimeout(run, Math.min(Math.max(0, ms), 2 ** 31 - 1));
-    return { cancel: () => clearTimeout(timer) };
-  },
+  now: () => realTime.now(),
+  wallMicros: () => realTime.wallMs() * 1e3,
+  schedule: (ms, run) => ({ cancel: realTime.after(ms, run) }),
   bootId: "",
 };
 
@@ -18,7 +16,8 @@ const clock: Clock = {
  * Calls a function after the I/O and the microtasks that are due. Browsers lack `setImmediate`, and would delay a timer.
  * There it waits only for the microtasks that are queued now.
  */
-export const afterTurn: (run: () => void) => unknown = globalThis.setImmediate ?? queueMicrotask;
+export const afterTurn: (run: () => void) => unknown =
+  realTime.afterIo ?? ((run) => Promise.resolve().then(run));
 
 /** Reads 4,096 random bytes at a time. One call per id would cost more than the rest of the id. */
 export function webRandom(): Random {
@@ -57,10 +56,10 @@ const SUSPEND_MS = 1_000;
  */
 export function leaseRuntime(): Runtime {
   let suspendedMs = 0;
-  let lastLead = Date.now() - clock.now();
+  let lastLead = realTime.wallMs() - clock.now();
   const now = () => {
     const awake = clock.now();
-    const lead = Date.now() - awake;
+    const lead = realTime.wallMs() - awake;
     // A pause between the two reads is not a jump.
     const jumpMs = lead - lastLead - (clock.now() - awake);
     if (jumpMs > SUSPEND_MS) suspendedMs += jumpMs;

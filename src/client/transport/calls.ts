@@ -10,7 +10,7 @@ import {
   type MessageShape,
 } from "@bufbuild/protobuf";
 import { durationMs, type Timestamp } from "@bufbuild/protobuf/wkt";
-import { type CallOptions, createClient, type Transport } from "@connectrpc/connect";
+import type { CallOptions, Transport } from "@connectrpc/connect";
 import { HedgerowError } from "../../errors.ts";
 import {
   AcquireLockRequestSchema,
@@ -315,7 +315,7 @@ export class Calls {
       const ms = wireMs(timeoutMs);
       const response = await (isPlain
         ? this.#plainCall(url, method, request, ms, options, operation)
-        : connection.unary(method, operation.signal, ms, options.headers, request));
+        : this.#connectCall(connection, method, request, ms, options, operation));
       // The node is about to stop: a call that comes too late would fail, and perhaps not be safe to repeat.
       if (response.header.get("connection") === "close") this.#addresses.leave(url);
       checkAcknowledgement(response.message);
@@ -357,6 +357,25 @@ export class Calls {
         })
       : await plainCall(connection, method, encoded, attempt);
     return response as PlainResponse<MessageShape<O>>;
+  }
+
+  /** Makes an attempt through Connect's transport. Connect gets no deadline, since a test may fake its timer. */
+  async #connectCall<I extends DescMessage, O extends DescMessage>(
+    connection: Transport,
+    method: DescMethodUnary<I, O>,
+    request: MessageShape<I>,
+    timeoutMs: number,
+    options: CallOptions,
+    { what, signal }: Operation,
+  ): Promise<PlainResponse<MessageShape<O>> & { trailer: Headers }> {
+    using attempt = new Operation(this.runtime.clock, what, { signal }, timeoutMs);
+    const headers = new Headers(options.headers);
+    headers.set("connect-timeout-ms", `${timeoutMs}`);
+    try {
+      return await connection.unary(method, attempt.signal, undefined, headers, request);
+    } catch (error) {
+      throw attempt.ended ?? error;
+    }
   }
 
   async #attempts<T>(
@@ -450,9 +469,11 @@ export class Calls {
   /** Asks all nodes for their peer addresses. */
   async #locate(operation: Operation): Promise<void> {
     const timeoutMs = wireMs(Math.min(LOCATE_TIMEOUT_MS, operation.remainingMs()));
+    const { status } = HedgerowService.method;
+    const request = create(status.input);
     const requests = [...this.#connections].map(async ([url, connection]) => {
-      const client = createClient(HedgerowService, connection);
-      const { node, members } = await client.status({}, { timeoutMs, signal: operation.signal });
+      const { message } = await this.#connectCall(connection, status, request, timeoutMs, {}, operation);
+      const { node, members } = message;
       const address = members.find(({ name }) => name === node)?.address ?? node;
       this.#addresses.byNode.set(address, url);
     });

@@ -9,6 +9,7 @@ import type { Platform } from "../../../src/client/connect-options.ts";
 import { bytesOf } from "../../../src/client/transport/http-client.ts";
 import { HedgerowError } from "../../../src/errors.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
+import { realTime } from "../../../src/runtime/real-time.ts";
 import { random, restartRandom } from "../../kit/seeds.ts";
 import type { Call } from "../case.ts";
 import type { Command, Report, ResponsePart, RunnerEvent } from "../runner-process.ts";
@@ -18,16 +19,14 @@ const IDLE_TURNS = 4;
 
 let nowMs = 0;
 const timers = new Set<{ readonly at: number; readonly run: () => void }>();
-Object.assign(globalThis, {
-  setTimeout(run: () => void, ms = 0) {
-    const timer = { at: nowMs + ms, run, unref() {} };
-    timers.add(timer);
-    return timer;
-  },
-  clearTimeout: (timer: never) => timers.delete(timer),
-});
-performance.now = () => nowMs;
-Date.now = () => Date.UTC(2000, 0) + Math.floor(nowMs);
+realTime.after = (ms, run) => {
+  const timer = { at: nowMs + Math.max(0, ms), run };
+  timers.add(timer);
+  return () => void timers.delete(timer);
+};
+realTime.now = () => nowMs;
+realTime.wallMs = () => Date.UTC(2000, 0) + Math.floor(nowMs);
+Date.now = realTime.wallMs; // for ids
 Math.random = random;
 // Bun would go on reading commands.
 process.on("unhandledRejection", (error) => {
@@ -154,7 +153,7 @@ class Session {
     this.events.push({ event: "notice", text: `${role} under ${grant.token}` });
     await new Promise((resolve) => grant.signal.addEventListener("abort", resolve));
     this.events.push({ event: "notice", text: `no longer ${role}` });
-    await new Promise((resolve) => setTimeout(resolve, lingerMs));
+    await new Promise<void>((resolve) => realTime.after(lingerMs, resolve));
   }
 
   async #send({ url, body, signal }: UniversalClientRequest): Promise<UniversalClientResponse> {

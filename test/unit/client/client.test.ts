@@ -1,6 +1,7 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { createClient, HedgerowError } from "../../../src/client/index.ts";
 import type { HedgerowNode } from "../../../src/api/node.ts";
+import { realTime } from "../../../src/runtime/real-time.ts";
 import { lookedAtLater, until } from "../../kit/wait.ts";
 import { failureOf, httpServer, NOBODY, serving } from "./client-kit.ts";
 
@@ -67,13 +68,21 @@ describe("calls", () => {
     const body = new ReadableStream({ start: (controller) => controller.enqueue(emptyMessage) });
     const fetch = async () => new Response(body, STREAM);
     const client = createClient({ addresses: NOBODY, fetch });
-    using started = spyOn(globalThis, "setTimeout");
-    using ended = spyOn(globalThis, "clearTimeout");
+    const { after } = realTime;
+    const running = new Set<object>();
+    using started = spyOn(realTime, "after").mockImplementation((ms, run) => {
+      const cancel = after(ms, run);
+      running.add(cancel);
+      return () => {
+        running.delete(cancel);
+        cancel();
+      };
+    });
+    using startedByConnect = spyOn(globalThis, "setTimeout");
     for await (const _ of client.watchMembers({}, { timeoutMs: 60_000 })) break;
-    const timers = started.mock.results.map(({ value }) => value);
-    expect(timers).not.toBeEmpty();
-    const cleared = new Set<unknown>(ended.mock.calls.map(([timer]) => timer));
-    expect(timers.filter((timer) => !cleared.has(timer))).toBeEmpty();
+    expect(started).toHaveBeenCalled();
+    expect(running).toBeEmpty();
+    expect(startedByConnect).not.toHaveBeenCalled();
   });
 
   test("leaving a bidirectional stream ends its input", async () => {

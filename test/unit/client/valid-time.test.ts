@@ -1,5 +1,5 @@
 // The last valid time that a client gives its writes, against real nodes.
-import { afterEach, expect, setSystemTime, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { fromBinary } from "@bufbuild/protobuf";
 import { connect, createClient } from "../../../src/client/index.ts";
 import { LogTime } from "../../../src/client/transport/log-time.ts";
@@ -8,11 +8,10 @@ import { microsOf, timestampOf } from "../../../src/rpc/timestamp.ts";
 import { expectCode } from "../../kit/errors.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
+import { shiftWallClock } from "../../kit/wall-clock.ts";
 
 /** Starts a node in a process of its own, and returns its URL. */
 const startNode = async (folder?: string) => (await serve(folder ?? (await testFolder()))).url;
-
-afterEach(() => void setSystemTime());
 
 /** A fetch that records its methods and the last valid time of each put. `replace` may respond instead of the node. */
 function recorder(replace: (method: string) => Response | null = () => null) {
@@ -33,7 +32,7 @@ test("the client's time of day jumps ahead: its writes are valid no longer", asy
   const { times, fetch } = recorder();
   await using client = connect(url, { fetch });
   await client.put("k", "1");
-  setSystemTime(Date.now() + 200_000);
+  using _ = shiftWallClock(200_000);
   const { timestamp } = await client.put("k", "2");
   expect((times[1] as number) - timestamp).toBeWithin(0, 45e6 + 1);
 });

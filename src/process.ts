@@ -1,8 +1,10 @@
 import type { Output } from "./cli/context.ts";
 import { errorLine } from "./cli/exit.ts";
 import { runProgram } from "./cli/program.ts";
+import { HedgerowError } from "./errors.ts";
 import { terminalText } from "./observe/format.ts";
 import { isInForeground } from "./runtime/processes.ts";
+import type { Runtime } from "./runtime/runtime.ts";
 import { isIgnored, SAME_SIGNAL_MS } from "./runtime/signals.ts";
 import { systemRuntime } from "./runtime/system.ts";
 
@@ -126,6 +128,17 @@ function onStdoutBroken(error: Error): void {
   stop.abort();
 }
 
+/** Ends the process with one line if its system or sandbox cannot run Hedgerow. */
+function runtimeOrExit(): Runtime {
+  try {
+    return systemRuntime();
+  } catch (error) {
+    process.stderr.write(errorLine(HedgerowError.is(error) ? "hedgerow" : "hedgerow: defect", error));
+    process.exit(1);
+  }
+}
+
+const runtime = runtimeOrExit();
 process.on("SIGINT", onStopSignal);
 process.on("SIGTERM", onStopSignal);
 // Under nohup a closed terminal must not end the process.
@@ -160,7 +173,7 @@ if (argv.some((word) => word.includes("\ufffd"))) {
 const exitCode = await runProgram({
   argv,
   environment: process.env,
-  runtime: systemRuntime(),
+  runtime,
   stdin: () => Bun.stdin.stream(),
   stdout,
   stderr,

@@ -1,6 +1,6 @@
-import { hostname, networkInterfaces } from "node:os";
+import { hostname } from "node:os";
 import { usageError } from "../errors.ts";
-import { advertisedIp, splitAddress } from "../node/address.ts";
+import { advertisedIp, machineInterfaces, splitAddress } from "../node/address.ts";
 import type { HedgerowNode } from "../api/node.ts";
 import type { ClientParts } from "../node/core.ts";
 import type { Logger } from "../observe/logger.ts";
@@ -144,7 +144,7 @@ export class ClientListeners implements AsyncDisposable {
 function bindAddress(address: string, peerAddr: string): string {
   if (!address.startsWith(":")) return address;
   const host = peerAddr === "" ? "" : splitAddress(peerAddr).host;
-  const isIpv6 = (host || advertisedIp(networkInterfaces()))?.includes(":") === true;
+  const isIpv6 = (host || advertisedIp(machineInterfaces()))?.includes(":") === true;
   return isIpv6 ? `[::]${address}` : address;
 }
 

@@ -3,6 +3,7 @@ import { networkInterfaces } from "node:os";
 import { HedgerowError, usageError } from "../errors.ts";
 import { bind } from "../rpc/bind.ts";
 import { parseHostPort } from "../runtime/hosts.ts";
+import { withoutInterfacesError } from "../runtime/sandbox.ts";
 
 export const DEFAULT_PEER_PORT = 8080;
 const LOOPBACK = "127.0.0.1";
@@ -26,7 +27,7 @@ export async function resolvePeerAddress(
   const { host, port } = splitAddress(given === "" ? `:${DEFAULT_PEER_PORT}` : given);
   // Without a network, the processes of this machine can still form a cluster.
   const ip =
-    host === "" ? (advertisedIp(networkInterfaces()) ?? LOOPBACK) : await resolve(host, given);
+    host === "" ? (advertisedIp(machineInterfaces()) ?? LOOPBACK) : await resolve(host, given);
   const problem = unreachableReason(ip);
   if (problem !== null) {
     throw usageError(
@@ -92,6 +93,15 @@ function freePort(host: string, reservation: DisposableStack | undefined): numbe
 export type Interfaces = Readonly<
   Record<string, readonly { readonly address: string; readonly internal: boolean }[] | undefined>
 >;
+
+/** Throws `not_supported` if a sandbox hides the interfaces. */
+export function machineInterfaces(): Interfaces {
+  try {
+    return networkInterfaces();
+  } catch (error) {
+    throw withoutInterfacesError(error);
+  }
+}
 
 /** Interfaces that container engines and virtual machines create for their own guests. */
 const LOCAL_BRIDGE = /^(docker|br-|virbr|veth|cni|flannel|cali|lxc|podman|vmnet|bridge)/;

@@ -1,7 +1,9 @@
 import { dlopen, ptr } from "bun:ffi";
 import { existsSync, openSync, readdirSync, readFileSync, readSync } from "node:fs";
-import { HedgerowError } from "../errors.ts";
+import { HedgerowError, messageOf } from "../errors.ts";
+import { realTime } from "./real-time.ts";
 import type { Clock, Runtime } from "./runtime.ts";
+import { withoutBootIdError, withoutJitError } from "./sandbox.ts";
 import { webRandom as systemRandom } from "./web.ts";
 
 export { systemRandom };
@@ -20,15 +22,23 @@ function platformOf(name: string) {
   throw new HedgerowError("not_supported", `${name} is not supported: use Linux or macOS`);
 }
 
+function openClockFunction(library: string) {
+  try {
+    return dlopen(library, { clock_gettime: { args: ["i32", "ptr"], returns: "i32" } });
+  } catch (error) {
+    throw messageOf(error).includes("JIT") ? withoutJitError(error) : error;
+  }
+}
+
+/** Throws `not_supported` with the setting to change, if the system or a sandbox has no such clock. */
 export function systemClock(): Clock {
   const platform = platformOf(process.platform);
-  const { symbols } = dlopen(platform.library, {
-    clock_gettime: { args: ["i32", "ptr"], returns: "i32" },
-  });
+  const { symbols } = openClockFunction(platform.library);
   const timespec = new BigInt64Array(2);
   // Seconds and nanoseconds fit into the lower halves of the two little-endian words.
   const words = new Uint32Array(timespec.buffer);
   const address = ptr(timespec);
+  const { afterIo } = realTime;
   return {
     now() {
       symbols.clock_gettime(platform.clockId, address);
@@ -38,24 +48,24 @@ export function systemClock(): Clock {
       symbols.clock_gettime(CLOCK_REALTIME, address);
       return (words[0] as number) * 1e6 + Math.floor((words[2] as number) / 1e3);
     },
-    schedule(ms, run) {
-      if (ms <= 0) {
-        const immediate = setImmediate(run);
-        return { cancel: () => clearImmediate(immediate) };
-      }
-      const timer = setTimeout(run, Math.min(ms, 2 ** 31 - 1));
-      return { cancel: () => clearTimeout(timer) };
-    },
+    schedule: (ms, run) => ({ cancel: (ms <= 0 && afterIo?.(run)) || realTime.after(ms, run) }),
     bootId: readBootId(),
   };
 }
 
 function readBootId(): string {
-  if (process.platform === "linux") {
-    return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim() + timeNamespaceShift();
-  }
+  if (process.platform === "linux") return readLinuxBootId() + timeNamespaceShift();
   const asked = Bun.spawnSync(["/usr/sbin/sysctl", "-n", "kern.bootsessionuuid"]);
   return asked.stdout.toString().trim();
+}
+
+function readLinuxBootId(): string {
+  const path = "/proc/sys/kernel/random/boot_id";
+  try {
+    return readFileSync(path, "utf8").trim();
+  } catch (error) {
+    throw withoutBootIdError(path, error);
+  }
 }
 
 /** The shift of CLOCK_BOOTTIME in a time namespace, as in `/3600.0` (seconds, nanoseconds); empty without one. */

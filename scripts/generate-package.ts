@@ -108,14 +108,20 @@ bun=$(PATH="$PATH:\${0%/*}"; command -v bun) && case $("$bun" --version </dev/nu
 command -v node >/dev/null || { echo "hedgerow needs Bun 1.4 or later, or Node to fetch it: put one on the PATH" >&2; exit 127; }
 bun=$(node "\${self%/*}/fetch-bun.js" </dev/null) && exec "$bun" "$self" "$@"; exit`;
 
-/** Writes the command as a file for both a shell and Bun. For Bun, the lines with ":" are strings and comments. */
+/** The command for Bun, and for Node, with which Yarn starts each package's command. */
+const SCRIPT_LINE = 'await import("Bun" in globalThis ? "../../main.ts" : "./run-command.js");';
+
+/** Writes the command as one file for a shell, Bun and Node. For these two, the lines with ":" are strings and comments. */
 async function writeCommand(): Promise<void> {
   const path = join(out, "hedgerow.js");
   const shell = SHELL_LINES.replace(/^/gm, '":" //; ');
-  await Bun.write(path, `#!/bin/sh\n${shell}\nimport "../../main.ts";\n`);
+  await Bun.write(path, `#!/bin/sh\n${shell}\n${SCRIPT_LINE}\n`);
   await chmod(path, 0o755);
-  const entrypoints = [join(root, "src/launcher/main.ts")];
-  await Bun.build({ entrypoints, outdir: out, naming: "fetch-bun.js", target: "node" });
+  const bundles = { "fetch-bun.js": "main.ts", "run-command.js": "node-main.ts" };
+  for (const [naming, source] of Object.entries(bundles)) {
+    const entrypoints = [join(root, "src/launcher", source)];
+    await Bun.build({ entrypoints, outdir: out, naming, target: "node" });
+  }
 }
 
 /** Writes a declaration file for each source file. */

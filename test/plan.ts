@@ -56,7 +56,7 @@ const KUBERNETES = [
   "test/repo/docs/deploy.test.ts",
 ];
 const RELEASE_FILES = ["test/release/release.test.ts", "test/interop/command-wheel.test.ts"];
-const INSTALLERS = inFolder("repo/package", "http", "launcher", "spanner");
+const INSTALLERS = inFolder("repo/package", "http", "installers", "launcher", "spanner");
 const SLOW_PROCESSES = inFolder(
   "process",
   "alerts",
@@ -76,6 +76,8 @@ const SPANNER = [
   "test/unit/hedge-peers/emulator/mixed-cluster.test.ts",
 ];
 const ATTACH_STOPS = "test/interop/attach-stops.test.ts";
+const FAKE_TIMERS = "test/interop/fake-timers.test.ts";
+const FROZEN_NODE = "test/repo/package/frozen-node.test.ts";
 const OLDEST_BUN = "test/repo/long/oldest-bun.test.ts";
 const MEASURED = "test/process/measured/*.test.ts";
 const LONG_LOADS = inFolder("process/measured", "expiring-keys", "steady-load", "transfer");
@@ -108,6 +110,8 @@ export const LONG_RUN_ONLY: readonly string[] = [
   OLDER_NODES,
   SPANNER,
   ATTACH_STOPS,
+  FAKE_TIMERS,
+  FROZEN_NODE,
   OLDEST_BUN,
   MEASURED,
   FAIL_OVER_TIMES,
@@ -265,7 +269,13 @@ export const LONG_RUN: Readonly<Record<string, Part>> = {
     isLong: true,
   },
   runtimes: {
-    files: [OLDEST_BUN, ...inFolder("repo/package", "connect", "attach")],
+    files: [
+      OLDEST_BUN,
+      ...inFolder("repo/package", "connect", "attach"),
+      FAKE_TIMERS,
+      FROZEN_NODE,
+      "test/unit/client/slow/node-http.test.ts",
+    ],
     lanes: 1,
     needs: ["node20", "newest-node", "deno", ...CLUSTER_NEEDS],
   },

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
+import { hasNpmCache } from "./cache.ts";
 import { type BunPlatform, PINNED_BUN } from "./pinned-bun.ts";
 
 const TAR_BLOCK = 512;
@@ -15,11 +16,12 @@ export function downloadBun(platform: BunPlatform, folder: string): Buffer {
   const { name, integrity } = PINNED_BUN.packages[platform];
   const spec = `${name}@${PINNED_BUN.version}`;
   const flags = ["--prefer-offline", "--ignore-scripts", "--loglevel=error"];
+  if (!hasNpmCache()) flags.push("--cache", join(folder, "npm"));
   const npm = spawnSync("npm", ["pack", spec, ...flags, "--pack-destination", folder], {
     stdio: ["ignore", "ignore", "inherit"],
   });
   if (npm.error !== undefined) throw new Error(`npm does not start (${npm.error.message})`);
-  const [file] = readdirSync(folder);
+  const file = readdirSync(folder).find((name) => name.endsWith(".tgz"));
   if (npm.status !== 0 || file === undefined)
     throw new Error(`npm pack ${spec} ended with ${npm.status ?? npm.signal}`);
   const packed = readFileSync(join(folder, file));

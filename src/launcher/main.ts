@@ -1,10 +1,9 @@
 // Runs on Node, when the package's command finds no Bun. Prints the path of the pinned Bun, which it fetches at first use.
 import { existsSync } from "node:fs";
+import { CacheError, checkRunnable } from "./cache.ts";
+import { NOT_FOUND } from "./exit-code.ts";
 import { cachedBunPath, fetchBun } from "./fetch-bun.ts";
 import { isBunPlatform } from "./pinned-bun.ts";
-
-/** Exit code of a shell that finds no program. */
-const NOT_FOUND = 127;
 
 function isMusl(): boolean {
   if (process.platform !== "linux") return false;
@@ -16,7 +15,10 @@ async function findBun(): Promise<string> {
   const platform = `${process.platform}-${process.arch}`;
   if (!isBunPlatform(platform)) throw new Error(`none is pinned for ${platform}`);
   const cached = cachedBunPath(platform);
-  if (existsSync(cached)) return cached;
+  if (existsSync(cached)) {
+    checkRunnable(cached);
+    return cached;
+  }
   if (isMusl()) throw new Error("the pinned one needs glibc");
   // Ctrl-C also ends npm. This process then removes its files and fails.
   process.once("SIGINT", () => process.exit(NOT_FOUND));
@@ -27,6 +29,8 @@ try {
   console.log(await findBun());
 } catch (error) {
   const fix = "install Bun 1.4 or later, or use the binary of a release";
-  console.error(`hedgerow: cannot fetch Bun, ${(error as Error).message}: ${fix}`);
+  const { message } = error as Error;
+  const line = error instanceof CacheError ? message : `cannot fetch Bun, ${message}: ${fix}`;
+  console.error(`hedgerow: ${line}`);
   process.exitCode = NOT_FOUND;
 }

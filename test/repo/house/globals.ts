@@ -34,12 +34,13 @@ const BANNED_MODULES = ["timers", "process", "perf_hooks"].flatMap((name) => [
 
 /** Allowed globals by file. */
 const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
+  "src/runtime/real-time.ts": BANNED,
   "src/runtime/system.ts": BANNED,
   "src/runtime/web.ts": BANNED,
   "src/http/dashboard/browser/time.ts": ["Date.now", "setTimeout", "AbortSignal.timeout"],
   "src/runtime/process-zone.ts": ["process.env"],
   "src/testing/start-node.ts": ["process.env"],
-  "src/launcher/fetch-bun.ts": ["process.env"],
+  "src/launcher/cache.ts": ["process.env"],
   "src/launcher/fetch-lock.ts": ["setTimeout"],
   "src/main.ts": ["process.env"],
   "src/process.ts": BANNED,

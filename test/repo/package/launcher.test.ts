@@ -7,6 +7,7 @@ import { PINNED_BUN } from "../../../src/launcher/pinned-bun.ts";
 import { barePath } from "../../kit/bare-path.ts";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { serve, startProcess } from "../../kit/cli/serve-kit.ts";
+import { describeUnless, missingTools } from "../../kit/root.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
 const TIMEOUT_MS = 600_000;
@@ -98,6 +99,56 @@ test("without Bun and Node the command names both", async () => {
     code: 127,
     stdout: "",
     stderr: "hedgerow needs Bun 1.4 or later, or Node to fetch it: put one on the PATH\n",
+  });
+});
+
+test("started by Node, the command passes on signals and exit codes", async () => {
+  const { folder, command } = await createMachine();
+  const program = ["node", command];
+  const node = await serve(folder, [], program);
+  const lock = ["lock", "orders", "--server", node.url, "--", "/bin/sh", "-c", "exit 7"];
+  expect(await startProcess(lock, folder, {}, program).ended()).toBe(7);
+  node.process.child.kill("SIGTERM");
+  expect(await node.process.ended()).toBe(0);
+  expect(node.process.stderr).toContain("stopping");
+});
+
+describeUnless(missingTools("unshare"), "with a home on a mount", () => {
+  /** Runs the command after a shell's line, in a mount namespace whose home has these options. */
+  async function runWithHome(options: string, before: string, cache = "") {
+    const machine = await createMachine();
+    const home = join(machine.folder, "home");
+    await mkdir(home);
+    const script = `mount -t tmpfs none "$HOME" && ${before} && mount -o remount,${options} "$HOME" &&
+      PATH=${machine.env.PATH} exec ${machine.command} --version`;
+    await machine.addScript("npm", 'echo "$@" >&2; exit 1');
+    const env = { HOME: home, XDG_CACHE_HOME: cache && join(machine.folder, cache), npm_config_cache: "" };
+    const child = startProcess([script], machine.folder, env, ["unshare", "-m", "sh", "-c"]);
+    return { code: await child.ended(), stderr: child.stderr };
+  }
+
+  const bunFolder = `"$HOME"/.cache/hedgerow/bun-${PINNED_BUN.version}-${process.platform}-${process.arch}`;
+
+  test.each([
+    ["is read-only", "ro", "true", "cannot write to"],
+    ["is read-only, with an empty cache", "ro", `mkdir -p ${bunFolder}`, "cannot write to"],
+    ["has noexec", "noexec", "true", "no program can run"],
+    [
+      "has noexec, with a fetched Bun",
+      "noexec",
+      `mkdir -p ${bunFolder} && cp /bin/true ${bunFolder}/bun`,
+      "no program can run",
+    ],
+  ])("that %s, one line names XDG_CACHE_HOME", async (_, options, before, problem) => {
+    expect(await runWithHome(options, before)).toEqual({
+      code: 127,
+      stderr: expect.stringMatching(new RegExp(`^hedgerow: ${problem} .*: set XDG_CACHE_HOME .*\n$`)),
+    });
+  });
+
+  test("that is read-only, npm gets a cache below XDG_CACHE_HOME", async () => {
+    const { stderr } = await runWithHome("ro", "true", "cache");
+    expect(stderr).toMatch(/ --cache \S+\/cache\/hedgerow\//);
   });
 });
 

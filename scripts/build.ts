@@ -1,4 +1,5 @@
-// Builds the binary: `bun scripts/build.ts [--unprotected | --sqlite-alone | --all] [--if-stale]`.
+// Builds the binary: `bun scripts/build.ts [--unprotected | --sqlite-alone | --all] [--if-stale] [--licenses]`.
+// `--licenses` also writes the licence files of the normal binary into dist/licenses.
 // `--unprotected` builds the tests' control binary, which has no fence and deadline checks. `--sqlite-alone` builds a binary for
 // benchmarks, which shows the cost of the other databases' clients. `--all` builds the normal and the control binary.
 import { rmSync, statSync } from "node:fs";
@@ -7,7 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import type { BunPlugin } from "bun";
-import { type Binary, compile, PROTECTED, profileOfStart } from "./compile.ts";
+import { type Binary, compile, PROTECTED, profileOfStart, sourcesOf } from "./compile.ts";
+import { licensesOf } from "./release/licenses.ts";
 
 const root = join(import.meta.dir, "..");
 
@@ -40,7 +42,11 @@ function binaryPath(binary: Binary): string {
 
 async function build(binary: Binary, profile: string): Promise<void> {
   const started = Bun.nanoseconds();
-  await compile(binary, binaryPath(binary), profile);
+  const { metafile } = await compile(binary, binaryPath(binary), profile);
+  if (flags.licenses && binary === PROTECTED) {
+    for (const { path, data } of licensesOf(sourcesOf(metafile)))
+      await Bun.write(join(root, "dist/licenses", path), data);
+  }
   removeMaps();
   const seconds = ((Bun.nanoseconds() - started) / 1e9).toFixed(1);
   const megabytes = Math.round(statSync(binaryPath(binary)).size / 1e6);
@@ -73,6 +79,7 @@ const { values: flags } = parseArgs({
   options: {
     unprotected: { type: "boolean", default: false },
     "sqlite-alone": { type: "boolean", default: false },
+    licenses: { type: "boolean", default: false },
     all: { type: "boolean", default: false },
     "if-stale": { type: "boolean", default: false },
   },
@@ -86,7 +93,7 @@ function wanted(): Binary[] {
 
 const stale: Binary[] = [];
 for (const binary of wanted()) {
-  if (!flags["if-stale"] || (await isStale(binary))) stale.push(binary);
+  if (!flags["if-stale"] || flags.licenses || (await isStale(binary))) stale.push(binary);
 }
 if (stale.length > 0) {
   const folder = await mkdtemp(join(tmpdir(), "hedgerow-build-"));

@@ -46,6 +46,12 @@ export async function profileOfStart(folder: string): Promise<string> {
   return profile;
 }
 
+/** Returns the paths of a binary's source files. */
+export function sourcesOf(metafile: BuildOutput["metafile"]): string[] {
+  if (metafile === undefined) throw new Error("the build lists no sources: set its metafile");
+  return Object.keys(metafile.inputs);
+}
+
 /** The result's metafile lists the binary's sources. */
 export function compile(
   binary: Binary,

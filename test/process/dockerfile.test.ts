@@ -18,6 +18,7 @@ interface Config {
   readonly Cmd: readonly string[];
   readonly Volumes: Readonly<Record<string, object>>;
   readonly WorkingDir: string;
+  readonly Labels: Readonly<Record<string, string>>;
 }
 
 /** Runs buildah, with its storage in one folder. */
@@ -94,16 +95,24 @@ describeUnless(missing, "the Dockerfile", () => {
     expect([data.uid, data.gid]).toEqual([NONROOT, NONROOT]);
   });
 
-  test("adds only the binary and its directory to the base", async () => {
+  test("adds only the binary, its licences and its directory to the base", async () => {
     const base = join(folder, "base");
     await mkdir(base);
     await makeBase(base);
     const all = async (at: string) => (await readdir(at, { recursive: true })).sort();
     const added = (await all(root)).filter((path) => !path.startsWith("dev"));
-    expect(added).toEqual([...(await all(base)), "data", "hedgerow"].sort());
+    const licenses = ["licenses", "licenses/LICENSE", "licenses/THIRD-PARTY-LICENSES"];
+    expect(added).toEqual([...(await all(base)), "data", "hedgerow", ...licenses].sort());
     const { size, mode, uid } = await stat(join(root, "hedgerow"));
     expect(size).toBeLessThan(200e6);
     expect({ mode: mode & 0o777, uid }).toEqual({ mode: 0o755, uid: 0 });
+  });
+
+  test("has the notices of the binary's parts, and its label names the LGPL", async () => {
+    const notices = await Bun.file(join(root, "licenses/THIRD-PARTY-LICENSES")).text();
+    for (const part of ["\nhono ", "\nbrotli, in Bun\n", "GNU LIBRARY GENERAL PUBLIC LICENSE"])
+      expect(notices).toContain(part);
+    expect(config.Labels["org.opencontainers.image.licenses"]).toContain(" AND LGPL-2.0");
   });
 
   test("the image runs on a read-only root", async () => {

@@ -6,6 +6,7 @@ import { type Claim, overAdmissions } from "./claims.ts";
 import { NOTHING_DONE } from "./failure.ts";
 import { LeaderWatch } from "./leader-watch.ts";
 import { Recorder } from "./recorder.ts";
+import { untilAllCallsWork } from "./working-calls.ts";
 
 const claim = (from: number, until: number, name = "a", limit = 1): Claim => {
   return { name, limit, from, until };
@@ -79,6 +80,15 @@ test("the recorder finds an older noAppend value that has returned by the end", 
   expect(await recorder.violations(nodeAt("older"))).toEqual([
     expect.stringContaining("key is not linearizable"),
   ]);
+});
+
+test("the check of progress finds a node that takes all puts but those that need the leader", async () => {
+  const call = async (_: string, { noAppend = false }) =>
+    noAppend ? { ok: false, code: "unavailable", message: "no leader" } : { ok: true, value: {} };
+  const node = { address: "stuck", call } as unknown as Node;
+  await expect(untilAllCallsWork([node], 300)).rejects.toThrow(
+    /^a noAppend put at stuck after the faults: .*no leader/,
+  );
 });
 
 test("the leader watch finds a node that leads after its successor", async () => {

@@ -13,6 +13,7 @@ import { PurgedKeys } from "./purged-keys.ts";
 import { chance, pick } from "./random.ts";
 import { Recorder } from "./recorder.ts";
 import { BANK, Transfers } from "./transfers.ts";
+import { untilAllCallsWork } from "./working-calls.ts";
 
 /** Limit of each wait for progress. No promise is checked by it. */
 const WAIT_MS = 90_000;
@@ -108,11 +109,15 @@ export class Trial implements AsyncDisposable {
     this.holders.lockRests = false;
   }
 
-  /** Stops all clients. Returns the violations; with any, the last line names a folder with the history and the logs. */
+  /**
+   * Stops all clients, and throws unless each kind of call works at each node. Returns the violations; with any, the last
+   * line names a folder with the history and the logs.
+   */
   async finish(): Promise<string[]> {
     await Promise.all([this.callers.stop(), this.holders.stop()]);
     const [node] = this.cluster.living;
     if (node === undefined) return ["no node is left"];
+    await this.#explained(untilAllCallsWork(this.cluster.nodes, WAIT_MS));
     const { recorder } = this;
     const transfers = this.#transfers;
     await this.#explained(this.#readers.catchUp(() => transfers.close(node), CATCH_UP_MS));

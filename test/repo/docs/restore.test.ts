@@ -105,7 +105,9 @@ describeUnless(findPostgres() === null ? "there is no PostgreSQL" : null, RUNBOO
     const { nodes, run, untilReady, holdLock, restore, expectRestored, orders } =
       await dumpedCluster();
     await Promise.all(nodes.map((node) => node.stop()));
-    await run(`psql my_database -c 'DROP SCHEMA hedgerow CASCADE' -c 'CREATE SCHEMA AUTHORIZATION hedgerow'`);
+    await run(
+      `psql my_database -c 'DROP SCHEMA hedgerow CASCADE' -c 'CREATE SCHEMA AUTHORIZATION hedgerow'`,
+    );
     for (const node of nodes) node.start();
     await untilReady();
     await expect(run("pg_restore -1 --schema=hedgerow -d my_database backup.dump")).rejects.toThrow(

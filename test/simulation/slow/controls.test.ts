@@ -207,6 +207,8 @@ describe("with a database", () => {
       /^not whole \d+/,
       /^\d+ locks did not work/,
       /^\d+ permits did not work/,
+      /^a send at .* after recovery: /,
+      /^a noAppend put at .* after recovery: /,
     );
   });
 

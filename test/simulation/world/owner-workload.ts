@@ -51,14 +51,15 @@ export class OwnerWorkload {
     this.#restartFailedNodes();
   }
 
-  /** Starts no more random messages, and sends one to each document, which must succeed. */
+  /** Starts no more random messages, and sends one from each node to each document, which must succeed. */
   finish(): void {
     this.#stopped = true;
-    const [{ core }] = this.cluster().nodes as [SimulatedNode];
-    for (const key of DOCUMENTS) {
-      core.owners.messages.send(key, "0").catch((error: unknown) => {
-        this.#violations.push(`${key} after recovery: ${HedgerowError.from(error).message}`);
-      });
+    for (const { core } of this.cluster().nodes) {
+      for (const key of DOCUMENTS) {
+        core.owners.messages.send(key, "0").catch((error: unknown) => {
+          this.#violations.push(`${key} after recovery: ${HedgerowError.from(error).message}`);
+        });
+      }
     }
   }
 

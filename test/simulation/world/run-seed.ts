@@ -15,6 +15,7 @@ import { type ClusterOptions, SimulatedCluster, type SimulatedNode } from "./clu
 import { injectFaults } from "./faults.ts";
 import { addGoContenders } from "./go-contender.ts";
 import { KeyWorkload } from "./key-workload.ts";
+import { makeLastCalls } from "./last-calls.ts";
 import { LockWorkload } from "./lock-workload.ts";
 import { MAX_DRIFT } from "./machine.ts";
 import { DOCUMENTS, OwnerWorkload } from "./owner-workload.ts";
@@ -131,6 +132,7 @@ export function runSeed(seed: number, options: RunOptions = {}) {
   owners?.finish();
   const lastLocks = locks.lastRound();
   const lastPermits = permits.lastRound();
+  const failedLastCalls = makeLastCalls(cluster);
   for (const part of [workload, registers, locks, permits, watches, keys]) part?.stop();
   // When a leader has led for this time, no earlier write can still arrive.
   const endedAt = scheduler.now;
@@ -143,6 +145,7 @@ export function runSeed(seed: number, options: RunOptions = {}) {
   }
   if (lastLocks() > 0) violations.push(`${lastLocks()} locks did not work after recovery`);
   if (lastPermits() > 0) violations.push(`${lastPermits()} permits did not work after recovery`);
+  violations.push(...failedLastCalls());
 
   const stored = readAll(cluster, [...KEYS, "last"]);
   scheduler.runUntilDone(scheduler.now + WATCHED_MS, () => watches.isComplete(stored));

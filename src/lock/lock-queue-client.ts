@@ -107,7 +107,9 @@ export class LockQueueClient {
   released(name: string, token: number, notified: string): Promise<void> {
     const lock = { name, token: BigInt(token), told: notified };
     const deadline = this.options.runtime.clock.now() + REPORT_TIMEOUT_MS;
-    return this.notices.add(new Promise<void>((resolve) => this.#releases.add({ lock, deadline, resolve })));
+    return this.notices.add(
+      new Promise<void>((resolve) => this.#releases.add({ lock, deadline, resolve })),
+    );
   }
 
   /** Whether a leader is known, and is not known to be of an older release. */
@@ -155,7 +157,13 @@ export class LockQueueClient {
   ): Promise<LeaderReply<O> | null> {
     const { runtime, logger, directory, shutdown } = this.options;
     const leader = directory.leader?.token ?? null;
-    using operation = new Operation(runtime.clock, method.name, limits, REPORT_TIMEOUT_MS, shutdown);
+    using operation = new Operation(
+      runtime.clock,
+      method.name,
+      limits,
+      REPORT_TIMEOUT_MS,
+      shutdown,
+    );
     try {
       const rules = { attempts, attemptTimeoutMs: ATTEMPT_TIMEOUT_MS };
       return await askLeader(this.options, operation, method, request, rules);

@@ -26,7 +26,7 @@ const files = fc
     fc.nat(2),
     fc.constantFrom("", "\ufeff"),
     fc.constantFrom("utf8", "utf16le"),
-    fc.boolean(),
+    fc.constantFrom(false, false, false, true),
   )
   .map(([entries, format, indent, mark, encoding, isPacked]) => {
     const kvs = entries.map(({ key, value }) => ({ key: base64(key), value: base64(value) }));

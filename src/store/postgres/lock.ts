@@ -63,7 +63,11 @@ export function postgresLocks(own: GuardedWriter, users: GuardedWriter, tables: 
     const lock = withoutAge(row);
     const ageMs = ages.observe(row.name, lock.heartbeatId);
     if (row.released === true) return { ...lock, ageMs: Number.POSITIVE_INFINITY };
-    return { ...lock, ageMs, ...(row.is_current === true && { takeOverId: Number(row.heartbeat) }) };
+    return {
+      ...lock,
+      ageMs,
+      ...(row.is_current === true && { takeOverId: Number(row.heartbeat) }),
+    };
   }
 
   /** The statement and its values. */

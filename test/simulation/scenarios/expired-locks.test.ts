@@ -50,7 +50,11 @@ test("a waiter that comes late gets a crashed holder's lock when the leader free
   const waitedMs = LOCK_LEASE_MS - 1_000;
   story.pass(waitedMs);
   const waiter = story.waiting(other);
-  story.until("the lock has another token", FREED_MS - waitedMs, () => rowOf()?.token !== Number(token));
+  story.until(
+    "the lock has another token",
+    FREED_MS - waitedMs,
+    () => rowOf()?.token !== Number(token),
+  );
   story.untilHeld(waiter, HAND_OVER_MS);
 });
 

@@ -23,17 +23,20 @@ function stop(story: Story, node: SimulatedNode): number {
 test.each([
   ["follower", 1],
   ["leader", 0],
-] as const)("a watcher at another node has the last direct write of a stopped %s at once", (_, index) => {
-  const story = new LifetimeStory();
-  const nodes = story.leaderFirst();
-  const watcher = new PrefixWatcher(nodes[2], "app/");
-  story.pass(1_000);
-  // The second report waits behind the first.
-  for (const value of ["first", "last"]) story.put(nodes[index], "app/key", value, DIRECT);
-  expect(stop(story, nodes[index])).toBeLessThan(2 * AT_ONCE_MS);
-  story.pass(AT_ONCE_MS);
-  expect(watcher.changes).toEqual(["app/key=first", "app/key=last"]);
-});
+] as const)(
+  "a watcher at another node has the last direct write of a stopped %s at once",
+  (_, index) => {
+    const story = new LifetimeStory();
+    const nodes = story.leaderFirst();
+    const watcher = new PrefixWatcher(nodes[2], "app/");
+    story.pass(1_000);
+    // The second report waits behind the first.
+    for (const value of ["first", "last"]) story.put(nodes[index], "app/key", value, DIRECT);
+    expect(stop(story, nodes[index])).toBeLessThan(2 * AT_ONCE_MS);
+    story.pass(AT_ONCE_MS);
+    expect(watcher.changes).toEqual(["app/key=first", "app/key=last"]);
+  },
+);
 
 test("a key with a lifetime that a node wrote directly before its stop expires on time", () => {
   const story = new LifetimeStory({}, { leaseMs: LONG_LEASE_MS });

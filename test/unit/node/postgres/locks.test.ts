@@ -24,7 +24,10 @@ describeWithPostgres("a node's locks on PostgreSQL", () => {
     const server = await sharedPostgres();
     const relay = await TcpProxy.before(server.host);
     atEnd(() => relay[Symbol.asyncDispose]());
-    const { node } = await startLeader(urlOf(relay), { lockTable: "unanswered_locks", logTable: "unanswered_log" });
+    const { node } = await startLeader(urlOf(relay), {
+      lockTable: "unanswered_locks",
+      logTable: "unanswered_log",
+    });
     const take = (name: string, label?: string) =>
       node.lock(name, { leaseMs: 600_000, label }).tryAcquire({ timeoutMs: 60_000 });
     const lost = relay.loseReplyTo("label of the callers");

@@ -263,7 +263,9 @@ test("a task that fails after the close of its client is logged, unless its sign
   }
   await until("all tasks have begun", () => begun === 4);
   await client.close();
-  expect(logged).toEqual([{ task: "whileLocked cleanup", error: "no ink" }]);
+  expect(logged).toEqual([
+    { task: "whileLocked cleanup", error: "no ink", stack: expect.stringContaining("no ink") },
+  ]);
 });
 
 test("a client's wait for a lock that times out names the fix, at the node and behind another caller", async () => {

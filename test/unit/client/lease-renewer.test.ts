@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, mock, test } from "bun:test";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import fc from "fast-check";
 import {
@@ -193,4 +193,18 @@ test("after a suspend that timers do not count, the client notices the loss with
   scheduler.at(100, () => (suspendedMs = forMs));
   scheduler.runUntil(forMs);
   expect(until).toBeWithin(100, 1_101);
+});
+
+test("while a silent node confirms no grant with a long lease, at most eight renewals are in flight", () => {
+  const scheduler = new Scheduler();
+  const renew = mock(() => new Promise<undefined>(() => {}));
+  const { signal } = new AbortController();
+  void new LeaseRenewer({
+    clock: new Machine(scheduler),
+    renew,
+    forMs: 600_000,
+    signal,
+  }).confirmed();
+  scheduler.runUntil(60_000);
+  expect(renew).toHaveBeenCalledTimes(8);
 });

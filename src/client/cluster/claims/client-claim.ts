@@ -8,7 +8,7 @@ import type { Clock } from "../../../runtime/runtime.ts";
 import type { GrantResponse } from "./claim-calls.ts";
 import { LeaseRenewer } from "./lease-renewer.ts";
 
-/** Timeouts of a release in milliseconds. The second is for a claim that has ended or was never confirmed. */
+/** Timeouts of a release in milliseconds. The second is for a claim that has ended, or that no node has confirmed. */
 const RELEASE_MS = 5_000;
 const RELEASE_LOST_MS = 500;
 /** A reason that nobody reads. The default one is an exception, whose stack is slow to create. */
@@ -47,6 +47,8 @@ export class ClientClaim extends HeldClaim {
   readonly #renewalsEnd = new AbortController();
   readonly #loss = Promise.withResolvers<HedgerowError>();
   readonly #end = Promise.withResolvers<void>();
+  /** Whether the caller has left before the confirmation. The node then probably still holds the claim. */
+  #isCanceled = false;
 
   private constructor(options: ClientClaimOptions, grant: Grant) {
     super(options.what, () => this.#release());
@@ -74,7 +76,11 @@ export class ClientClaim extends HeldClaim {
     canceled?: AbortSignal,
   ): Promise<ClientClaim> {
     const claim = new ClientClaim(options, grant);
-    const unfollow = canceled && onAbort(canceled, () => claim.#renewalsEnd.abort(RENEWALS_ENDED));
+    const cancel = () => {
+      claim.#isCanceled = true;
+      void claim.release();
+    };
+    const unfollow = canceled && onAbort(canceled, cancel);
     const confirmed = await Promise.race([claim.#renewer.confirmed(), claim.lost]);
     unfollow?.();
     if (confirmed !== true) {
@@ -141,7 +147,7 @@ export class ClientClaim extends HeldClaim {
     // Work that has blocked the process may end before any timer runs.
     const { blockedMs } = this.#renewer;
     if (blockedMs > 0) this.#options.onBlocked?.(blockedMs);
-    const wasHeld = this.remainingMs > 0 && !this.#renewalsEnd.signal.aborted;
+    const wasHeld = (this.remainingMs > 0 || this.#isCanceled) && !this.#renewalsEnd.signal.aborted;
     this.#renewalsEnd.abort(RENEWALS_ENDED);
     await Promise.allSettled(this.#renewals); // a later renewal would revive a permit
     try {

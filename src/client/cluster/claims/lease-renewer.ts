@@ -8,6 +8,8 @@ import type { Clock } from "../../../runtime/runtime.ts";
 const MIN_INTERVAL_MS = 10;
 /** Maximum milliseconds between renewals before the claim is confirmed, since the work waits for that. */
 const MAX_UNCONFIRMED_INTERVAL_MS = 500;
+/** Maximum renewals in flight before that. With a long lease a silent node would otherwise get hundreds. */
+const MAX_UNCONFIRMED_RENEWALS = 8;
 /** Maximum milliseconds between two comparisons of the clock with the deadline. Timers do not count a suspend. */
 const CHECK_EVERY_MS = 1_000;
 
@@ -73,13 +75,17 @@ export class LeaseRenewer {
     const giveUpAt = clock.now() + forMs;
     const confirmation = new AbortController();
     const { signal: ended, leave } = anySignal(signal, confirmation.signal);
-    const confirm = (renewal: Renewal | null) => {
+    let inFlight = 0;
+    const renew = async () => {
+      inFlight++;
+      const renewal = await this.#renew();
+      inFlight--;
       if (renewal === null || clock.now() >= renewal.deadline || ended.aborted) return;
       this.#extendTo(renewal);
       confirmation.abort("confirmed");
     };
     while (!ended.aborted && clock.now() < giveUpAt) {
-      void this.#renew().then(confirm); // beside the slow ones
+      if (inFlight < MAX_UNCONFIRMED_RENEWALS) void renew(); // beside the slow ones
       const pauseMs = Math.min(this.#retryMs, MAX_UNCONFIRMED_INTERVAL_MS, giveUpAt - clock.now());
       await sleep(clock, pauseMs, ended).catch(() => {}); // the loop checks the signal
     }

@@ -100,10 +100,7 @@ export class MessageRelay {
     return this.#relay(this.#toOwner, message);
   }
 
-  /**
-   * Waits for all processes that handle broadcasts. Fails if one has failed; else replies as the oldest one. If none has
-   * got the broadcast, the reply is empty only while no member has a handler.
-   */
+  /** Waits for all processes that handle broadcasts. Fails if one has failed; else replies as the oldest one. */
   async onBroadcast(data: Uint8Array, context: MessageContext): Promise<Uint8Array> {
     const message = this.#messageOf(DeliveryKind.BROADCAST, data, context);
     const sent = this.#broadcastReceivers().map((each) => this.#broadcastTo(each, message));
@@ -113,7 +110,6 @@ export class MessageRelay {
       if (result.status === "rejected") throw new RelayError(HedgerowError.from(result.reason));
       first ??= result.value;
     }
-    if (first === null) this.options.node.userHandlers.checkBuiltInReply("onBroadcast");
     return first ?? EMPTY;
   }
 

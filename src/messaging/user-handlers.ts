@@ -22,7 +22,7 @@ export interface UserHandlersOptions {
 }
 
 /**
- * The kinds of messages for which any member has a handler of the user's. No node gives a built-in reply to such a
+ * The kinds of messages for which any member has a handler of the user's. The demo replies to no such
  * message, since its sender would take that reply for the service's.
  */
 export class UserHandlers {
@@ -33,24 +33,24 @@ export class UserHandlers {
     this.options.gossip.addHandlers(handlerBits((name) => handlers[name] === true));
   }
 
-  /** Called before a built-in reply. Throws a `RelayError` with `no_handler` if a member has a handler of this name. */
-  checkBuiltInReply(name: HandlerName): void {
-    const { self, gossip } = this.options;
-    if (!gossip.members().some(({ handlers = 0 }) => (handlers & BITS[name]) !== 0)) return;
-    const problem = `no service on ${self} has got the message, though the cluster has one with ${name}`;
-    const fix = "run the service beside each node";
-    throw new RelayError(new HedgerowError("no_handler", `${problem}: ${fix}`));
-  }
-
-  /** Returns a user's handler unchanged, and a handler of the demo with `checkBuiltInReply` before it. */
+  /** Returns a user's handler unchanged, and a handler of the demo that fails while a member has that handler. */
   guard<Arguments extends unknown[], Reply>(
     name: HandlerName,
     handler: ((...args: Arguments) => Reply) | undefined,
   ): ((...args: Arguments) => Reply) | undefined {
     if (handler === undefined || !this.options.demoHandlers.includes(name)) return handler;
     return (...args) => {
-      this.checkBuiltInReply(name);
+      this.#checkNoMemberHas(name);
       return handler(...args);
     };
+  }
+
+  /** Throws a `RelayError` with `no_handler` if a member has a handler of this name. */
+  #checkNoMemberHas(name: HandlerName): void {
+    const { self, gossip } = this.options;
+    if (!gossip.members().some(({ handlers = 0 }) => (handlers & BITS[name]) !== 0)) return;
+    const problem = `no service on ${self} has got the message, though the cluster has one with ${name}`;
+    const fix = "run the service beside each node";
+    throw new RelayError(new HedgerowError("no_handler", `${problem}: ${fix}`));
   }
 }

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { createClient } from "../../src/client/index.ts";
-import { Hedgerow } from "../../src/index.ts";
+import { Hedgerow } from "../../src/hedgerow.ts";
+import type { HedgerowOptions } from "../../src/index.ts";
 import { inFolder } from "../kit/cli/process-kit.ts";
 import { LEADS, Program, programSource } from "../unit/node/program-kit.ts";
 import {
@@ -104,7 +105,11 @@ async function withLeadingProgram(
     await using program = await Program.run(folder, programSource(source));
     await program.printed(LEADS);
     const flags = ["--store", `sqlite:${folder}/hedgerow.db`, "--lease", ""];
-    await using cluster = await Cluster.start({ nodes: 2, flags });
+    using service = messageCounter();
+    await using cluster = await Cluster.start({
+      nodes: 2,
+      flags: [...flags, "--on-send", service.url],
+    });
     await until("the nodes join", async () => {
       const seen = await Promise.all(cluster.nodes.map((node) => node.status()));
       return seen.every((status) => status?.members?.length === 3);
@@ -198,12 +203,15 @@ async function callWithoutLeader(): Promise<boolean> {
   // The default timeouts outlast a fail-over at the default lease by only 3 s.
   await using cluster = await Cluster.start({ lease: TIMED ? "" : "3s" });
   const [leader, other] = await cluster.leaderAndFollowers();
-  await using node = await Hedgerow.start({
+  const options: HedgerowOptions = {
     store: `sqlite:${cluster.folder}/hedgerow.db`,
     address: "127.0.0.1:0",
     onSend: (data) => data, // this node may lead next
     onStream: (messages) => messages,
-  });
+  };
+  // Handlers of the user's would turn off the replies of the other nodes.
+  const demoHandlers = ["onSend", "onStream"];
+  await using node = await Hedgerow.startIsolable(options, {}, undefined, { demoHandlers });
   const client = createClient({ addresses: other.url });
   const endpoint = async (path: string) => {
     const { status, text } = await other.demo(path, "key value");

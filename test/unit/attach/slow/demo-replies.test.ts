@@ -6,17 +6,13 @@ import { until } from "../../../kit/wait.ts";
 import { attachingNode, WITH_SHARDS } from "./nodes.ts";
 import { apiAt, LISTENER, outcomeOf, RawProcess, textOf } from "./raw-process.ts";
 
-test("once a member has had a service for a kind of message, no node gives that kind a built-in reply", async () => {
+test("once a member has had a service for a kind of message, the demo replies to no message of that kind", async () => {
   const folder = await testFolder();
   const flags = [...WITH_SHARDS, "--lease", "60s"];
   const demo = await serve(folder, flags);
   const api = apiAt(demo.url);
   const node = await attachingNode(flags, folder);
   const toOwner = () => api.sendToOwner({ key: "k" });
-  const broadcastTo = async (member: string) => {
-    const [reply] = await Array.fromAsync(node.api.broadcast({ onlySendTo: [member] }));
-    return reply?.outcome;
-  };
   expect(textOf((await toOwner()).data)).toContain("received the message");
 
   // Without the role `owns` the keys stay with the demo.
@@ -24,9 +20,7 @@ test("once a member has had a service for a kind of message, no node gives that 
   await process.detach(0n);
   await until("the demo knows of the service", async () => (await outcomeOf(toOwner())) !== "ok");
   expect(await outcomeOf(toOwner())).toMatch(/^no_handler: no service on \S+ has got .* onKey/);
-  for (const member of [demo.peer, node.peer]) {
-    const outcome = await until("the node knows the member", () => broadcastTo(member));
-    expect(outcome).toEqual({ case: "error", value: expect.stringContaining("onBroadcast") });
-  }
+  const [reply] = await Array.fromAsync(api.broadcast({ onlySendTo: [demo.peer] }));
+  expect(reply?.outcome).toEqual({ case: "error", value: expect.stringContaining("onBroadcast") });
   expect(textOf((await api.send({})).data)).toContain("received the message");
 });

@@ -153,7 +153,7 @@ export class AttachServer {
       roles: Array.from(this.#attachments.all(), ({ roles }) => roles),
       expiredAttachments: this.#attachments.expired,
       expiredGrants: this.grants.expired,
-      handlerFailures: this.relay.handlerFailures,
+      handlerFailures: this.relay.handlerFailures.counts,
     });
   }
 

@@ -14,6 +14,7 @@ import type { AttachNode } from "./attach-node.ts";
 import type { Attachment } from "./attachment.ts";
 import type { Attachments } from "./attachments.ts";
 import type { Grants, ListedGrant } from "./grants.ts";
+import { HandlerFailures } from "./handler-failures.ts";
 import type { DeliveryOutcome, OutgoingMessage } from "./outbox.ts";
 
 /** Share of its timeout for which a message waits for a process. Its sender then still gets the cause in time. */
@@ -54,8 +55,7 @@ type Handled = Exclude<DeliveryOutcome, { case: "undelivered" | "refused" }>;
  * leader and to owners have only the limits of the library's handlers, since a handler may wait for another message.
  */
 export class MessageRelay {
-  /** Numbers of messages whose handlers have failed, by kind. */
-  readonly handlerFailures = { send: 0, key: 0, broadcast: 0 };
+  readonly handlerFailures: HandlerFailures;
   readonly #toLeader: Destination;
   readonly #toOwner: Destination;
   readonly #inProgress = new CallGate();
@@ -66,6 +66,7 @@ export class MessageRelay {
 
   constructor(private readonly options: MessageRelayOptions) {
     const { node, grants } = options;
+    this.handlerFailures = new HandlerFailures(options.runtime.clock);
     this.#toLeader = {
       what: "send",
       handler: "onSend",
@@ -164,7 +165,7 @@ export class MessageRelay {
         const deliver = () => grant.attachment.outbox.deliver(message, grant.token);
         const outcome = await (to.deliveries?.run(deliver) ?? deliver());
         if (outcome.case === "refused") throw to.refusedError();
-        if (outcome.case !== "undelivered") return this.#replyOf(to.what, message, outcome);
+        if (outcome.case !== "undelivered") return this.#replyOf(to.what, message, grant.attachment, outcome);
       }
     } catch (error) {
       throw new RelayError(HedgerowError.from(error));
@@ -240,19 +241,19 @@ export class MessageRelay {
     open.count--;
     open.bytes -= length;
     if (outcome.case !== "undelivered" && outcome.case !== "refused")
-      return this.#replyOf("broadcast", message, outcome);
+      return this.#replyOf("broadcast", message, attachment, outcome);
     outbox.reportGap();
     return null;
   }
 
   /** Throws `handler_failed` and `outcome_unknown`. */
-  #replyOf(what: keyof typeof KINDS, { signal }: OutgoingMessage, outcome: Handled): Uint8Array {
+  #replyOf(what: keyof typeof KINDS, { signal }: OutgoingMessage, { process }: Attachment, outcome: Handled): Uint8Array {
     if (outcome.case === "reply") return outcome.value;
     if (outcome.case === "failure") {
+      const error = outcome.value.slice(0, MAX_ERROR_CHARACTERS).toWellFormed() || "the handler failed";
       // A handler that obeys its signal reports a failure, too.
-      if (!signal.aborted) this.handlerFailures[KINDS[what]]++;
-      const text = outcome.value.slice(0, MAX_ERROR_CHARACTERS).toWellFormed();
-      throw new HedgerowError("handler_failed", text || "the handler failed");
+      if (!signal.aborted) this.handlerFailures.add({ kind: KINDS[what], process, error });
+      throw new HedgerowError("handler_failed", error);
     }
     const problem = `the attached process on ${this.options.node.config.address} ended without a reply`;
     throw new HedgerowError(

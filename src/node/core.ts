@@ -405,6 +405,7 @@ export class Core {
         gossip,
         owners: this.#owners,
         processes: () => this.attachServer?.processes(),
+        lastHandlerFailure: () => this.attachServer?.relay.handlerFailures.reportLast(),
       }),
     );
     this.#sharder = new MemberSharder(config.sharder, logger, () => this.members());

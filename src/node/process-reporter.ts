@@ -2,6 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { HedgerowError } from "../errors.ts";
 import type {
   AttachReportSchema,
+  HandlerFailureSchema,
   NodeProcessesSchema,
   ProcessStatusSchema,
 } from "../gen/hedgerow/v1/hedgerow_pb.ts";
@@ -24,6 +25,8 @@ export interface ProcessReporterOptions {
   readonly owners: Pick<Owners, "shardsByNode"> | null;
   /** This node's attached processes; undefined without `--attach`. */
   readonly processes: () => MessageInitShape<typeof ProcessStatusSchema>[] | undefined;
+  /** undefined if no handler of an attached process has failed. */
+  readonly lastHandlerFailure: () => MessageInitShape<typeof HandlerFailureSchema> | undefined;
 }
 
 /** Lists the attached processes of this node or of all members, for `status`, `doctor`, `dev` and the dashboard. */
@@ -53,7 +56,8 @@ export class ProcessReporter {
 
   #own(): NodeProcesses | undefined {
     const processes = this.options.processes();
-    return processes && { address: this.options.address, processes };
+    const lastHandlerFailure = this.options.lastHandlerFailure();
+    return processes && { address: this.options.address, processes, lastHandlerFailure };
   }
 
   #askOthers(): Promise<NodeProcesses[]> {

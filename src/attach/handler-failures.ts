@@ -1,0 +1,39 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+import type { HandlerFailureSchema } from "../gen/hedgerow/v1/hedgerow_pb.ts";
+import type { Clock } from "../runtime/runtime.ts";
+
+/** Maximum characters of an error in a report, which the dashboard reads every 2 s. */
+const MAX_REPORTED_CHARACTERS = 300;
+
+interface Failure {
+  readonly kind: "send" | "key" | "broadcast";
+  /** Name of the process. */
+  readonly process: string;
+  readonly error: string;
+}
+
+/** Counts the messages whose handlers have failed in attached processes, and keeps the last error for the dashboard. */
+export class HandlerFailures {
+  readonly counts = { send: 0, key: 0, broadcast: 0 };
+  #last: { readonly failure: Failure; readonly at: number } | null = null;
+
+  constructor(private readonly clock: Clock) {}
+
+  add(failure: Failure): void {
+    this.counts[failure.kind]++;
+    this.#last = { failure, at: this.clock.now() };
+  }
+
+  /** Returns undefined if no handler has failed. */
+  reportLast(): MessageInitShape<typeof HandlerFailureSchema> | undefined {
+    if (this.#last === null) return undefined;
+    const { failure, at } = this.#last;
+    return {
+      ...failure,
+      error: failure.error.slice(0, MAX_REPORTED_CHARACTERS).toWellFormed(),
+      age: durationFromMs(Math.round(this.clock.now() - at)),
+      count: BigInt(this.counts[failure.kind]),
+    };
+  }
+}

@@ -257,3 +257,32 @@ func TestCloseSendsTheReplyOfARunningHandler(t *testing.T) {
 	expect(t, receive(t, sent), nil)
 	expect(t, string(reply), "saved")
 }
+
+func TestHundredsOfHandlersThatEachWaitForAnotherKeySucceed(t *testing.T) {
+	ctx, proxy := beginAttached(t)
+	const orders = 300
+	// The inner messages begin when the outer ones have taken the node's 256 slots of the process.
+	var began atomic.Int32
+	isFull := make(chan struct{})
+	node := attach(t, proxy.node(), hedgerow.AttachConfig{OnKey: func(ctx context.Context, m hedgerow.Message) ([]byte, error) {
+		number, isOrder := strings.CutPrefix(m.Key, "order/")
+		if !isOrder {
+			return nil, nil
+		}
+		if began.Add(1) == 256 {
+			close(isFull)
+		}
+		select {
+		case <-isFull:
+		case <-ctx.Done():
+		}
+		return m.Node.SendToOwner(ctx, "stock/"+number, nil)
+	}})
+	results := make(chan error, orders)
+	for i := range orders {
+		go func() { results <- errOf(node.SendToOwner(ctx, fmt.Sprint("order/", i), nil)) }()
+	}
+	for range orders {
+		expect(t, receive(t, results), nil)
+	}
+}

@@ -13,6 +13,12 @@ import (
 // Time for which Attach waits for its node, if its context has no deadline.
 const defaultAttachTimeout = time.Minute
 
+// Pauses after a refused attachment, which only a change of the program or the node can correct.
+const (
+	initialRefusalBackoff = time.Second
+	maxRefusalBackoff     = 10 * time.Second
+)
+
 // drainTimeout limits the wait of Close for running handlers, before it ends their contexts.
 const drainTimeout = 500 * time.Millisecond
 
@@ -155,7 +161,11 @@ func (n *AttachedNode) stayAttached() {
 		} else if newAttachment(n, settings).serve() {
 			failures = 0
 		}
-		sleep(n.leaving, backoff(failures, initialBackoff, maxBackoff))
+		pause := backoff(failures, initialBackoff, maxBackoff)
+		if failure != nil && failure.needsCorrection() {
+			pause = backoff(failures, initialRefusalBackoff, maxRefusalBackoff)
+		}
+		sleep(n.leaving, pause)
 	}
 }
 

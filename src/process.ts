@@ -133,7 +133,9 @@ function runtimeOrExit(): Runtime {
   try {
     return systemRuntime();
   } catch (error) {
-    process.stderr.write(errorLine(HedgerowError.is(error) ? "hedgerow" : "hedgerow: defect", error));
+    process.stderr.write(
+      errorLine(HedgerowError.is(error) ? "hedgerow" : "hedgerow: defect", error),
+    );
     process.exit(1);
   }
 }

@@ -1,7 +1,10 @@
 // The platform's timers and clocks, without the fake time of a user's tests. A node counts a lease in real time, so its
 // client must too. Vitest, Jest, node:test and bun:test replace the globals, and some also Node's module of timers.
 
-type Timers = Pick<typeof globalThis, "setTimeout" | "clearTimeout" | "setImmediate" | "clearImmediate">;
+type Timers = Pick<
+  typeof globalThis,
+  "setTimeout" | "clearTimeout" | "setImmediate" | "clearImmediate"
+>;
 
 /** Milliseconds by which `Date` may leave the monotonic clock before it is suspected to be fake. */
 const MAX_DATE_SHIFT_MS = 500;

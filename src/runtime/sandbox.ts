@@ -32,5 +32,7 @@ export function withoutBootIdError(path: string, cause: unknown): HedgerowError 
 export function withoutInterfacesError(cause: unknown): HedgerowError {
   const fix =
     "give a peer address with an IP, or add AF_NETLINK to systemd's RestrictAddressFamilies";
-  return new HedgerowError("not_supported", `cannot list this machine's addresses: ${fix}`, { cause });
+  return new HedgerowError("not_supported", `cannot list this machine's addresses: ${fix}`, {
+    cause,
+  });
 }

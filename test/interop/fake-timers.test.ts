@@ -37,7 +37,7 @@ beforeAll(async () => {
   project = await mkdtemp(join(tmpdir(), "hedgerow-fake-timers-"));
   await installNpmPackages(project);
 }, TIMEOUT_MS);
-afterAll(() => rm(project, { recursive: true, force: true }));
+afterAll(() => rm(project, { recursive: true, force: true }), TIMEOUT_MS);
 
 async function expectPasses(runner: Runner, source: string, ...flags: string[]): Promise<void> {
   const folder = await mkdtemp(join(project, "app-"));
@@ -49,7 +49,9 @@ async function expectPasses(runner: Runner, source: string, ...flags: string[]):
 /** The cases, with a client that is imported between these statements. */
 function withLateImport(before: string, after = ""): string {
   const imports = /^import (.*) from ("hedgerow.*");$/gm;
-  const late = (CASES.match(imports) ?? []).join("\n").replace(imports, "const $1 = await import($2);");
+  const late = (CASES.match(imports) ?? [])
+    .join("\n")
+    .replace(imports, "const $1 = await import($2);");
   return [before, late, after, CASES.replace(imports, "")].join("\n");
 }
 
@@ -66,7 +68,11 @@ test.each<[string, Runner, string, ...string[]]>([
     '--fakeTimers={"enableGlobally":true}',
   ],
   ["bun:test", RUNNERS["bun test"], BUN_TIME + CASES],
-  ["bun:test, from before the import", RUNNERS["bun test"], withLateImport(`${BUN_TIME}time.fake();`)],
+  [
+    "bun:test, from before the import",
+    RUNNERS["bun test"],
+    withLateImport(`${BUN_TIME}time.fake();`),
+  ],
   ["node:test", NODE_TEST, NODE_TIME + CASES],
   [
     "node:test, at the import and again after a call in real time",

@@ -6,7 +6,15 @@ import { describeUnless, missingTools } from "../kit/root.ts";
 
 /** Runs `serve` after a shell's line, and expects that it fails with one line that has this text. */
 async function expectRefusal(shell: readonly string[], line: string, text: string): Promise<void> {
-  const words = ["-c", `${line} && exec "$@"`, "sh", ...PROGRAM, "serve", "--http-addr", "127.0.0.1:0"];
+  const words = [
+    "-c",
+    `${line} && exec "$@"`,
+    "sh",
+    ...PROGRAM,
+    "serve",
+    "--http-addr",
+    "127.0.0.1:0",
+  ];
   const node = startProcess(words, await testFolder(), {}, shell);
   expect(await node.ended(), node.stderr).toBe(1);
   expect(node.stderr).toMatch(/^hedgerow: .* \(not_supported\)\n$/);

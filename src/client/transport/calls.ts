@@ -472,7 +472,14 @@ export class Calls {
     const { status } = HedgerowService.method;
     const request = create(status.input);
     const requests = [...this.#connections].map(async ([url, connection]) => {
-      const { message } = await this.#connectCall(connection, status, request, timeoutMs, {}, operation);
+      const { message } = await this.#connectCall(
+        connection,
+        status,
+        request,
+        timeoutMs,
+        {},
+        operation,
+      );
       const { node, members } = message;
       const address = members.find(({ name }) => name === node)?.address ?? node;
       this.#addresses.byNode.set(address, url);

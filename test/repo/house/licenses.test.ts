@@ -2,7 +2,10 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { BUN_NOTICE, licensesOf } from "../../../scripts/release/licenses.ts";
 
-const MANUAL_PAGE = join(import.meta.dir, "../../../node_modules/bun-types/docs/project/license.mdx");
+const MANUAL_PAGE = join(
+  import.meta.dir,
+  "../../../node_modules/bun-types/docs/project/license.mdx",
+);
 
 test("the notice of Bun is that of its installed manual", async () => {
   expect(await Bun.file(BUN_NOTICE).text()).toBe(await Bun.file(MANUAL_PAGE).text());
@@ -16,7 +19,10 @@ test("each library in Bun has either its notice or the address of its source", a
   for (const row of rows) {
     const [, name] = /\[`?(.*?)`?\]/.exec(row) ?? [];
     const places = [`\n${name}, in Bun\n`, `\n- ${name}: https://`];
-    expect(places.filter((place) => text.includes(place)), name).toHaveLength(1);
+    expect(
+      places.filter((place) => text.includes(place)),
+      name,
+    ).toHaveLength(1);
   }
   expect(text).toContain("by the Brotli Authors");
 });

@@ -31,7 +31,7 @@ beforeAll(async () => {
   await $`${process.execPath} add --prefer-offline ${INSTALLERS}`.cwd(tools).quiet();
   file = await pack(tools);
 }, TIMEOUT_MS);
-afterAll(() => rm(tools, { recursive: true, force: true }));
+afterAll(() => rm(tools, { recursive: true, force: true }), TIMEOUT_MS);
 
 interface Installer {
   readonly add: readonly string[];

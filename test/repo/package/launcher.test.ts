@@ -122,7 +122,11 @@ describeUnless(missingTools("unshare"), "with a home on a mount", () => {
     const script = `mount -t tmpfs none "$HOME" && ${before} && mount -o remount,${options} "$HOME" &&
       PATH=${machine.env.PATH} exec ${machine.command} --version`;
     await machine.addScript("npm", 'echo "$@" >&2; exit 1');
-    const env = { HOME: home, XDG_CACHE_HOME: cache && join(machine.folder, cache), npm_config_cache: "" };
+    const env = {
+      HOME: home,
+      XDG_CACHE_HOME: cache && join(machine.folder, cache),
+      npm_config_cache: "",
+    };
     const child = startProcess([script], machine.folder, env, ["unshare", "-m", "sh", "-c"]);
     return { code: await child.ended(), stderr: child.stderr };
   }
@@ -142,7 +146,9 @@ describeUnless(missingTools("unshare"), "with a home on a mount", () => {
   ])("that %s, one line names XDG_CACHE_HOME", async (_, options, before, problem) => {
     expect(await runWithHome(options, before)).toEqual({
       code: 127,
-      stderr: expect.stringMatching(new RegExp(`^hedgerow: ${problem} .*: set XDG_CACHE_HOME .*\n$`)),
+      stderr: expect.stringMatching(
+        new RegExp(`^hedgerow: ${problem} .*: set XDG_CACHE_HOME .*\n$`),
+      ),
     });
   });
 

@@ -32,7 +32,8 @@ test.each([
 test("a day passes in fake time: a client keeps its lock, and its calls work afterwards", async () => {
   await using client = connect((await serve(await testFolder())).url);
   await using held = await client.lock("orders", { leaseMs: 600_000 }).acquire();
-  const putMany = () => Promise.all([..."abcdef"].map((key) => client.put(key, "v", { fence: held })));
+  const putMany = () =>
+    Promise.all([..."abcdef"].map((key) => client.put(key, "v", { fence: held })));
   setSystemTime(Date.now() + DAY_MS);
   expect(held.signal.aborted).toBe(false);
   jest.useFakeTimers();

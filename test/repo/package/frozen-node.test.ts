@@ -13,12 +13,26 @@ const FROZEN_MS = 14_000;
 
 const PUT = { method: "POST", body: "config new" };
 
+/**
+ * An error of a failed ping needs a listener for one turn of the event loop. So the turns are long, as in a busy service, and
+ * the clients that wait for a lock are at different points of their waits.
+ */
 const SERVICE = `
+import { setTimeout } from "node:timers/promises";
 import { connect } from "hedgerow/client";
-const cluster = connect(process.argv[2]);
+const address = process.argv[2];
+const cluster = connect(address);
+await cluster.lock("shared", { leaseMs: 600_000 }).acquire();
+for (let i = 0; i < 32; i++) {
+  const other = connect(address);
+  other.whileLocked("own/" + i, () => {});
+  other.whileLocked("shared", () => {});
+  await setTimeout(250);
+}
 await cluster.mirror("config", { onChange: () => console.log("changed") });
 cluster.whileLocked("mailer", () => console.log("locked"));
 setInterval(() => cluster.put("count", "1").then(() => console.log("written"), () => {}), 200);
+setInterval(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100), 1);
 `;
 
 test.each(NODES)(

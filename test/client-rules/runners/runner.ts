@@ -2,6 +2,7 @@
 import type { UniversalClientRequest, UniversalClientResponse } from "@connectrpc/connect/protocol";
 import type { AttachedNode } from "../../../src/api/attached-node.ts";
 import type { ClusterClient } from "../../../src/api/cluster.ts";
+import type { Mirror } from "../../../src/api/watches.ts";
 import { AttachedCluster } from "../../../src/client/attach/attached-cluster.ts";
 import { RemoteCluster } from "../../../src/client/cluster/remote-cluster.ts";
 import { WEB_PLATFORM } from "../../../src/client/connect.ts";
@@ -40,7 +41,7 @@ class Session {
   readonly responders: ((part: ResponsePart) => void)[] = [];
   readonly cancels = new Map<number, AbortController>();
   readonly #releases = new Map<string, () => Promise<void>>();
-  #mirror: ReadonlyMap<string, unknown> = new Map();
+  #mirror!: Mirror;
   readonly #platform: Platform = {
     ...WEB_PLATFORM,
     openHttp: () => ({ send: (request) => this.#send(request), close() {} }),
@@ -65,9 +66,11 @@ class Session {
 
   async #call(given: Call, signal: AbortSignal): Promise<unknown> {
     const { call, key, name, value = "v", ifVersions = {}, ...rest } = given as Call & AllFields;
-    const { timeoutMs, ifVersion, id, fence, noAppend, ttlMs, leaseMs, lingerMs, ...other } = rest;
+    const { timeoutMs, ifVersion, id, fence, noAppend, ttlMs, leaseMs, ...more } = rest;
+    const { background, lingerMs, failures, ...other } = more;
     refuseFields(other);
     const cluster = this.#cluster as AttachedNode;
+    const task = (role: string) => this.#taskOf(role, lingerMs, failures);
     const limits = { timeoutMs, signal };
     const fenced = { ...limits, fence };
     const write = { ...fenced, ifVersion, id };
@@ -77,10 +80,14 @@ class Session {
       case "history":
         return (await cluster.get(key, { ...limits, limit: -1 })).length;
       case "mirror":
-        this.#mirror = await cluster.mirror(key, limits);
+        this.#mirror = await cluster.mirror(key, background ? { background } : limits);
         return null;
       case "mirroredKeys":
         return [...this.#mirror.keys()].sort().join(" ");
+      case "mirrorIsSynced":
+        return (
+          this.#mirror.synced || (this.#mirror.error === null && "not synced, without an error")
+        );
       case "put":
         return (await cluster.put(key, value, { ...write, noAppend, ttl: ttlMs })).version;
       case "delete":
@@ -116,7 +123,7 @@ class Session {
         return (this.#releases.get(name) as () => Promise<void>)();
       case "attach": {
         const { addresses, ...settings } = this.settings;
-        const options = { ...settings, logger: silentLogger };
+        const options = { ...settings, background, logger: silentLogger };
         this.#cluster = await AttachedCluster.open(addresses[0] as string, options, this.#platform);
         return null;
       }
@@ -125,9 +132,11 @@ class Session {
       case "owned":
         return cluster.owned(key)?.token;
       case "whileLeader":
-        return void cluster.whileLeader((term) => this.#work("leading", term, lingerMs));
+        return void cluster.whileLeader(task("leading"));
       case "whileOwner":
-        return void cluster.whileOwner(key, (owned) => this.#work("owning", owned, lingerMs));
+        return void cluster.whileOwner(key, task("owning"));
+      case "whileLocked":
+        return void cluster.whileLocked(name, task("holding"));
       case "close":
         return cluster.close();
       default:
@@ -145,15 +154,19 @@ class Session {
     return claim;
   }
 
-  async #work(
-    role: string,
-    grant: { token: string; signal: AbortSignal },
-    lingerMs = 0,
-  ): Promise<void> {
-    this.events.push({ event: "notice", text: `${role} under ${grant.token}` });
-    await new Promise((resolve) => grant.signal.addEventListener("abort", resolve));
-    this.events.push({ event: "notice", text: `no longer ${role}` });
-    await new Promise<void>((resolve) => realTime.after(lingerMs, resolve));
+  #taskOf(role: string, lingerMs = 0, failures = 0) {
+    const notice = (text: string) => this.events.push({ event: "notice", text });
+    let attempts = 0;
+    return async ({ token, signal }: { token: string; signal: AbortSignal }): Promise<void> => {
+      notice(`${role} under ${token}`);
+      if (attempts++ < failures) {
+        signal.addEventListener("abort", () => notice(`failed attempt: ${signal.reason.code}`));
+        throw new Error("failing on purpose");
+      }
+      await new Promise((resolve) => signal.addEventListener("abort", resolve));
+      notice(`no longer ${role}`);
+      await new Promise<void>((resolve) => realTime.after(lingerMs, resolve));
+    };
   }
 
   async #send({ url, body, signal }: UniversalClientRequest): Promise<UniversalClientResponse> {
@@ -202,7 +215,9 @@ interface AllFields {
   readonly noAppend?: true;
   readonly ttlMs?: number;
   readonly leaseMs?: number;
+  readonly background?: true;
   readonly lingerMs?: number;
+  readonly failures?: number;
 }
 
 function connectionError({ next }: ResponsePart): Error {

@@ -17,6 +17,7 @@ import {
   AcquireSemaphoreRequestSchema,
   GetRequestSchema,
   HedgerowService,
+  SendToOwnerRequestSchema,
 } from "../../gen/hedgerow/v1/hedgerow_pb.ts";
 import { microsOf, timestampOf } from "../../rpc/timestamp.ts";
 import { checkAcknowledgement } from "../../rpc/acknowledgement.ts";
@@ -163,7 +164,7 @@ export class Calls {
     options: CallOptions,
   ): Promise<MessageShape<O>> {
     const request = this.#withId(method, create(method.input, given));
-    return this.#call(method, options, (send) => send(request));
+    return this.#call(method, options, (send) => send(request), !isFromHandler(request));
   }
 
   /** Reads versions page by page, unless the caller asks for single pages. */
@@ -181,6 +182,7 @@ export class Calls {
     make: (
       send: (request: MessageShape<I>) => Promise<MessageShape<O>>,
     ) => Promise<MessageShape<O>>,
+    isLimited = true,
   ): Promise<MessageShape<O>> {
     using operation = this.#begin(method.name, options, this.options.timeoutMs);
     const send = (request: MessageShape<I>) =>
@@ -188,8 +190,9 @@ export class Calls {
         ? this.#write(method, request, options, operation)
         : this.#send(method, request, options, operation);
     const call = () => make(send);
+    const limiter = isLimited ? this.#limiters.get(method) : undefined;
     // A token function or interceptor may read the caller's context.
-    return await (this.#limiters.get(method)?.run(operation, 0, call, inCurrentContext) ?? call());
+    return await (limiter?.run(operation, 0, call, inCurrentContext) ?? call());
   }
 
   /**
@@ -497,6 +500,11 @@ export class Calls {
   #withId<T extends Message>(method: DescMethodUnary, request: T): T {
     return lacksId(method, request) ? { ...request, id: this.runtime.random.id() } : request;
   }
+}
+
+/** Whether a key's handler sends this message. It must not queue behind calls that may be waiting for that handler. */
+function isFromHandler(request: Message): boolean {
+  return isMessage(request, SendToOwnerRequestSchema) && Boolean(request.callers);
 }
 
 /** Milliseconds that a request for a lock or permit lets the node wait. */

@@ -1,9 +1,11 @@
 import { expect, test } from "bun:test";
-import { HedgerowError } from "../../../src/client/index.ts";
+import { createClient, HedgerowError } from "../../../src/client/index.ts";
 import { connect } from "../../../src/client/node.ts";
+import { CALL_BOUNDS } from "../../../src/concurrency/call-limiter.ts";
 import { type LogFields, silentLogger } from "../../../src/observe/logger.ts";
 import { atEnd } from "../../kit/at-end.ts";
-import { serving } from "./client-kit.ts";
+import { until } from "../../kit/wait.ts";
+import { NOBODY, serving } from "./client-kit.ts";
 
 const LIMIT = "too many streams: raise --max-streams";
 
@@ -34,4 +36,23 @@ test("a mirror that a node refuses with overloaded logs the node's message once,
   const { client, warnings } = clientOf(new HedgerowError("stopped", "restarting"), ...refusals());
   await using _ = await client.mirror("k/", { timeoutMs: 60_000 });
   expect(warnings).toEqual([{ prefix: "k/", code: "overloaded", error: LIMIT }]);
+});
+
+test("a handler's message does not queue behind the messages that wait for handlers", async () => {
+  const replied = Promise.withResolvers<void>();
+  let requests = 0;
+  const client = createClient({
+    ...{ addresses: [NOBODY], timeoutMs: 600_000 },
+    async fetch() {
+      if (++requests <= CALL_BOUNDS.running) await replied.promise;
+      return new Response(new Uint8Array(), { headers: { "content-type": "application/proto" } });
+    },
+  });
+  const outer = Array.from({ length: CALL_BOUNDS.running }, () =>
+    client.sendToOwner({ key: "order" }),
+  );
+  await until(() => requests === CALL_BOUNDS.running);
+  await client.sendToOwner({ key: "stock", callers: "order" });
+  replied.resolve();
+  await Promise.all(outer);
 });

@@ -43,7 +43,8 @@ def test_a_thread_of_to_thread_keeps_the_lock_of_its_canceled_task(
         began.set()
         until(held.lost.is_set)
         time.sleep(0.3)
-        other.put(name, "last", fence=held)
+        with raises("taken"), other.lock(name, lease=LONG, timeout=0):
+            pass
         events.append("ended")
 
     async def main() -> None:

@@ -6,7 +6,7 @@ import type { PermitTiming } from "./timing.ts";
 export interface SemaphoreContext extends LeaderAccess {
   /** null: no log table is configured. */
   readonly store: SemaphoreStore | null;
-  readonly locks: Pick<LockStore, "read">;
+  readonly locks: Pick<LockStore, "read" | "list">;
   /** Name of this cluster's lock. */
   readonly cluster: string;
   readonly timing: PermitTiming;

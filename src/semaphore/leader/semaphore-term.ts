@@ -1,9 +1,6 @@
 import { errorFields, HedgerowError } from "../../errors.ts";
 import { type LeaderRole, notLeaderError } from "../../leader/call-leader.ts";
 import type { HeldLease } from "../../lease/lease.ts";
-import { OLDER_RELEASE_LEASE_MS } from "../../lease/older-release.ts";
-import { lockRowName } from "../../lease/row-name.ts";
-import { leaseTiming } from "../../lease/timing.ts";
 import { RateLimitedWarner } from "../../observe/rate-limited-warner.ts";
 import { Operation, sleep } from "../../runtime/operation.ts";
 import { RecentMap } from "../../runtime/recent-map.ts";
@@ -12,73 +9,21 @@ import type { SemaphoreContext } from "../context.ts";
 import { GO_PERMIT_EXPIRY_MS, isGoPermit } from "../go-permits.ts";
 import type { PermitClaim } from "../held-permit.ts";
 import { holdKey, LEASE_PREFIX } from "../lease-grants.ts";
+import { OtherClusters } from "./other-clusters.ts";
 import { type AllocatorTerm, PermitAllocator, PermitCommitter } from "./permit-allocator.ts";
 import type { PermitRef } from "./permit-queue.ts";
 import type { PermitHolder } from "./state.ts";
 import { WaiterRegistry } from "./waiter-registry.ts";
-import { permitTiming } from "../timing.ts";
 
 /** Maximum released grants to remember. Beyond it, a duplicate request may take a permit, which then expires. */
 const MAX_RELEASED = 20_000;
 /** Maximum revoked holds to remember. Beyond it, a renewal acquires a new permit. */
 const MAX_REVOKED = 10_000;
 
-/** Timeout of a read, in milliseconds. */
-const READ_TIMEOUT_MS = 2_000;
 /** Maximum semaphores that one renewal reads at the same time. */
 const CONCURRENT_REREADS = 4;
 /** Maximum milliseconds that a renewal waits for these reads. A client's node repeats its request after 3 s. */
 const MAX_REREAD_WAIT_MS = 500;
-
-interface ClusterState {
-  /** The lock's heartbeat, null without a row, and the time since which this node has seen it unchanged. */
-  readonly heartbeat: string | null;
-  readonly since: number;
-  readonly hasEnded: boolean;
-}
-
-/**
- * Other clusters on the same tables that hold permits of the same semaphores. Their own leaders revoke these permits.
- * This cluster's leader does so only if the other cluster had no leader for a permit's lease.
- */
-class OtherClusters {
-  readonly #states = new Map<string, ClusterState>();
-
-  constructor(private readonly context: SemaphoreContext) {}
-
-  /**
-   * Whether another cluster holds the permit. The older release 0.1.0 (3ca1cb9) writes permits without a cluster, and
-   * all clusters revoke those.
-   */
-  hold({ cluster }: Permit): boolean {
-    return cluster !== undefined && cluster !== this.context.cluster;
-  }
-
-  /** Reads the leader locks of the clusters that hold these permits. */
-  async observe(permits: readonly Permit[]): Promise<void> {
-    const others = permits.filter((permit) => this.hold(permit));
-    const clusters = new Set(others.map(({ cluster = "" }) => cluster));
-    await Promise.all([...clusters].map((cluster) => this.#observe(cluster)));
-  }
-
-  /** Whether the permit's cluster had no leader for a permit's lease, as of the last `observe`. */
-  hasEnded({ cluster = "" }: Permit): boolean {
-    return this.#states.get(cluster)?.hasEnded === true;
-  }
-
-  async #observe(cluster: string): Promise<void> {
-    const { locks, runtime } = this.context;
-    const row = await locks.read(lockRowName(cluster), { timeoutMs: READ_TIMEOUT_MS });
-    const now = runtime.clock.now();
-    const heartbeat = row?.heartbeatId ?? null;
-    const before = this.#states.get(cluster);
-    const since = before?.heartbeat === heartbeat ? before.since : now;
-    const leaseMs = row?.leaseMs ?? OLDER_RELEASE_LEASE_MS;
-    // The last leader may have led for one lease after its last heartbeat, and renewed permits until then.
-    const endsAfterMs = leaseTiming(leaseMs).takeOverAgeMs + permitTiming(leaseMs).revokeAfterMs;
-    this.#states.set(cluster, { heartbeat, since, hasEnded: now - since >= endsAfterMs });
-  }
-}
 
 /**
  * The leader's state of all semaphores during one term, in memory.
@@ -117,6 +62,7 @@ export class SemaphoreTerm implements AllocatorTerm {
     this.#otherClusters = new OtherClusters(options);
     this.committer = new PermitCommitter(store, () => this.claim());
     void this.#expireForgotten();
+    void this.#otherClusters.watchWhile(() => this.claim() !== null);
   }
 
   claim(): HeldLease | null {

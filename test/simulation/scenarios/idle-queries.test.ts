@@ -10,9 +10,9 @@ const MINUTES = 10;
 test.each([
   { nodes: 1, leaseMs: 5_000, postgres: false, released: 752, factor: 1.05 },
   { nodes: 3, leaseMs: 5_000, postgres: false, released: 991, factor: 1.05 },
-  { nodes: 1, leaseMs: 30_000, postgres: false, released: 128, factor: 1.1 },
+  { nodes: 1, leaseMs: 30_000, postgres: false, released: 128, factor: 1.15 },
   { nodes: 3, leaseMs: 5_000, postgres: true, released: 949, factor: 1.2 },
-  { nodes: 1, leaseMs: 30_000, postgres: true, released: 128, factor: 1.25 },
+  { nodes: 1, leaseMs: 30_000, postgres: true, released: 128, factor: 1.3 },
 ])(
   "$nodes idle nodes with a lease of $leaseMs ms (PostgreSQL: $postgres) query at most $factor times as often as the last release",
   ({ nodes, leaseMs, postgres, released, factor }) => {

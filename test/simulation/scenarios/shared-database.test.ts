@@ -72,6 +72,17 @@ test("permits of a cluster that has ended are revoked after their lease", () => 
   expect(held.held).toBe(false);
 });
 
+test("minutes after a cluster has ended, the first attempt gets its permit, but never that of a running cluster", () => {
+  start();
+  story.taken(beta);
+  story.pass(2 * MINUTE_MS);
+  expect(story.try(alpha, { owner: "early" }).error?.code).toBe("taken");
+  story.pass(LEASE_MS);
+  for (const node of story.cluster.nodes.slice(2)) story.cluster.crash(node);
+  story.pass(2 * MINUTE_MS);
+  expect(story.try(alpha).error).toBeNull();
+});
+
 test("a leader crashes: its own permit becomes free for the other cluster, that of its follower does not", () => {
   for (const isHolder of [true, false]) {
     start();

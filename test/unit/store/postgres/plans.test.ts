@@ -89,6 +89,7 @@ describeWithPostgres("a page of released locks on PostgreSQL", () => {
     await server.sql(`INSERT INTO q5_locks (name, token, heartbeat, timeline, lease_ms, writer)
       SELECT md5(n::text), token, heartbeat, timeline, lease_ms, writer
       FROM q5_locks, generate_series(1, ${KEYS}) AS n WHERE name = 'job'`);
+    expect(await lock.listUnreleased(null, PAGE)).toEqual({ locks: [], next: expect.any(String) });
     expect(await lock.remove(await lock.listReleased(null, PAGE))).toBe(PAGE);
     await store.close();
     expect(await countRowsRead(server, "q5_locks")).toBeWithin(PAGE, 10 * PAGE);

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Dismissal } from "../../../src/http/dismissal.ts";
 import type { ClientApi } from "../../../src/http/api/client-api.ts";
-import { CallGate } from "../../../src/concurrency/call-gate.ts";
+import { callGates } from "../../../src/concurrency/call-gates.ts";
 import { serve } from "../../../src/rpc/port.ts";
 import { UnsentReplies } from "../../../src/rpc/unsent-replies.ts";
 import type { Clock } from "../../../src/runtime/runtime.ts";
@@ -35,7 +35,7 @@ export function conformanceApi(clock: Clock): ClientApi {
     routes: UNARY_ROUTES,
     batches: new Map(),
     timeoutMs: 60_000,
-    calls: new CallGate(),
+    calls: callGates(Infinity),
     dismissal: new Dismissal(() => false),
     unsent: new UnsentReplies(clock),
     // Registers single methods, as a node does. So the suite's method `Unimplemented` is unknown to the listener.

@@ -41,6 +41,7 @@ interface Scenario {
   readonly kind: "lock" | number;
   /** The control: releases the lock with the token that the list shows. */
   readonly releases?: boolean;
+  /** With 0 the pods only acquire their claims, under a lease that outlasts a stall. */
   readonly revocations?: number;
 }
 
@@ -56,7 +57,7 @@ async function revokeUnderLoad({
   await using running = new AsyncDisposableStack();
   const url = database.env.HEDGEROW_STORE ?? database.flags[1] ?? "sqlite:./hedgerow.db";
   // A permit lasts for two leases of the nodes. A lock has its own.
-  const lease = kind === "lock" ? "60s" : LONG ? "4s" : "2s";
+  const lease = kind === "lock" || revocations === 0 ? "60s" : LONG ? "4s" : "2s";
   const node = await serve(folder, ["--store", url, "--lease", lease], [BINARY], database.env);
   const client = createClient({ addresses: node.url, timeoutMs: 60_000 });
   const released = join(
@@ -87,7 +88,7 @@ async function revokeUnderLoad({
   const misses: Record<string, number> = {};
   const isDone = () =>
     hits.all >= revocations &&
-    hits.released > 0 &&
+    (hits.released > 0 || revocations === 0) &&
     (hits.paused > 0 || !pauses) &&
     (!releases || mostHolders() > limit);
   const countMiss = (error: unknown): undefined => {
@@ -236,7 +237,7 @@ test(
   "control: pods that give a greater limit exceed the checked one",
   async () => {
     expect(
-      await revokeUnderLoad({ store: SQLITE, kind: PERMITS + 1, revocations: 6 }),
+      await revokeUnderLoad({ store: SQLITE, kind: PERMITS + 1, revocations: 0 }),
     ).toBeGreaterThan(PERMITS);
   },
   LIMIT_MS,

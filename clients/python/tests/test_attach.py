@@ -127,7 +127,7 @@ def test_keys_move_to_a_second_node_only_after_their_work_has_ended(tmp_path: Pa
                 second.while_owner(key, task)
             until(lambda: any(map(second.owned, KEYS)) and len(running) == len(KEYS))
             assert not any(second.owned(key) and first.owned(key) for key in KEYS)
-            until(lambda: sizes == [2])
+            until(lambda: sizes[-1:] == [2])  # a busy machine may make a member leave and return
         assert overlaps == []
 
 

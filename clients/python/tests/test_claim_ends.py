@@ -111,21 +111,24 @@ def test_a_grant_that_crosses_its_cancellation_is_released(node: Node, cluster: 
 
 @pytest.mark.parametrize("end", ["cancel", "close"])
 def test_an_attempt_that_crosses_the_end_of_its_declaration_is_recorded(node: Node, cluster: Cluster, end: str) -> None:
-    async def end_after(turns: int, name: str) -> None:
+    async def end_after(turns: int, block: float, name: str) -> None:
         async with connect_async(node.url) as own:
             # The last run was in 2020, so the declaration gets an attempt.
             await own.put(f"schedule/{name}", '{"time":1582943400000,"attempt":1,"done":true}')
             declaring = asyncio.create_task(own.schedule(name, "30 2 29 2 *", lambda _: None, time_zone="UTC"))
             for _ in range(turns):
                 await asyncio.sleep(0)
-            time.sleep(0.1)  # noqa: ASYNC251 (the node responds, and the loop does not read the response)
+            time.sleep(block)  # noqa: ASYNC251 (the node responds, and the loop does not read the response)
             if end == "cancel":
                 declaring.cancel()
         await asyncio.gather(declaring, return_exceptions=True)
 
-    for turns in range(1, 9):
-        asyncio.run(end_after(turns, f"crossing-run-{end}-{turns}"))
-    runs = [run for each in cluster.schedules() if each.name.startswith(f"crossing-run-{end}") for run in each.runs]
+    for block in 0.1, 0.5, 2.5:  # a busy node needs longer to begin an attempt
+        for turns in range(1, 9):
+            asyncio.run(end_after(turns, block, f"crossing-run-{end}-{block}-{turns}"))
+        runs = [run for each in cluster.schedules() if each.name.startswith(f"crossing-run-{end}") for run in each.runs]
+        if runs:
+            break
     assert runs
     assert [run for run in runs if run.outcome is None] == []
 

@@ -21,6 +21,8 @@ const PAUSE_MS = { first: 20, longest: 500 } as const;
 
 export interface WriteSenderOptions extends LeaderAccess {
   readonly logClock: LogClock;
+  /** Addresses of all members. */
+  readonly members: () => readonly string[];
   /** Commits with the leader's fence while this node leads. */
   readonly fenced: Committer;
   /** Commits without a fence. */
@@ -117,7 +119,7 @@ export class WriteSender {
       const { write } = open;
       if (open.isDirect || isGoLed || isCutOff) this.#commitHere(direct, open);
       else if (leads) this.#commitHere(fenced, open);
-      else if (leader === null && !isRepeatable(write)) this.#awaitLeader(open);
+      else if (!isRepeatable(write) && !this.#hasContact(leader)) this.#awaitLeader(open, leader);
       else if (leader !== null && this.#accepts(leader, write)) forLeader.push(open);
       else this.#commitHere(direct, open);
     }
@@ -131,10 +133,20 @@ export class WriteSender {
     return this.#probe.isReachable(leader) || !isRepeatable(write);
   }
 
-  #awaitLeader(open: PendingWrite): void {
+  /** Whether the leader has replied or is a member. A write that cannot be repeated would be lost in a silent network. */
+  #hasContact(leader: LeaderHint | null): boolean {
+    if (leader === null) return false;
+    const { peers, members } = this.options;
+    const { address } = leader;
+    return Number.isFinite(peers.lastReplyAt?.(address)) || members().includes(address);
+  }
+
+  #awaitLeader(open: PendingWrite, leader: LeaderHint | null): void {
     this.options.onLeaderUnreachable();
-    const message = `${open.operation.what}: no leader is known: see \`hedgerow doctor\``;
-    this.#retry(open, new HedgerowError("no_leader", message));
+    const problem =
+      leader === null ? "no leader is known" : `the leader ${leader.address} does not respond`;
+    const message = `${open.operation.what}: ${problem}: see \`hedgerow doctor\``;
+    this.#retry(open, new HedgerowError(leader === null ? "no_leader" : "unavailable", message));
   }
 
   #commitHere(committer: Committer, open: PendingWrite): void {

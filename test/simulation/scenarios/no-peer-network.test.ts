@@ -65,9 +65,9 @@ test.each([2, 3])(
   },
 );
 
-test("a follower that reaches only the database runs a schedule, and writes with noAppend", () => {
+test("a follower that reaches only the database writes with noAppend from its start on, and runs a schedule", () => {
   const [, follower] = startIsolated(2);
-  story.pass(3 * LEASE_MS);
+  story.until("the follower runs", 10_000, () => follower.core.running);
   story.value(follower.core.log.put("key", "value", { noAppend: true }));
   story.declare({}, [follower]);
   story.untilCalls(1, MINUTE_MS + 5_000);

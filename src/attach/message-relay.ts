@@ -165,7 +165,8 @@ export class MessageRelay {
         const deliver = () => grant.attachment.outbox.deliver(message, grant.token);
         const outcome = await (to.deliveries?.run(deliver) ?? deliver());
         if (outcome.case === "refused") throw to.refusedError();
-        if (outcome.case !== "undelivered") return this.#replyOf(to.what, message, grant.attachment, outcome);
+        if (outcome.case !== "undelivered")
+          return this.#replyOf(to.what, message, grant.attachment, outcome);
       }
     } catch (error) {
       throw new RelayError(HedgerowError.from(error));
@@ -247,10 +248,16 @@ export class MessageRelay {
   }
 
   /** Throws `handler_failed` and `outcome_unknown`. */
-  #replyOf(what: keyof typeof KINDS, { signal }: OutgoingMessage, { process }: Attachment, outcome: Handled): Uint8Array {
+  #replyOf(
+    what: keyof typeof KINDS,
+    { signal }: OutgoingMessage,
+    { process }: Attachment,
+    outcome: Handled,
+  ): Uint8Array {
     if (outcome.case === "reply") return outcome.value;
     if (outcome.case === "failure") {
-      const error = outcome.value.slice(0, MAX_ERROR_CHARACTERS).toWellFormed() || "the handler failed";
+      const error =
+        outcome.value.slice(0, MAX_ERROR_CHARACTERS).toWellFormed() || "the handler failed";
       // A handler that obeys its signal reports a failure, too.
       if (!signal.aborted) this.handlerFailures.add({ kind: KINDS[what], process, error });
       throw new HedgerowError("handler_failed", error);

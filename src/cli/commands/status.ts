@@ -3,7 +3,12 @@ import { withClient } from "../client.ts";
 import { command } from "../command.ts";
 import { CLIENT_FLAGS } from "../flags.ts";
 import { printJson, table } from "../output.ts";
-import { attachReportJson, attachReportRows, ownerlessKeysProblem, withOneLeader } from "./attach-report.ts";
+import {
+  attachReportJson,
+  attachReportRows,
+  ownerlessKeysProblem,
+  withOneLeader,
+} from "./attach-report.ts";
 import { memberRows, membersJson } from "./members.ts";
 
 export default command({
@@ -40,6 +45,7 @@ export default command({
       ]),
     );
     context.stdout.write(`\n${table(memberRows(status))}`);
-    if (attach !== undefined) context.stdout.write(`\n${table(attachReportRows(withOneLeader(attach, leader)))}`);
+    if (attach !== undefined)
+      context.stdout.write(`\n${table(attachReportRows(withOneLeader(attach, leader)))}`);
   },
 });

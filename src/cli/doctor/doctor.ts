@@ -102,7 +102,10 @@ function storeOf(
   return { spec, lockTable, lockName, logTable: logTable ?? "" };
 }
 
-type NodeFlags = Pick<ServeConfig, "httpAddr" | "clientTokenFile" | "clientTokens" | "clientTlsCert">;
+type NodeFlags = Pick<
+  ServeConfig,
+  "httpAddr" | "clientTokenFile" | "clientTokens" | "clientTlsCert"
+>;
 
 /** Status of the node on this machine with these flags; null if none is running. Throws `unauthenticated`. */
 async function readNodeStatus(

@@ -20,9 +20,13 @@ const table = (id: string, label: string, ...columns: readonly string[]) => `
       <tbody id="${id}"></tbody>
     </table>`;
 
+const searchField = (id: string, label: string) =>
+  `<input id="${id}" type="search" aria-label="${label}" placeholder="${label}" autocomplete="off" autocapitalize="off" spellcheck="false">`;
+
 const CLUSTER = `
   <section id="attention" class="wide" aria-label="Needs attention" hidden>
     <h2>Needs attention</h2>
+    <ul id="cluster-concerns"></ul>
     <ul id="schedules-concerns"></ul>
     <ul id="locks-concerns"></ul>
   </section>
@@ -31,6 +35,7 @@ const CLUSTER = `
     <p id="leader" class="big" aria-live="polite">…</p>
     <p id="term" class="note"></p>
     <dl class="facts">
+      <div id="leading" hidden><dt>Leading process</dt><dd id="leading-process"></dd></div>
       <div>
         <dt>Lease</dt>
         <dd><span id="lease"></span><progress id="lease-bar" aria-label="Lease left" hidden></progress></dd>
@@ -58,14 +63,15 @@ const CLUSTER = `
   <section id="owners" class="wide" aria-label="Owners" hidden>
     <div class="title"><h2>Owners</h2><small id="owners-note"></small></div>
     <ul id="shards"></ul>
+    <div class="look-up">
+      ${searchField("owner-key", "Find the owner of a key")}
+      <p id="key-owner" role="status"></p>
+    </div>
   </section>
   <section id="spill" class="wide" aria-label="Spill stores of this node" hidden>
     <h2>Spill stores of this node</h2>
     ${table("spill-stores", "Table of spill stores", "Name", "Records", "Size", "Lost")}
   </section>`;
-
-const searchField = (id: string, label: string) =>
-  `<input id="${id}" type="search" aria-label="${label}" placeholder="${label}" autocomplete="off" autocapitalize="off" spellcheck="false">`;
 
 const SCHEDULES = `
   <section class="list" aria-label="Schedules">

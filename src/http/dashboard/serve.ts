@@ -11,7 +11,9 @@ import * as keyActions from "./browser/key-actions.ts" with { type: "text" };
 import * as keyDetails from "./browser/key-details.ts" with { type: "text" };
 import * as keyLevel from "./browser/key-level.ts" with { type: "text" };
 import * as keyTree from "./browser/key-tree.ts" with { type: "text" };
+import * as keyOwner from "./browser/key-owner.ts" with { type: "text" };
 import * as main from "./browser/main.ts" with { type: "text" };
+import * as messageFailures from "./browser/message-failures.ts" with { type: "text" };
 import * as owners from "./browser/owners.ts" with { type: "text" };
 import * as poller from "./browser/poller.ts" with { type: "text" };
 import * as processes from "./browser/processes.ts" with { type: "text" };
@@ -46,8 +48,10 @@ const scripts = {
   "key-actions": keyActions,
   "key-details": keyDetails,
   "key-level": keyLevel,
+  "key-owner": keyOwner,
   "key-tree": keyTree,
   main,
+  "message-failures": messageFailures,
   owners,
   poller,
   processes,

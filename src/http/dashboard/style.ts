@@ -43,8 +43,8 @@ table { border-collapse: collapse; width: 100%; }
 th, td { text-align: left; padding: 6px 12px 6px 0; }
 td { border-top: 1px solid var(--line); }
 td:not(:first-child), th { white-space: nowrap; }
-#attached table { table-layout: fixed; }
-#attached :is(td, th) { white-space: normal; overflow-wrap: anywhere; }
+#attached :is(td, th) { white-space: normal; overflow-wrap: break-word; }
+#attached td:nth-child(2) { overflow-wrap: anywhere; }
 th, dt { font-weight: 400; font-size: 13px; }
 
 /* Frame */
@@ -96,13 +96,17 @@ dialog .tools { justify-content: end; margin-top: 18px; }
 .facts { display: flex; flex-wrap: wrap; gap: 8px 32px; margin: 12px 0 16px; }
 
 /* Cluster */
-#attention { border-color: var(--bad); }
-#attention h2 { color: var(--bad); }
-#attention li { display: grid; grid-template-columns: minmax(0, 200px) 110px minmax(0, 1fr); gap: 0 16px; padding: 5px 0; }
-#attention a { color: inherit; font-weight: 600; }
+#attention { --edge: var(--warn); border-color: var(--edge); }
+#attention:has(.bad) { --edge: var(--bad); }
+#attention h2 { color: var(--edge); }
+#attention li { display: grid; grid-template-columns: minmax(0, 230px) 150px minmax(0, 1fr); gap: 0 16px; padding: 5px 0; }
+#attention :is(a, strong) { color: inherit; font-weight: 600; }
 #leadership .facts { margin-bottom: 0; }
 .big { font-size: 26px; font-weight: 600; line-height: 1.2; }
 .address, .since { display: block; }
+.unbroken { display: inline-block; white-space: nowrap; }
+#leading { flex-basis: 100%; }
+#leading-process { font-weight: 600; }
 progress { display: block; width: 160px; height: 6px; margin-top: 4px; appearance: none; border: 0; border-radius: 3px; overflow: hidden; background: var(--line); }
 progress::-webkit-progress-bar { background: var(--line); }
 progress::-webkit-progress-value { background: var(--calm); }
@@ -117,6 +121,7 @@ polyline { fill: none; stroke: var(--accent); stroke-width: 2; vector-effect: no
 #shards li { display: grid; grid-template-columns: 170px minmax(0, 1fr) 90px; gap: 2px 12px; align-items: center; padding: 3px 0; }
 #shards svg { width: 100%; height: 20px; border-radius: 3px; background: var(--ground); fill: var(--tone, var(--calm)); }
 #shards small { text-align: right; }
+.look-up { display: grid; grid-template-columns: minmax(0, 280px) minmax(0, 1fr); gap: 8px 16px; align-items: center; margin-top: 12px; }
 #dev-nodes li { display: grid; grid-template-columns: minmax(0, 1fr) 100px auto; gap: 8px 16px; align-items: center; padding: 8px 0; border-top: 1px solid var(--line); }
 #dev-nodes [aria-current] { color: inherit; font-weight: 600; text-decoration: none; }
 .buttons { display: grid; grid-template-columns: repeat(4, 88px); gap: 8px; }
@@ -185,11 +190,18 @@ del { background: var(--bad-tint); color: var(--bad); }
   .details > .title, #editor .tools { flex-wrap: wrap; }
   #attention li, #shards li, #dev-nodes li { grid-template-columns: minmax(0, 1fr) auto; }
   #attention li > :nth-child(3), .buttons { grid-column: 1 / -1; }
+  .look-up { grid-template-columns: minmax(0, 1fr); }
   #shards svg { grid-area: 2 / 1 / 3 / 3; }
   .buttons { grid-template-columns: repeat(4, minmax(0, 1fr)); }
   #runs li:not(.note) { grid-template-columns: 100px minmax(0, 1fr); }
   #runs small { grid-column: 2; text-align: left; }
   #versions small { display: block; }
   th, td { font-size: 13px; padding-right: 8px; }
+  #members td:last-child { padding-right: 0; white-space: normal; overflow-wrap: normal; }
+  #attached tr { display: grid; grid-template-columns: minmax(0, 7fr) repeat(2, minmax(0, 4fr)); padding: 6px 0; }
+  #attached tbody tr { border-top: 1px solid var(--line); }
+  #attached :is(td, th) { padding: 0; border: 0; }
+  #attached tr > :nth-child(2) { grid-area: 1 / 1 / 2 / 4; }
+  #attached td:nth-child(2) { font-weight: 600; }
 }
 `;

@@ -3,8 +3,9 @@ import { afterAll, beforeAll, expect } from "bun:test";
 import type { Browser } from "playwright-core";
 import { testFolder } from "../../kit/cli/process-kit.ts";
 import { attachingNode, SHARDS, WITH_SHARDS } from "../../unit/attach/slow/nodes.ts";
-import { LEADER, OWNER, RawProcess } from "../../unit/attach/slow/raw-process.ts";
+import { apiAt, LEADER, outcomeOf, OWNER, RawProcess } from "../../unit/attach/slow/raw-process.ts";
 import { serve } from "../../kit/cli/serve-kit.ts";
+import { until } from "../../kit/wait.ts";
 import { launchChromium, testInBrowser } from "./chromium.ts";
 import { openDashboard, violations } from "./page-kit.ts";
 
@@ -32,6 +33,8 @@ testInBrowser(
     await RawProcess.attach(other.url, { ...LEADER, ...OWNER }, "<b>web/1</b>");
     await RawProcess.attach(other.url, OWNER, "web/2");
     await rowWith("web/2").filter({ hasText: "keys" }).waitFor();
+    await page.locator("#leading-process", { hasText: "web/1" }).waitFor();
+    await rowWith("web/1").filter({ hasText: "leadership, keys" }).waitFor();
     expect(await cellsOf("web/1")).toEqual([other.peer, "<b>web/1</b>", "leadership, keys", "–"]);
     expect(await cellsOf("web/2")).toEqual([other.peer, "web/2", "–", "keys"]);
     expect(await cellsOf("no process")).toEqual([own.peer, "no process", "–", "–"]);
@@ -41,6 +44,66 @@ testInBrowser(
     expect(problems).toEqual([]);
   },
 );
+
+testInBrowser(
+  "the first view names the leading process, a key's owner and the cause of failed messages, with whole addresses",
+  async () => {
+    const folder = await testFolder();
+    const leader = await attachingNode(WITH_SHARDS, folder);
+    await RawProcess.attach(leader.url, LEADER, "orders-7c9d8b6f5-x2k4q/1");
+    const follower = await attachingNode(WITH_SHARDS, folder);
+    const owner = await RawProcess.attach(follower.url, { ...LEADER, ...OWNER }, "web/2");
+    await owner.untilShards(SHARDS);
+    const { page, problems } = await openDashboard(browser, leader.url, 390);
+    const shown = (selector: string, hasText: string) =>
+      page.locator(selector, { hasText }).waitFor();
+    await shown("#leading-process", "orders-7c9d8b6f5-x2k4q/1");
+    await shown("#processes tr", "web/2");
+    const cells = page.locator("#processes tr", { hasText: "web/2" }).locator("td");
+    expect(await cells.allTextContents()).toEqual([follower.peer, "web/2", "keys", "leadership"]);
+
+    await page.getByLabel("Find the owner of a key").fill("order/7");
+    await shown("#key-owner", `web/2 on ${follower.peer}, shard `);
+
+    const sent = outcomeOf(apiAt(leader.url).sendToOwner({ key: "order/7" }));
+    await owner.finish(await owner.next(), { case: "failure", value: "<b>no stock</b>" });
+    expect(await sent).toStartWith("handler_failed");
+    await shown("#attention li", `<b>no stock</b> (1 failure on ${follower.peer})`);
+    await shown("#attention li", "web/2onKey failed");
+
+    // An address that breaks has a box on each of its lines.
+    const broken = await page.evaluate<string[]>(`{
+      const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+      const broken = [];
+      while (texts.nextNode()) {
+        for (const { 0: address, index } of texts.currentNode.data.matchAll(/127.0.0.1:\\d+/g)) {
+          const range = new Range();
+          range.setStart(texts.currentNode, index);
+          range.setEnd(texts.currentNode, index + address.length);
+          if (range.getClientRects().length > 1) broken.push(address);
+        }
+      }
+      broken;
+    }`);
+    expect(broken).toEqual([]);
+    expect(await page.evaluate<number>("document.documentElement.scrollWidth")).toBe(390);
+    expect(await violations(page)).toEqual([]);
+    expect(problems).toEqual([]);
+  },
+);
+
+testInBrowser("the first view names the cause while messages to the leader fail", async () => {
+  const node = await attachingNode(WITH_SHARDS, await testFolder());
+  await RawProcess.attach(node.url, { leads: true }, "web/1");
+  const { page } = await openDashboard(browser, node.url, 1200);
+  const concern = page.locator("#attention li", { hasText: "has no handler" });
+  await until("the page lists the failure", async () => {
+    await outcomeOf(apiAt(node.url).send({}));
+    return await concern.isVisible();
+  });
+  expect(await concern.textContent()).toStartWith("Messages to the leaderno_handler");
+  await page.close();
+});
 
 testInBrowser("without --attach the page lists no processes", async () => {
   const { url } = await serve(await testFolder());

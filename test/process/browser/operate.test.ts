@@ -139,7 +139,7 @@ for (const width of [390, 1440]) {
 }
 
 testInBrowser(
-  "an operator pauses a failing schedule, which then needs no attention, and resumes it",
+  "an operator pauses a failing schedule, which the first view then lists as paused, and resumes it",
   async () => {
     await using shop = await startShop();
     const name = "export-invoices";
@@ -156,7 +156,8 @@ testInBrowser(
     await page.reload();
     await seen(page, "#schedule-facts", "Paused");
     expect(await page.locator("#schedules [aria-current] .state").textContent()).toBe("paused");
-    expect(await page.locator("#schedules-concerns").textContent()).not.toContain(name);
+    const concern = page.locator("#schedules-concerns li", { hasText: name });
+    expect(await concern.locator(".state").textContent()).toBe("paused");
     await press(page, "Resume");
     await confirm(page);
     expect(await pausedAt()).toBeNull();

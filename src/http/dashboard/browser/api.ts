@@ -38,6 +38,7 @@ type Json<T> = T extends bigint | Duration | Timestamp
 export type { PageAccess };
 export type Status = Json<api.StatusResponse>;
 export type Member = Status["members"][number];
+export type NodeProcesses = NonNullable<Status["attach"]>["nodes"][number];
 export type ClaimStatus = Claims["locks"][number];
 export type Claimant = ClaimStatus["holders"][number];
 type Claims = Json<api.ClaimsResponse>;

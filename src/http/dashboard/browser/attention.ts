@@ -1,27 +1,34 @@
-import { byId, type Child, element, keyed, show, showText } from "./dom.ts";
+import { byId, type Child, element, keyed, show, showText, withAddresses } from "./dom.ts";
 import { link, type ViewName } from "./route.ts";
 
 const MAX_PER_VIEW = 4;
 
-/** A lock, semaphore or schedule that needs an operator's attention. */
+/** A lock, semaphore, schedule or failure of messages that needs an operator's attention. */
 export interface Concern {
   readonly name: string;
-  /** Selects the thing in its view. */
-  readonly selection: Readonly<Record<string, string>>;
+  /** Tells concerns with one name apart. Default: the name. */
+  readonly id?: string;
+  /** Selects the thing in its view. Absent: the thing has no view. */
+  readonly selection?: Readonly<Record<string, string>>;
+  /** Whether an operator has chosen this state. The navigation does not count it. Default false. */
+  readonly isIntended?: boolean;
   readonly state: Child;
   readonly text: string;
 }
 
 /** Lists a view's concerns on the first page, and counts them in the navigation. */
 export function showConcerns(view: ViewName, concerns: readonly Concern[]): void {
-  showText(`${view}-count`, concerns.length === 0 ? "" : `${concerns.length}`);
-  const items = concerns
-    .slice(0, MAX_PER_VIEW)
-    .map(({ name, selection, state, text }) =>
-      keyed(name, element("li", {}, link(view, selection, name), state, element("span", {}, text))),
-    );
+  const count = concerns.filter(({ isIntended }) => !isIntended).length;
+  showText(`${view}-count`, count === 0 ? "" : `${count}`);
+  const items = concerns.slice(0, MAX_PER_VIEW).map((concern) => concernItem(view, concern));
   const rest = concerns.length - items.length;
-  const more = rest === 0 ? null : element("li", {}, link(view, {}, `${rest} more ${view}`));
-  show(`${view}-concerns`, ...items, more);
+  const more = view === "cluster" ? `${rest} more` : link(view, {}, `${rest} more ${view}`);
+  show(`${view}-concerns`, ...items, rest === 0 ? null : element("li", {}, more));
   byId("attention").hidden = byId("attention").querySelector("li") === null;
+}
+
+function concernItem(view: ViewName, concern: Concern): HTMLLIElement {
+  const { name, id = name, selection, state, text } = concern;
+  const title = selection ? link(view, selection, name) : element("strong", {}, name);
+  return keyed(id, element("li", {}, title, state, withAddresses(text)));
 }

@@ -1,6 +1,6 @@
 import { actionButton, type PageAction } from "./actions.ts";
 import { call, type Member, type Status } from "./api.ts";
-import { byId, element, row, show, showText } from "./dom.ts";
+import { addressLabel, byId, element, row, show, showText, withAddresses } from "./dom.ts";
 import { age, clockTime, now } from "./time.ts";
 
 const MAX_EVENTS = 50;
@@ -11,10 +11,10 @@ let last: Status | null = null;
 /** Shows leader and members, and adds events for changes since the previous status. */
 export function showStatus(status: Status): void {
   const { leader = "", token = "0", members = [], settings } = status;
-  showText("node", status.node);
+  show("node", addressLabel(status.node));
   showText("cluster", settings?.lockName ? `cluster ${settings.lockName},` : "");
   byId("leadership").hidden = settings !== undefined && settings.lease === undefined;
-  showText("leader", leader || "no leader is known");
+  show("leader", addressLabel(leader || "no leader is known"));
   const since = Number(token) / 1e3; // a token is the time of the take-over, in microseconds
   showText("term", leader === "" ? "" : `for ${age(since)}, since ${clockTime(since)}`);
   showText("fence", leader === "" ? "–" : token);
@@ -32,7 +32,7 @@ export function showStatus(status: Status): void {
 export function addEvent(text: string, at = now()): void {
   const events = byId("events");
   if (events.firstElementChild?.className === "empty") events.replaceChildren();
-  events.prepend(element("li", {}, element("time", {}, clockTime(at)), ` ${text}`));
+  events.prepend(element("li", {}, element("time", {}, clockTime(at)), " ", withAddresses(text)));
   while (events.children.length > MAX_EVENTS) events.lastElementChild?.remove();
 }
 
@@ -80,9 +80,12 @@ function memberRow(member: Member, leader: string) {
     element(
       "span",
       {},
-      `${name || address} `,
+      addressLabel(name || address),
+      " ",
       address === leader ? element("span", { class: "badge" }, "leader") : null,
-      name && name !== address ? element("small", { class: "address" }, address) : null,
+      name && name !== address
+        ? element("small", { class: "address" }, addressLabel(address))
+        : null,
     ),
     element("span", { class: `state ${health}` }, passive && health === "good" ? "passive" : state),
     release || "unknown",

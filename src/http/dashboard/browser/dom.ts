@@ -36,6 +36,20 @@ export function multiline(text: string): Text {
   return new Text(text.replace(/[^\n\t]+/g, oneLine));
 }
 
+/** A node's name or address. An IPv4 address never breaks, and a longer host never inside its port. */
+export function addressLabel(text: string): HTMLSpanElement {
+  const [, host, port] = /^(.+)(:\d{1,5})$/.exec(text) ?? [];
+  if (host === undefined || port === undefined) return element("span", {}, text);
+  if (/^(\d{1,3}\.){3}\d{1,3}$/.test(host)) return element("span", { class: "unbroken" }, text);
+  return element("span", {}, host, element("span", { class: "unbroken" }, port));
+}
+
+/** A sentence whose addresses break as `addressLabel` allows. */
+export function withAddresses(text: string): HTMLSpanElement {
+  const parts = text.split(/((?:[\d.]{7,15}|\[[\da-f:.]+\]):\d{1,5}\b)/);
+  return element("span", {}, ...parts.map((part, i) => (i % 2 === 0 ? part : addressLabel(part))));
+}
+
 export function button(
   text: string,
   onClick: () => void,

@@ -1,13 +1,15 @@
 import { showAccess } from "./actions.ts";
-import { askForToken, call, readAccess, reasonOf, type Status } from "./api.ts";
+import { askForToken, call, metrics, readAccess, reasonOf, type Status } from "./api.ts";
 import { claimsPoller, openClaims, showLease } from "./claims.ts";
 import { addEvent, showStatus } from "./cluster.ts";
 import { byId, oneLine, row, show, showText } from "./dom.ts";
 import { keyPoller, openKey } from "./key-details.ts";
+import { keyOwnerPoller, openKeyOwner } from "./key-owner.ts";
 import { openKeyTree } from "./key-tree.ts";
+import { showFailedMessages } from "./message-failures.ts";
 import { ownersPoller } from "./owners.ts";
 import { Poller } from "./poller.ts";
-import { processesPoller } from "./processes.ts";
+import { processesPoller, showLeadingProcess } from "./processes.ts";
 import { showRates } from "./rates.ts";
 import { currentView, parameter, VIEWS, type ViewName } from "./route.ts";
 import { openSchedules, runsPoller, schedulesPoller } from "./schedules.ts";
@@ -19,7 +21,7 @@ const MIB = 1024 * 1024;
 
 /** How each view shows the URL's selection. */
 const OPENERS: Readonly<Record<ViewName, readonly (() => void)[]>> = {
-  cluster: [],
+  cluster: [openKeyOwner],
   schedules: [openSchedules],
   keys: [openKeyTree, openKey],
   locks: [openClaims],
@@ -36,10 +38,13 @@ const statusPoller = new Poller(async () => {
     status = await call("Status", { askReadiness: true });
     showAccess(await readAccess());
     showStatus(status);
+    showLeadingProcess(status.leader ?? "");
     ({ settings } = status);
     byId("locks-tab").hidden = settings?.lease === undefined;
     byId("keys-tab").hidden = byId("schedules-tab").hidden = !hasLog();
-    await showRates();
+    const measured = await metrics();
+    showRates(measured);
+    showFailedMessages(measured);
     await showSpillStores();
   } catch (error) {
     failure = reasonOf(error);
@@ -83,6 +88,7 @@ function tick(): void {
   if (view === "cluster") processesPoller.tick();
   if (settings?.lease === undefined) return;
   ownersPoller.tick();
+  if (view === "cluster") keyOwnerPoller.tick();
   if (view === "cluster" || view === "locks") claimsPoller.tick();
   showLease(settings.lease);
   if (!hasLog()) return;

@@ -1,6 +1,6 @@
 import { call, hasCode, NOT_SUPPORTED, reasonOf, type ShardsJson } from "./api.ts";
 import { addEvent, nodeName } from "./cluster.ts";
-import { byId, counted, element, keyed, show, showText } from "./dom.ts";
+import { addressLabel, byId, counted, element, keyed, show, showText } from "./dom.ts";
 import { Poller } from "./poller.ts";
 
 const EVERY_MS = 1_000;
@@ -49,7 +49,7 @@ function ownerRow(owner: string, shards: readonly number[], count: number): HTML
   const item = element(
     "li",
     owner === NO_OWNER ? { class: "bad" } : {},
-    element("span", {}, nodeName(owner)),
+    addressLabel(nodeName(owner)),
     picture,
     element("small", {}, counted(shards.length, "shard")),
   );

@@ -1,37 +1,66 @@
-import { call, reasonOf, type Status } from "./api.ts";
+import { call, type NodeProcesses, reasonOf } from "./api.ts";
 import { nodeName } from "./cluster.ts";
-import { byId, counted, element, row, show, showText } from "./dom.ts";
+import { addressLabel, byId, counted, element, row, show, showText } from "./dom.ts";
+import { showHandlerFailures } from "./message-failures.ts";
 import { Poller } from "./poller.ts";
 
 /** Pauses in milliseconds. Each read makes the node ask all members. */
 const EVERY_MS = 2_000;
 const WITHOUT_ATTACH_MS = 60_000;
+const LEADERSHIP = "leadership";
 
-type NodeProcesses = NonNullable<Status["attach"]>["nodes"][number];
+/** The nodes with `--attach` at the last read. */
+let last: readonly NodeProcesses[] = [];
 
 /** Lists the processes of the members with `--attach`, or hides the section if there is no such member. */
 export const processesPoller = new Poller(async () => {
   try {
-    const { attach } = await call("Status", { askProcesses: true });
+    const { attach, leader = "" } = await call("Status", { askProcesses: true });
+    const { nodes = [], shardsWithoutOwner = 0 } = attach ?? {};
+    last = nodes;
+    showLeadingProcess(leader);
+    showHandlerFailures(nodes);
     byId("attached").hidden = attach === undefined;
     if (attach === undefined) return WITHOUT_ATTACH_MS;
-    const { nodes = [], shardsWithoutOwner = 0 } = attach;
     const ownerless = `${counted(shardsWithoutOwner, "shard")} without an owner: attach a process for keys`;
     showText("processes-note", shardsWithoutOwner === 0 ? "" : ownerless);
-    show("processes", ...nodes.flatMap(processRows));
+    show("processes", ...nodes.flatMap((node) => processRows(node, node.address === leader)));
   } catch (error) {
     showText("processes-note", reasonOf(error));
   }
   return EVERY_MS;
 });
 
-function processRows({ address, processes = [], error }: NodeProcesses): HTMLTableRowElement[] {
-  const node = nodeName(address);
+/** Name of the node's active process for a role; null if it has none; undefined without `--attach` or a response. */
+export function activeProcess(address: string, role: string): string | null | undefined {
+  const node = last.find((each) => each.address === address);
+  if (node === undefined || node.error) return undefined;
+  const process = node.processes?.find(({ active }) => active?.includes(role));
+  return process === undefined ? null : process.name || "unnamed";
+}
+
+/** Names the process that leads in the place of this node. */
+export function showLeadingProcess(leader: string): void {
+  const process = activeProcess(leader, LEADERSHIP);
+  byId("leading").hidden = process === undefined;
+  showText("leading-process", process ?? "none");
+}
+
+/** Only the leader's process is active for the leadership. Those of other nodes stand by. */
+function processRows(node: NodeProcesses, isLeader: boolean): HTMLTableRowElement[] {
+  const { address, processes = [], error } = node;
+  const label = () => addressLabel(nodeName(address));
   if (processes.length === 0) {
     const problem = error ? "node does not respond" : "no process";
-    return [row(node, element("span", { class: "state bad" }, problem), "–", "–")];
+    return [row(label(), element("span", { class: "state bad" }, problem), "–", "–")];
   }
-  return processes.map(({ name, active = [], standby = [] }) =>
-    row(node, name || "unnamed", active.join(", ") || "–", standby.join(", ") || "–"),
-  );
+  return processes.map(({ name, active = [], standby = [] }) => {
+    const waiting: readonly string[] = isLeader ? [] : active.filter((role) => role === LEADERSHIP);
+    const working = active.filter((role) => !waiting.includes(role));
+    return row(label(), name || "unnamed", listed(working), listed([...waiting, ...standby]));
+  });
+}
+
+function listed(roles: readonly string[]): string {
+  return roles.join(", ") || "–";
 }

@@ -1,4 +1,3 @@
-import { metrics } from "./api.ts";
 import { byId, showText } from "./dom.ts";
 import { now } from "./time.ts";
 
@@ -8,9 +7,8 @@ let last: { readonly at: number; readonly calls: number; readonly seconds: numbe
 const rates: number[] = [];
 const latencies: number[] = [];
 
-/** Adds a point to the charts: the calls served since the previous point. */
-export async function showRates(): Promise<void> {
-  const text = await metrics();
+/** Adds a point to the charts: the calls served since the previous point. `text`: this node's metrics. */
+export function showRates(text: string): void {
   const sample = {
     at: now(),
     calls: sum(text, "hedgerow_call_duration_seconds_count"),

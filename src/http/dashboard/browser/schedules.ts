@@ -95,7 +95,8 @@ function showSchedules(): void {
   showText("schedule-name", name);
   if (schedules === null) return;
   const failing = schedules.filter(isFailing);
-  showConcerns("schedules", failing.map(concernOf));
+  const paused = schedules.filter((each) => stateOf(each) === "paused");
+  showConcerns("schedules", [...failing.map(concernOf), ...paused.map(pauseConcernOf)]);
   const filter = byId<HTMLInputElement>("schedule-filter").value.toLowerCase();
   const found = [...failing, ...schedules.filter((each) => !isFailing(each))].filter((each) =>
     each.name.toLowerCase().includes(filter),
@@ -144,6 +145,11 @@ function concernOf(schedule: ScheduleJson): Concern {
       ? `Due ${relativeTime(Date.parse(next))}, but no process has begun the run.`
       : `${relativeTime(timeOf(last))}: ${state === "overlong" ? OVERLONG : last.error}`;
   return { name, selection: { name }, state: stateLabel(state), text };
+}
+
+function pauseConcernOf({ name, pausedAt = "" }: ScheduleJson): Concern {
+  const text = `${relativeTime(Date.parse(pausedAt))}: its times are skipped until you resume it.`;
+  return { name, selection: { name }, state: stateLabel("paused"), text, isIntended: true };
 }
 
 function scheduleItem(schedule: ScheduleJson): HTMLLIElement {

@@ -47,7 +47,10 @@ test.skipIf(Bun.which("openssl") === null)(
 test("the commands of operate/sqlite.md restore the values that a running node had at the backup", async () => {
   const folder = await temporaryFolder();
   const run = (text: string) =>
-    runCommands(blockWith("docs/operate/sqlite.md", text, { "/backups": folder, "sleep 90": "" }), folder);
+    runCommands(
+      blockWith("docs/operate/sqlite.md", text, { "/backups": folder, "sleep 90": "" }),
+      folder,
+    );
   const options = {
     store: `sqlite:${join(folder, "hedgerow.db")}`,
     address: "127.0.0.1:0",

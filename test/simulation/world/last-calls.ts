@@ -39,5 +39,5 @@ export function makeLastCalls({ nodes }: SimulatedCluster): () => string[] {
 }
 
 async function expectAllReplies(replies: AsyncIterable<BroadcastReply>): Promise<void> {
-  for await (const { error } of replies) if (error) throw error;
+  for await (const reply of replies) if ("error" in reply) throw reply.error;
 }

@@ -101,10 +101,8 @@ export class KeyMessages {
     };
     const operation = new Operation(runtime.clock, "sendToOwner", options, timeoutMs, shutdown);
     if (hasCallers()) message.callers.push(...(await currentCallers()));
-    const calls = (this.#calls[message.callers.length] ??= new CallLimiter(
-      runtime.clock,
-      shutdown,
-    ));
+    const calls = this.#calls[message.callers.length] ?? new CallLimiter(runtime.clock, shutdown);
+    this.#calls[message.callers.length] = calls;
     return calls.run(operation, message.data.length, () => this.#deliver(message, operation));
   }
 

@@ -11,7 +11,7 @@ test("while a member with the library has a handler, the demo refuses only that 
     nodes: 1,
     configure: (address) =>
       address === LIBRARY
-        ? { onSend: () => "mine", onStream: (messages) => messages }
+        ? { onSend: () => "mine", onStream: (messages) => messages, onBroadcast: undefined }
         : { ...demo, demoHandlers: Object.keys(demo) },
   });
   const { messaging, streams } = story.settledLeader().core;

@@ -20,6 +20,8 @@ async function waitAtSilentNode(
 ): Promise<void> {
   const proxy = driver.proxies[0] as TcpProxy;
   const name = `silent-${method}-${end}`;
+  // Node ends a connection after 10 s without a byte, which must not happen before the grant arrives.
+  await driver.call("Get", { key: "any", limit: "0" });
   const grant = proxy.loseReplyTo(name);
   const call =
     end === "timeout"
@@ -36,7 +38,8 @@ async function waitAtSilentNode(
   const answer = await call;
   if (answer.ok) scene.violations.push(`${name} is held without a renewal`);
   else if (answer.code === "internal") scene.violations.push(answer.message);
-  else if (!isSilent) throw new Inconclusive(`${name} has ended before its first renewal`);
+  else if (!isSilent)
+    throw new Inconclusive(`${name} has ended before its first renewal: ${answer.message}`);
   scene.leaks.push(...lateWaits(driver.failedWaits, MARGIN_MS));
 }
 

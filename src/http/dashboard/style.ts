@@ -197,7 +197,7 @@ del { background: var(--bad-tint); color: var(--bad); }
   #runs small { grid-column: 2; text-align: left; }
   #versions small { display: block; }
   th, td { font-size: 13px; padding-right: 8px; }
-  #members td:last-child { padding-right: 0; white-space: normal; overflow-wrap: normal; }
+  #members td:last-child { min-width: 44px; padding-right: 0; white-space: normal; overflow-wrap: normal; }
   #attached tr { display: grid; grid-template-columns: minmax(0, 7fr) repeat(2, minmax(0, 4fr)); padding: 6px 0; }
   #attached tbody tr { border-top: 1px solid var(--line); }
   #attached :is(td, th) { padding: 0; border: 0; }

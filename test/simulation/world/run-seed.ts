@@ -231,6 +231,8 @@ function isWhole(cluster: SimulatedCluster): boolean {
   if (leader === undefined || second !== undefined) return false;
   // A Go contender may have overwritten the row just before the faults ended. The leader has not noticed that yet.
   if (cluster.database.locks.read(lockRowName("simulated"))?.isGoTerm === true) return false;
+  // A promotion may have ended the leader's claim in the same way.
+  if (cluster.postgres?.token(lockRowName("simulated")) === null) return false;
   return cluster.nodes.every(
     ({ core }) =>
       core.running &&

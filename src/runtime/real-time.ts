@@ -80,6 +80,19 @@ function bunClock(): () => number {
   };
 }
 
+/** A timer for Bun 1.4, whose fake timers change the real `setTimeout` itself, but not the timeout of an atomic wait. */
+function afterAtomicWait(ms: number, run: () => void): () => void {
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  let isCanceled = false;
+  void Promise.resolve(Atomics.waitAsync(cell, 0, 0, Math.max(1, ms)).value).then(() => {
+    if (!isCanceled) run();
+  });
+  return () => {
+    isCanceled = true;
+    Atomics.notify(cell, 0);
+  };
+}
+
 /** The source of time of web.ts, and of the timers of system.ts. Hedgerow's own tests may replace its members. */
 export const realTime = {
   /** Milliseconds of a clock that never jumps, and stops during suspend. */
@@ -90,6 +103,7 @@ export const realTime = {
   /** Calls `run` after `ms` milliseconds. Returns a function that cancels the call. */
   after(ms: number, run: () => void): () => void {
     const { setTimeout, clearTimeout } = timers();
+    if (IS_BUN && "clock" in setTimeout) return afterAtomicWait(ms, run);
     const timer = setTimeout(run, Math.min(Math.max(0, ms), 2 ** 31 - 1));
     return () => clearTimeout(timer);
   },

@@ -109,7 +109,10 @@ def _find_command() -> list[str]:
 def _find_wheel_command() -> str | None:
     """The command of `hedgerow-bin`. It is not on the `PATH` if the virtual environment is not activated."""
     try:
-        files = importlib.metadata.files("hedgerow-bin") or []
+        wheel = importlib.metadata.distribution("hedgerow-bin")
     except importlib.metadata.PackageNotFoundError:
         return None
-    return next((shutil.which(str(file.locate())) for file in files if file.name == "hedgerow"), None)
+    listed = [file.locate() for file in wheel.files or [] if file.name == "hedgerow"]
+    # `pip install --target` moves the command into the target's bin, and lists its former path.
+    paths = [*listed, wheel.locate_file("bin/hedgerow")]
+    return next(filter(None, (shutil.which(str(path)) for path in paths)), None)

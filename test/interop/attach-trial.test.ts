@@ -16,7 +16,10 @@ import { preparedDrivers } from "./client-trial/prepared-drivers.ts";
 
 /** A driver's rounds run one after another. A round mostly waits, for about 50 s. */
 const ROUNDS = LONG ? 4 : 1;
-const TIMEOUT_MS = 300_000 * (1 + ROUNDS);
+/** A cluster makes no progress with a fifth of a core, and on a busy machine the gate has less than half a core for this file. */
+const MAX_CLUSTERS = LONG ? 4 : 1;
+/** Includes the wait for the other drivers' rounds. */
+const TIMEOUT_MS = 300_000 * (1 + (4 * ROUNDS) / MAX_CLUSTERS);
 /** Two default timeouts: for the calls that a fault has caught, and for the next ones. */
 const RECOVERY_MS = 20_000;
 
@@ -24,7 +27,7 @@ const commandOf = preparedDrivers(ATTACHED_DRIVERS);
 
 /** Runs each fault once on new pods. Successive seeds swap the faults of the leader and of owners. Returns the counts of the events. */
 async function runRound(driver: string, seed: number): Promise<Record<string, number>> {
-  using _ = await clusterPermit();
+  using _ = await clusterPermit(MAX_CLUSTERS);
   await using trial = await AttachTrial.start({ command: commandOf(driver), leaseMs: LEASE_MS });
   const prng = new Prng(seed);
   const faults = [...Object.entries(ATTACH_FAULTS).entries()];

@@ -6,9 +6,9 @@ const MAX_CLUSTERS = LONG ? 4 : 2;
 let clusters = 0;
 const waiting: (() => void)[] = [];
 
-/** Waits until fewer than MAX_CLUSTERS run in this process. Dispose the result after the cluster's end. */
-export async function clusterPermit(): Promise<Disposable> {
-  if (++clusters > MAX_CLUSTERS) await new Promise<void>((resolve) => waiting.push(resolve));
+/** Waits until fewer than `limit` clusters run in this process. Dispose the result after the cluster's end. */
+export async function clusterPermit(limit: number = MAX_CLUSTERS): Promise<Disposable> {
+  if (++clusters > limit) await new Promise<void>((resolve) => waiting.push(resolve));
   return {
     [Symbol.dispose]() {
       clusters--;

@@ -1,4 +1,10 @@
 import { expect } from "bun:test";
+import {
+  expectToOutlastOutages,
+  OUTAGES_TITLE,
+  SHORT_MAILER_LEASE,
+  webService,
+} from "./outages.ts";
 import { type Project, projectTests } from "./project.ts";
 
 const test = projectTests("docs/guide/frameworks.md", "Express", "express");
@@ -35,4 +41,14 @@ test("SIGTERM releases the lock before a slow request ends, and the request succ
   await project.node.put("continue", "");
   expect(await (await response).json()).toBe("done");
   expect([await server.ended(), server.stderr]).toEqual([0, ""]);
+});
+
+test(OUTAGES_TITLE, async (project) => {
+  await project.addPageFiles(SHORT_MAILER_LEASE);
+  await project.append(
+    "server.mjs",
+    'app.get("/pid", (_, response) => response.json(process.pid));',
+  );
+  const start = () => project.start(project.commandWith("node"));
+  await expectToOutlastOutages(project, webService(project, start));
 });

@@ -2,6 +2,12 @@
 import { expect } from "bun:test";
 import { dirname } from "node:path";
 import type { Process } from "../../../kit/cli/process-kit.ts";
+import {
+  expectToOutlastOutages,
+  OUTAGES_TITLE,
+  SHORT_MAILER_LEASE,
+  webService,
+} from "./outages.ts";
 import { outputOf, type Project, projectTests } from "./project.ts";
 
 const test = projectTests("docs/guide/frameworks.md", "Next.js", "next");
@@ -18,7 +24,7 @@ export async function GET() {
 `;
 
 /** The application has no fonts to download, and does not ask for new versions of Next.js. */
-async function createApp(project: Project, settings: object = {}): Promise<void> {
+async function createApp(project: Project, settings: object = {}, lease = {}): Promise<void> {
   const root = dirname(project.folder);
   const config = {
     turbopack: { root },
@@ -27,7 +33,7 @@ async function createApp(project: Project, settings: object = {}): Promise<void>
     experimental: { agentUpgrade: false },
     ...settings,
   };
-  await project.addPageFiles();
+  await project.addPageFiles(lease);
   await project.append("next.config.mjs", `export default ${JSON.stringify(config)};`);
   await project.append("app/page.js", "export default function Page() { return <p>home</p>; }");
   await project.append("app/slow/route.js", slowRoute(project.node.httpUrl));
@@ -93,4 +99,12 @@ test("after an edit under next dev, the new code has the lock, and SIGINT releas
   process.kill(-server.child.pid, "SIGINT"); // as Ctrl-C does
   await server.ended();
   expect(await project.isMailerLocked(), outputOf(server)).toBe(false);
+});
+
+test(OUTAGES_TITLE, async (project) => {
+  await createApp(project, {}, SHORT_MAILER_LEASE);
+  await project.append("app/pid/route.js", "export const GET = () => Response.json(process.pid);");
+  await build(project);
+  const start = () => serve(project, project.commandWith("next start"));
+  await expectToOutlastOutages(project, webService(project, start));
 });

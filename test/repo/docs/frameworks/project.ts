@@ -14,7 +14,7 @@ import { installedPython, killGroup } from "../test-program.ts";
 import { installPackages, type PackageSet } from "./install-packages.ts";
 
 /** The first test may install the packages. */
-const TIMEOUT_MS = 300_000;
+const TIMEOUT_MS = 420_000;
 const START_MS = 60_000;
 /** Lease of the lock "mailer". It outlasts the test, so a free lock was released, however slow the machine is. */
 const LEASE_SECONDS = 600;
@@ -33,21 +33,21 @@ export class Project {
 
   constructor(
     readonly folder: string,
-    readonly node: Hedgerow,
+    public node: Hedgerow,
     private readonly blocks: readonly CodeBlock[],
     private readonly env: Readonly<Record<string, string>>,
   ) {}
 
   /** Adds each block to the file that its first line names. */
-  async addPageFiles(): Promise<void> {
+  async addPageFiles({ leaseSeconds = LEASE_SECONDS } = {}): Promise<void> {
     for (const { source } of this.blocks.filter(({ language }) => language !== "sh")) {
       const path = /^(?:#|\/\/) ([\w./]+)/.exec(source)?.[1];
       if (path === undefined) throw new Error(`a block names no file: begin it with a comment`);
       const text = source
         .replaceAll("http://127.0.0.1:9090", `${this.node.httpUrl}`)
         .replace("listen(3000)", `listen(${this.port}, "127.0.0.1")`)
-        .replace(/(while_locked\("mailer", \w+)\)/, `$1, lease=${LEASE_SECONDS})`)
-        .replace(/(whileLocked\("mailer".*?^\})\)/ms, `$1, { leaseMs: ${LEASE_SECONDS * 1_000} })`);
+        .replace(/(while_locked\("mailer", \w+)\)/, `$1, lease=${leaseSeconds})`)
+        .replace(/(whileLocked\("mailer".*?^\})\)/ms, `$1, { leaseMs: ${leaseSeconds * 1_000} })`);
       await this.append(path, text);
     }
   }
@@ -171,8 +171,9 @@ async function copyNodeClient(folder: string): Promise<void> {
   await writeFile(join(folder, "package.json"), '{ "private": true }');
 }
 
-/** Starts a node with a store of its own. `http` is the address for clients. */
-export async function startNode(http: string): Promise<Hedgerow> {
+/** Starts a node with a store of its own. */
+async function startNode(): Promise<Hedgerow> {
+  const http = `127.0.0.1:${freePort()}`; // a test may start another node there
   const store = `sqlite:${join(await temporaryFolder(), "hedgerow.db")}`;
   return await start({ store, address: "127.0.0.1:0", http, logger: silentLogger, ...STALL_PROOF });
 }
@@ -181,7 +182,7 @@ async function createProject(blocks: readonly CodeBlock[], set: PackageSet): Pro
   const installed = await installPackages(set);
   const folder = await mkdtemp(join(installed, "project-")); // Node finds the packages in the parent
   atEnd(() => rm(folder, { recursive: true, force: true }));
-  const node = await startNode("127.0.0.1:0");
+  const node = await startNode();
   await node.put("greeting", "hello");
 
   if (set !== "python") {

@@ -1,20 +1,26 @@
 import { describe, expect } from "bun:test";
 import { join } from "node:path";
 import { connect } from "../../../../src/client/index.ts";
-import type { Hedgerow } from "../../../../src/index.ts";
 import { temporaryFolder } from "../../../kit/at-end.ts";
 import type { Process } from "../../../kit/cli/process-kit.ts";
 import { serve } from "../../../kit/cli/serve-kit.ts";
 import { freePort } from "../../../kit/ports.ts";
+import { sharedPostgres } from "../../../kit/postgres/server.ts";
 import { blockWith } from "../shell.ts";
-import { outputOf, type Project, projectTests, startNode } from "./project.ts";
+import {
+  expectToOutlastOutages,
+  OUTAGES_TITLE,
+  SHORT_MAILER_LEASE,
+  webService,
+} from "./outages.ts";
+import { outputOf, type Project, projectTests } from "./project.ts";
 
 const PAGE = "docs/guide/frameworks.md";
 
 describe("uvicorn", () => {
   const test = projectTests(PAGE, "FastAPI", "python");
-  const startUvicorn = (project: Project): Process =>
-    project.start(`${project.commandWith("uvicorn")} --port ${project.port}`);
+  const startUvicorn = (project: Project, ...flags: string[]): Process =>
+    project.start([project.commandWith("uvicorn"), "--port", project.port, ...flags].join(" "));
 
   test("one of three workers has the lock, and SIGTERM releases it", async (project) => {
     await project.addPageFiles();
@@ -22,20 +28,29 @@ describe("uvicorn", () => {
     await project.expectService(server, 3);
     await project.expectCleanStop(server);
   });
+
+  test(OUTAGES_TITLE, async (project) => {
+    await project.addPageFiles(SHORT_MAILER_LEASE);
+    await project.append("main.py", 'import os\napp.get("/pid")(lambda: os.getpid())\n');
+    const service = webService(project, () => startUvicorn(project, "--limit-max-requests", "20"));
+    await expectToOutlastOutages(project, { ...service, recycledWorkers: 3 });
+  });
 });
 
 describe("gunicorn and runserver", () => {
   const test = projectTests(PAGE, "Django", "python");
 
   const URLS = `
+import os
 from django.http import JsonResponse
 from mysite.background import cluster
 urlpatterns = [path("greeting", lambda request: JsonResponse(cluster.get("greeting").value, safe=False))]
+urlpatterns += [path("pid", lambda request: JsonResponse(os.getpid(), safe=False))]
 `;
 
-  async function createSite(project: Project): Promise<void> {
+  async function createSite(project: Project, lease = {}): Promise<void> {
     await project.run("django-admin startproject mysite .");
-    await project.addPageFiles();
+    await project.addPageFiles(lease);
     await project.append("mysite/urls.py", URLS);
   }
 
@@ -69,6 +84,38 @@ urlpatterns = [path("greeting", lambda request: JsonResponse(cluster.get("greeti
       await project.expectCleanStop(server);
     });
   }
+
+  test(OUTAGES_TITLE, async (project) => {
+    await createSite(project, SHORT_MAILER_LEASE);
+    await project.append("mysite/background.py", '    cluster.mirror("flags/", background=True)\n');
+    const service = webService(project, () => startGunicorn(project, "--max-requests", "20"));
+    await expectToOutlastOutages(project, { ...service, recycledWorkers: 3 });
+  });
+
+  test("a job that queries the site's database leaves no connection open", async (project) => {
+    const database = await sharedPostgres();
+    await database.sql("CREATE DATABASE site");
+    await createSite(project);
+    const site = {
+      ENGINE: "django.db.backends.postgresql",
+      HOST: "127.0.0.1",
+      PORT: database.port,
+      NAME: "site",
+      USER: "postgres",
+    };
+    await project.append(
+      "mysite/settings.py",
+      `DATABASES = ${JSON.stringify({ default: site })}\n`,
+    );
+    // Without collections of garbage, only a close ends a connection.
+    await project.append("mysite/settings.py", "import gc\ngc.disable()\n");
+    const query = 'from django.db import connection; connection.cursor().execute("SELECT 1"); $&';
+    await project.edit("mysite/background.py", 'print("report of"', query);
+    const server = await startGunicorn(project);
+    for (let run = 0; run < 5; run++) await project.runReport(server);
+    const connections = () => database.sql("SELECT FROM pg_stat_activity WHERE datname = 'site'");
+    await project.until(server, async () => (await connections()).length === 0);
+  });
 
   test("of three workers that attach, one leads and owns, all get broadcasts, and another takes over", async (project) => {
     const { url } = await serve(await temporaryFolder(), [
@@ -135,40 +182,39 @@ urlpatterns = [path("greeting", lambda request: JsonResponse(cluster.get("greeti
 describe("prefork", () => {
   const test = projectTests(PAGE, "Celery", "python");
 
-  /** The pool processes call the cluster only after the worker's own start. */
-  const POOL_WAITS_FOR_WORKER = `
-import pathlib, time
-app.conf.worker_proc_alive_timeout = 60  # else Celery kills them after 4 s of this wait
-started = pathlib.Path("started")
-@signals.worker_ready.connect
-def mark_started(**_):
-    started.touch()
-@signals.worker_process_init.connect
-def wait_for_worker(**_):
-    while not started.exists():
-        time.sleep(0.05)
-`;
-  /** The worker's own start goes on only after a pool process has exited. */
-  const WORKER_WAITS_FOR_EXIT = `
+  /** A task that needs no cluster, and a program that queues it for each character of a file. */
+  const OWN_TASK = `
 import os
-@signals.worker_ready.connect
-def wait_for_exit(**_):
-    os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOWAIT)
+@app.task
+def ping():
+    print(f"pong from {os.getpid()}")
+`;
+  const PRODUCER = `
+import pathlib, time
+from tasks import ping
+sent = 0
+while True:
+    if len(pathlib.Path("pings").read_text()) > sent:
+        sent += 1
+        ping.delay()
+    time.sleep(0.05)
 `;
 
-  async function createApp(project: Project): Promise<void> {
+  async function createApp(project: Project, lease = {}): Promise<void> {
     if (Bun.which("redis-server") === null)
       throw new Error("redis-server is missing: install it, as by apt-get install redis-server");
     const port = freePort();
     const broker = project.start(`redis-server --bind 127.0.0.1 --port ${port}`);
     await project.untilPrinted(broker, "Ready to accept connections");
-    await project.addPageFiles();
+    await project.addPageFiles(lease);
     await project.edit("tasks.py", ":6379", `:${port}`);
   }
 
-  /** Celery replaces a pool process after each task. */
-  const startWorker = (project: Project): Process =>
-    project.start(`${project.commandWith("celery")} --max-tasks-per-child 1 --without-mingle`);
+  /** Celery replaces a pool process after this many tasks. */
+  const startWorker = (project: Project, tasks = 1): Process =>
+    project.start(
+      `${project.commandWith("celery")} --max-tasks-per-child ${tasks} --without-mingle`,
+    );
 
   /** The ids of a worker's pool processes. */
   const poolOf = async (worker: Process): Promise<Set<string>> =>
@@ -194,36 +240,21 @@ def wait_for_exit(**_):
     await project.expectCleanStop(worker);
   });
 
-  /** Points the app at a port without a node, and returns that address. */
-  async function useAbsentNode(project: Project): Promise<string> {
-    const http = `127.0.0.1:${freePort()}`;
-    await project.edit("tasks.py", `"${project.node.httpUrl}"`, `"http://${http}", timeout=1`);
-    return http;
-  }
-
-  /** Starts a worker, and then its node, after each pool process has failed to declare the schedule. */
-  async function startBeforeNode(project: Project): Promise<{ worker: Process; node: Hedgerow }> {
-    const http = await useAbsentNode(project);
-    await project.edit("tasks.py", "@signals.worker_process_init", `${POOL_WAITS_FOR_WORKER}$&`);
-    const worker = startWorker(project);
-    await project.until(worker, () => outputOf(worker).split("no schedule: ").length > 3);
-    return { worker, node: await startNode(http) };
-  }
-
-  test("a worker that starts before its node declares the schedule later", async (project) => {
-    await createApp(project);
-    const { worker, node } = await startBeforeNode(project);
-    await project.until(worker, async () => (await node.schedules()).length === 1);
-    await node.runSchedule("report");
-    await project.until(worker, async () => (await node.get("last-report")).length === 1);
-  });
-
-  test("a worker ends if a pool process exits during the worker's own start", async (project) => {
-    await createApp(project);
-    await useAbsentNode(project);
-    await project.append("tasks.py", WORKER_WAITS_FOR_EXIT);
-    const worker = startWorker(project);
-    expect(await worker.ended()).toBe(1);
-    expect(outputOf(worker)).toMatch(/no schedule: .*Could not start worker processes/s);
+  test(OUTAGES_TITLE, async (project) => {
+    await createApp(project, SHORT_MAILER_LEASE);
+    await project.append("tasks.py", OWN_TASK);
+    await project.append("producer.py", PRODUCER);
+    await project.append("pings", "");
+    project.start("python producer.py");
+    await expectToOutlastOutages(project, {
+      start: async () => startWorker(project, 10),
+      async use(worker) {
+        const pongs = () => [...outputOf(worker).matchAll(/pong from (\d+)/g)];
+        const before = pongs().length;
+        await project.append("pings", ".");
+        return Number((await project.until(worker, () => pongs()[before]))[1]);
+      },
+      recycledWorkers: 3,
+    });
   });
 });

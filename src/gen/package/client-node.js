@@ -166,10 +166,10 @@ class HedgerowError extends Error {
       this.lost = lost;
   }
   static is(error, ...codes) {
-    return error instanceof HedgerowError && (codes.length === 0 || codes.includes(error.code));
+    return isInstance(error, HedgerowError) && (codes.length === 0 || codes.includes(error.code));
   }
   static from(error) {
-    if (error instanceof HedgerowError)
+    if (HedgerowError.is(error))
       return error;
     return new HedgerowError("internal", messageOf(error), { cause: error });
   }
@@ -183,11 +183,26 @@ function isErrorCode(text) {
 function isOutcomeUnknown(error) {
   return HedgerowError.is(error) && "isOutcomeUnknown" in ERROR_CODES[error.code];
 }
-function isError(thrown) {
-  return thrown instanceof Error || Object.prototype.toString.call(thrown) === "[object Error]";
+function isInstance(value, type) {
+  try {
+    return value instanceof type;
+  } catch {
+    return false;
+  }
 }
-function messageOf(error) {
-  return isError(error) ? error.message || error.name : String(error);
+function isError(thrown) {
+  try {
+    return thrown instanceof Error || Object.prototype.toString.call(thrown) === "[object Error]";
+  } catch {
+    return false;
+  }
+}
+function messageOf(thrown) {
+  try {
+    return String(isError(thrown) ? thrown.message || thrown.name : thrown);
+  } catch {
+    return "an object that cannot be printed";
+  }
 }
 function errorFields(thrown) {
   const { code, message } = HedgerowError.from(thrown);
@@ -221,6 +236,7 @@ var CALLBACK = ["a function", (given) => typeof given === "function"];
 var KINDS = {
   addresses: TEXTS,
   attempts: NUMBER,
+  background: YES_NO,
   catchUp: YES_NO,
   change: CALLBACK,
   cron: TEXT,
@@ -300,7 +316,7 @@ var OPTIONS_OF = {
   get: [...CALL, "limit"],
   getPage: [...CALL, "limit", "pageToken"],
   keys: [...CALL, "limit", "pageToken", "prefix"],
-  mirror: [...CALL, "onChange", "onError"],
+  mirror: [...CALL, "onChange", "onError", "background"],
   sendToLeader: [...CALL, "retries"],
   broadcast: [...CALL, "skipSelf", "onlySendTo"],
   streamToLeader: [...CALL, "metadata"],
@@ -369,6 +385,12 @@ function checkWatch(target, options) {
   if (options !== undefined)
     throw usageError("watch: a prefix takes no second argument: give { prefix, cursor, signal }");
 }
+function refuseWait(method, limits) {
+  const name = Object.keys(limits).find((each) => limits[each] !== undefined);
+  if (name === undefined)
+    return;
+  throw usageError(`${method}: ${name} has no effect with background, which does not wait: drop one`);
+}
 function checkKind(method, name, given) {
   const [fix, is] = KINDS[name];
   if (!is(given))
@@ -387,7 +409,7 @@ var ADDRESSES = [
   'a URL such as "http://127.0.0.1:9090", or an array of URLs',
   (given) => isText2(given) || isArrayOf(isText2, given)
 ];
-var BOOLEAN = ["true or false", (given) => typeof given === "boolean"];
+var BOOLEAN_RULE = ["true or false", (given) => typeof given === "boolean"];
 var PEM = [
   'the text of a PEM file, such as readFileSync(path, "utf8")',
   (given) => (isText2(given) || isBytes(given)) && `${given}`.includes("-----BEGIN ")
@@ -406,13 +428,13 @@ var OPTIONS = {
   onEphemeralLost: CALLBACK_RULE,
   interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
   fetch: CALLBACK_RULE,
-  shareRequests: BOOLEAN
+  shareRequests: BOOLEAN_RULE
 };
 var TLS_OPTIONS = {
   ca: PEM,
   cert: PEM,
   key: PEM,
-  rejectUnauthorized: BOOLEAN
+  rejectUnauthorized: BOOLEAN_RULE
 };
 function connectOptionsOf(first, second = {}) {
   if (!isObject(second))
@@ -455,6 +477,7 @@ var OPTIONS2 = {
   onBroadcast: CALLBACK_RULE,
   onKey: CALLBACK_RULE,
   onGap: CALLBACK_RULE,
+  background: BOOLEAN_RULE,
   waitMs: ["a number of milliseconds above 0", (given) => typeof given === "number" && given > 0],
   signal: ["an AbortSignal", (given) => given instanceof AbortSignal]
 };
@@ -466,11 +489,22 @@ function attachOptionsOf(address, options = {}) {
   if (!isObject(options))
     throw usageError(`attach: options are ${kindOf(options)}: give an object`);
   checkClientKinds("attach", options, [address], OPTIONS2);
-  const { onSend, onBroadcast, onKey, onGap, waitMs, signal, ...client } = options;
+  const {
+    onSend,
+    onBroadcast,
+    onKey,
+    onGap,
+    background,
+    waitMs,
+    signal,
+    ...client
+  } = options;
+  if (background)
+    refuseWait("attach", { waitMs, signal });
   return {
     client: { ...client, addresses: address },
     handlers: { onSend, onBroadcast, onKey, onGap },
-    wait: { timeoutMs: waitMs, signal }
+    wait: background ? null : { timeoutMs: waitMs, signal }
   };
 }
 
@@ -582,773 +616,6 @@ function checkEntryId(id) {
   }
 }
 
-// src/runtime/runtime.ts
-function backoffMs(random, attempt, baseMs, maxMs) {
-  const full = Math.min(maxMs, baseMs * 2 ** Math.min(attempt, 30));
-  return full * (1 - random.next() / 2);
-}
-var CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
-var TIME_END = 10;
-var SEQUENCE_END = 14;
-var characters = new Uint8Array(26);
-var text = new TextDecoder;
-var lastWallMs = -1;
-function ulid(wallMs, sequence, random5Bits) {
-  if (wallMs !== lastWallMs) {
-    lastWallMs = wallMs;
-    encodeNumber(wallMs, 0, TIME_END);
-  }
-  encodeNumber(sequence, TIME_END, SEQUENCE_END);
-  for (let i = SEQUENCE_END;i < characters.length; i++) {
-    characters[i] = CROCKFORD[random5Bits() & 31];
-  }
-  return text.decode(characters);
-}
-function encodeNumber(value, start, end) {
-  for (let rest = value, i = end;i-- > start; rest = Math.floor(rest / 32)) {
-    characters[i] = CROCKFORD[rest % 32];
-  }
-}
-
-// src/runtime/web.ts
-var clock = {
-  now: () => performance.now(),
-  wallMicros: () => Date.now() * 1000,
-  schedule(ms, run) {
-    const timer = setTimeout(run, Math.min(Math.max(0, ms), 2 ** 31 - 1));
-    return { cancel: () => clearTimeout(timer) };
-  },
-  bootId: ""
-};
-var afterTurn = globalThis.setImmediate ?? queueMicrotask;
-function webRandom() {
-  const pool = new Uint8Array(4096);
-  let used = pool.length;
-  const nextByte = () => {
-    if (used === pool.length) {
-      crypto.getRandomValues(pool);
-      used = 0;
-    }
-    return pool[used++];
-  };
-  let lastWallMs = -1;
-  let sequence = 0;
-  const id = () => {
-    const wallMs = Date.now();
-    if (wallMs === lastWallMs)
-      sequence++;
-    else
-      sequence = nextByte() << 11 | nextByte() << 3 | nextByte() & 7;
-    lastWallMs = wallMs;
-    return ulid(wallMs, sequence, nextByte);
-  };
-  return { next: Math.random, id };
-}
-function webRuntime() {
-  return { clock, random: webRandom() };
-}
-var SUSPEND_MS = 1000;
-function leaseRuntime() {
-  let suspendedMs = 0;
-  let lastLead = Date.now() - clock.now();
-  const now = () => {
-    const awake = clock.now();
-    const lead = Date.now() - awake;
-    const jumpMs = lead - lastLead - (clock.now() - awake);
-    if (jumpMs > SUSPEND_MS)
-      suspendedMs += jumpMs;
-    lastLead = lead;
-    return awake + suspendedMs;
-  };
-  return { clock: { ...clock, now }, random: webRandom() };
-}
-function jumpDetector(leaseClock) {
-  const leadMs = () => leaseClock.now() - clock.now();
-  const firstLeadMs = leadMs();
-  return () => leadMs() - firstLeadMs > SUSPEND_MS;
-}
-
-// src/client/transport/connection.ts
-import { Code as Code4, ConnectError as ConnectError3 } from "@connectrpc/connect";
-import {
-  createMethodSerializationLookup,
-  encodeEnvelope,
-  readAllBytes
-} from "@connectrpc/connect/protocol";
-import { createTransport } from "@connectrpc/connect/protocol-connect";
-
-// src/rpc/errors.ts
-import { create as create2 } from "@bufbuild/protobuf";
-import { Code as Code2, ConnectError } from "@connectrpc/connect";
-import {
-  codeToHttpStatus,
-  errorFromJsonBytes,
-  errorToJson
-} from "@connectrpc/connect/protocol-connect";
-
-// src/gen/hedgerow/v1/hedgerow_pb.ts
-import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import { file_google_protobuf_duration, file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
-var file_hedgerow_v1_hedgerow = /* @__PURE__ */ fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEirAEKDVN0YXR1c1JlcXVlc3QSEwoLYXNrX21lbWJlcnMYASABKAgSGQoMYXNrX2xvZ190aW1lGAIgASgISACIAQESGgoNYXNrX3JlYWRpbmVzcxgDIAEoCEgBiAEBEhoKDWFza19wcm9jZXNzZXMYBCABKAhIAogBAUIPCg1fYXNrX2xvZ190aW1lQhAKDl9hc2tfcmVhZGluZXNzQhAKDl9hc2tfcHJvY2Vzc2VzIogDCg5TdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIRCglpc19sZWFkZXIYAyABKAgSDQoFdG9rZW4YBCABKAkSKgoHbWVtYmVycxgFIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIrCghzZXR0aW5ncxgGIAEoCzIZLmhlZGdlcm93LnYxLk5vZGVTZXR0aW5ncxIrCgdjbHVzdGVyGAcgASgLMhouaGVkZ2Vyb3cudjEuQ2x1c3RlclJlcG9ydBISCgpsb2dfZm9ybWF0GAggASgNEhEKCWdvX2xlYWRlchgJIAEoCRIsCghsb2dfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoHcHJvYmxlbRgLIAEoCUgAiAEBEi4KBmF0dGFjaBgMIAEoCzIZLmhlZGdlcm93LnYxLkF0dGFjaFJlcG9ydEgBiAEBQgoKCF9wcm9ibGVtQgkKB19hdHRhY2giVwoMQXR0YWNoUmVwb3J0EikKBW5vZGVzGAEgAygLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIcChRzaGFyZHNfd2l0aG91dF9vd25lchgCIAEoDSJeCg1Ob2RlUHJvY2Vzc2VzEg8KB2FkZHJlc3MYASABKAkSLQoJcHJvY2Vzc2VzGAIgAygLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc1N0YXR1cxINCgVlcnJvchgDIAEoCSI+Cg1Qcm9jZXNzU3RhdHVzEgwKBG5hbWUYASABKAkSDgoGYWN0aXZlGAIgAygJEg8KB3N0YW5kYnkYAyADKAkiNwoNQ2x1c3RlclJlcG9ydBImCgVub2RlcxgBIAMoCzIXLmhlZGdlcm93LnYxLk5vZGVSZXBvcnQihwEKCk5vZGVSZXBvcnQSDwoHYWRkcmVzcxgBIAEoCRItCgljb25kaXRpb24YAiABKAsyGi5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uEg0KBWVycm9yGAMgASgJEhIKCnJlYWNoZWRfYnkYBCADKAkSFgoOY2xvY2tfYWhlYWRfbXMYBSABKAEipQIKDU5vZGVDb25kaXRpb24SDwoHcmVsZWFzZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDwoHbWVtYmVycxgDIAMoCRIPCgdwcm9ibGVtGAQgASgJEjoKCHNldHRpbmdzGAUgAygLMiguaGVkZ2Vyb3cudjEuTm9kZUNvbmRpdGlvbi5TZXR0aW5nc0VudHJ5EioKBmxpbWl0cxgGIAEoCzIaLmhlZGdlcm93LnYxLlByb2Nlc3NMaW1pdHMSEwoLd2FsbF9taWNyb3MYByABKAESIwoEcm9sZRgIIAEoCzIVLmhlZGdlcm93LnYxLk5vZGVSb2xlGi8KDVNldHRpbmdzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI0CghOb2RlUm9sZRIPCgdwYXNzaXZlGAEgASgIEhcKD2xlYWRlcl9oYW5kbGVycxgCIAMoCSKUAQoNUHJvY2Vzc0xpbWl0cxIaChJtZW1vcnlfbGltaXRfYnl0ZXMYASABKAQSFAoMbWVtb3J5X2J5dGVzGAIgASgEEhIKCnByb2Nlc3NvcnMYAyABKAESEQoJdGhyb3R0bGVkGAQgASgBEhYKDm1heF9vcGVuX2ZpbGVzGAUgASgNEhIKCm9wZW5fZmlsZXMYBiABKA0igQEKDE5vZGVTZXR0aW5ncxINCgVzdG9yZRgBIAEoCRISCgpsb2NrX3RhYmxlGAIgASgJEhEKCWxvY2tfbmFtZRgDIAEoCRIRCglsb2dfdGFibGUYBCABKAkSKAoFbGVhc2UYBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24icwoMTWVtYmVyU3RhdHVzEg8KB2FkZHJlc3MYASABKAkSDQoFc3RhdGUYAiABKAkSEwoLaW5jYXJuYXRpb24YAyABKAQSDAoEbmFtZRgEIAEoCRIPCgdyZWxlYXNlGAUgASgJEg8KB3Bhc3NpdmUYBiABKAgiRAoTV2F0Y2hNZW1iZXJzUmVxdWVzdBIZChFwYXJ0aWNpcGFudHNfb25seRgBIAEoCBISCgpoZWFydGJlYXRzGAIgASgIIkIKFFdhdGNoTWVtYmVyc1Jlc3BvbnNlEioKB21lbWJlcnMYASADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMi2QEKClB1dFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEhEKCW5vX2FwcGVuZBgDIAEoCBIUCgxkaXJlY3Rfd3JpdGUYBCABKAgSCgoCaWQYBSABKAkSFwoKaWZfdmVyc2lvbhgGIAEoCUgAiAEBEiEKBWZlbmNlGAcgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USLwoLdmFsaWRfdW50aWwYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19pZl92ZXJzaW9uIiQKBUZlbmNlEgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiWQoLUHV0UmVzcG9uc2USCgoCaWQYASABKAkSLQoJdGltZXN0YW1wGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgd2ZXJzaW9uGAMgASgJIv0BCg9UcmFuc2FjdFJlcXVlc3QSLQoKY29uZGl0aW9ucxgBIAMoCzIZLmhlZGdlcm93LnYxLktleUNvbmRpdGlvbhIhCgRwdXRzGAIgAygLMhMuaGVkZ2Vyb3cudjEuS2V5UHV0Eg8KB2RlbGV0ZXMYAyADKAkSCgoCaWQYBCABKAkSIQoFZmVuY2UYBSABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIUCgxkaXJlY3Rfd3JpdGUYBiABKAgSEQoJbm9fYXBwZW5kGAcgASgIEi8KC3ZhbGlkX3VudGlsGAggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCIsCgxLZXlDb25kaXRpb24SCwoDa2V5GAEgASgJEg8KB3ZlcnNpb24YAiABKAkiXwoGS2V5UHV0EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRImCgN0dGwYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEQoJZXBoZW1lcmFsGAQgASgIIl4KEFRyYW5zYWN0UmVzcG9uc2USCgoCaWQYASABKAkSLQoJdGltZXN0YW1wGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgd2ZXJzaW9uGAMgASgJIsoBCg1EZWxldGVSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEi8KC3ZhbGlkX3VudGlsGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfaWZfdmVyc2lvbiJ6Cg5EZWxldGVSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkSEgoFY291bnQYBCABKA1IAIgBAUIICgZfY291bnQiyQEKDFB1cmdlUmVxdWVzdBILCgNrZXkYASABKAkSDgoGcHJlZml4GAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARIhCgVmZW5jZRgFIAEoCzISLmhlZGdlcm93LnYxLkZlbmNlEhQKDGRpcmVjdF93cml0ZRgGIAEoCBIvCgt2YWxpZF91bnRpbBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX2lmX3ZlcnNpb24ieQoNUHVyZ2VSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkSEgoFY291bnQYBCABKA1IAIgBAUIICgZfY291bnQiUAoKR2V0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFbGltaXQYAiABKAMSFwoKcGFnZV90b2tlbhgDIAEoCUgAiAEBQg0KC19wYWdlX3Rva2VuImQKC0dldFJlc3BvbnNlEiMKB2VudHJpZXMYASADKAsyEi5oZWRnZXJvdy52MS5FbnRyeRIcCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAlIAIgBAUISChBfbmV4dF9wYWdlX3Rva2VuIssBCgVFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSLQoJdGltZXN0YW1wGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIKCgJpZBgEIAEoCRIOCgZsZWFkZXIYBSABKAkSDwoHdmVyc2lvbhgGIAEoCRIPCgdkZWxldGVkGAcgASgIEiYKA3R0bBgIIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgllcGhlbWVyYWwYCSABKAgiQAoLTGlzdFJlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiXAoMTGlzdFJlc3BvbnNlEiMKB2VudHJpZXMYASADKAsyEi5oZWRnZXJvdy52MS5FbnRyeRIOCgZjdXJzb3IYAiABKAkSFwoPbmV4dF9wYWdlX3Rva2VuGAMgASgJIkAKC0tleXNSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRINCgVsaW1pdBgCIAEoDRISCgpwYWdlX3Rva2VuGAMgASgJIksKDEtleXNSZXNwb25zZRIiCgRrZXlzGAEgAygLMhQuaGVkZ2Vyb3cudjEuS2V5SW5mbxIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkibgoHS2V5SW5mbxILCgNrZXkYASABKAkSKgoGb2xkZXN0GAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIqCgZuZXdlc3QYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIhsKC1NlbmRSZXF1ZXN0EgwKBGRhdGEYASABKAwiHAoMU2VuZFJlc3BvbnNlEgwKBGRhdGEYASABKAwiGwoMT3duZXJSZXF1ZXN0EgsKA2tleRgBIAEoCSJwCg1Pd25lclJlc3BvbnNlEg0KBW93bmVyGAEgASgJEg0KBXNoYXJkGAIgASgNEg4KBnNoYXJkcxgDIAEoDRIMCgRsb2NrGAQgASgJEg0KBXRva2VuGAUgASgJEhQKDG1hZ2xldl9vd25lchgGIAEoCSJRChJTZW5kVG9Pd25lclJlcXVlc3QSCwoDa2V5GAEgASgJEgwKBGRhdGEYAiABKAwSFAoHY2FsbGVycxgDIAEoCUgAiAEBQgoKCF9jYWxsZXJzIiMKE1NlbmRUb093bmVyUmVzcG9uc2USDAoEZGF0YRgBIAEoDCJJChBCcm9hZGNhc3RSZXF1ZXN0EgwKBGRhdGEYASABKAwSEQoJc2tpcF9zZWxmGAIgASgIEhQKDG9ubHlfc2VuZF90bxgDIAMoCSJNChFCcm9hZGNhc3RSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBGRhdGEYAiABKAxIABIPCgVlcnJvchgDIAEoCUgAQgkKB291dGNvbWUiYAoVU3RyZWFtVG9MZWFkZXJSZXF1ZXN0Eg4KBGRhdGEYASABKAxIABIvCgRvcGVuGAIgASgLMh8uaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJPcGVuSABCBgoEcGFydCKGAQoSU3RyZWFtVG9MZWFkZXJPcGVuEj8KCG1ldGFkYXRhGAEgAygLMi0uaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJPcGVuLk1ldGFkYXRhRW50cnkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIiYKFlN0cmVhbVRvTGVhZGVyUmVzcG9uc2USDAoEZGF0YRgBIAEoDCJiChZTdHJlYW1Ccm9hZGNhc3RSZXF1ZXN0Eg4KBGRhdGEYASABKAxIABIwCgRvcGVuGAIgASgLMiAuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0T3BlbkgAQgYKBHBhcnQisQEKE1N0cmVhbUJyb2FkY2FzdE9wZW4SQAoIbWV0YWRhdGEYASADKAsyLi5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RPcGVuLk1ldGFkYXRhRW50cnkSEQoJc2tpcF9zZWxmGAIgASgIEhQKDG9ubHlfc2VuZF90bxgDIAMoCRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEicQoXU3RyZWFtQnJvYWRjYXN0UmVzcG9uc2USDAoEbm9kZRgBIAEoCRIOCgRkYXRhGAIgASgMSAASLQoHZmFpbHVyZRgDIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmVIAEIJCgdvdXRjb21lIi4KDVN0cmVhbUZhaWx1cmUSDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJIlQKD1dhdGNoTG9nUmVxdWVzdBILCgNrZXkYASABKAkSFAoHZnJvbV9pZBgCIAEoCUgAiAEBEhIKCmhlYXJ0YmVhdHMYAyABKAhCCgoIX2Zyb21faWQiNQoQV2F0Y2hMb2dSZXNwb25zZRIhCgVlbnRyeRgBIAEoCzISLmhlZGdlcm93LnYxLkVudHJ5ImYKEldhdGNoUHJlZml4UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDgoGY3Vyc29yGAIgASgJEhIKCmhlYXJ0YmVhdHMYAyABKAgSEgoFdGltZWQYBCABKAhIAIgBAUIICgZfdGltZWQiwwEKE1dhdGNoUHJlZml4UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIOCgZzeW5jZWQYAyABKAgSDwoHcGFydGlhbBgEIAEoCBIqCgZvdXRhZ2UYBSABKAsyGi5oZWRnZXJvdy52MS5TdHJlYW1GYWlsdXJlEioKB2VsYXBzZWQYBiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24ihgEKD0hvbGRMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCGxlYXNlX21zGAIgASgNEicKBHdhaXQYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDAoEaG9sZBgEIAEoCRISCgVsYWJlbBgFIAEoCUgAiAEBQggKBl9sYWJlbCJLChBIb2xkTG9ja1Jlc3BvbnNlEg0KBXRva2VuGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uInkKFEhvbGRTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SDQoFb3duZXIYAyABKAkSJwoEd2FpdBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAUgASgJIlAKFUhvbGRTZW1hcGhvcmVSZXNwb25zZRINCgVvd25lchgBIAEoCRIoCgVsZWFzZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiIfCg9LZWVwSG9sZFJlcXVlc3QSDAoEaG9sZBgBIAEoCSI8ChBLZWVwSG9sZFJlc3BvbnNlEigKBWxlYXNlGAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uItcBChJBY3F1aXJlTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghsZWFzZV9tcxgCIAEoDRInCgR3YWl0GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBXRva2VuGAQgASgJEikKBndhaXRlZBgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhISCgVsYWJlbBgGIAEoCUgAiAEBEhQKB3dhaXRfaWQYByABKAlIAYgBAUIICgZfbGFiZWxCCgoIX3dhaXRfaWQiTgoTQWNxdWlyZUxvY2tSZXNwb25zZRINCgV0b2tlbhgBIAEoCRIoCgVsZWFzZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiIxChJSZWxlYXNlTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSInChNSZWxlYXNlTG9ja1Jlc3BvbnNlEhAKCHJlbGVhc2VkGAEgASgIIskBChdBY3F1aXJlU2VtYXBob3JlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBW93bmVyGAMgASgJEicKBHdhaXQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDAoEaG9sZBgFIAEoCRIpCgZ3YWl0ZWQYBiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFAoHd2FpdF9pZBgHIAEoCUgAiAEBQgoKCF93YWl0X2lkIlMKGEFjcXVpcmVTZW1hcGhvcmVSZXNwb25zZRINCgVvd25lchgBIAEoCRIoCgVsZWFzZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJSChdSZWxlYXNlU2VtYXBob3JlUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBW93bmVyGAIgASgJEhEKBGhvbGQYAyABKAlIAIgBAUIHCgVfaG9sZCIsChhSZWxlYXNlU2VtYXBob3JlUmVzcG9uc2USEAoIcmVsZWFzZWQYASABKAgiJAoRQ2FuY2VsV2FpdFJlcXVlc3QSDwoHd2FpdF9pZBgBIAEoCSIUChJDYW5jZWxXYWl0UmVzcG9uc2UiKwoNQ2xhaW1zUmVxdWVzdBIRCgRuYW1lGAEgASgJSACIAQFCBwoFX25hbWUiqAEKDkNsYWltc1Jlc3BvbnNlEi0KCmxlYXNlX2xlZnQYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SJwoFbG9ja3MYAiADKAsyGC5oZWRnZXJvdy52MS5DbGFpbVN0YXR1cxIsCgpzZW1hcGhvcmVzGAMgAygLMhguaGVkZ2Vyb3cudjEuQ2xhaW1TdGF0dXMSEAoIbGVmdF9vdXQYBCABKA0i1wEKC0NsYWltU3RhdHVzEgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SJgoHaG9sZGVycxgDIAMoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50EgwKBGhlbGQYBCABKA0SJgoHd2FpdGVycxgFIAMoCzIVLmhlZGdlcm93LnYxLkNsYWltYW50Eg8KB3dhaXRpbmcYBiABKA0SDQoFdG9rZW4YByABKAkSLQoKbGVhc2VfbGVmdBgIIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiKdAQoIQ2xhaW1hbnQSDAoEbm9kZRgBIAEoCRINCgVvd25lchgCIAEoCRIpCgZ3YWl0ZWQYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFbGFiZWwYBCABKAkSKQoFc2luY2UYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3Jldm9rZWQYBiABKAgiMAoRUmV2b2tlTG9ja1JlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJnChJSZXZva2VMb2NrUmVzcG9uc2USJQoGaG9sZGVyGAEgASgLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSKgoHZnJlZV9pbhgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiIyChNSZXZva2VQZXJtaXRSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb3duZXIYAiABKAkiaQoUUmV2b2tlUGVybWl0UmVzcG9uc2USJQoGaG9sZGVyGAEgASgLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSKgoHZnJlZV9pbhgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiIsCg9TdGVwRG93blJlcXVlc3QSCgoCdG8YASABKAkSDQoFdG9rZW4YAiABKAkiQQoQU3RlcERvd25SZXNwb25zZRIOCgZmb3JtZXIYASABKAkSDgoGbGVhZGVyGAIgASgJEg0KBXRva2VuGAMgASgJIg8KDVNoYXJkc1JlcXVlc3QiSQoOU2hhcmRzUmVzcG9uc2USDgoGc2hhcmRzGAEgASgNEicKBm93bmVycxgCIAMoCzIXLmhlZGdlcm93LnYxLlNoYXJkT3duZXIiLQoKU2hhcmRPd25lchIPCgdhZGRyZXNzGAEgASgJEg4KBnNoYXJkcxgCIAMoDSISChBTY2hlZHVsZXNSZXF1ZXN0IkMKEVNjaGVkdWxlc1Jlc3BvbnNlEi4KCXNjaGVkdWxlcxgBIAMoCzIbLmhlZGdlcm93LnYxLlNjaGVkdWxlU3RhdHVzIpoCCg5TY2hlZHVsZVN0YXR1cxIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJEigKBG5leHQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDGxhc3Rfc3VjY2VzcxgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASJAoEcnVucxgGIAMoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cxIVCg1sZWdhY3lfaG9sZGVyGAcgASgJEjIKCXBhdXNlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBIAIgBAUIMCgpfcGF1c2VkX2F0ItoBCglSdW5TdGF0dXMSKAoEdGltZRgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHYXR0ZW1wdBgCIAEoDRIMCgRub2RlGAMgASgJEikKBWJlZ2FuGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIpCgVlbmRlZBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHb3V0Y29tZRgGIAEoCRINCgVlcnJvchgHIAEoCRIOCgZtYW51YWwYCCABKAgiIwoTU2NoZWR1bGVSdW5zUmVxdWVzdBIMCgRuYW1lGAEgASgJIjwKFFNjaGVkdWxlUnVuc1Jlc3BvbnNlEiQKBHJ1bnMYASADKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMiIgoSUnVuU2NoZWR1bGVSZXF1ZXN0EgwKBG5hbWUYASABKAkiOgoTUnVuU2NoZWR1bGVSZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMiJAoUUGF1c2VTY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSJGChVQYXVzZVNjaGVkdWxlUmVzcG9uc2USLQoIc2NoZWR1bGUYASABKAsyGy5oZWRnZXJvdy52MS5TY2hlZHVsZVN0YXR1cyIlChVSZXN1bWVTY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSJHChZSZXN1bWVTY2hlZHVsZVJlc3BvbnNlEi0KCHNjaGVkdWxlGAEgASgLMhsuaGVkZ2Vyb3cudjEuU2NoZWR1bGVTdGF0dXMiJQoVRGVsZXRlU2NoZWR1bGVSZXF1ZXN0EgwKBG5hbWUYASABKAkiGAoWRGVsZXRlU2NoZWR1bGVSZXNwb25zZSKiAgoRQWNxdWlyZVJ1blJlcXVlc3QSDAoEbmFtZRgBIAEoCRIMCgRjcm9uGAIgASgJEhEKCXRpbWVfem9uZRgDIAEoCRIQCghhdHRlbXB0cxgEIAEoDRIPCgdyZXRyaWVzGAUgASgNEioKB3RpbWVvdXQYBiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFQoIY2F0Y2hfdXAYByABKAhIAIgBARIOCgZ3b3JrZXIYCCABKAkSJwoEd2FpdBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIQCghkZWNsYXJlZBgKIAEoCBIUCgd3YWl0X2lkGAsgASgJSAGIAQFCCwoJX2NhdGNoX3VwQgoKCF93YWl0X2lkIqgBChJBY3F1aXJlUnVuUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzEgwKBGxvY2sYAiABKAkSDQoFdG9rZW4YAyABKAkSKAoFbGVhc2UYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEAoIZGVjbGFyZWQYBSABKAgSFAoMb3ZlcnJ1bGVkX2J5GAYgASgJIi4KD1JlbmV3UnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIk8KEFJlbmV3UnVuUmVzcG9uc2USKAoFbGVhc2UYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEQoJdGltZWRfb3V0GAIgASgIIk8KEEZpbmlzaFJ1blJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCRIPCgdvdXRjb21lGAMgASgJEg0KBWVycm9yGAQgASgJIjgKEUZpbmlzaFJ1blJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyJcChFTcGlsbFdyaXRlUmVxdWVzdBIMCgRuYW1lGAEgASgJEigKBmxpbWl0cxgCIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsTGltaXRzEg8KB3JlY29yZHMYAyADKAwijAEKC1NwaWxsTGltaXRzEhkKDG1lbW9yeV9ieXRlcxgBIAEoBEgAiAEBEhcKCmRpc2tfYnl0ZXMYAiABKARIAYgBARIpCgZleHBpcnkYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb25CDwoNX21lbW9yeV9ieXRlc0INCgtfZGlza19ieXRlcyJfChJTcGlsbFdyaXRlUmVzcG9uc2USDwoHcmVjb3JkcxgBIAEoBBInCgVzdG9yZRgCIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsU3RhdHVzEg8KB2NyZWF0ZWQYAyABKAgi0wIKC1NwaWxsU3RhdHVzEg8KB3JlY29yZHMYASABKAQSDQoFYnl0ZXMYAiABKAQSLAoMbG9jYWxfbWVtb3J5GAMgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEioKCmxvY2FsX2Rpc2sYBCABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISLQoNcmVtb3RlX21lbW9yeRgFIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIrCgtyZW1vdGVfZGlzaxgGIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchIMCgRuYW1lGAcgASgJEigKBmxpbWl0cxgIIAEoCzIYLmhlZGdlcm93LnYxLlNwaWxsTGltaXRzEhIKCnJlZmVyZW5jZXMYCSABKA0SDAoEbG9zdBgKIAEoBBIUCgxvdXRfb2ZfcmVhY2gYCyABKAQiKwoJU3BpbGxUaWVyEg8KB3JlY29yZHMYASABKAQSDQoFYnl0ZXMYAiABKAQiLgoQU3BpbGxSZWFkUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGZyb20YAiABKAQiMwoRU3BpbGxSZWFkUmVzcG9uc2USDQoFZmlyc3QYASABKAQSDwoHcmVjb3JkcxgCIAMoDCIhChFTcGlsbENsb3NlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhQKElNwaWxsQ2xvc2VSZXNwb25zZSIhChFTcGlsbFN0YXRzUmVxdWVzdBIMCgRuYW1lGAEgASgJIj4KElNwaWxsU3RhdHNSZXNwb25zZRIoCgZzdG9yZXMYASADKAsyGC5oZWRnZXJvdy52MS5TcGlsbFN0YXR1cyI8ChFCYXRjaFJlYWRzUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkEKEkJhdGNoUmVhZHNSZXNwb25zZRIrCgdyZXN1bHRzGAEgAygLMhouaGVkZ2Vyb3cudjEuQmF0Y2hlZFJlc3VsdCI9ChJCYXRjaFdyaXRlc1JlcXVlc3QSJwoFY2FsbHMYASADKAsyGC5oZWRnZXJvdy52MS5CYXRjaGVkQ2FsbCJCChNCYXRjaFdyaXRlc1Jlc3BvbnNlEisKB3Jlc3VsdHMYASADKAsyGi5oZWRnZXJvdy52MS5CYXRjaGVkUmVzdWx0Ij0KEkJhdGNoQ2xhaW1zUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkIKE0JhdGNoQ2xhaW1zUmVzcG9uc2USKwoHcmVzdWx0cxgBIAMoCzIaLmhlZGdlcm93LnYxLkJhdGNoZWRSZXN1bHQiawoLQmF0Y2hlZENhbGwSDgoGbWV0aG9kGAEgASgJEg8KB3JlcXVlc3QYAiABKAwSEgoKdGltZW91dF9tcxgDIAEoDRITCgt0cmFjZXBhcmVudBgEIAEoCRISCgp0cmFjZXN0YXRlGAUgASgJIn8KDUJhdGNoZWRSZXN1bHQSDQoFaW5kZXgYASABKA0SEgoIcmVzcG9uc2UYAiABKAxIABIqCgVlcnJvchgDIAEoCzIZLmhlZGdlcm93LnYxLkJhdGNoZWRFcnJvckgAEhQKCnNlbmRfYWxvbmUYBCABKAhIAEIJCgdvdXRjb21lIlkKDEJhdGNoZWRFcnJvchIOCgZzdGF0dXMYASABKA0SDwoHbWVzc2FnZRgCIAEoCRIoCgZkZXRhaWwYAyABKAsyGC5oZWRnZXJvdy52MS5FcnJvckRldGFpbCIgCg1BdHRhY2hSZXF1ZXN0Eg8KB3Byb2Nlc3MYASABKAkixQEKDkF0dGFjaFJlc3BvbnNlEhIKCmF0dGFjaG1lbnQYASABKAkSDAoEbm9kZRgCIAEoCRIMCgRuYW1lGAMgASgJEigKBWxlYXNlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhMKC2xlYWRlcl9sb2NrGAUgASgJEg4KBnNoYXJkcxgGIAEoDRIZChFzaGFyZF9sb2NrX3ByZWZpeBgHIAEoCRIZChFtYXhfbWVzc2FnZV9ieXRlcxgIIAEoDSLQAQoWUmVuZXdBdHRhY2htZW50UmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEhAKCHNlcXVlbmNlGAIgASgEEg8KB2FwcGxpZWQYAyABKAQSIwoGaW5fdXNlGAQgASgLMhMuaGVkZ2Vyb3cudjEuR3JhbnRzEigKBXJvbGVzGAUgASgLMhkuaGVkZ2Vyb3cudjEuUHJvY2Vzc1JvbGVzEjAKDXRhc2tfZmFpbHVyZXMYBiABKAsyGS5oZWRnZXJvdy52MS5UYXNrRmFpbHVyZXMiWQoMVGFza0ZhaWx1cmVzEg4KBmxlYWRlchgBIAEoBBINCgVvd25lchgCIAEoBBIMCgRsb2NrGAMgASgEEhwKFGxlYWRlcl9rZWVwc19mYWlsaW5nGAQgASgIIt4BChdSZW5ld0F0dGFjaG1lbnRSZXNwb25zZRIhCgRoZWxkGAEgASgLMhMuaGVkZ2Vyb3cudjEuR3JhbnRzEi8KDGxlYWRlcl9sZWFzZRgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIvCgxzaGFyZHNfbGVhc2UYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLgoLcmVuZXdfYWZ0ZXIYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDgoGbGVhZGVyGAUgASgJIo4BCgZHcmFudHMSFAoMbGVhZGVyX3Rva2VuGAEgASgJEjoKDHNoYXJkX3Rva2VucxgCIAMoCzIkLmhlZGdlcm93LnYxLkdyYW50cy5TaGFyZFRva2Vuc0VudHJ5GjIKEFNoYXJkVG9rZW5zRW50cnkSCwoDa2V5GAEgASgNEg0KBXZhbHVlGAIgASgJOgI4ASJxCgxQcm9jZXNzUm9sZXMSDQoFbGVhZHMYASABKAgSDAoEb3ducxgCIAEoCBIUCgxoYW5kbGVzX3NlbmQYAyABKAgSGQoRaGFuZGxlc19icm9hZGNhc3QYBCABKAgSEwoLaGFuZGxlc19rZXkYBSABKAgiUAoWV2F0Y2hBdHRhY2htZW50UmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEhAKCHJlY2VpdmVkGAIgASgEEhAKCHNlcXVlbmNlGAMgASgEIqIBChdXYXRjaEF0dGFjaG1lbnRSZXNwb25zZRIpCgpkZWxpdmVyaWVzGAEgAygLMhUuaGVkZ2Vyb3cudjEuRGVsaXZlcnkSEAoIY2FuY2VsZWQYAiADKAQSKgoHbWVtYmVycxgDIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIRCglyZW5ld19ub3cYBCABKAgSCwoDZ2FwGAUgASgIIvUBCghEZWxpdmVyeRIOCgZudW1iZXIYASABKAQSJwoEa2luZBgCIAEoDjIZLmhlZGdlcm93LnYxLkRlbGl2ZXJ5S2luZBIMCgRkYXRhGAMgASgMEgoKAmlkGAQgASgJEg8KB2F0dGVtcHQYBSABKA0SDAoEZnJvbRgGIAEoCRISCgp0aW1lb3V0X21zGAcgASgNEg0KBXRva2VuGAggASgJEgsKA2tleRgJIAEoCRINCgVzaGFyZBgKIAEoDRIPCgdjYWxsZXJzGAsgASgJEhMKC3RyYWNlcGFyZW50GAwgASgJEhIKCnRyYWNlc3RhdGUYDSABKAkiWwoXRmluaXNoRGVsaXZlcmllc1JlcXVlc3QSEgoKYXR0YWNobWVudBgBIAEoCRIsCgdyZXN1bHRzGAIgAygLMhsuaGVkZ2Vyb3cudjEuRGVsaXZlcnlSZXN1bHQiYQoORGVsaXZlcnlSZXN1bHQSDgoGbnVtYmVyGAEgASgEEg8KBXJlcGx5GAIgASgMSAASEQoHZmFpbHVyZRgDIAEoCUgAEhEKB3JlZnVzZWQYBCABKAhIAEIICgZyZXN1bHQiGgoYRmluaXNoRGVsaXZlcmllc1Jlc3BvbnNlIjUKDURldGFjaFJlcXVlc3QSEgoKYXR0YWNobWVudBgBIAEoCRIQCghyZWNlaXZlZBgCIAEoBCIQCg5EZXRhY2hSZXNwb25zZSJHChRMb29rVXBTaGFyZGVyUmVxdWVzdBILCgNrZXkYASABKAkSDQoFY291bnQYAiABKA0SEwoLZm9yX3JlYWRpbmcYAyABKAgiQwoVTG9va1VwU2hhcmRlclJlc3BvbnNlEioKB21lbWJlcnMYASADKAsyGS5oZWRnZXJvdy52MS5NZW1iZXJTdGF0dXMiuwEKC0Vycm9yRGV0YWlsEgwKBGNvZGUYASABKAkSDgoGbGVhZGVyGAIgASgJEg0KBXRva2VuGAMgASgEEhYKDnJldHJ5X2RlbGF5X21zGAQgASgNEhAKCHJlbGVhc2VkGAUgASgIEhQKB2N1cnJlbnQYBiABKAlIAIgBARImCgRsb3N0GAcgASgLMhguaGVkZ2Vyb3cudjEuTG9zdFJlY29yZHMSCwoDa2V5GAggASgJQgoKCF9jdXJyZW50IicKC0xvc3RSZWNvcmRzEgwKBGZyb20YASABKAQSCgoCdG8YAiABKAQqeQoMRGVsaXZlcnlLaW5kEh0KGURFTElWRVJZX0tJTkRfVU5TUEVDSUZJRUQQABIWChJERUxJVkVSWV9LSU5EX1NFTkQQARIbChdERUxJVkVSWV9LSU5EX0JST0FEQ0FTVBACEhUKEURFTElWRVJZX0tJTkRfS0VZEAMykCAKD0hlZGdlcm93U2VydmljZRJBCgZTdGF0dXMSGi5oZWRnZXJvdy52MS5TdGF0dXNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuU3RhdHVzUmVzcG9uc2USOAoDUHV0EhcuaGVkZ2Vyb3cudjEuUHV0UmVxdWVzdBoYLmhlZGdlcm93LnYxLlB1dFJlc3BvbnNlEkcKCFRyYW5zYWN0EhwuaGVkZ2Vyb3cudjEuVHJhbnNhY3RSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuVHJhbnNhY3RSZXNwb25zZRJBCgZEZWxldGUSGi5oZWRnZXJvdy52MS5EZWxldGVSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuRGVsZXRlUmVzcG9uc2USPgoFUHVyZ2USGS5oZWRnZXJvdy52MS5QdXJnZVJlcXVlc3QaGi5oZWRnZXJvdy52MS5QdXJnZVJlc3BvbnNlEjgKA0dldBIXLmhlZGdlcm93LnYxLkdldFJlcXVlc3QaGC5oZWRnZXJvdy52MS5HZXRSZXNwb25zZRI7CgRLZXlzEhguaGVkZ2Vyb3cudjEuS2V5c1JlcXVlc3QaGS5oZWRnZXJvdy52MS5LZXlzUmVzcG9uc2USOwoETGlzdBIYLmhlZGdlcm93LnYxLkxpc3RSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlzdFJlc3BvbnNlEjsKBFNlbmQSGC5oZWRnZXJvdy52MS5TZW5kUmVxdWVzdBoZLmhlZGdlcm93LnYxLlNlbmRSZXNwb25zZRI+CgVPd25lchIZLmhlZGdlcm93LnYxLk93bmVyUmVxdWVzdBoaLmhlZGdlcm93LnYxLk93bmVyUmVzcG9uc2USUAoLU2VuZFRvT3duZXISHy5oZWRnZXJvdy52MS5TZW5kVG9Pd25lclJlcXVlc3QaIC5oZWRnZXJvdy52MS5TZW5kVG9Pd25lclJlc3BvbnNlEkwKCUJyb2FkY2FzdBIdLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlcXVlc3QaHi5oZWRnZXJvdy52MS5Ccm9hZGNhc3RSZXNwb25zZTABEl0KDlN0cmVhbVRvTGVhZGVyEiIuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuU3RyZWFtVG9MZWFkZXJSZXNwb25zZSgBMAESYAoPU3RyZWFtQnJvYWRjYXN0EiMuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVxdWVzdBokLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdFJlc3BvbnNlKAEwARJVCgxXYXRjaE1lbWJlcnMSIC5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuV2F0Y2hNZW1iZXJzUmVzcG9uc2UwARJJCghXYXRjaExvZxIcLmhlZGdlcm93LnYxLldhdGNoTG9nUmVxdWVzdBodLmhlZGdlcm93LnYxLldhdGNoTG9nUmVzcG9uc2UwARJSCgtXYXRjaFByZWZpeBIfLmhlZGdlcm93LnYxLldhdGNoUHJlZml4UmVxdWVzdBogLmhlZGdlcm93LnYxLldhdGNoUHJlZml4UmVzcG9uc2UwARJJCghIb2xkTG9jaxIcLmhlZGdlcm93LnYxLkhvbGRMb2NrUmVxdWVzdBodLmhlZGdlcm93LnYxLkhvbGRMb2NrUmVzcG9uc2UwARJYCg1Ib2xkU2VtYXBob3JlEiEuaGVkZ2Vyb3cudjEuSG9sZFNlbWFwaG9yZVJlcXVlc3QaIi5oZWRnZXJvdy52MS5Ib2xkU2VtYXBob3JlUmVzcG9uc2UwARJHCghLZWVwSG9sZBIcLmhlZGdlcm93LnYxLktlZXBIb2xkUmVxdWVzdBodLmhlZGdlcm93LnYxLktlZXBIb2xkUmVzcG9uc2USUAoLQWNxdWlyZUxvY2sSHy5oZWRnZXJvdy52MS5BY3F1aXJlTG9ja1JlcXVlc3QaIC5oZWRnZXJvdy52MS5BY3F1aXJlTG9ja1Jlc3BvbnNlElAKC1JlbGVhc2VMb2NrEh8uaGVkZ2Vyb3cudjEuUmVsZWFzZUxvY2tSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuUmVsZWFzZUxvY2tSZXNwb25zZRJfChBBY3F1aXJlU2VtYXBob3JlEiQuaGVkZ2Vyb3cudjEuQWNxdWlyZVNlbWFwaG9yZVJlcXVlc3QaJS5oZWRnZXJvdy52MS5BY3F1aXJlU2VtYXBob3JlUmVzcG9uc2USXwoQUmVsZWFzZVNlbWFwaG9yZRIkLmhlZGdlcm93LnYxLlJlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0GiUuaGVkZ2Vyb3cudjEuUmVsZWFzZVNlbWFwaG9yZVJlc3BvbnNlEk0KCkNhbmNlbFdhaXQSHi5oZWRnZXJvdy52MS5DYW5jZWxXYWl0UmVxdWVzdBofLmhlZGdlcm93LnYxLkNhbmNlbFdhaXRSZXNwb25zZRJBCgZDbGFpbXMSGi5oZWRnZXJvdy52MS5DbGFpbXNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQ2xhaW1zUmVzcG9uc2USTQoKUmV2b2tlTG9jaxIeLmhlZGdlcm93LnYxLlJldm9rZUxvY2tSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuUmV2b2tlTG9ja1Jlc3BvbnNlElMKDFJldm9rZVBlcm1pdBIgLmhlZGdlcm93LnYxLlJldm9rZVBlcm1pdFJlcXVlc3QaIS5oZWRnZXJvdy52MS5SZXZva2VQZXJtaXRSZXNwb25zZRJHCghTdGVwRG93bhIcLmhlZGdlcm93LnYxLlN0ZXBEb3duUmVxdWVzdBodLmhlZGdlcm93LnYxLlN0ZXBEb3duUmVzcG9uc2USQQoGU2hhcmRzEhouaGVkZ2Vyb3cudjEuU2hhcmRzUmVxdWVzdBobLmhlZGdlcm93LnYxLlNoYXJkc1Jlc3BvbnNlEkoKCVNjaGVkdWxlcxIdLmhlZGdlcm93LnYxLlNjaGVkdWxlc1JlcXVlc3QaHi5oZWRnZXJvdy52MS5TY2hlZHVsZXNSZXNwb25zZRJTCgxTY2hlZHVsZVJ1bnMSIC5oZWRnZXJvdy52MS5TY2hlZHVsZVJ1bnNSZXF1ZXN0GiEuaGVkZ2Vyb3cudjEuU2NoZWR1bGVSdW5zUmVzcG9uc2USUAoLUnVuU2NoZWR1bGUSHy5oZWRnZXJvdy52MS5SdW5TY2hlZHVsZVJlcXVlc3QaIC5oZWRnZXJvdy52MS5SdW5TY2hlZHVsZVJlc3BvbnNlElYKDVBhdXNlU2NoZWR1bGUSIS5oZWRnZXJvdy52MS5QYXVzZVNjaGVkdWxlUmVxdWVzdBoiLmhlZGdlcm93LnYxLlBhdXNlU2NoZWR1bGVSZXNwb25zZRJZCg5SZXN1bWVTY2hlZHVsZRIiLmhlZGdlcm93LnYxLlJlc3VtZVNjaGVkdWxlUmVxdWVzdBojLmhlZGdlcm93LnYxLlJlc3VtZVNjaGVkdWxlUmVzcG9uc2USWQoORGVsZXRlU2NoZWR1bGUSIi5oZWRnZXJvdy52MS5EZWxldGVTY2hlZHVsZVJlcXVlc3QaIy5oZWRnZXJvdy52MS5EZWxldGVTY2hlZHVsZVJlc3BvbnNlEk0KCkFjcXVpcmVSdW4SHi5oZWRnZXJvdy52MS5BY3F1aXJlUnVuUmVxdWVzdBofLmhlZGdlcm93LnYxLkFjcXVpcmVSdW5SZXNwb25zZRJHCghSZW5ld1J1bhIcLmhlZGdlcm93LnYxLlJlbmV3UnVuUmVxdWVzdBodLmhlZGdlcm93LnYxLlJlbmV3UnVuUmVzcG9uc2USSgoJRmluaXNoUnVuEh0uaGVkZ2Vyb3cudjEuRmluaXNoUnVuUmVxdWVzdBoeLmhlZGdlcm93LnYxLkZpbmlzaFJ1blJlc3BvbnNlEk8KClNwaWxsV3JpdGUSHi5oZWRnZXJvdy52MS5TcGlsbFdyaXRlUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsV3JpdGVSZXNwb25zZSgBEkwKCVNwaWxsUmVhZBIdLmhlZGdlcm93LnYxLlNwaWxsUmVhZFJlcXVlc3QaHi5oZWRnZXJvdy52MS5TcGlsbFJlYWRSZXNwb25zZTABEk0KClNwaWxsQ2xvc2USHi5oZWRnZXJvdy52MS5TcGlsbENsb3NlUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsQ2xvc2VSZXNwb25zZRJNCgpTcGlsbFN0YXRzEh4uaGVkZ2Vyb3cudjEuU3BpbGxTdGF0c1JlcXVlc3QaHy5oZWRnZXJvdy52MS5TcGlsbFN0YXRzUmVzcG9uc2USTwoKQmF0Y2hSZWFkcxIeLmhlZGdlcm93LnYxLkJhdGNoUmVhZHNSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQmF0Y2hSZWFkc1Jlc3BvbnNlMAESUgoLQmF0Y2hXcml0ZXMSHy5oZWRnZXJvdy52MS5CYXRjaFdyaXRlc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5CYXRjaFdyaXRlc1Jlc3BvbnNlMAESUgoLQmF0Y2hDbGFpbXMSHy5oZWRnZXJvdy52MS5CYXRjaENsYWltc1JlcXVlc3QaIC5oZWRnZXJvdy52MS5CYXRjaENsYWltc1Jlc3BvbnNlMAESQQoGQXR0YWNoEhouaGVkZ2Vyb3cudjEuQXR0YWNoUmVxdWVzdBobLmhlZGdlcm93LnYxLkF0dGFjaFJlc3BvbnNlElwKD1JlbmV3QXR0YWNobWVudBIjLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlcXVlc3QaJC5oZWRnZXJvdy52MS5SZW5ld0F0dGFjaG1lbnRSZXNwb25zZRJeCg9XYXRjaEF0dGFjaG1lbnQSIy5oZWRnZXJvdy52MS5XYXRjaEF0dGFjaG1lbnRSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuV2F0Y2hBdHRhY2htZW50UmVzcG9uc2UwARJfChBGaW5pc2hEZWxpdmVyaWVzEiQuaGVkZ2Vyb3cudjEuRmluaXNoRGVsaXZlcmllc1JlcXVlc3QaJS5oZWRnZXJvdy52MS5GaW5pc2hEZWxpdmVyaWVzUmVzcG9uc2USQQoGRGV0YWNoEhouaGVkZ2Vyb3cudjEuRGV0YWNoUmVxdWVzdBobLmhlZGdlcm93LnYxLkRldGFjaFJlc3BvbnNlElYKDUxvb2tVcFNoYXJkZXISIS5oZWRnZXJvdy52MS5Mb29rVXBTaGFyZGVyUmVxdWVzdBoiLmhlZGdlcm93LnYxLkxvb2tVcFNoYXJkZXJSZXNwb25zZWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
-var StatusRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 0);
-var StatusResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 1);
-var AttachReportSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 2);
-var NodeProcessesSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 3);
-var ProcessStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 4);
-var ClusterReportSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 5);
-var NodeReportSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 6);
-var NodeConditionSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 7);
-var NodeRoleSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 8);
-var ProcessLimitsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 9);
-var NodeSettingsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 10);
-var MemberStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 11);
-var WatchMembersRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 12);
-var WatchMembersResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 13);
-var PutRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 14);
-var FenceSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 15);
-var PutResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 16);
-var TransactRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 17);
-var KeyConditionSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 18);
-var KeyPutSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 19);
-var TransactResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 20);
-var DeleteRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 21);
-var DeleteResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 22);
-var PurgeRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 23);
-var PurgeResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 24);
-var GetRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 25);
-var GetResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 26);
-var EntrySchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 27);
-var ListRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 28);
-var ListResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 29);
-var KeysRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 30);
-var KeysResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 31);
-var KeyInfoSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 32);
-var SendRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 33);
-var SendResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 34);
-var OwnerRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 35);
-var OwnerResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 36);
-var SendToOwnerRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 37);
-var SendToOwnerResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 38);
-var BroadcastRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 39);
-var BroadcastResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 40);
-var StreamToLeaderRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 41);
-var StreamToLeaderOpenSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 42);
-var StreamToLeaderResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 43);
-var StreamBroadcastRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 44);
-var StreamBroadcastOpenSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 45);
-var StreamBroadcastResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 46);
-var StreamFailureSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 47);
-var WatchLogRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 48);
-var WatchLogResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 49);
-var WatchPrefixRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 50);
-var WatchPrefixResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 51);
-var HoldLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 52);
-var HoldLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 53);
-var HoldSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 54);
-var HoldSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 55);
-var KeepHoldRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 56);
-var KeepHoldResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 57);
-var AcquireLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 58);
-var AcquireLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 59);
-var ReleaseLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 60);
-var ReleaseLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 61);
-var AcquireSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 62);
-var AcquireSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 63);
-var ReleaseSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 64);
-var ReleaseSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 65);
-var CancelWaitRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 66);
-var CancelWaitResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 67);
-var ClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 68);
-var ClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 69);
-var ClaimStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 70);
-var ClaimantSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 71);
-var RevokeLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 72);
-var RevokeLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 73);
-var RevokePermitRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 74);
-var RevokePermitResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 75);
-var StepDownRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 76);
-var StepDownResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 77);
-var ShardsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 78);
-var ShardsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 79);
-var ShardOwnerSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 80);
-var SchedulesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 81);
-var SchedulesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 82);
-var ScheduleStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 83);
-var RunStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 84);
-var ScheduleRunsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 85);
-var ScheduleRunsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 86);
-var RunScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 87);
-var RunScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 88);
-var PauseScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 89);
-var PauseScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 90);
-var ResumeScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 91);
-var ResumeScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 92);
-var DeleteScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 93);
-var DeleteScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 94);
-var AcquireRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 95);
-var AcquireRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 96);
-var RenewRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 97);
-var RenewRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 98);
-var FinishRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 99);
-var FinishRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 100);
-var SpillWriteRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 101);
-var SpillLimitsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 102);
-var SpillWriteResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 103);
-var SpillStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 104);
-var SpillTierSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 105);
-var SpillReadRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 106);
-var SpillReadResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 107);
-var SpillCloseRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 108);
-var SpillCloseResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 109);
-var SpillStatsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 110);
-var SpillStatsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 111);
-var BatchReadsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 112);
-var BatchReadsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 113);
-var BatchWritesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 114);
-var BatchWritesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 115);
-var BatchClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 116);
-var BatchClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 117);
-var BatchedCallSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 118);
-var BatchedResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 119);
-var BatchedErrorSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 120);
-var AttachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 121);
-var AttachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 122);
-var RenewAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 123);
-var TaskFailuresSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 124);
-var RenewAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 125);
-var GrantsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 126);
-var ProcessRolesSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 127);
-var WatchAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 128);
-var WatchAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 129);
-var DeliverySchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 130);
-var FinishDeliveriesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 131);
-var DeliveryResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 132);
-var FinishDeliveriesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 133);
-var DetachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 134);
-var DetachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 135);
-var LookUpSharderRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 136);
-var LookUpSharderResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 137);
-var ErrorDetailSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 138);
-var LostRecordsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 139);
-var DeliveryKind;
-((DeliveryKind) => {
-  DeliveryKind[DeliveryKind["UNSPECIFIED"] = 0] = "UNSPECIFIED";
-  DeliveryKind[DeliveryKind["SEND"] = 1] = "SEND";
-  DeliveryKind[DeliveryKind["BROADCAST"] = 2] = "BROADCAST";
-  DeliveryKind[DeliveryKind["KEY"] = 3] = "KEY";
-})(DeliveryKind ||= {});
-var DeliveryKindSchema = /* @__PURE__ */ enumDesc(file_hedgerow_v1_hedgerow, 0);
-var HedgerowService = /* @__PURE__ */ serviceDesc(file_hedgerow_v1_hedgerow, 0);
-
-// src/gen/hedgerow/v1/peer_pb.ts
-import { fileDesc as fileDesc2, messageDesc as messageDesc2, serviceDesc as serviceDesc2 } from "@bufbuild/protobuf/codegenv2";
-var file_hedgerow_v1_peer = /* @__PURE__ */ fileDesc2("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUitgEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCI+CgpMZWFkZXJIaW50Eg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSEAoIcmVsZWFzZWQYAyABKAgiiAEKDUFwcGVuZFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARISCgpmZW5jZV9uYW1lGAUgASgJEhMKC2ZlbmNlX3Rva2VuGAYgASgEQg0KC19pZl92ZXJzaW9uIiMKDkFwcGVuZFJlc3BvbnNlEhEKCXRpbWVzdGFtcBgBIAEoASJiCg5EZWxpdmVyUmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iHwoPRGVsaXZlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiawoXRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIigKGERlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRIMCgRkYXRhGAEgASgMIjoKD0Fubm91bmNlUmVxdWVzdBInCgZsZWFkZXIYASABKAsyFy5oZWRnZXJvdy52MS5MZWFkZXJIaW50IhIKEEFubm91bmNlUmVzcG9uc2UiMAoTUmVzaWduTGVhZGVyUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoBCJFChRSZXNpZ25MZWFkZXJSZXNwb25zZRIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEg0KBXN0YXlzGAMgASgIIjoKFlByZWZlclN1Y2Nlc3NvclJlcXVlc3QSDQoFdG9rZW4YASABKAQSEQoJc3VjY2Vzc29yGAIgASgJIhkKF1ByZWZlclN1Y2Nlc3NvclJlc3BvbnNlIhAKDkV4YW1pbmVSZXF1ZXN0IkAKD0V4YW1pbmVSZXNwb25zZRItCgljb25kaXRpb24YASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uIhYKFExpc3RQcm9jZXNzZXNSZXF1ZXN0IkEKFUxpc3RQcm9jZXNzZXNSZXNwb25zZRIoCgRub2RlGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcyI4CgxDYXJyeVJlcXVlc3QSKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUiOQoNQ2FycnlSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSJeCgtMaW5rUmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSJfCgxMaW5rUmVzcG9uc2USKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUSJQoFY2FsbHMYAiADKAsyFi5oZWRnZXJvdy52MS5DYWxsRnJhbWUigwIKCUNhbGxGcmFtZRIKCgJpZBgBIAEoDRIOCgZtZXRob2QYAiABKA0SEgoKdGltZW91dF9tcxgDIAEoDRIPCgdtZXNzYWdlGAQgASgMEiYKBWVycm9yGAUgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvchIMCgRuYW1lGAYgASgJEg4KBmNhbmNlbBgHIAEoCBIPCgdsZWF2aW5nGAggASgIEhAKCGZpbmlzaGVkGAkgASgIEhMKC3RvdGFsX2J5dGVzGAogASgNEg4KBmNyZWRpdBgLIAEoDRITCgt0cmFjZXBhcmVudBgMIAEoCRISCgp0cmFjZXN0YXRlGA0gASgJIpoBCgtTdHJlYW1GcmFtZRIOCgZzdHJlYW0YASABKA0SEAoIbWVzc2FnZXMYAiADKAwSDgoGY3JlZGl0GAMgASgNEiUKBG9wZW4YBCABKAsyFy5oZWRnZXJvdy52MS5TdHJlYW1PcGVuEg0KBXRha2VuGAUgASgIEiMKA2VuZBgGIAEoCzIWLmhlZGdlcm93LnYxLlN0cmVhbUVuZCJUCgpTdHJlYW1PcGVuEgwKBGtpbmQYASABKAkSDwoHb3BlbmluZxgCIAEoDBITCgt0cmFjZXBhcmVudBgDIAEoCRISCgp0cmFjZXN0YXRlGAQgASgJIjMKCVN0cmVhbUVuZBImCgVlcnJvchgBIAEoCzIXLmhlZGdlcm93LnYxLkJhdGNoRXJyb3IiigEKDVN0cmVhbU9wZW5pbmcSOgoIbWV0YWRhdGEYASADKAsyKC5oZWRnZXJvdy52MS5TdHJlYW1PcGVuaW5nLk1ldGFkYXRhRW50cnkSDAoEZnJvbRgCIAEoCRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEy1gYKC1BlZXJTZXJ2aWNlEj4KBUJhdGNoEhkuaGVkZ2Vyb3cudjEuQmF0Y2hSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQmF0Y2hSZXNwb25zZRJBCgZBcHBlbmQSGi5oZWRnZXJvdy52MS5BcHBlbmRSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQXBwZW5kUmVzcG9uc2USRAoHRGVsaXZlchIbLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRGVsaXZlclJlc3BvbnNlEl8KEERlbGl2ZXJCcm9hZGNhc3QSJC5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVxdWVzdBolLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRJHCghBbm5vdW5jZRIcLmhlZGdlcm93LnYxLkFubm91bmNlUmVxdWVzdBodLmhlZGdlcm93LnYxLkFubm91bmNlUmVzcG9uc2USUwoMUmVzaWduTGVhZGVyEiAuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVxdWVzdBohLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlc3BvbnNlElwKD1ByZWZlclN1Y2Nlc3NvchIjLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlcXVlc3QaJC5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXNwb25zZRJECgdFeGFtaW5lEhsuaGVkZ2Vyb3cudjEuRXhhbWluZVJlcXVlc3QaHC5oZWRnZXJvdy52MS5FeGFtaW5lUmVzcG9uc2USVgoNTGlzdFByb2Nlc3NlcxIhLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEkIKBUNhcnJ5EhkuaGVkZ2Vyb3cudjEuQ2FycnlSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQ2FycnlSZXNwb25zZSgBMAESPwoETGluaxIYLmhlZGdlcm93LnYxLkxpbmtSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlua1Jlc3BvbnNlKAEwAWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
-var LeaderHintSchema = /* @__PURE__ */ messageDesc2(file_hedgerow_v1_peer, 5);
-
-// src/rpc/leader-hint.ts
-import { create } from "@bufbuild/protobuf";
-function hintFromWire(hint) {
-  if (hint === undefined)
-    return null;
-  const token = Number(hint.token);
-  if (!Number.isSafeInteger(token) || token <= 0 || hint.address === "")
-    return null;
-  return { address: hint.address, token, released: hint.released };
-}
-
-// src/rpc/proxy-error.ts
-var MEANINGS = {
-  400: ["invalid_argument", "see its log"],
-  401: ["unauthenticated", "give the credentials that it asks for"],
-  403: ["forbidden", "have it admit this client"],
-  404: ["not_found", "have it pass /hedgerow.v1.HedgerowService/ on to a node"],
-  413: ["too_large", "raise its limit for request bodies, as client_max_body_size of nginx"],
-  429: ["overloaded", "raise its rate limit, or try again later"],
-  502: ["outcome_unknown", "check that the nodes behind it run"],
-  503: ["unavailable", "check that the nodes behind it run"],
-  504: ["outcome_unknown", "raise its time-out, and check that the nodes behind it run"]
-};
-var MAYBE_SENT = /disconnect\/reset before headers/;
-var NOT_SENT = /connection (failure|timeout)|overflow|refused/;
-var NEVER_MS = 2 ** 32 - 1;
-function isProxyStatus(status) {
-  return status in MEANINGS;
-}
-function proxyError(status, headers, body, url, cause) {
-  const [code, fix] = MEANINGS[status] ?? ["outcome_unknown", "check that it is a node's address"];
-  const server = /^[\w.+/ ()-]{1,60}$/.exec(headers.get("server") ?? "")?.[0] ?? "a proxy";
-  const where = url === null ? server : `${server} at ${shownUrl(url)}`;
-  const message = `HTTP status ${status} from ${where}, not from a node: ${fix}`;
-  if (status === 503 && mayHaveArrived(body))
-    return new HedgerowError("outcome_unknown", message, { cause });
-  const retryDelayMs = status === 429 || status === 503 ? retryAfterMs(status, headers) : undefined;
-  return new HedgerowError(code, message, { retryDelayMs, cause });
-}
-function mayHaveArrived(body) {
-  const text = new TextDecoder().decode(body.subarray(0, 1000));
-  return MAYBE_SENT.test(text) && !NOT_SENT.test(text);
-}
-function retryAfterMs(status, headers) {
-  const seconds = /^\d{1,6}$/.exec(headers.get("retry-after") ?? "")?.[0];
-  if (seconds !== undefined)
-    return Number(seconds) * 1000;
-  return status === 429 ? NEVER_MS : undefined;
-}
-
-// src/rpc/errors.ts
-var FOREIGN_CODES = {
-  [Code2.Canceled]: "canceled",
-  [Code2.Unknown]: "outcome_unknown",
-  [Code2.InvalidArgument]: "invalid_argument",
-  [Code2.DeadlineExceeded]: "timeout",
-  [Code2.NotFound]: "not_found",
-  [Code2.AlreadyExists]: "conflict",
-  [Code2.PermissionDenied]: "forbidden",
-  [Code2.ResourceExhausted]: "too_large",
-  [Code2.FailedPrecondition]: "invalid_argument",
-  [Code2.Aborted]: "outcome_unknown",
-  [Code2.OutOfRange]: "invalid_argument",
-  [Code2.Unimplemented]: "not_supported",
-  [Code2.Internal]: "internal",
-  [Code2.Unavailable]: "unavailable",
-  [Code2.DataLoss]: "internal",
-  [Code2.Unauthenticated]: "unauthenticated"
-};
-var NEVER_SENT = new Set([
-  "ECONNREFUSED",
-  "ENOTFOUND",
-  "EAI_AGAIN",
-  "HTTP2Unsupported",
-  "UND_ERR_CONNECT_TIMEOUT"
-]);
-var CERTIFICATE_REJECTED = new Set([
-  "ERR_TLS_CERT_ALTNAME_INVALID",
-  "CERT_CHAIN_TOO_LONG",
-  "CERT_HAS_EXPIRED",
-  "CERT_NOT_YET_VALID",
-  "CERT_REJECTED",
-  "CERT_SIGNATURE_FAILURE",
-  "CERT_UNTRUSTED",
-  "DEPTH_ZERO_SELF_SIGNED_CERT",
-  "INVALID_CA",
-  "INVALID_PURPOSE",
-  "SELF_SIGNED_CERT_IN_CHAIN",
-  "UNABLE_TO_GET_ISSUER_CERT",
-  "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
-  "UNABLE_TO_VERIFY_LEAF_SIGNATURE"
-]);
-function errorDetailOf(error) {
-  const { code, leader, retryDelayMs, current, key = "", lost } = error;
-  return {
-    ...current !== undefined && { current },
-    ...lost !== undefined && { lost: lostToWire(lost) },
-    code,
-    key,
-    leader: leader?.address ?? "",
-    token: BigInt(leader?.token ?? 0),
-    released: leader?.released ?? false,
-    retryDelayMs: retryDelayToWire(retryDelayMs)
-  };
-}
-function toConnectError(error) {
-  return new ConnectError(error.message, ERROR_CODES[error.code].connect, undefined, [{ desc: ErrorDetailSchema, value: errorDetailOf(error) }], error.cause);
-}
-function fromConnectError(error) {
-  return detailOf(error) ?? new HedgerowError(FOREIGN_CODES[error.code] ?? "internal", error.rawMessage, { cause: error });
-}
-function detailOf(error) {
-  for (const detail of error.findDetails(ErrorDetailSchema)) {
-    if (!isErrorCode(detail.code))
-      continue;
-    const hint = create2(LeaderHintSchema, {
-      address: detail.leader,
-      token: detail.token,
-      released: detail.released
-    });
-    return new HedgerowError(detail.code, error.rawMessage, {
-      leader: hintFromWire(hint) ?? undefined,
-      retryDelayMs: retryDelayFromWire(detail.retryDelayMs),
-      current: detail.current,
-      ...detail.key !== "" && { key: detail.key },
-      ...detail.lost && { lost: lostFromWire(detail.lost) }
-    });
-  }
-  return null;
-}
-function errorFromResponse(status, headers, body, url = null) {
-  const error = connectErrorOf(headers, body);
-  const reported = error && (detailOf(error) ?? (isProxyStatus(status) ? null : fromConnectError(error)));
-  return reported ?? proxyError(status, headers, body, url, error ?? undefined);
-}
-function connectErrorOf(headers, body) {
-  const none = new ConnectError("no error of Connect");
-  try {
-    return errorFromJsonBytes(body, headers, none);
-  } catch (error) {
-    if (error !== none)
-      throw error;
-    return null;
-  }
-}
-function errorFromFetch(thrown, peer) {
-  if (thrown instanceof HedgerowError)
-    return thrown;
-  const code = codeOf(thrown);
-  if (code === "ERR_INVALID_URL") {
-    return new HedgerowError("invalid_argument", `${peer} is not an address: give host:port`);
-  }
-  if (code !== undefined && (NEVER_SENT.has(code) || CERTIFICATE_REJECTED.has(code))) {
-    return new HedgerowError("unavailable", `${peer} cannot be reached: ${code}`, {
-      cause: thrown
-    });
-  }
-  const what = code ?? messageOf(thrown);
-  return new HedgerowError("outcome_unknown", `the connection to ${peer} broke: ${what}`, {
-    cause: thrown
-  });
-}
-function isCertificateRejected(thrown) {
-  return CERTIFICATE_REJECTED.has(codeOf(thrown) ?? "");
-}
-var DENO_CODES = [
-  ["client error (Connect): tcp connect error: Connection refused", "ECONNREFUSED"],
-  ["client error (Connect): dns error", "ENOTFOUND"],
-  ["client error (Connect): invalid peer certificate", "UNABLE_TO_VERIFY_LEAF_SIGNATURE"]
-];
-function codeOf(thrown) {
-  if (!isError(thrown))
-    return;
-  if (!("code" in thrown))
-    return DENO_CODES.find(([text]) => thrown.message.includes(text))?.[1];
-  return typeof thrown.code === "string" ? thrown.code : undefined;
-}
-function lostToWire({ from, to }) {
-  return create2(LostRecordsSchema, { from: BigInt(from), to: BigInt(to) });
-}
-function lostFromWire({ from, to }) {
-  return { from: Number(from), to: Number(to) };
-}
-function retryDelayToWire(ms) {
-  return ms === undefined ? 0 : Math.min(Math.ceil(Math.max(0, ms)), 2 ** 32 - 1);
-}
-function retryDelayFromWire(ms) {
-  return ms === 0 ? undefined : ms;
-}
-
-// src/client/transport/http-client.ts
-import {
-  universalClientResponseFromFetch
-} from "@connectrpc/connect/protocol";
-var IS_DENO = "Deno" in globalThis;
-var REPEATS_WHOLE_BODIES = IS_DENO;
-function abortable(response, signal) {
-  if (!IS_DENO || signal === undefined || response.body === null)
-    return response;
-  const reader = response.body.getReader();
-  const cancel = () => reader.cancel().catch(() => {});
-  signal.addEventListener("abort", cancel, { once: true });
-  const chunks = {
-    async pull(controller) {
-      const { done, value } = await reader.read();
-      signal.throwIfAborted();
-      if (done)
-        controller.close();
-      else
-        controller.enqueue(value);
-    },
-    cancel
-  };
-  return new Response(new ReadableStream(chunks, { highWaterMark: 0 }), response);
-}
-function fetchClient(fetch2) {
-  return async ({ url, method, header, body, signal }, isStreamed) => {
-    const init = {
-      method,
-      headers: header,
-      redirect: "error",
-      timeout: false,
-      signal: signal ?? null,
-      body: null
-    };
-    if (body !== undefined && (isStreamed || REPEATS_WHOLE_BODIES)) {
-      init.body = streamOf(body);
-      init.duplex = "half";
-    } else if (body !== undefined) {
-      init.body = await bytesOf(body);
-    }
-    const response = universalClientResponseFromFetch(abortable(await fetch2(url, init), signal));
-    return { ...response, header: decodedHeader(response.header) };
-  };
-}
-function headersWith(authorization) {
-  return authorization === undefined ? new Headers : new Headers({ authorization });
-}
-function decodedHeader(header) {
-  const decoded = new Headers(header);
-  decoded.delete("content-encoding");
-  decoded.delete("content-length");
-  return decoded;
-}
-async function bytesOf(body) {
-  const chunks = [];
-  for await (const chunk of body)
-    chunks.push(chunk);
-  return new Uint8Array(await new Blob(chunks).arrayBuffer());
-}
-function streamOf(body) {
-  const chunks = body[Symbol.asyncIterator]();
-  return new ReadableStream({
-    async pull(controller) {
-      const { done, value } = await chunks.next();
-      if (done)
-        controller.close();
-      else
-        controller.enqueue(value);
-    },
-    async cancel() {
-      await chunks.return?.();
-    }
-  }, { highWaterMark: 0 });
-}
-
-// src/client/transport/response-decoder.ts
-import { Code as Code3, ConnectError as ConnectError2 } from "@connectrpc/connect";
-import { endStreamFlag, endStreamFromJson } from "@connectrpc/connect/protocol-connect";
-var HEADER_BYTES = 5;
-
-class ResponseDecoder {
-  codec;
-  maxBytes;
-  #part = null;
-  #filled = 0;
-  #flags = null;
-  #wanted = HEADER_BYTES;
-  #hasEnded = false;
-  constructor(codec, maxBytes) {
-    this.codec = codec;
-    this.maxBytes = maxBytes;
-  }
-  *read(chunk) {
-    for (let at = 0;at < chunk.length || this.#wanted === 0; ) {
-      const piece = chunk.subarray(at, at + this.#wanted - this.#filled);
-      at += piece.length;
-      const whole = piece.length === this.#wanted ? piece : this.#collect(piece);
-      if (whole === null)
-        return;
-      const flags = this.#flags;
-      if (flags === null) {
-        this.#readHeader(whole);
-        continue;
-      }
-      this.#flags = null;
-      this.#wanted = HEADER_BYTES;
-      if (flags === endStreamFlag)
-        this.#readEnd(whole);
-      else
-        yield this.codec.parse(whole);
-    }
-  }
-  end() {
-    if (!this.#hasEnded || this.#filled > 0)
-      throw new ConnectError2("protocol error: missing EndStreamResponse", Code3.InvalidArgument);
-  }
-  #collect(piece) {
-    const part = this.#part ?? new Uint8Array(this.#wanted);
-    part.set(piece, this.#filled);
-    const isComplete = this.#filled + piece.length === part.length;
-    this.#part = isComplete ? null : part;
-    this.#filled = isComplete ? 0 : this.#filled + piece.length;
-    return isComplete ? part : null;
-  }
-  #readHeader(header) {
-    const flags = header[0];
-    let length = 0;
-    for (let i = 1;i < HEADER_BYTES; i++)
-      length = length * 256 + header[i];
-    if (this.#hasEnded || flags !== 0 && flags !== endStreamFlag)
-      throw new ConnectError2("protocol error: unexpected message", Code3.Internal);
-    if (length > this.maxBytes)
-      throw new ConnectError2(`a message exceeds ${this.maxBytes} bytes`, Code3.ResourceExhausted);
-    this.#flags = flags;
-    this.#wanted = length;
-  }
-  #readEnd(data) {
-    const isEmpty = data.length === 2 && data[0] === 123 && data[1] === 125;
-    const error = isEmpty ? undefined : endStreamFromJson(data).error;
-    if (error !== undefined)
-      throw error;
-    this.#hasEnded = true;
-  }
-}
-
-// src/client/transport/connection.ts
-var MAX_BYTES = 64 * 1024 * 1024 + 64 * 1024;
-var LIMITS = { readMaxBytes: MAX_BYTES, writeMaxBytes: MAX_BYTES };
-function connectionTo(options) {
-  const transportWith = (isStreamed) => createTransport({
-    baseUrl: options.url,
-    httpClient: (request) => sendRequest(options, request, isStreamed),
-    useBinaryFormat: true,
-    interceptors: [...options.interceptors ?? []],
-    acceptCompression: [],
-    sendCompression: null,
-    compressMinBytes: Number.MAX_SAFE_INTEGER,
-    ...LIMITS
-  });
-  const whole = transportWith(false);
-  const streamed = transportWith(true);
-  return {
-    unary: whole.unary,
-    stream: (method, ...call) => (method.methodKind === "server_streaming" ? whole : streamed).stream(method, ...call)
-  };
-}
-var codecs = new WeakMap;
-function codecOf(method) {
-  let codec = codecs.get(method);
-  if (codec === undefined) {
-    const lookup = createMethodSerializationLookup(method, undefined, undefined, LIMITS);
-    codec = { request: lookup.getI(true), response: lookup.getO(true) };
-    codecs.set(method, codec);
-  }
-  return codec;
-}
-async function plainCall(options, method, request, attempt) {
-  const header = new Headers;
-  header.set("content-type", "application/proto");
-  header.set("connect-timeout-ms", `${Math.max(1, Math.ceil(attempt.remainingMs()))}`);
-  try {
-    const response = await post(options, method, header, request, attempt.signal);
-    const bytes = await readAllBytes(response.body, MAX_BYTES);
-    return { header: response.header, message: codecOf(method).response.parse(bytes) };
-  } catch (error) {
-    const { ended } = attempt;
-    attempt.abandon();
-    throw ended ?? error;
-  }
-}
-async function plainStream(options, method, request, signal, header = new Headers) {
-  const codec = codecOf(method);
-  header.set("content-type", "application/connect+proto");
-  const body = encodeEnvelope(0, codec.request.serialize(request));
-  const response = await post(options, method, header, body, signal);
-  return { header: response.header, message: messagesOf(response.body, codec) };
-}
-async function* messagesOf(body, codec) {
-  const reader = new ResponseDecoder(codec.response, MAX_BYTES);
-  try {
-    for await (const chunk of body)
-      for (const message of reader.read(chunk))
-        yield message;
-  } catch (error) {
-    throw ConnectError3.from(error);
-  }
-  reader.end();
-}
-function post(options, { parent, name }, header, bytes, signal) {
-  header.set("connect-protocol-version", "1");
-  const url = `${options.url}/${parent.typeName}/${name}`;
-  const body = onlyChunk(bytes);
-  return sendRequest(options, { url, method: "POST", header, body, signal }, false);
-}
-async function* onlyChunk(bytes) {
-  yield bytes;
-}
-
-class FetchFailure extends Error {
-  origin;
-  constructor(url, cause) {
-    super("fetch failed", { cause });
-    this.origin = new URL(url).origin;
-  }
-}
-
-class UnknownMethod extends Error {
-  method;
-  constructor(method, cause) {
-    super(`unknown method ${method}`, { cause });
-    this.method = method;
-  }
-}
-var UNKNOWN_METHOD = /^nothing is served at \S*\/(\w*)/;
-function failureOf(thrown) {
-  if (thrown instanceof HedgerowError)
-    return thrown;
-  const error = ConnectError3.from(thrown);
-  const ended = error.code === Code4.Canceled || error.code === Code4.DeadlineExceeded;
-  if (error.isWireError || ended || error.details.length > 0) {
-    const reported = fromConnectError(error);
-    if (error.cause instanceof FetchFailure)
-      return withCause(reported, error.cause);
-    const method = UNKNOWN_METHOD.exec(reported.message)?.[1];
-    if (method === undefined)
-      return reported;
-    const cause = new UnknownMethod(method, error);
-    return new HedgerowError("not_supported", `${reported.message}: update the node`, { cause });
-  }
-  const unsent = unsentError(error);
-  if (unsent !== null)
-    return unsent;
-  const message = `the response is incomplete or unreadable: ${error.rawMessage}`;
-  return new HedgerowError("outcome_unknown", message, { cause: error });
-}
-function withFix(error) {
-  if (!HedgerowError.is(error) || !(error.cause instanceof FetchFailure))
-    return error;
-  const { code, message, cause } = error;
-  const fix = isCertificateRejected(cause.cause) ? "give its authority as tls.ca, and use a host name of its certificate" : code === "unavailable" ? 'start a node there, as with "hedgerow dev", or correct the address' : "if it happens again, check that the address is a node's http listener, with https if that has TLS";
-  return new HedgerowError(code, `${message}: ${fix}`, { cause: error });
-}
-function unsentError(cause) {
-  const { rawMessage } = cause;
-  if (rawMessage.startsWith("serialize binary: ")) {
-    const problem = rawMessage.replace("serialize binary: ", "");
-    return new HedgerowError("invalid_argument", `${problem}: correct the request`, { cause });
-  }
-  if (!rawMessage.includes("larger than configured writeMaxBytes"))
-    return null;
-  return new HedgerowError("too_large", "the request exceeds 64 MiB: split it", { cause });
-}
-async function sendRequest({ url, http, headers, graceMs = 0 }, request, isStreamed) {
-  const all = await headers().catch((error) => {
-    throw toConnectError(HedgerowError.from(error));
-  });
-  for (const [name, value] of request.header)
-    all.set(name, value);
-  all.delete("user-agent");
-  const timeoutMs = all.get("connect-timeout-ms");
-  if (timeoutMs !== null)
-    all.set("connect-timeout-ms", String(Math.max(1, Number(timeoutMs) - graceMs)));
-  try {
-    const response = await http({ ...request, header: all }, isStreamed);
-    const isFromNode = CONNECT.test(response.header.get("content-type") ?? "");
-    if (response.status === 200 && !isFromNode)
-      throw notANodeError(url);
-    if (response.status === 200)
-      return response;
-    const body = await bytesOf(response.body);
-    throw errorFromResponse(response.status, response.header, body, url);
-  } catch (thrown) {
-    if (request.signal?.aborted)
-      throw thrown;
-    const reason = reasonOf(thrown);
-    if (reason instanceof HedgerowError)
-      throw toConnectError(reason);
-    const error = errorFromFetch(reason, shownUrl(url));
-    throw toConnectError(withCause(error, new FetchFailure(url, reason)));
-  }
-}
-function withCause({ code, message }, cause) {
-  return new HedgerowError(code, message, { cause });
-}
-var CONNECT = /^application\/(connect\+)?proto\b/;
-function notANodeError(url) {
-  const fix = "name a node's http listener, or let the proxy there forward this host name to one";
-  return new HedgerowError("outcome_unknown", `${url} responded, but is not a node: ${fix}`);
-}
-function reasonOf(thrown) {
-  return isError(thrown) && thrown.name === "TypeError" ? thrown.cause ?? thrown : thrown;
-}
-
 // src/client/cluster/from-wire.ts
 import { durationMs } from "@bufbuild/protobuf/wkt";
 
@@ -1443,8 +710,350 @@ function dateOf(timestamp) {
   return timestamp === undefined ? null : new Date(microsOf(timestamp) / 1000);
 }
 
-// src/client/cluster/stream-freshness.ts
-import { durationMs as durationMs2 } from "@bufbuild/protobuf/wkt";
+// src/client/cluster/client-keys.ts
+class ClientKeys {
+  options;
+  #client;
+  constructor(options) {
+    this.options = options;
+    this.#client = options.client;
+  }
+  async put(key, value, options = {}) {
+    const { ifVersion, noAppend = false, ttl, ephemeral } = options;
+    if (ttl !== undefined || ephemeral === true) {
+      const conditions = ifVersion === undefined ? [] : [{ key, version: ifVersion }];
+      const transaction = { if: conditions, put: [{ key, value, ttl, ephemeral }] };
+      return await this.transact(transaction, options, "put");
+    }
+    const request = { key, value, ifVersion, noAppend, ...writeFields(options) };
+    return resultFromWire(await this.#write(request, this.#client.put, options));
+  }
+  async transact(transaction, options = {}, what = "transaction") {
+    const puts = (transaction.put ?? []).map(({ key, value, ttl, ephemeral = false }) => {
+      const duration = ttl === undefined ? undefined : durationFromMs(requireTtl(what, ttl));
+      return { key, value, ttl: duration, ephemeral };
+    });
+    const request = {
+      conditions: [...transaction.if ?? []],
+      puts,
+      deletes: [...transaction.delete ?? []],
+      noAppend: options.noAppend ?? false,
+      ...writeFields(options)
+    };
+    if (request.fence === undefined && puts.some(({ ephemeral }) => ephemeral))
+      request.fence = fenceOf(await this.options.ephemeralFence(what, callOf(options)));
+    return resultFromWire(await this.#write(request, this.#client.transact, options));
+  }
+  async remove(what, key, options = {}) {
+    const request = { key, ifVersion: options.ifVersion, ...writeFields(options) };
+    return resultFromWire(await this.#write(request, (...call) => this.#remove(what, ...call), options));
+  }
+  async removePrefix(what, prefix, options = {}) {
+    const request = { prefix, ...writeFields(options) };
+    return (await this.#write(request, (...call) => this.#remove(what, ...call), options)).count ?? 0;
+  }
+  async get(key, options = {}) {
+    const request = { key, limit: BigInt(options.limit ?? 0) };
+    return (await this.#client.get(request, callOf(options))).entries.map(entryFromWire);
+  }
+  async getPage(key, options = {}) {
+    const request = { key, limit: BigInt(options.limit ?? 0), pageToken: options.pageToken ?? "" };
+    const { entries, nextPageToken } = await this.#client.get(request, callOf(options));
+    return { entries: entries.map(entryFromWire), nextPageToken: nextPageToken || null };
+  }
+  async keys(options = {}) {
+    const page = await this.#client.keys(pageRequest("keys", options), callOf(options));
+    return { keys: page.keys.map(keyFromWire), nextPageToken: page.nextPageToken || null };
+  }
+  async list(options = {}) {
+    const page = await this.#client.list(pageRequest("list", options), callOf(options));
+    const { entries, cursor, nextPageToken } = page;
+    return { entries: entries.map(entryFromWire), cursor, nextPageToken: nextPageToken || null };
+  }
+  async #remove(what, request, call) {
+    return await this.#client[what](request, call);
+  }
+  async #write(request, send, options) {
+    try {
+      return await send(request, callOf(options));
+    } catch (error) {
+      if (request.fence && HedgerowError.is(error, "fenced"))
+        this.options.onFenced(request.fence);
+      throw error;
+    }
+  }
+}
+function callOf({ timeoutMs, signal } = {}) {
+  return { ...timeoutMs !== undefined && { timeoutMs }, ...signal && { signal } };
+}
+function writeFields({ id, directWrite = false, fence }) {
+  if (id === "")
+    checkEntryId(id);
+  return { id: id ?? "", directWrite, fence: fence && fenceOf(fence) };
+}
+function fenceOf({ name, token }) {
+  return { name, token };
+}
+function pageRequest(what, { prefix = "", limit, pageToken = "" }) {
+  if (limit !== undefined && limit < 1)
+    throw usageError(`${what}: limit ${limit}: give 1 to 1000`);
+  return { prefix, limit: limit ?? 0, pageToken };
+}
+
+// src/runtime/hosts.ts
+function isIpv4(host) {
+  return /^\d{1,3}(\.\d{1,3}){3}$/.test(host);
+}
+var LOCALHOST = /^([\w-]+\.)*localhost$/i;
+function isLoopback(host) {
+  if (host === "::1" || LOCALHOST.test(host))
+    return true;
+  return isIpv4(host) && host.startsWith("127.");
+}
+function isLoopbackUrl(url) {
+  return isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, ""));
+}
+
+// src/client/transport/http-client.ts
+import {
+  universalClientResponseFromFetch
+} from "@connectrpc/connect/protocol";
+var IS_DENO = "Deno" in globalThis;
+var REPEATS_WHOLE_BODIES = IS_DENO;
+function abortable(response, signal) {
+  if (!IS_DENO || signal === undefined || response.body === null)
+    return response;
+  const reader = response.body.getReader();
+  const cancel = () => reader.cancel().catch(() => {});
+  signal.addEventListener("abort", cancel, { once: true });
+  const chunks = {
+    async pull(controller) {
+      const { done, value } = await reader.read();
+      signal.throwIfAborted();
+      if (done)
+        controller.close();
+      else
+        controller.enqueue(value);
+    },
+    cancel
+  };
+  return new Response(new ReadableStream(chunks, { highWaterMark: 0 }), response);
+}
+function fetchClient(fetch2) {
+  return async ({ url, method, header, body, signal }, isStreamed) => {
+    const init = {
+      method,
+      headers: header,
+      redirect: "error",
+      timeout: false,
+      signal: signal ?? null,
+      body: null
+    };
+    if (body !== undefined && (isStreamed || REPEATS_WHOLE_BODIES)) {
+      init.body = streamOf(body);
+      init.duplex = "half";
+    } else if (body !== undefined) {
+      init.body = await bytesOf(body);
+    }
+    const response = universalClientResponseFromFetch(abortable(await fetch2(url, init), signal));
+    return { ...response, header: decodedHeader(response.header) };
+  };
+}
+function headersWith(authorization) {
+  return authorization === undefined ? new Headers : new Headers({ authorization });
+}
+function decodedHeader(header) {
+  const decoded = new Headers(header);
+  decoded.delete("content-encoding");
+  decoded.delete("content-length");
+  return decoded;
+}
+async function bytesOf(body) {
+  const chunks = [];
+  for await (const chunk of body)
+    chunks.push(chunk);
+  return new Uint8Array(await new Blob(chunks).arrayBuffer());
+}
+function streamOf(body) {
+  const chunks = body[Symbol.asyncIterator]();
+  return new ReadableStream({
+    async pull(controller) {
+      const { done, value } = await chunks.next();
+      if (done)
+        controller.close();
+      else
+        controller.enqueue(value);
+    },
+    async cancel() {
+      await chunks.return?.();
+    }
+  }, { highWaterMark: 0 });
+}
+
+// src/client/client-options.ts
+function checkClientOptions(options) {
+  const { addresses, token, timeoutMs = 1e4, retries = null, graceMs = 0, tls } = options;
+  const urls = (typeof addresses === "string" ? [addresses] : [...addresses]).map(checkUrl);
+  if (urls.length === 0)
+    throw usageError("addresses is empty: give the URL of a node's HTTP listener");
+  if (!(timeoutMs > 0))
+    throw usageError(`timeoutMs ${timeoutMs}: give milliseconds above 0`);
+  if (retries !== null && !(retries >= 0))
+    throw usageError(`retries ${retries}: give 0 or more`);
+  const { interceptors = [], shareRequests = true } = options;
+  const ownFetch = (url, init) => platformFetch(url, { ...init, ...tls && { tls } });
+  return {
+    urls,
+    timeoutMs,
+    retries,
+    onRetry: options.onRetry ?? (() => {}),
+    graceMs,
+    interceptors,
+    shareRequests: shareRequests && interceptors.length === 0 && options.fetch === undefined,
+    http: fetchClient(options.fetch ?? ownFetch),
+    headers: async () => headersWith(await authorizationOf(token)),
+    authorization: () => authorizationOf(token)
+  };
+}
+function platformFetch(url, init) {
+  return fetch(url, isLoopbackUrl(url) ? { ...init, proxy: false } : init);
+}
+async function authorizationOf(token) {
+  const given = await tokenOf(token);
+  if (given === undefined)
+    return;
+  const shown = settingText(given);
+  if (TOKEN.test(shown))
+    return `Bearer ${shown}`;
+  throw new HedgerowError("unauthenticated", "the token is invalid: give one line without spaces");
+}
+var TOKEN = /^[\x21-\x7e]+$/;
+async function tokenOf(token) {
+  try {
+    return typeof token === "function" ? await token() : token;
+  } catch (cause) {
+    const message = `cannot read the token: ${messageOf(cause)}`;
+    throw new HedgerowError("unauthenticated", message, { cause });
+  }
+}
+function checkUrl(given) {
+  const text = settingText(given);
+  if (/^https?:\/\//.test(text) && URL.canParse(text))
+    return text.replace(/\/+$/, "");
+  throw usageError(`${shownUrl(text)} is not a URL: give one such as http://127.0.0.1:9090`);
+}
+
+// src/concurrency/call-gate.ts
+var MAX_BYTES = 256 * 1024 * 1024;
+var ONE_CALL = { calls: 1, bytes: 0 };
+
+class CallGate {
+  maxCalls;
+  #count = 0;
+  #bytes = 0;
+  #idle = null;
+  constructor(maxCalls = Infinity) {
+    this.maxCalls = maxCalls;
+  }
+  get count() {
+    return this.#count;
+  }
+  enter(load = ONE_CALL) {
+    const isFull = this.#count >= this.maxCalls || load.bytes > 0 && this.#bytes >= MAX_BYTES;
+    if (isFull && load.calls > 0)
+      throw this.#overloadedError();
+    this.#count += load.calls;
+    this.#bytes += load.bytes;
+    return load === ONE_CALL ? this.#leaveOne : () => this.#leave(load);
+  }
+  async run(work, load) {
+    const leave = this.enter(load);
+    try {
+      return await work();
+    } finally {
+      leave();
+    }
+  }
+  async* runAll(replies) {
+    const leave = this.enter();
+    try {
+      yield* replies();
+    } finally {
+      leave();
+    }
+  }
+  drained(clock, boundMs) {
+    if (this.#count === 0)
+      return Promise.resolve();
+    return new Promise((resolve) => {
+      const bound = clock.schedule(boundMs, resolve);
+      this.#idle = () => {
+        bound.cancel();
+        resolve();
+      };
+    });
+  }
+  #overloadedError() {
+    const problem = `${this.#count} calls are in progress here already`;
+    const message = this.#count >= this.maxCalls ? `${problem}: try again later, or raise maxCalls (--max-calls)` : `${problem}, with the maximum of ${MAX_BYTES / 2 ** 20} MiB: try again later`;
+    return new HedgerowError("overloaded", message);
+  }
+  #leaveOne = () => this.#leave(ONE_CALL);
+  #leave({ calls, bytes }) {
+    this.#count -= calls;
+    this.#bytes -= bytes;
+    if (this.#count === 0)
+      this.#idle?.();
+  }
+}
+
+// src/observe/thrown-fields.ts
+var MAX_ERRORS = 8;
+var MAX_STACK_LENGTH = 2000;
+function thrownFields(thrown) {
+  if (!isError(thrown))
+    return { error: textOf(thrown) };
+  try {
+    const errors = withCauses(thrown);
+    const isBare = thrown instanceof AggregateError && thrown.message === "";
+    const error = (isBare ? errors : [thrown]).map(textOf).join("; ");
+    return { error, stack: errors.map(stackOf).join(`
+caused by: `) };
+  } catch {
+    return { error: messageOf(thrown) };
+  }
+}
+function withCauses(thrown) {
+  const found = new Set([thrown]);
+  for (const error of found) {
+    if (!isError(error))
+      continue;
+    const inner = error instanceof AggregateError ? [error.errors].flat() : [];
+    for (const cause of [error.cause, ...inner])
+      if (cause !== undefined && found.size < MAX_ERRORS)
+        found.add(cause);
+  }
+  return [...found];
+}
+function stackOf(thrown) {
+  const text = textOf(thrown);
+  const stack = isError(thrown) && typeof thrown.stack === "string" ? thrown.stack : "";
+  const whole = stack.includes(text) ? stack : `${text}
+${stack}`.trimEnd();
+  return whole.slice(0, MAX_STACK_LENGTH);
+}
+function textOf(thrown) {
+  try {
+    const text = isError(thrown) ? thrown.message || thrown.name : thrown;
+    if (typeof text === "string")
+      return text;
+    if (typeof Bun !== "undefined")
+      return Bun.inspect(text, { compact: true });
+    return JSON.stringify(text) ?? String(text);
+  } catch {
+    return messageOf(thrown);
+  }
+}
 
 // src/runtime/abort.ts
 var followers = new WeakMap;
@@ -1660,555 +1269,31 @@ function sleep(clock, ms, signal) {
   });
 }
 
-// src/concurrency/callback-queue.ts
-class CallbackQueue {
-  #last = null;
-  run(call) {
-    const ended = (this.#last?.then(call) ?? call()).then(() => {
-      if (this.#last === ended)
-        this.#last = null;
-    });
-    this.#last = ended;
-    return ended;
-  }
+// src/runtime/runtime.ts
+function backoffMs(random, attempt, baseMs, maxMs) {
+  const full = Math.min(maxMs, baseMs * 2 ** Math.min(attempt, 30));
+  return full * (1 - random.next() / 2);
 }
-
-// src/portable/mirror-callbacks.ts
-class MirrorCallbacks {
-  options;
-  logError;
-  closed;
-  #waiting = new Map;
-  #isNotifying = false;
-  #reports = new CallbackQueue;
-  constructor(options, logError, closed) {
-    this.options = options;
-    this.logError = logError;
-    this.closed = closed;
+var CROCKFORD = new TextEncoder().encode("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
+var TIME_END = 10;
+var SEQUENCE_END = 14;
+var characters = new Uint8Array(26);
+var text = new TextDecoder;
+var lastWallMs = -1;
+function ulid(wallMs, sequence, random5Bits) {
+  if (wallMs !== lastWallMs) {
+    lastWallMs = wallMs;
+    encodeNumber(wallMs, 0, TIME_END);
   }
-  notify(changes) {
-    if (this.options.onChange === undefined)
-      return;
-    for (const change of changes) {
-      const { key, previous } = this.#waiting.get(change.key) ?? change;
-      if (previous === undefined && change.entry === undefined)
-        this.#waiting.delete(key);
-      else
-        this.#waiting.set(key, { key, entry: change.entry, previous });
-    }
-    if (!this.#isNotifying)
-      this.#notifyWaiting();
+  encodeNumber(sequence, TIME_END, SEQUENCE_END);
+  for (let i = SEQUENCE_END;i < characters.length; i++) {
+    characters[i] = CROCKFORD[random5Bits() & 31];
   }
-  report(error) {
-    if (error.code !== "stopped")
-      this.logError(error);
-    return this.#reports.run(async () => {
-      try {
-        await this.options.onError?.(error);
-      } catch (thrown) {
-        this.logError(callbackError("onError", thrown));
-      }
-    });
-  }
-  async #notifyWaiting() {
-    this.#isNotifying = true;
-    while (this.#waiting.size > 0 && !this.closed.aborted) {
-      const changes = [...this.#waiting.values()];
-      this.#waiting.clear();
-      try {
-        await this.options.onChange?.(changes);
-      } catch (error) {
-        await this.report(callbackError("onChange", error));
-      }
-    }
-    this.#isNotifying = false;
-  }
+  return text.decode(characters);
 }
-function callbackError(name, cause) {
-  const { message } = HedgerowError.from(cause);
-  return new HedgerowError("handler_failed", `mirror: ${name} failed: ${message}`, { cause });
-}
-
-// src/portable/mirror.ts
-var MAX_LAG_MS = 5000;
-var SYNC_TIMEOUT_MS = 30000;
-var PAUSE_MS = { first: 100, longest: 5000 };
-function openMirror(source, options = {}) {
-  return new WatchMirror(source, options).open();
-}
-
-class WatchMirror {
-  source;
-  options;
-  #entries = new Map;
-  #pending = new Map;
-  #isSnapshot = true;
-  #cursor;
-  #freshUntil = Infinity;
-  #lagTimer = null;
-  #error = null;
-  #opening = null;
-  #closed = new AbortController;
-  #callbacks;
-  #following = Promise.resolve();
-  constructor(source, options) {
-    this.source = source;
-    this.options = options;
-    this.#callbacks = new MirrorCallbacks(options, source.logError, this.#closed.signal);
-  }
-  async open() {
-    let __stack = [];
-    try {
-      const { clock } = this.source.runtime;
-      const operation = __using(__stack, new Operation(clock, "mirror", this.options, SYNC_TIMEOUT_MS), 0);
-      this.#opening = promiseWithResolvers();
-      this.#following = this.#follow();
-      try {
-        await operation.race(this.#opening.promise);
-        return this;
-      } catch (error) {
-        const cause = this.#error;
-        await this.close();
-        if (cause === null || !HedgerowError.is(error, "timeout"))
-          throw error;
-        throw new HedgerowError("timeout", `${error.message} (${cause.message})`, { cause });
-      }
-    } catch (_catch) {
-      var _err = _catch, _hasErr = 1;
-    } finally {
-      __callDispose(__stack, _err, _hasErr);
-    }
-  }
-  get synced() {
-    return !this.#closed.signal.aborted && this.error === null;
-  }
-  get error() {
-    if (this.#error !== null || this.#freshUntil === Infinity)
-      return this.#error;
-    return this.source.runtime.clock.now() < this.#freshUntil ? null : lagError();
-  }
-  close() {
-    this.#closed.abort();
-    this.#setFreshUntil(Infinity);
-    this.#error = null;
-    return this.#following;
-  }
-  [Symbol.asyncDispose]() {
-    return this.close();
-  }
-  get size() {
-    return this.#entries.size;
-  }
-  get(key) {
-    return this.#entries.get(key);
-  }
-  has(key) {
-    return this.#entries.has(key);
-  }
-  keys() {
-    return this.#entries.keys();
-  }
-  values() {
-    return this.#entries.values();
-  }
-  entries() {
-    return this.#entries.entries();
-  }
-  [Symbol.iterator]() {
-    return this.#entries.entries();
-  }
-  forEach(visit, self) {
-    for (const [key, entry] of this.#entries)
-      visit.call(self, entry, key, this);
-  }
-  async #follow() {
-    const { clock, random } = this.source.runtime;
-    const { signal } = this.#closed;
-    const onOutage = (error) => this.#fail(error);
-    for (let failures = 0;!signal.aborted; failures++) {
-      try {
-        for await (const batch of this.source.watch(this.#cursor, signal, onOutage)) {
-          if (signal.aborted)
-            return;
-          this.#receive(batch);
-          if (batch.synced)
-            failures = 0;
-        }
-      } catch (error) {
-        if (signal.aborted || !this.#recover(HedgerowError.from(error)))
-          return;
-      }
-      const pauseMs = backoffMs(random, failures, PAUSE_MS.first, PAUSE_MS.longest);
-      await sleep(clock, pauseMs, signal).catch(() => {});
-    }
-  }
-  #receive({ entries, cursor, synced, error, freshUntil = Infinity }) {
-    for (const entry of entries) {
-      if (entry.deleted && !this.#entries.has(entry.key))
-        this.#pending.delete(entry.key);
-      else
-        this.#pending.set(entry.key, entry);
-    }
-    this.#cursor = cursor;
-    if (error !== undefined)
-      this.#fail(error);
-    const now = this.source.runtime.clock.now();
-    if (!synced) {
-      if (this.#error === null && this.#opening === null && now + MAX_LAG_MS < this.#freshUntil)
-        this.#setFreshUntil(now + MAX_LAG_MS);
-      return;
-    }
-    const changes = this.#applyPending();
-    if (this.#error === null || freshUntil - now >= MAX_LAG_MS / 2) {
-      this.#error = null;
-      this.#setFreshUntil(freshUntil);
-    }
-    if (this.#opening !== null)
-      this.#opening.resolve();
-    else
-      this.#callbacks.notify(changes);
-    this.#opening = null;
-  }
-  #setFreshUntil(time) {
-    const { clock } = this.source.runtime;
-    this.#freshUntil = time;
-    this.#lagTimer?.cancel();
-    if (time === Infinity)
-      return;
-    this.#lagTimer = clock.schedule(Math.max(0, time - clock.now()), () => this.#fail(lagError()));
-  }
-  #applyPending() {
-    const changes = [];
-    const apply = (key, entry) => {
-      const previous = this.#entries.get(key);
-      if (entry?.timestamp === previous?.timestamp && entry?.id === previous?.id)
-        return;
-      if (entry === undefined)
-        this.#entries.delete(key);
-      else
-        this.#entries.set(key, entry);
-      changes.push({ key, entry, previous });
-    };
-    if (this.#isSnapshot) {
-      for (const key of this.#entries.keys())
-        if (!this.#pending.has(key))
-          apply(key, undefined);
-    }
-    for (const [key, entry] of this.#pending)
-      apply(key, entry.deleted ? undefined : entry);
-    this.#pending.clear();
-    this.#isSnapshot = false;
-    return changes;
-  }
-  #recover(error) {
-    this.#fail(error);
-    if (error.code === "expired") {
-      this.#cursor = undefined;
-      this.#pending.clear();
-      this.#isSnapshot = true;
-      return true;
-    }
-    this.#opening?.reject(error);
-    return this.#opening === null && error.code !== "stopped";
-  }
-  #fail(error) {
-    const isNew = this.#error?.code !== error.code;
-    this.#setFreshUntil(Infinity);
-    this.#error = error;
-    if (isNew && this.#opening === null)
-      this.#callbacks.report(error);
-  }
-}
-function lagError() {
-  const problem = `mirror: the copy may be more than ${MAX_LAG_MS / 1000} s old`;
-  const fix = "check the node and the network, or write less to the prefix";
-  return new HedgerowError("unavailable", `${problem}: ${fix}`);
-}
-
-// src/client/cluster/stream-freshness.ts
-var UNTIMED_MS = 11000;
-var MAX_CLOCK_RATE = 1.01;
-
-class StreamFreshness {
-  clock;
-  #last = null;
-  constructor(clock) {
-    this.clock = clock;
-  }
-  restart() {
-    this.#last = null;
-  }
-  freshUntil(elapsed) {
-    const now = this.clock.now();
-    if (elapsed === undefined)
-      return now + UNTIMED_MS;
-    const elapsedMs = durationMs2(elapsed);
-    const last = this.#last ?? { elapsedMs, sentAt: now };
-    const sentAt = Math.min(now, last.sentAt + (elapsedMs - last.elapsedMs) * MAX_CLOCK_RATE);
-    this.#last = { elapsedMs, sentAt };
-    return sentAt + MAX_LAG_MS;
-  }
-}
-
-// src/client/cluster/client-keys.ts
-class ClientKeys {
-  options;
-  #client;
-  constructor(options) {
-    this.options = options;
-    this.#client = options.client;
-  }
-  async put(key, value, options = {}) {
-    const { ifVersion, noAppend = false, ttl, ephemeral } = options;
-    if (ttl !== undefined || ephemeral === true) {
-      const conditions = ifVersion === undefined ? [] : [{ key, version: ifVersion }];
-      const transaction = { if: conditions, put: [{ key, value, ttl, ephemeral }] };
-      return await this.transact(transaction, options, "put");
-    }
-    const request = { key, value, ifVersion, noAppend, ...writeFields(options) };
-    return resultFromWire(await this.#write(request, this.#client.put, options));
-  }
-  async transact(transaction, options = {}, what = "transaction") {
-    const puts = (transaction.put ?? []).map(({ key, value, ttl, ephemeral = false }) => {
-      const duration = ttl === undefined ? undefined : durationFromMs(requireTtl(what, ttl));
-      return { key, value, ttl: duration, ephemeral };
-    });
-    const request = {
-      conditions: [...transaction.if ?? []],
-      puts,
-      deletes: [...transaction.delete ?? []],
-      noAppend: options.noAppend ?? false,
-      ...writeFields(options)
-    };
-    if (request.fence === undefined && puts.some(({ ephemeral }) => ephemeral))
-      request.fence = fenceOf(await this.options.ephemeralFence(what, callOf(options)));
-    return resultFromWire(await this.#write(request, this.#client.transact, options));
-  }
-  async remove(what, key, options = {}) {
-    const request = { key, ifVersion: options.ifVersion, ...writeFields(options) };
-    return resultFromWire(await this.#write(request, (...call) => this.#remove(what, ...call), options));
-  }
-  async removePrefix(what, prefix, options = {}) {
-    const request = { prefix, ...writeFields(options) };
-    return (await this.#write(request, (...call) => this.#remove(what, ...call), options)).count ?? 0;
-  }
-  async get(key, options = {}) {
-    const request = { key, limit: BigInt(options.limit ?? 0) };
-    return (await this.#client.get(request, callOf(options))).entries.map(entryFromWire);
-  }
-  async getPage(key, options = {}) {
-    const request = { key, limit: BigInt(options.limit ?? 0), pageToken: options.pageToken ?? "" };
-    const { entries, nextPageToken } = await this.#client.get(request, callOf(options));
-    return { entries: entries.map(entryFromWire), nextPageToken: nextPageToken || null };
-  }
-  async keys(options = {}) {
-    const page = await this.#client.keys(pageRequest("keys", options), callOf(options));
-    return { keys: page.keys.map(keyFromWire), nextPageToken: page.nextPageToken || null };
-  }
-  async list(options = {}) {
-    const page = await this.#client.list(pageRequest("list", options), callOf(options));
-    const { entries, cursor, nextPageToken } = page;
-    return { entries: entries.map(entryFromWire), cursor, nextPageToken: nextPageToken || null };
-  }
-  async* watch(key, { fromId, signal } = {}) {
-    const responses = this.#client.watchLog({ key, fromId }, callOf({ signal }));
-    try {
-      for await (const { entry } of responses)
-        if (entry !== undefined)
-          yield entryFromWire(entry);
-    } catch (error) {
-      throwUnlessAborted(error, signal);
-    }
-  }
-  async* watchPrefix(options) {
-    const { prefix, cursor = "", signal } = options;
-    const responses = this.#client.watchPrefix({ prefix, cursor }, callOf({ signal }));
-    try {
-      for await (const response of responses)
-        yield batchFromWire(response);
-    } catch (error) {
-      throwUnlessAborted(error, signal);
-    }
-  }
-  async* watchForMirror({ prefix, cursor = "", signal }, onOutage) {
-    const client = this.options.reportingClient((cause) => {
-      const message = `mirror: cannot reach a node: ${messageOf(withFix(cause))}`;
-      onOutage(new HedgerowError("unavailable", message, { cause }));
-    });
-    const { clock } = this.options;
-    const freshness = new StreamFreshness(clock);
-    const hasJumped = jumpDetector(clock);
-    const call = { ...callOf({ signal }), onHeader: () => freshness.restart() };
-    const responses = client.watchPrefix({ prefix, cursor, timed: true }, call);
-    try {
-      for await (const response of responses) {
-        if (hasJumped())
-          return;
-        yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
-      }
-    } catch (error) {
-      throwUnlessAborted(error, signal);
-    }
-  }
-  async #remove(what, request, call) {
-    return await this.#client[what](request, call);
-  }
-  async #write(request, send, options) {
-    try {
-      return await send(request, callOf(options));
-    } catch (error) {
-      if (request.fence && HedgerowError.is(error, "fenced"))
-        this.options.onFenced(request.fence);
-      throw error;
-    }
-  }
-}
-function callOf({ timeoutMs, signal } = {}) {
-  return { ...timeoutMs !== undefined && { timeoutMs }, ...signal && { signal } };
-}
-function writeFields({ id, directWrite = false, fence }) {
-  if (id === "")
-    checkEntryId(id);
-  return { id: id ?? "", directWrite, fence: fence && fenceOf(fence) };
-}
-function fenceOf({ name, token }) {
-  return { name, token };
-}
-function pageRequest(what, { prefix = "", limit, pageToken = "" }) {
-  if (limit !== undefined && limit < 1)
-    throw usageError(`${what}: limit ${limit}: give 1 to 1000`);
-  return { prefix, limit: limit ?? 0, pageToken };
-}
-function throwUnlessAborted(error, signal) {
-  if (!signal?.aborted)
-    throw withFix(error);
-}
-
-// src/runtime/hosts.ts
-function isIpv4(host) {
-  return /^\d{1,3}(\.\d{1,3}){3}$/.test(host);
-}
-var LOCALHOST = /^([\w-]+\.)*localhost$/i;
-function isLoopback(host) {
-  if (host === "::1" || LOCALHOST.test(host))
-    return true;
-  return isIpv4(host) && host.startsWith("127.");
-}
-function isLoopbackUrl(url) {
-  return isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, ""));
-}
-
-// src/client/client-options.ts
-function checkClientOptions(options) {
-  const { addresses, token, timeoutMs = 1e4, retries = null, graceMs = 0, tls } = options;
-  const urls = (typeof addresses === "string" ? [addresses] : [...addresses]).map(checkUrl);
-  if (urls.length === 0)
-    throw usageError("addresses is empty: give the URL of a node's HTTP listener");
-  if (!(timeoutMs > 0))
-    throw usageError(`timeoutMs ${timeoutMs}: give milliseconds above 0`);
-  if (retries !== null && !(retries >= 0))
-    throw usageError(`retries ${retries}: give 0 or more`);
-  const { interceptors = [], shareRequests = true } = options;
-  const ownFetch = (url, init) => platformFetch(url, { ...init, ...tls && { tls } });
-  return {
-    urls,
-    timeoutMs,
-    retries,
-    onRetry: options.onRetry ?? (() => {}),
-    graceMs,
-    interceptors,
-    shareRequests: shareRequests && interceptors.length === 0 && options.fetch === undefined,
-    http: fetchClient(options.fetch ?? ownFetch),
-    headers: async () => headersWith(await authorizationOf(token)),
-    authorization: () => authorizationOf(token)
-  };
-}
-function platformFetch(url, init) {
-  return fetch(url, isLoopbackUrl(url) ? { ...init, proxy: false } : init);
-}
-async function authorizationOf(token) {
-  const given = await tokenOf(token);
-  if (given === undefined)
-    return;
-  const shown = settingText(given);
-  if (TOKEN.test(shown))
-    return `Bearer ${shown}`;
-  throw new HedgerowError("unauthenticated", "the token is invalid: give one line without spaces");
-}
-var TOKEN = /^[\x21-\x7e]+$/;
-async function tokenOf(token) {
-  try {
-    return typeof token === "function" ? await token() : token;
-  } catch (cause) {
-    const message = `cannot read the token: ${messageOf(cause)}`;
-    throw new HedgerowError("unauthenticated", message, { cause });
-  }
-}
-function checkUrl(given) {
-  const text = settingText(given);
-  if (/^https?:\/\//.test(text) && URL.canParse(text))
-    return text.replace(/\/+$/, "");
-  throw usageError(`${shownUrl(text)} is not a URL: give one such as http://127.0.0.1:9090`);
-}
-
-// src/concurrency/call-gate.ts
-var MAX_BYTES2 = 256 * 1024 * 1024;
-var ONE_CALL = { calls: 1, bytes: 0 };
-
-class CallGate {
-  maxCalls;
-  #count = 0;
-  #bytes = 0;
-  #idle = null;
-  constructor(maxCalls = Infinity) {
-    this.maxCalls = maxCalls;
-  }
-  get count() {
-    return this.#count;
-  }
-  enter(load = ONE_CALL) {
-    const isFull = this.#count >= this.maxCalls || load.bytes > 0 && this.#bytes >= MAX_BYTES2;
-    if (isFull && load.calls > 0) {
-      const message = `${this.#count} calls are in progress here already: try again later`;
-      throw new HedgerowError("overloaded", message);
-    }
-    this.#count += load.calls;
-    this.#bytes += load.bytes;
-    return load === ONE_CALL ? this.#leaveOne : () => this.#leave(load);
-  }
-  async run(work, load) {
-    const leave = this.enter(load);
-    try {
-      return await work();
-    } finally {
-      leave();
-    }
-  }
-  async* runAll(replies) {
-    const leave = this.enter();
-    try {
-      yield* replies();
-    } finally {
-      leave();
-    }
-  }
-  drained(clock, boundMs) {
-    if (this.#count === 0)
-      return Promise.resolve();
-    return new Promise((resolve) => {
-      const bound = clock.schedule(boundMs, resolve);
-      this.#idle = () => {
-        bound.cancel();
-        resolve();
-      };
-    });
-  }
-  #leaveOne = () => this.#leave(ONE_CALL);
-  #leave({ calls, bytes }) {
-    this.#count -= calls;
-    this.#bytes -= bytes;
-    if (this.#count === 0)
-      this.#idle?.();
+function encodeNumber(value, start, end) {
+  for (let rest = value, i = end;i-- > start; rest = Math.floor(rest / 32)) {
+    characters[i] = CROCKFORD[rest % 32];
   }
 }
 
@@ -2266,7 +1351,10 @@ class EphemeralLock {
         await onLost?.();
         this.#unreportedLosses -= losses;
       } catch (error) {
-        logger.warn("onEphemeralLost failed: calling it again", errorFields(error));
+        logger.warn("onEphemeralLost failed: calling it again", {
+          ...errorFields(error),
+          ...thrownFields(error)
+        });
         pauseMs = backoffMs(runtime.random, failures++, RETRY_MS.first, RETRY_MS.longest);
       }
     }
@@ -2356,7 +1444,7 @@ class KeyedMutex {
 
 // src/portable/update-pacer.ts
 var REST_RATIO = { alone: 0.1, contended: 3 };
-var PAUSE_MS2 = { min: 100, max: 200 };
+var PAUSE_MS = { min: 100, max: 200 };
 var CONTENDED_MS = 2000;
 
 class UpdatePacer {
@@ -2368,7 +1456,7 @@ class UpdatePacer {
   }
   pauseMs(key) {
     const restMs = (this.#lastWrites.get(key)?.restedAt ?? -Infinity) - this.clock.now();
-    return restMs < PAUSE_MS2.min ? 0 : restMs;
+    return restMs < PAUSE_MS.min ? 0 : restMs;
   }
   recordWrite(key, previous, version, startedAt) {
     const now = this.clock.now();
@@ -2381,7 +1469,7 @@ class UpdatePacer {
     const contendedUntil = last.version === previous ? last.contendedUntil : now + CONTENDED_MS;
     const ratio = now < contendedUntil ? REST_RATIO.contended : REST_RATIO.alone;
     const restMs = Math.max(0, last.restedAt - startedAt) + (now - startedAt) * ratio;
-    const restedAt = now + Math.min(restMs, PAUSE_MS2.max);
+    const restedAt = now + Math.min(restMs, PAUSE_MS.max);
     this.#lastWrites.set(key, { version, contendedUntil, restedAt });
   }
   #sweep(now) {
@@ -2523,6 +1611,293 @@ function contentionError(key, conflicts, cause) {
   return new HedgerowError("conflict", message, { cause, key, current: cause.current });
 }
 
+// src/concurrency/callback-queue.ts
+class CallbackQueue {
+  #last = null;
+  run(call) {
+    const ended = (this.#last?.then(call) ?? call()).then(() => {
+      if (this.#last === ended)
+        this.#last = null;
+    });
+    this.#last = ended;
+    return ended;
+  }
+}
+
+// src/portable/mirror-callbacks.ts
+class MirrorCallbacks {
+  options;
+  logError;
+  closed;
+  #waiting = new Map;
+  #isNotifying = false;
+  #reports = new CallbackQueue;
+  constructor(options, logError, closed) {
+    this.options = options;
+    this.logError = logError;
+    this.closed = closed;
+  }
+  notify(changes) {
+    if (this.options.onChange === undefined)
+      return;
+    for (const change of changes) {
+      const { key, previous } = this.#waiting.get(change.key) ?? change;
+      if (previous === undefined && change.entry === undefined)
+        this.#waiting.delete(key);
+      else
+        this.#waiting.set(key, { key, entry: change.entry, previous });
+    }
+    if (!this.#isNotifying)
+      this.#notifyWaiting();
+  }
+  report(error) {
+    if (error.code !== "stopped")
+      this.logError(error);
+    return this.#reports.run(async () => {
+      try {
+        await this.options.onError?.(error);
+      } catch (thrown) {
+        this.logError(callbackError("onError", thrown));
+      }
+    });
+  }
+  async #notifyWaiting() {
+    this.#isNotifying = true;
+    while (this.#waiting.size > 0 && !this.closed.aborted) {
+      const changes = [...this.#waiting.values()];
+      this.#waiting.clear();
+      try {
+        await this.options.onChange?.(changes);
+      } catch (error) {
+        await this.report(callbackError("onChange", error));
+      }
+    }
+    this.#isNotifying = false;
+  }
+}
+function callbackError(name, cause) {
+  return new HedgerowError("handler_failed", `mirror: ${name} failed: ${messageOf(cause)}`, {
+    cause
+  });
+}
+
+// src/portable/mirror.ts
+var MAX_LAG_MS = 5000;
+var SYNC_TIMEOUT_MS = 30000;
+var PAUSE_MS2 = { first: 100, longest: 5000 };
+async function openMirror(source, options = {}) {
+  const { background, timeoutMs, signal } = options;
+  if (background)
+    refuseWait("mirror", { timeoutMs, signal });
+  const mirror = new WatchMirror(source, options);
+  return background ? mirror.openInBackground() : await mirror.open();
+}
+function logMirrorError(logger, prefix, error) {
+  const { stack } = thrownFields(error.code === "handler_failed" ? error.cause : null);
+  logger.warn("a mirror has failed", { prefix, ...errorFields(error), ...stack && { stack } });
+}
+
+class WatchMirror {
+  source;
+  options;
+  #entries = new Map;
+  #pending = new Map;
+  #isSnapshot = true;
+  #cursor;
+  #freshUntil = Infinity;
+  #lagTimer = null;
+  #error = null;
+  #failures = new Set;
+  #opening = null;
+  #closed = new AbortController;
+  #callbacks;
+  #following = Promise.resolve();
+  constructor(source, options) {
+    this.source = source;
+    this.options = options;
+    this.#callbacks = new MirrorCallbacks(options, source.logError, this.#closed.signal);
+  }
+  async open() {
+    let __stack = [];
+    try {
+      const { clock } = this.source.runtime;
+      const operation = __using(__stack, new Operation(clock, "mirror", this.options, SYNC_TIMEOUT_MS), 0);
+      this.#opening = promiseWithResolvers();
+      this.#following = this.#follow();
+      try {
+        await operation.race(this.#opening.promise);
+        return this;
+      } catch (error) {
+        const cause = this.#error;
+        await this.close();
+        if (cause === null || !HedgerowError.is(error, "timeout"))
+          throw error;
+        throw new HedgerowError("timeout", `${error.message} (${cause.message})`, { cause });
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  openInBackground() {
+    this.#error = new HedgerowError("unavailable", "mirror: no copy has arrived yet: wait until it is synced");
+    this.#following = this.#follow();
+    return this;
+  }
+  get synced() {
+    return !this.#closed.signal.aborted && this.error === null;
+  }
+  get error() {
+    if (this.#error !== null || this.#freshUntil === Infinity)
+      return this.#error;
+    return this.source.runtime.clock.now() < this.#freshUntil ? null : lagError();
+  }
+  close() {
+    this.#closed.abort();
+    this.#setFreshUntil(Infinity);
+    this.#error = null;
+    return this.#following;
+  }
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+  get size() {
+    return this.#entries.size;
+  }
+  get(key) {
+    return this.#entries.get(key);
+  }
+  has(key) {
+    return this.#entries.has(key);
+  }
+  keys() {
+    return this.#entries.keys();
+  }
+  values() {
+    return this.#entries.values();
+  }
+  entries() {
+    return this.#entries.entries();
+  }
+  [Symbol.iterator]() {
+    return this.#entries.entries();
+  }
+  forEach(visit, self) {
+    for (const [key, entry] of this.#entries)
+      visit.call(self, entry, key, this);
+  }
+  async #follow() {
+    const { clock, random } = this.source.runtime;
+    const { signal } = this.#closed;
+    const onOutage = (error) => this.#fail(error);
+    for (let failures = 0;!signal.aborted; failures++) {
+      try {
+        for await (const batch of this.source.watch(this.#cursor, signal, onOutage)) {
+          if (signal.aborted)
+            return;
+          this.#receive(batch);
+          if (batch.synced)
+            failures = 0;
+        }
+      } catch (error) {
+        if (signal.aborted || !this.#recover(HedgerowError.from(error)))
+          return;
+      }
+      const pauseMs = backoffMs(random, failures, PAUSE_MS2.first, PAUSE_MS2.longest);
+      const ended = anySignal(signal, this.source.shutdown);
+      await sleep(clock, pauseMs, ended.signal).catch(() => {});
+      ended.leave();
+    }
+  }
+  #receive({ entries, cursor, synced, error, freshUntil = Infinity }) {
+    for (const entry of entries) {
+      if (entry.deleted && !this.#entries.has(entry.key))
+        this.#pending.delete(entry.key);
+      else
+        this.#pending.set(entry.key, entry);
+    }
+    this.#cursor = cursor;
+    if (error !== undefined)
+      this.#fail(error);
+    const now = this.source.runtime.clock.now();
+    if (!synced) {
+      if (this.#error === null && this.#opening === null && now + MAX_LAG_MS < this.#freshUntil)
+        this.#setFreshUntil(now + MAX_LAG_MS);
+      return;
+    }
+    const changes = this.#applyPending();
+    if (this.#error === null || freshUntil - now >= MAX_LAG_MS / 2) {
+      this.#error = null;
+      this.#failures.clear();
+      this.#setFreshUntil(freshUntil);
+    }
+    if (this.#opening !== null)
+      this.#opening.resolve();
+    else
+      this.#callbacks.notify(changes);
+    this.#opening = null;
+  }
+  #setFreshUntil(time) {
+    const { clock } = this.source.runtime;
+    this.#freshUntil = time;
+    this.#lagTimer?.cancel();
+    if (time === Infinity)
+      return;
+    this.#lagTimer = clock.schedule(Math.max(0, time - clock.now()), () => this.#fail(lagError()));
+  }
+  #applyPending() {
+    const changes = [];
+    const apply = (key, entry) => {
+      const previous = this.#entries.get(key);
+      if (entry?.timestamp === previous?.timestamp && entry?.id === previous?.id)
+        return;
+      if (entry === undefined)
+        this.#entries.delete(key);
+      else
+        this.#entries.set(key, entry);
+      changes.push({ key, entry, previous });
+    };
+    if (this.#isSnapshot) {
+      for (const key of this.#entries.keys())
+        if (!this.#pending.has(key))
+          apply(key, undefined);
+    }
+    for (const [key, entry] of this.#pending)
+      apply(key, entry.deleted ? undefined : entry);
+    this.#pending.clear();
+    this.#isSnapshot = false;
+    return changes;
+  }
+  #recover(error) {
+    this.#fail(error);
+    if (error.code === "expired") {
+      this.#cursor = undefined;
+      this.#pending.clear();
+      this.#isSnapshot = true;
+      return true;
+    }
+    this.#opening?.reject(error);
+    return this.#opening === null && error.code !== "stopped" && !this.source.shutdown.aborted;
+  }
+  #fail(error) {
+    this.#setFreshUntil(Infinity);
+    this.#error = error;
+    if (this.#failures.has(error.code))
+      return;
+    this.#failures.add(error.code);
+    if (this.#opening === null)
+      this.#callbacks.report(error);
+    else if (error.code === "overloaded")
+      this.source.logError(error);
+  }
+}
+function lagError() {
+  const problem = `mirror: the copy may be more than ${MAX_LAG_MS / 1000} s old`;
+  const fix = "check the node, the network and this process's event loop, or write less to the prefix";
+  return new HedgerowError("unavailable", `${problem}: ${fix}`);
+}
+
 // src/observe/format.ts
 function withFields(message, fields) {
   const head = oneLine(message);
@@ -2556,6 +1931,25 @@ var stderrLogger = {
   warn: (message, fields = {}) => console.warn(`hedgerow: ${withFields(message, fields)}`),
   error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
 };
+
+// src/observe/logger.ts
+var silentLogger = {
+  debug() {},
+  info() {},
+  warn() {},
+  error() {}
+};
+function guardedLogger(logger, fallback) {
+  const logAt = (level) => (...line) => {
+    try {
+      logger[level](...line);
+    } catch (error) {
+      const [message, fields] = line;
+      fallback[level](message, { ...fields, loggerError: messageOf(error) });
+    }
+  };
+  return { debug: logAt("debug"), info: logAt("info"), warn: logAt("warn"), error: logAt("error") };
+}
 
 // src/observe/rate-limited-warner.ts
 var SILENCE_MS = 1e4;
@@ -2596,8 +1990,152 @@ async function withLock(lock, work, call) {
   }
 }
 
+// src/runtime/real-time.ts
+var MAX_DATE_SHIFT_MS = 500;
+var IS_BUN = "Bun" in globalThis;
+var timersModule = builtinModule("node:timers") ?? globalThis;
+var stopwatch = (IS_BUN ? null : builtinModule("node:perf_hooks")?.performance) ?? performance;
+var readStopwatch = stopwatch.now.bind(stopwatch);
+var readDate = Date.now;
+var realTimers = null;
+var readFreshDate = null;
+function builtinModule(name) {
+  try {
+    return globalThis.process?.getBuiltinModule?.(name);
+  } catch {
+    return;
+  }
+}
+function isFake(timer) {
+  return timer !== undefined && (("clock" in timer) || timer.name.startsWith("bound "));
+}
+function timers() {
+  if (realTimers !== null)
+    return realTimers;
+  const { setTimeout, clearTimeout, setImmediate, clearImmediate } = timersModule;
+  const current = { setTimeout, clearTimeout, setImmediate, clearImmediate };
+  if (!isFake(setTimeout) && !isFake(setImmediate))
+    realTimers = current;
+  return current;
+}
+timers();
+function hasFakeStopwatch() {
+  return IS_BUN && "clock" in globalThis.setTimeout;
+}
+function wallMs() {
+  if (readFreshDate !== null)
+    return readFreshDate();
+  const ms = readDate();
+  const shiftMs = Math.abs(ms - stopwatch.timeOrigin - readStopwatch());
+  if (shiftMs <= MAX_DATE_SHIFT_MS && !hasFakeStopwatch())
+    return ms;
+  readFreshDate = builtinModule("node:vm")?.runInNewContext("() => Date.now()") ?? readDate;
+  return readFreshDate();
+}
+function bunClock() {
+  let nowMs = 0;
+  let lastWallMs = null;
+  let lastAwakeMs = null;
+  return () => {
+    const wall = wallMs();
+    const awake = hasFakeStopwatch() ? null : readStopwatch();
+    if (awake !== null && lastAwakeMs !== null)
+      nowMs += awake - lastAwakeMs;
+    else
+      nowMs += Math.max(0, wall - (lastWallMs ?? wall));
+    lastWallMs = wall;
+    lastAwakeMs = awake;
+    return nowMs;
+  };
+}
+function afterAtomicWait(ms, run) {
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  let isCanceled = false;
+  Promise.resolve(Atomics.waitAsync(cell, 0, 0, Math.max(1, ms)).value).then(() => {
+    if (!isCanceled)
+      run();
+  });
+  return () => {
+    isCanceled = true;
+    Atomics.notify(cell, 0);
+  };
+}
+var realTime = {
+  now: IS_BUN ? bunClock() : readStopwatch,
+  wallMs,
+  after(ms, run) {
+    const { setTimeout, clearTimeout } = timers();
+    if (IS_BUN && "clock" in setTimeout)
+      return afterAtomicWait(ms, run);
+    const timer = setTimeout(run, Math.min(Math.max(0, ms), 2 ** 31 - 1));
+    return () => clearTimeout(timer);
+  },
+  afterIo: timersModule.setImmediate === undefined ? null : (run) => {
+    const { setImmediate, clearImmediate } = timers();
+    const immediate = setImmediate(run);
+    return () => clearImmediate(immediate);
+  }
+};
+
+// src/runtime/web.ts
+var clock = {
+  now: () => realTime.now(),
+  wallMicros: () => realTime.wallMs() * 1000,
+  schedule: (ms, run) => ({ cancel: realTime.after(ms, run) }),
+  bootId: ""
+};
+var afterTurn = realTime.afterIo ?? ((run) => Promise.resolve().then(run));
+function webRandom() {
+  const pool = new Uint8Array(4096);
+  let used = pool.length;
+  const nextByte = () => {
+    if (used === pool.length) {
+      crypto.getRandomValues(pool);
+      used = 0;
+    }
+    return pool[used++];
+  };
+  let lastWallMs = -1;
+  let sequence = 0;
+  const id = () => {
+    const wallMs = Date.now();
+    if (wallMs === lastWallMs)
+      sequence++;
+    else
+      sequence = nextByte() << 11 | nextByte() << 3 | nextByte() & 7;
+    lastWallMs = wallMs;
+    return ulid(wallMs, sequence, nextByte);
+  };
+  return { next: Math.random, id };
+}
+function webRuntime() {
+  return { clock, random: webRandom() };
+}
+var SUSPEND_MS = 1000;
+function leaseRuntime() {
+  let suspendedMs = 0;
+  let lastLead = realTime.wallMs() - clock.now();
+  const now = () => {
+    const awake = clock.now();
+    const lead = realTime.wallMs() - awake;
+    const jumpMs = lead - lastLead - (clock.now() - awake);
+    if (jumpMs > SUSPEND_MS)
+      suspendedMs += jumpMs;
+    lastLead = lead;
+    return awake + suspendedMs;
+  };
+  return { clock: { ...clock, now }, random: webRandom() };
+}
+function jumpDetector(leaseClock) {
+  const leadMs = () => leaseClock.now() - clock.now();
+  const firstLeadMs = leadMs();
+  return () => leadMs() - firstLeadMs > SUSPEND_MS;
+}
+
 // src/portable/held-task.ts
 var PAUSE_MS3 = { first: 1000, longest: 60000 };
+var KEEPS_FAILING_FROM = 5;
+var STABLE_MS = 60000;
 
 class HeldTask {
   name;
@@ -2605,39 +2143,71 @@ class HeldTask {
   task;
   #end = new AbortController;
   #running = Promise.resolve();
+  #failingUnder = null;
+  #attemptBegan = null;
   constructor(name, options, task) {
     this.name = name;
     this.options = options;
     this.task = task;
   }
-  begin(held) {
-    this.#running = this.#running.then(() => this.#run(held));
+  get keepsFailing() {
+    return this.#failingUnder?.aborted === false && !this.#isStable();
+  }
+  begin(held, pauses = 0) {
+    this.#running = this.#running.then(() => this.#run(held, pauses));
     return this.#running;
   }
   end() {
     this.#end.abort();
   }
-  async #run(held) {
-    const { runtime, logger, onFailure } = this.options;
+  async #run(held, earlierPauses) {
+    const { runtime, onFailure, onKeepsFailing } = this.options;
     const { signal } = anySignal(held, this.#end.signal);
-    for (let failures = 0;!signal.aborted; failures++) {
-      try {
-        rejectGenerator("task", await this.task(signal));
+    let failures = 0;
+    let pauses = earlierPauses;
+    while (!signal.aborted) {
+      this.#attemptBegan = runtime.clock.now();
+      const hasFailed = await this.#attempt(signal);
+      if (this.#isStable())
+        [failures, pauses] = [0, 0];
+      this.#attemptBegan = null;
+      if (!hasFailed)
         break;
-      } catch (error) {
-        if (!signal.aborted)
-          onFailure?.();
-        else if (isAbortError(signal, error))
-          break;
-        logger.error("task failed", { task: this.name, error: messageOf(error) });
-      }
-      const pauseMs = backoffMs(runtime.random, failures, PAUSE_MS3.first, PAUSE_MS3.longest);
+      const pauseMs = backoffMs(runtime.random, pauses++, PAUSE_MS3.first, PAUSE_MS3.longest);
+      this.#failingUnder = ++failures >= KEEPS_FAILING_FROM ? signal : null;
+      onFailure?.();
+      if (this.keepsFailing)
+        onKeepsFailing?.({ pauseMs, pauses });
       await sleep(runtime.clock, pauseMs, signal).catch(() => {});
     }
+    this.#failingUnder = null;
+  }
+  async #attempt(held) {
+    const failed = new AbortController;
+    const { signal } = anySignal(held, failed.signal);
+    try {
+      rejectGenerator("task", await this.task(signal));
+      return false;
+    } catch (error) {
+      const wasHeld = !signal.aborted;
+      if (!wasHeld && isAbortError(signal, error))
+        return false;
+      failed.abort(new HedgerowError("canceled", "the task has failed"));
+      this.options.logger.error("task failed", { task: this.name, ...thrownFields(error) });
+      return wasHeld;
+    }
+  }
+  #isStable() {
+    const began = this.#attemptBegan;
+    return began !== null && this.options.runtime.clock.now() - began >= STABLE_MS;
   }
 }
 function isAbortError({ reason }, error) {
-  return error === reason || error instanceof Error && (error.name === "AbortError" || error.cause === reason) || HedgerowError.is(error, "canceled", "stopped", "claim_lost", "fenced", "outcome_unknown") || HedgerowError.is(error, "not_leader", "moved");
+  try {
+    return error === reason || isError(error) && (error.name === "AbortError" || error.cause === reason) || HedgerowError.is(error, "canceled", "stopped", "claim_lost", "fenced", "outcome_unknown") || HedgerowError.is(error, "not_leader", "moved");
+  } catch {
+    return false;
+  }
 }
 function rejectGenerator(what, result) {
   if (!Object.prototype.toString.call(result).endsWith("Generator]"))
@@ -2659,6 +2229,7 @@ function untilEnded(clock, tasks, limitMs) {
 // src/portable/locked-tasks.ts
 var STOP_MS = 1000;
 var PAUSE_MS4 = { first: 1000, longest: 1e4 };
+var YIELD_EVERY_MS = 300000;
 
 class LockedTasks {
   options;
@@ -2679,34 +2250,51 @@ class LockedTasks {
   }
   async #run(lock, task, ended) {
     const { runtime, logger } = this.options;
+    const { clock, random } = runtime;
     const name = `whileLocked ${lock.name}`;
+    const pause = (ms) => sleep(clock, ms, ended).catch(() => {});
+    let turn = { pauses: 0, mayYieldAt: Number.NEGATIVE_INFINITY };
     for (let failures = 0;!ended.aborted; ) {
       try {
-        await withLock(lock, (held) => this.#runWhileHeld(name, held, task, ended), {
-          signal: ended
-        });
+        const work = (held) => this.#runWhileHeld(name, held, task, ended, turn);
+        const backoff = await withLock(lock, work, { signal: ended });
+        if (backoff === null)
+          continue;
+        turn = { pauses: backoff.pauses, mayYieldAt: clock.now() + YIELD_EVERY_MS };
+        failures = 0;
+        await pause(backoff.pauseMs);
       } catch (error) {
         if (ended.aborted)
           return;
         const fields = { task: name, ...errorFields(error) };
         if (fields.code === "claim_lost") {
           logger.warn("a task has lost its lock: waiting for it again", fields);
+          turn = { ...turn, pauses: 0 };
           failures = 0;
         } else {
           logger.warn("a task cannot acquire its lock: trying again", fields);
-          const pauseMs = backoffMs(runtime.random, failures++, PAUSE_MS4.first, PAUSE_MS4.longest);
-          await sleep(runtime.clock, pauseMs, ended).catch(() => {});
+          await pause(backoffMs(random, failures++, PAUSE_MS4.first, PAUSE_MS4.longest));
         }
       }
     }
   }
-  async #runWhileHeld(name, held, task, ended) {
+  async #runWhileHeld(name, held, task, ended, { pauses, mayYieldAt }) {
+    const { runtime, logger } = this.options;
     const { signal, leave } = anySignal(held.signal, ended);
-    const tenure = { name: held.name, token: held.token, signal };
-    await new HeldTask(name, this.options, () => task(tenure)).begin(signal);
-    if (!signal.aborted)
+    let yielded = null;
+    const onKeepsFailing = (backoff) => {
+      if (runtime.clock.now() < mayYieldAt)
+        return;
+      logger.warn("a task keeps failing: releasing its lock for other waiters", { task: name });
+      yielded = backoff;
+      running.end();
+    };
+    const running = new HeldTask(name, { ...this.options, onKeepsFailing }, (signal) => task({ name: held.name, token: held.token, signal }));
+    await running.begin(signal, pauses);
+    if (yielded === null && !signal.aborted)
       await new Promise((resolve) => onAbort(signal, resolve));
     leave();
+    return yielded;
   }
 }
 
@@ -2715,8 +2303,162 @@ import {
   create as create4,
   isMessage as isMessage2
 } from "@bufbuild/protobuf";
-import { durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
-import { createClient } from "@connectrpc/connect";
+import { durationMs as durationMs3 } from "@bufbuild/protobuf/wkt";
+
+// src/gen/hedgerow/v1/hedgerow_pb.ts
+import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import { file_google_protobuf_duration, file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
+var file_hedgerow_v1_hedgerow = /* @__PURE__ */ fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEirAEKDVN0YXR1c1JlcXVlc3QSEwoLYXNrX21lbWJlcnMYASABKAgSGQoMYXNrX2xvZ190aW1lGAIgASgISACIAQESGgoNYXNrX3JlYWRpbmVzcxgDIAEoCEgBiAEBEhoKDWFza19wcm9jZXNzZXMYBCABKAhIAogBAUIPCg1fYXNrX2xvZ190aW1lQhAKDl9hc2tfcmVhZGluZXNzQhAKDl9hc2tfcHJvY2Vzc2VzIogDCg5TdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIRCglpc19sZWFkZXIYAyABKAgSDQoFdG9rZW4YBCABKAkSKgoHbWVtYmVycxgFIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIrCghzZXR0aW5ncxgGIAEoCzIZLmhlZGdlcm93LnYxLk5vZGVTZXR0aW5ncxIrCgdjbHVzdGVyGAcgASgLMhouaGVkZ2Vyb3cudjEuQ2x1c3RlclJlcG9ydBISCgpsb2dfZm9ybWF0GAggASgNEhEKCWdvX2xlYWRlchgJIAEoCRIsCghsb2dfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoHcHJvYmxlbRgLIAEoCUgAiAEBEi4KBmF0dGFjaBgMIAEoCzIZLmhlZGdlcm93LnYxLkF0dGFjaFJlcG9ydEgBiAEBQgoKCF9wcm9ibGVtQgkKB19hdHRhY2giVwoMQXR0YWNoUmVwb3J0EikKBW5vZGVzGAEgAygLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIcChRzaGFyZHNfd2l0aG91dF9vd25lchgCIAEoDSK3AQoNTm9kZVByb2Nlc3NlcxIPCgdhZGRyZXNzGAEgASgJEi0KCXByb2Nlc3NlcxgCIAMoCzIaLmhlZGdlcm93LnYxLlByb2Nlc3NTdGF0dXMSDQoFZXJyb3IYAyABKAkSPgoUbGFzdF9oYW5kbGVyX2ZhaWx1cmUYBCABKAsyGy5oZWRnZXJvdy52MS5IYW5kbGVyRmFpbHVyZUgAiAEBQhcKFV9sYXN0X2hhbmRsZXJfZmFpbHVyZSJ1Cg5IYW5kbGVyRmFpbHVyZRIMCgRraW5kGAEgASgJEg8KB3Byb2Nlc3MYAiABKAkSDQoFZXJyb3IYAyABKAkSJgoDYWdlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWNvdW50GAUgASgEIj4KDVByb2Nlc3NTdGF0dXMSDAoEbmFtZRgBIAEoCRIOCgZhY3RpdmUYAiADKAkSDwoHc3RhbmRieRgDIAMoCSI3Cg1DbHVzdGVyUmVwb3J0EiYKBW5vZGVzGAEgAygLMhcuaGVkZ2Vyb3cudjEuTm9kZVJlcG9ydCKHAQoKTm9kZVJlcG9ydBIPCgdhZGRyZXNzGAEgASgJEi0KCWNvbmRpdGlvbhgCIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24SDQoFZXJyb3IYAyABKAkSEgoKcmVhY2hlZF9ieRgEIAMoCRIWCg5jbG9ja19haGVhZF9tcxgFIAEoASKlAgoNTm9kZUNvbmRpdGlvbhIPCgdyZWxlYXNlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIPCgdtZW1iZXJzGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSOgoIc2V0dGluZ3MYBSADKAsyKC5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uLlNldHRpbmdzRW50cnkSKgoGbGltaXRzGAYgASgLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc0xpbWl0cxITCgt3YWxsX21pY3JvcxgHIAEoARIjCgRyb2xlGAggASgLMhUuaGVkZ2Vyb3cudjEuTm9kZVJvbGUaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKCE5vZGVSb2xlEg8KB3Bhc3NpdmUYASABKAgSFwoPbGVhZGVyX2hhbmRsZXJzGAIgAygJIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJzCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkSDwoHcGFzc2l2ZRgGIAEoCCJEChNXYXRjaE1lbWJlcnNSZXF1ZXN0EhkKEXBhcnRpY2lwYW50c19vbmx5GAEgASgIEhIKCmhlYXJ0YmVhdHMYAiABKAgiQgoUV2F0Y2hNZW1iZXJzUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLZAQoKUHV0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSEQoJbm9fYXBwZW5kGAMgASgIEhQKDGRpcmVjdF93cml0ZRgEIAEoCBIKCgJpZBgFIAEoCRIXCgppZl92ZXJzaW9uGAYgASgJSACIAQESIQoFZmVuY2UYByABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIvCgt2YWxpZF91bnRpbBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJZCgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAki/QEKD1RyYW5zYWN0UmVxdWVzdBItCgpjb25kaXRpb25zGAEgAygLMhkuaGVkZ2Vyb3cudjEuS2V5Q29uZGl0aW9uEiEKBHB1dHMYAiADKAsyEy5oZWRnZXJvdy52MS5LZXlQdXQSDwoHZGVsZXRlcxgDIAMoCRIKCgJpZBgEIAEoCRIhCgVmZW5jZRgFIAEoCzISLmhlZGdlcm93LnYxLkZlbmNlEhQKDGRpcmVjdF93cml0ZRgGIAEoCBIRCglub19hcHBlbmQYByABKAgSLwoLdmFsaWRfdW50aWwYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIiwKDEtleUNvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJfCgZLZXlQdXQSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEiYKA3R0bBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgllcGhlbWVyYWwYBCABKAgiXgoQVHJhbnNhY3RSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkiygEKDURlbGV0ZVJlcXVlc3QSCwoDa2V5GAEgASgJEg4KBnByZWZpeBgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESIQoFZmVuY2UYBSABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIUCgxkaXJlY3Rfd3JpdGUYBiABKAgSLwoLdmFsaWRfdW50aWwYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19pZl92ZXJzaW9uInoKDkRlbGV0ZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCLJAQoMUHVyZ2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEi8KC3ZhbGlkX3VudGlsGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfaWZfdmVyc2lvbiJ5Cg1QdXJnZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCJQCgpHZXRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVsaW1pdBgCIAEoAxIXCgpwYWdlX3Rva2VuGAMgASgJSACIAQFCDQoLX3BhZ2VfdG9rZW4iZAoLR2V0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5EhwKD25leHRfcGFnZV90b2tlbhgCIAEoCUgAiAEBQhIKEF9uZXh0X3BhZ2VfdG9rZW4iywEKBUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRItCgl0aW1lc3RhbXAYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmlkGAQgASgJEg4KBmxlYWRlchgFIAEoCRIPCgd2ZXJzaW9uGAYgASgJEg8KB2RlbGV0ZWQYByABKAgSJgoDdHRsGAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCWVwaGVtZXJhbBgJIAEoCCJACgtMaXN0UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSJcCgxMaXN0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAyABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIlEKElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDBIUCgdjYWxsZXJzGAMgASgJSACIAQFCCgoIX2NhbGxlcnMiIwoTU2VuZFRvT3duZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMIkkKEEJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJIk0KEUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEg8KBWVycm9yGAMgASgJSABCCQoHb3V0Y29tZSJgChVTdHJlYW1Ub0xlYWRlclJlcXVlc3QSDgoEZGF0YRgBIAEoDEgAEi8KBG9wZW4YAiABKAsyHy5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlck9wZW5IAEIGCgRwYXJ0IoYBChJTdHJlYW1Ub0xlYWRlck9wZW4SPwoIbWV0YWRhdGEYASADKAsyLS5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlck9wZW4uTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiJgoWU3RyZWFtVG9MZWFkZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImIKFlN0cmVhbUJyb2FkY2FzdFJlcXVlc3QSDgoEZGF0YRgBIAEoDEgAEjAKBG9wZW4YAiABKAsyIC5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RPcGVuSABCBgoEcGFydCKxAQoTU3RyZWFtQnJvYWRjYXN0T3BlbhJACghtZXRhZGF0YRgBIAMoCzIuLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdE9wZW4uTWV0YWRhdGFFbnRyeRIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJxChdTdHJlYW1Ccm9hZGNhc3RSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBGRhdGEYAiABKAxIABItCgdmYWlsdXJlGAMgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtRmFpbHVyZUgAQgkKB291dGNvbWUiLgoNU3RyZWFtRmFpbHVyZRIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkiVAoPV2F0Y2hMb2dSZXF1ZXN0EgsKA2tleRgBIAEoCRIUCgdmcm9tX2lkGAIgASgJSACIAQESEgoKaGVhcnRiZWF0cxgDIAEoCEIKCghfZnJvbV9pZCI1ChBXYXRjaExvZ1Jlc3BvbnNlEiEKBWVudHJ5GAEgASgLMhIuaGVkZ2Vyb3cudjEuRW50cnkiZgoSV2F0Y2hQcmVmaXhSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSEgoKaGVhcnRiZWF0cxgDIAEoCBISCgV0aW1lZBgEIAEoCEgAiAEBQggKBl90aW1lZCLDAQoTV2F0Y2hQcmVmaXhSZXNwb25zZRIjCgdlbnRyaWVzGAEgAygLMhIuaGVkZ2Vyb3cudjEuRW50cnkSDgoGY3Vyc29yGAIgASgJEg4KBnN5bmNlZBgDIAEoCBIPCgdwYXJ0aWFsGAQgASgIEioKBm91dGFnZRgFIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmUSKgoHZWxhcHNlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiKGAQoPSG9sZExvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAQgASgJEhIKBWxhYmVsGAUgASgJSACIAQFCCAoGX2xhYmVsIksKEEhvbGRMb2NrUmVzcG9uc2USDQoFdG9rZW4YASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24ieQoUSG9sZFNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVvd25lchgDIAEoCRInCgR3YWl0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBSABKAkiUAoVSG9sZFNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIh8KD0tlZXBIb2xkUmVxdWVzdBIMCgRob2xkGAEgASgJIjwKEEtlZXBIb2xkUmVzcG9uc2USKAoFbGVhc2UYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24i1wEKEkFjcXVpcmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCGxlYXNlX21zGAIgASgNEicKBHdhaXQYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFdG9rZW4YBCABKAkSKQoGd2FpdGVkGAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhIKBWxhYmVsGAYgASgJSACIAQESFAoHd2FpdF9pZBgHIAEoCUgBiAEBQggKBl9sYWJlbEIKCghfd2FpdF9pZCJOChNBY3F1aXJlTG9ja1Jlc3BvbnNlEg0KBXRva2VuGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjEKElJlbGVhc2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIicKE1JlbGVhc2VMb2NrUmVzcG9uc2USEAoIcmVsZWFzZWQYASABKAgiyQEKF0FjcXVpcmVTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SDQoFb3duZXIYAyABKAkSJwoEd2FpdBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAUgASgJEikKBndhaXRlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgd3YWl0X2lkGAcgASgJSACIAQFCCgoIX3dhaXRfaWQiUwoYQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIlIKF1JlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb3duZXIYAiABKAkSEQoEaG9sZBgDIAEoCUgAiAEBQgcKBV9ob2xkIiwKGFJlbGVhc2VTZW1hcGhvcmVSZXNwb25zZRIQCghyZWxlYXNlZBgBIAEoCCIkChFDYW5jZWxXYWl0UmVxdWVzdBIPCgd3YWl0X2lkGAEgASgJIhQKEkNhbmNlbFdhaXRSZXNwb25zZSIrCg1DbGFpbXNSZXF1ZXN0EhEKBG5hbWUYASABKAlIAIgBAUIHCgVfbmFtZSKoAQoOQ2xhaW1zUmVzcG9uc2USLQoKbGVhc2VfbGVmdBgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhInCgVsb2NrcxgCIAMoCzIYLmhlZGdlcm93LnYxLkNsYWltU3RhdHVzEiwKCnNlbWFwaG9yZXMYAyADKAsyGC5oZWRnZXJvdy52MS5DbGFpbVN0YXR1cxIQCghsZWZ0X291dBgEIAEoDSLXAQoLQ2xhaW1TdGF0dXMSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRImCgdob2xkZXJzGAMgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDAoEaGVsZBgEIAEoDRImCgd3YWl0ZXJzGAUgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDwoHd2FpdGluZxgGIAEoDRINCgV0b2tlbhgHIAEoCRItCgpsZWFzZV9sZWZ0GAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIp0BCghDbGFpbWFudBIMCgRub2RlGAEgASgJEg0KBW93bmVyGAIgASgJEikKBndhaXRlZBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgVsYWJlbBgEIAEoCRIpCgVzaW5jZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcmV2b2tlZBgGIAEoCCIwChFSZXZva2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJImcKElJldm9rZUxvY2tSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjIKE1Jldm9rZVBlcm1pdFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVvd25lchgCIAEoCSJpChRSZXZva2VQZXJtaXRSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIiwKD1N0ZXBEb3duUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoCSJBChBTdGVwRG93blJlc3BvbnNlEg4KBmZvcm1lchgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAkiDwoNU2hhcmRzUmVxdWVzdCJJCg5TaGFyZHNSZXNwb25zZRIOCgZzaGFyZHMYASABKA0SJwoGb3duZXJzGAIgAygLMhcuaGVkZ2Vyb3cudjEuU2hhcmRPd25lciItCgpTaGFyZE93bmVyEg8KB2FkZHJlc3MYASABKAkSDgoGc2hhcmRzGAIgAygNIhIKEFNjaGVkdWxlc1JlcXVlc3QiQwoRU2NoZWR1bGVzUmVzcG9uc2USLgoJc2NoZWR1bGVzGAEgAygLMhsuaGVkZ2Vyb3cudjEuU2NoZWR1bGVTdGF0dXMimgIKDlNjaGVkdWxlU3RhdHVzEgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkSKAoEbmV4dBgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMbGFzdF9zdWNjZXNzGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIkCgRydW5zGAYgAygLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzEhUKDWxlZ2FjeV9ob2xkZXIYByABKAkSMgoJcGF1c2VkX2F0GAggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEgAiAEBQgwKCl9wYXVzZWRfYXQi2gEKCVJ1blN0YXR1cxIoCgR0aW1lGAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdhdHRlbXB0GAIgASgNEgwKBG5vZGUYAyABKAkSKQoFYmVnYW4YBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEikKBWVuZGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdvdXRjb21lGAYgASgJEg0KBWVycm9yGAcgASgJEg4KBm1hbnVhbBgIIAEoCCIjChNTY2hlZHVsZVJ1bnNSZXF1ZXN0EgwKBG5hbWUYASABKAkiPAoUU2NoZWR1bGVSdW5zUmVzcG9uc2USJAoEcnVucxgBIAMoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIiChJSdW5TY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSI6ChNSdW5TY2hlZHVsZVJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIkChRQYXVzZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIkYKFVBhdXNlU2NoZWR1bGVSZXNwb25zZRItCghzY2hlZHVsZRgBIAEoCzIbLmhlZGdlcm93LnYxLlNjaGVkdWxlU3RhdHVzIiUKFVJlc3VtZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIkcKFlJlc3VtZVNjaGVkdWxlUmVzcG9uc2USLQoIc2NoZWR1bGUYASABKAsyGy5oZWRnZXJvdy52MS5TY2hlZHVsZVN0YXR1cyIlChVEZWxldGVTY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSIYChZEZWxldGVTY2hlZHVsZVJlc3BvbnNlIqICChFBY3F1aXJlUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJEhAKCGF0dGVtcHRzGAQgASgNEg8KB3JldHJpZXMYBSABKA0SKgoHdGltZW91dBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIVCghjYXRjaF91cBgHIAEoCEgAiAEBEg4KBndvcmtlchgIIAEoCRInCgR3YWl0GAkgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhAKCGRlY2xhcmVkGAogASgIEhQKB3dhaXRfaWQYCyABKAlIAYgBAUILCglfY2F0Y2hfdXBCCgoIX3dhaXRfaWQiqAEKEkFjcXVpcmVSdW5SZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMSDAoEbG9jaxgCIAEoCRINCgV0b2tlbhgDIAEoCRIoCgVsZWFzZRgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIQCghkZWNsYXJlZBgFIAEoCBIUCgxvdmVycnVsZWRfYnkYBiABKAkiLgoPUmVuZXdSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiTwoQUmVuZXdSdW5SZXNwb25zZRIoCgVsZWFzZRgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgl0aW1lZF9vdXQYAiABKAgiTwoQRmluaXNoUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJEg8KB291dGNvbWUYAyABKAkSDQoFZXJyb3IYBCABKAkiOAoRRmluaXNoUnVuUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIlwKEVNwaWxsV3JpdGVSZXF1ZXN0EgwKBG5hbWUYASABKAkSKAoGbGltaXRzGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSDwoHcmVjb3JkcxgDIAMoDCKMAQoLU3BpbGxMaW1pdHMSGQoMbWVtb3J5X2J5dGVzGAEgASgESACIAQESFwoKZGlza19ieXRlcxgCIAEoBEgBiAEBEikKBmV4cGlyeRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkIPCg1fbWVtb3J5X2J5dGVzQg0KC19kaXNrX2J5dGVzIl8KElNwaWxsV3JpdGVSZXNwb25zZRIPCgdyZWNvcmRzGAEgASgEEicKBXN0b3JlGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMSDwoHY3JlYXRlZBgDIAEoCCLTAgoLU3BpbGxTdGF0dXMSDwoHcmVjb3JkcxgBIAEoBBINCgVieXRlcxgCIAEoBBIsCgxsb2NhbF9tZW1vcnkYAyABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISKgoKbG9jYWxfZGlzaxgEIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchItCg1yZW1vdGVfbWVtb3J5GAUgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEisKC3JlbW90ZV9kaXNrGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEgwKBG5hbWUYByABKAkSKAoGbGltaXRzGAggASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSEgoKcmVmZXJlbmNlcxgJIAEoDRIMCgRsb3N0GAogASgEEhQKDG91dF9vZl9yZWFjaBgLIAEoBCIrCglTcGlsbFRpZXISDwoHcmVjb3JkcxgBIAEoBBINCgVieXRlcxgCIAEoBCIuChBTcGlsbFJlYWRSZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEZnJvbRgCIAEoBCIzChFTcGlsbFJlYWRSZXNwb25zZRINCgVmaXJzdBgBIAEoBBIPCgdyZWNvcmRzGAIgAygMIiEKEVNwaWxsQ2xvc2VSZXF1ZXN0EgwKBG5hbWUYASABKAkiFAoSU3BpbGxDbG9zZVJlc3BvbnNlIiEKEVNwaWxsU3RhdHNSZXF1ZXN0EgwKBG5hbWUYASABKAkiPgoSU3BpbGxTdGF0c1Jlc3BvbnNlEigKBnN0b3JlcxgBIAMoCzIYLmhlZGdlcm93LnYxLlNwaWxsU3RhdHVzIjwKEUJhdGNoUmVhZHNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQQoSQmF0Y2hSZWFkc1Jlc3BvbnNlEisKB3Jlc3VsdHMYASADKAsyGi5oZWRnZXJvdy52MS5CYXRjaGVkUmVzdWx0Ij0KEkJhdGNoV3JpdGVzUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkIKE0JhdGNoV3JpdGVzUmVzcG9uc2USKwoHcmVzdWx0cxgBIAMoCzIaLmhlZGdlcm93LnYxLkJhdGNoZWRSZXN1bHQiPQoSQmF0Y2hDbGFpbXNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQgoTQmF0Y2hDbGFpbXNSZXNwb25zZRIrCgdyZXN1bHRzGAEgAygLMhouaGVkZ2Vyb3cudjEuQmF0Y2hlZFJlc3VsdCJrCgtCYXRjaGVkQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHcmVxdWVzdBgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhMKC3RyYWNlcGFyZW50GAQgASgJEhIKCnRyYWNlc3RhdGUYBSABKAkifwoNQmF0Y2hlZFJlc3VsdBINCgVpbmRleBgBIAEoDRISCghyZXNwb25zZRgCIAEoDEgAEioKBWVycm9yGAMgASgLMhkuaGVkZ2Vyb3cudjEuQmF0Y2hlZEVycm9ySAASFAoKc2VuZF9hbG9uZRgEIAEoCEgAQgkKB291dGNvbWUiWQoMQmF0Y2hlZEVycm9yEg4KBnN0YXR1cxgBIAEoDRIPCgdtZXNzYWdlGAIgASgJEigKBmRldGFpbBgDIAEoCzIYLmhlZGdlcm93LnYxLkVycm9yRGV0YWlsIiAKDUF0dGFjaFJlcXVlc3QSDwoHcHJvY2VzcxgBIAEoCSLFAQoOQXR0YWNoUmVzcG9uc2USEgoKYXR0YWNobWVudBgBIAEoCRIMCgRub2RlGAIgASgJEgwKBG5hbWUYAyABKAkSKAoFbGVhc2UYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEwoLbGVhZGVyX2xvY2sYBSABKAkSDgoGc2hhcmRzGAYgASgNEhkKEXNoYXJkX2xvY2tfcHJlZml4GAcgASgJEhkKEW1heF9tZXNzYWdlX2J5dGVzGAggASgNItABChZSZW5ld0F0dGFjaG1lbnRSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIc2VxdWVuY2UYAiABKAQSDwoHYXBwbGllZBgDIAEoBBIjCgZpbl91c2UYBCABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSKAoFcm9sZXMYBSABKAsyGS5oZWRnZXJvdy52MS5Qcm9jZXNzUm9sZXMSMAoNdGFza19mYWlsdXJlcxgGIAEoCzIZLmhlZGdlcm93LnYxLlRhc2tGYWlsdXJlcyJZCgxUYXNrRmFpbHVyZXMSDgoGbGVhZGVyGAEgASgEEg0KBW93bmVyGAIgASgEEgwKBGxvY2sYAyABKAQSHAoUbGVhZGVyX2tlZXBzX2ZhaWxpbmcYBCABKAgi3gEKF1JlbmV3QXR0YWNobWVudFJlc3BvbnNlEiEKBGhlbGQYASABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSLwoMbGVhZGVyX2xlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi8KDHNoYXJkc19sZWFzZRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgtyZW5ld19hZnRlchgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIOCgZsZWFkZXIYBSABKAkijgEKBkdyYW50cxIUCgxsZWFkZXJfdG9rZW4YASABKAkSOgoMc2hhcmRfdG9rZW5zGAIgAygLMiQuaGVkZ2Vyb3cudjEuR3JhbnRzLlNoYXJkVG9rZW5zRW50cnkaMgoQU2hhcmRUb2tlbnNFbnRyeRILCgNrZXkYASABKA0SDQoFdmFsdWUYAiABKAk6AjgBInEKDFByb2Nlc3NSb2xlcxINCgVsZWFkcxgBIAEoCBIMCgRvd25zGAIgASgIEhQKDGhhbmRsZXNfc2VuZBgDIAEoCBIZChFoYW5kbGVzX2Jyb2FkY2FzdBgEIAEoCBITCgtoYW5kbGVzX2tleRgFIAEoCCJQChZXYXRjaEF0dGFjaG1lbnRSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIcmVjZWl2ZWQYAiABKAQSEAoIc2VxdWVuY2UYAyABKAQiogEKF1dhdGNoQXR0YWNobWVudFJlc3BvbnNlEikKCmRlbGl2ZXJpZXMYASADKAsyFS5oZWRnZXJvdy52MS5EZWxpdmVyeRIQCghjYW5jZWxlZBgCIAMoBBIqCgdtZW1iZXJzGAMgAygLMhkuaGVkZ2Vyb3cudjEuTWVtYmVyU3RhdHVzEhEKCXJlbmV3X25vdxgEIAEoCBILCgNnYXAYBSABKAgi9QEKCERlbGl2ZXJ5Eg4KBm51bWJlchgBIAEoBBInCgRraW5kGAIgASgOMhkuaGVkZ2Vyb3cudjEuRGVsaXZlcnlLaW5kEgwKBGRhdGEYAyABKAwSCgoCaWQYBCABKAkSDwoHYXR0ZW1wdBgFIAEoDRIMCgRmcm9tGAYgASgJEhIKCnRpbWVvdXRfbXMYByABKA0SDQoFdG9rZW4YCCABKAkSCwoDa2V5GAkgASgJEg0KBXNoYXJkGAogASgNEg8KB2NhbGxlcnMYCyABKAkSEwoLdHJhY2VwYXJlbnQYDCABKAkSEgoKdHJhY2VzdGF0ZRgNIAEoCSJbChdGaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEiwKB3Jlc3VsdHMYAiADKAsyGy5oZWRnZXJvdy52MS5EZWxpdmVyeVJlc3VsdCJhCg5EZWxpdmVyeVJlc3VsdBIOCgZudW1iZXIYASABKAQSDwoFcmVwbHkYAiABKAxIABIRCgdmYWlsdXJlGAMgASgJSAASEQoHcmVmdXNlZBgEIAEoCEgAQggKBnJlc3VsdCIaChhGaW5pc2hEZWxpdmVyaWVzUmVzcG9uc2UiNQoNRGV0YWNoUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEhAKCHJlY2VpdmVkGAIgASgEIhAKDkRldGFjaFJlc3BvbnNlIkcKFExvb2tVcFNoYXJkZXJSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVjb3VudBgCIAEoDRITCgtmb3JfcmVhZGluZxgDIAEoCCJDChVMb29rVXBTaGFyZGVyUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyK7AQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SEAoIcmVsZWFzZWQYBSABKAgSFAoHY3VycmVudBgGIAEoCUgAiAEBEiYKBGxvc3QYByABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxILCgNrZXkYCCABKAlCCgoIX2N1cnJlbnQiJwoLTG9zdFJlY29yZHMSDAoEZnJvbRgBIAEoBBIKCgJ0bxgCIAEoBCp5CgxEZWxpdmVyeUtpbmQSHQoZREVMSVZFUllfS0lORF9VTlNQRUNJRklFRBAAEhYKEkRFTElWRVJZX0tJTkRfU0VORBABEhsKF0RFTElWRVJZX0tJTkRfQlJPQURDQVNUEAISFQoRREVMSVZFUllfS0lORF9LRVkQAzKQIAoPSGVkZ2Vyb3dTZXJ2aWNlEkEKBlN0YXR1cxIaLmhlZGdlcm93LnYxLlN0YXR1c1JlcXVlc3QaGy5oZWRnZXJvdy52MS5TdGF0dXNSZXNwb25zZRI4CgNQdXQSFy5oZWRnZXJvdy52MS5QdXRSZXF1ZXN0GhguaGVkZ2Vyb3cudjEuUHV0UmVzcG9uc2USRwoIVHJhbnNhY3QSHC5oZWRnZXJvdy52MS5UcmFuc2FjdFJlcXVlc3QaHS5oZWRnZXJvdy52MS5UcmFuc2FjdFJlc3BvbnNlEkEKBkRlbGV0ZRIaLmhlZGdlcm93LnYxLkRlbGV0ZVJlcXVlc3QaGy5oZWRnZXJvdy52MS5EZWxldGVSZXNwb25zZRI+CgVQdXJnZRIZLmhlZGdlcm93LnYxLlB1cmdlUmVxdWVzdBoaLmhlZGdlcm93LnYxLlB1cmdlUmVzcG9uc2USOAoDR2V0EhcuaGVkZ2Vyb3cudjEuR2V0UmVxdWVzdBoYLmhlZGdlcm93LnYxLkdldFJlc3BvbnNlEjsKBEtleXMSGC5oZWRnZXJvdy52MS5LZXlzUmVxdWVzdBoZLmhlZGdlcm93LnYxLktleXNSZXNwb25zZRI7CgRMaXN0EhguaGVkZ2Vyb3cudjEuTGlzdFJlcXVlc3QaGS5oZWRnZXJvdy52MS5MaXN0UmVzcG9uc2USOwoEU2VuZBIYLmhlZGdlcm93LnYxLlNlbmRSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuU2VuZFJlc3BvbnNlEj4KBU93bmVyEhkuaGVkZ2Vyb3cudjEuT3duZXJSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuT3duZXJSZXNwb25zZRJQCgtTZW5kVG9Pd25lchIfLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVxdWVzdBogLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVzcG9uc2USTAoJQnJvYWRjYXN0Eh0uaGVkZ2Vyb3cudjEuQnJvYWRjYXN0UmVxdWVzdBoeLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlc3BvbnNlMAESXQoOU3RyZWFtVG9MZWFkZXISIi5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlclJlcXVlc3QaIy5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlclJlc3BvbnNlKAEwARJgCg9TdHJlYW1Ccm9hZGNhc3QSIy5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVzcG9uc2UoATABElUKDFdhdGNoTWVtYmVycxIgLmhlZGdlcm93LnYxLldhdGNoTWVtYmVyc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXNwb25zZTABEkkKCFdhdGNoTG9nEhwuaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXNwb25zZTABElIKC1dhdGNoUHJlZml4Eh8uaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXNwb25zZTABEkkKCEhvbGRMb2NrEhwuaGVkZ2Vyb3cudjEuSG9sZExvY2tSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuSG9sZExvY2tSZXNwb25zZTABElgKDUhvbGRTZW1hcGhvcmUSIS5oZWRnZXJvdy52MS5Ib2xkU2VtYXBob3JlUmVxdWVzdBoiLmhlZGdlcm93LnYxLkhvbGRTZW1hcGhvcmVSZXNwb25zZTABEkcKCEtlZXBIb2xkEhwuaGVkZ2Vyb3cudjEuS2VlcEhvbGRSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuS2VlcEhvbGRSZXNwb25zZRJQCgtBY3F1aXJlTG9jaxIfLmhlZGdlcm93LnYxLkFjcXVpcmVMb2NrUmVxdWVzdBogLmhlZGdlcm93LnYxLkFjcXVpcmVMb2NrUmVzcG9uc2USUAoLUmVsZWFzZUxvY2sSHy5oZWRnZXJvdy52MS5SZWxlYXNlTG9ja1JlcXVlc3QaIC5oZWRnZXJvdy52MS5SZWxlYXNlTG9ja1Jlc3BvbnNlEl8KEEFjcXVpcmVTZW1hcGhvcmUSJC5oZWRnZXJvdy52MS5BY3F1aXJlU2VtYXBob3JlUmVxdWVzdBolLmhlZGdlcm93LnYxLkFjcXVpcmVTZW1hcGhvcmVSZXNwb25zZRJfChBSZWxlYXNlU2VtYXBob3JlEiQuaGVkZ2Vyb3cudjEuUmVsZWFzZVNlbWFwaG9yZVJlcXVlc3QaJS5oZWRnZXJvdy52MS5SZWxlYXNlU2VtYXBob3JlUmVzcG9uc2USTQoKQ2FuY2VsV2FpdBIeLmhlZGdlcm93LnYxLkNhbmNlbFdhaXRSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQ2FuY2VsV2FpdFJlc3BvbnNlEkEKBkNsYWltcxIaLmhlZGdlcm93LnYxLkNsYWltc1JlcXVlc3QaGy5oZWRnZXJvdy52MS5DbGFpbXNSZXNwb25zZRJNCgpSZXZva2VMb2NrEh4uaGVkZ2Vyb3cudjEuUmV2b2tlTG9ja1JlcXVlc3QaHy5oZWRnZXJvdy52MS5SZXZva2VMb2NrUmVzcG9uc2USUwoMUmV2b2tlUGVybWl0EiAuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVxdWVzdBohLmhlZGdlcm93LnYxLlJldm9rZVBlcm1pdFJlc3BvbnNlEkcKCFN0ZXBEb3duEhwuaGVkZ2Vyb3cudjEuU3RlcERvd25SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuU3RlcERvd25SZXNwb25zZRJBCgZTaGFyZHMSGi5oZWRnZXJvdy52MS5TaGFyZHNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuU2hhcmRzUmVzcG9uc2USSgoJU2NoZWR1bGVzEh0uaGVkZ2Vyb3cudjEuU2NoZWR1bGVzUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNjaGVkdWxlc1Jlc3BvbnNlElMKDFNjaGVkdWxlUnVucxIgLmhlZGdlcm93LnYxLlNjaGVkdWxlUnVuc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5TY2hlZHVsZVJ1bnNSZXNwb25zZRJQCgtSdW5TY2hlZHVsZRIfLmhlZGdlcm93LnYxLlJ1blNjaGVkdWxlUmVxdWVzdBogLmhlZGdlcm93LnYxLlJ1blNjaGVkdWxlUmVzcG9uc2USVgoNUGF1c2VTY2hlZHVsZRIhLmhlZGdlcm93LnYxLlBhdXNlU2NoZWR1bGVSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuUGF1c2VTY2hlZHVsZVJlc3BvbnNlElkKDlJlc3VtZVNjaGVkdWxlEiIuaGVkZ2Vyb3cudjEuUmVzdW1lU2NoZWR1bGVSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuUmVzdW1lU2NoZWR1bGVSZXNwb25zZRJZCg5EZWxldGVTY2hlZHVsZRIiLmhlZGdlcm93LnYxLkRlbGV0ZVNjaGVkdWxlUmVxdWVzdBojLmhlZGdlcm93LnYxLkRlbGV0ZVNjaGVkdWxlUmVzcG9uc2USTQoKQWNxdWlyZVJ1bhIeLmhlZGdlcm93LnYxLkFjcXVpcmVSdW5SZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQWNxdWlyZVJ1blJlc3BvbnNlEkcKCFJlbmV3UnVuEhwuaGVkZ2Vyb3cudjEuUmVuZXdSdW5SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuUmVuZXdSdW5SZXNwb25zZRJKCglGaW5pc2hSdW4SHS5oZWRnZXJvdy52MS5GaW5pc2hSdW5SZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuRmluaXNoUnVuUmVzcG9uc2USTwoKU3BpbGxXcml0ZRIeLmhlZGdlcm93LnYxLlNwaWxsV3JpdGVSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxXcml0ZVJlc3BvbnNlKAESTAoJU3BpbGxSZWFkEh0uaGVkZ2Vyb3cudjEuU3BpbGxSZWFkUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNwaWxsUmVhZFJlc3BvbnNlMAESTQoKU3BpbGxDbG9zZRIeLmhlZGdlcm93LnYxLlNwaWxsQ2xvc2VSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxDbG9zZVJlc3BvbnNlEk0KClNwaWxsU3RhdHMSHi5oZWRnZXJvdy52MS5TcGlsbFN0YXRzUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsU3RhdHNSZXNwb25zZRJPCgpCYXRjaFJlYWRzEh4uaGVkZ2Vyb3cudjEuQmF0Y2hSZWFkc1JlcXVlc3QaHy5oZWRnZXJvdy52MS5CYXRjaFJlYWRzUmVzcG9uc2UwARJSCgtCYXRjaFdyaXRlcxIfLmhlZGdlcm93LnYxLkJhdGNoV3JpdGVzUmVxdWVzdBogLmhlZGdlcm93LnYxLkJhdGNoV3JpdGVzUmVzcG9uc2UwARJSCgtCYXRjaENsYWltcxIfLmhlZGdlcm93LnYxLkJhdGNoQ2xhaW1zUmVxdWVzdBogLmhlZGdlcm93LnYxLkJhdGNoQ2xhaW1zUmVzcG9uc2UwARJBCgZBdHRhY2gSGi5oZWRnZXJvdy52MS5BdHRhY2hSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQXR0YWNoUmVzcG9uc2USXAoPUmVuZXdBdHRhY2htZW50EiMuaGVkZ2Vyb3cudjEuUmVuZXdBdHRhY2htZW50UmVxdWVzdBokLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlc3BvbnNlEl4KD1dhdGNoQXR0YWNobWVudBIjLmhlZGdlcm93LnYxLldhdGNoQXR0YWNobWVudFJlcXVlc3QaJC5oZWRnZXJvdy52MS5XYXRjaEF0dGFjaG1lbnRSZXNwb25zZTABEl8KEEZpbmlzaERlbGl2ZXJpZXMSJC5oZWRnZXJvdy52MS5GaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBolLmhlZGdlcm93LnYxLkZpbmlzaERlbGl2ZXJpZXNSZXNwb25zZRJBCgZEZXRhY2gSGi5oZWRnZXJvdy52MS5EZXRhY2hSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuRGV0YWNoUmVzcG9uc2USVgoNTG9va1VwU2hhcmRlchIhLmhlZGdlcm93LnYxLkxvb2tVcFNoYXJkZXJSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTG9va1VwU2hhcmRlclJlc3BvbnNlYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+var StatusRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 0);
+var StatusResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 1);
+var AttachReportSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 2);
+var NodeProcessesSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 3);
+var HandlerFailureSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 4);
+var ProcessStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 5);
+var ClusterReportSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 6);
+var NodeReportSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 7);
+var NodeConditionSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 8);
+var NodeRoleSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 9);
+var ProcessLimitsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 10);
+var NodeSettingsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 11);
+var MemberStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 12);
+var WatchMembersRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 13);
+var WatchMembersResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 14);
+var PutRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 15);
+var FenceSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 16);
+var PutResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 17);
+var TransactRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 18);
+var KeyConditionSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 19);
+var KeyPutSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 20);
+var TransactResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 21);
+var DeleteRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 22);
+var DeleteResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 23);
+var PurgeRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 24);
+var PurgeResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 25);
+var GetRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 26);
+var GetResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 27);
+var EntrySchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 28);
+var ListRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 29);
+var ListResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 30);
+var KeysRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 31);
+var KeysResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 32);
+var KeyInfoSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 33);
+var SendRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 34);
+var SendResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 35);
+var OwnerRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 36);
+var OwnerResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 37);
+var SendToOwnerRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 38);
+var SendToOwnerResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 39);
+var BroadcastRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 40);
+var BroadcastResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 41);
+var StreamToLeaderRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 42);
+var StreamToLeaderOpenSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 43);
+var StreamToLeaderResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 44);
+var StreamBroadcastRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 45);
+var StreamBroadcastOpenSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 46);
+var StreamBroadcastResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 47);
+var StreamFailureSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 48);
+var WatchLogRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 49);
+var WatchLogResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 50);
+var WatchPrefixRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 51);
+var WatchPrefixResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 52);
+var HoldLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 53);
+var HoldLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 54);
+var HoldSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 55);
+var HoldSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 56);
+var KeepHoldRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 57);
+var KeepHoldResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 58);
+var AcquireLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 59);
+var AcquireLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 60);
+var ReleaseLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 61);
+var ReleaseLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 62);
+var AcquireSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 63);
+var AcquireSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 64);
+var ReleaseSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 65);
+var ReleaseSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 66);
+var CancelWaitRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 67);
+var CancelWaitResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 68);
+var ClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 69);
+var ClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 70);
+var ClaimStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 71);
+var ClaimantSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 72);
+var RevokeLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 73);
+var RevokeLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 74);
+var RevokePermitRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 75);
+var RevokePermitResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 76);
+var StepDownRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 77);
+var StepDownResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 78);
+var ShardsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 79);
+var ShardsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 80);
+var ShardOwnerSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 81);
+var SchedulesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 82);
+var SchedulesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 83);
+var ScheduleStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 84);
+var RunStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 85);
+var ScheduleRunsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 86);
+var ScheduleRunsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 87);
+var RunScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 88);
+var RunScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 89);
+var PauseScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 90);
+var PauseScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 91);
+var ResumeScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 92);
+var ResumeScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 93);
+var DeleteScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 94);
+var DeleteScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 95);
+var AcquireRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 96);
+var AcquireRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 97);
+var RenewRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 98);
+var RenewRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 99);
+var FinishRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 100);
+var FinishRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 101);
+var SpillWriteRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 102);
+var SpillLimitsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 103);
+var SpillWriteResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 104);
+var SpillStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 105);
+var SpillTierSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 106);
+var SpillReadRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 107);
+var SpillReadResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 108);
+var SpillCloseRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 109);
+var SpillCloseResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 110);
+var SpillStatsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 111);
+var SpillStatsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 112);
+var BatchReadsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 113);
+var BatchReadsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 114);
+var BatchWritesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 115);
+var BatchWritesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 116);
+var BatchClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 117);
+var BatchClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 118);
+var BatchedCallSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 119);
+var BatchedResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 120);
+var BatchedErrorSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 121);
+var AttachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 122);
+var AttachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 123);
+var RenewAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 124);
+var TaskFailuresSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 125);
+var RenewAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 126);
+var GrantsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 127);
+var ProcessRolesSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 128);
+var WatchAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 129);
+var WatchAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 130);
+var DeliverySchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 131);
+var FinishDeliveriesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 132);
+var DeliveryResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 133);
+var FinishDeliveriesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 134);
+var DetachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 135);
+var DetachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 136);
+var LookUpSharderRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 137);
+var LookUpSharderResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 138);
+var ErrorDetailSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 139);
+var LostRecordsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 140);
+var DeliveryKind;
+((DeliveryKind) => {
+  DeliveryKind[DeliveryKind["UNSPECIFIED"] = 0] = "UNSPECIFIED";
+  DeliveryKind[DeliveryKind["SEND"] = 1] = "SEND";
+  DeliveryKind[DeliveryKind["BROADCAST"] = 2] = "BROADCAST";
+  DeliveryKind[DeliveryKind["KEY"] = 3] = "KEY";
+})(DeliveryKind ||= {});
+var DeliveryKindSchema = /* @__PURE__ */ enumDesc(file_hedgerow_v1_hedgerow, 0);
+var HedgerowService = /* @__PURE__ */ serviceDesc(file_hedgerow_v1_hedgerow, 0);
 
 // src/rpc/acknowledgement.ts
 var FIELDS = {
@@ -3079,6 +2821,457 @@ function inCurrentContext(work) {
   };
 }
 
+// src/client/transport/connection.ts
+import { Code as Code4, ConnectError as ConnectError3 } from "@connectrpc/connect";
+import {
+  createMethodSerializationLookup,
+  encodeEnvelope,
+  readAllBytes
+} from "@connectrpc/connect/protocol";
+import { createTransport } from "@connectrpc/connect/protocol-connect";
+
+// src/rpc/errors.ts
+import { create as create2 } from "@bufbuild/protobuf";
+import { Code as Code2, ConnectError } from "@connectrpc/connect";
+import {
+  codeToHttpStatus,
+  errorFromJsonBytes,
+  errorToJson
+} from "@connectrpc/connect/protocol-connect";
+
+// src/gen/hedgerow/v1/peer_pb.ts
+import { fileDesc as fileDesc2, messageDesc as messageDesc2, serviceDesc as serviceDesc2 } from "@bufbuild/protobuf/codegenv2";
+var file_hedgerow_v1_peer = /* @__PURE__ */ fileDesc2("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUitgEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCI+CgpMZWFkZXJIaW50Eg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSEAoIcmVsZWFzZWQYAyABKAgiiAEKDUFwcGVuZFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARISCgpmZW5jZV9uYW1lGAUgASgJEhMKC2ZlbmNlX3Rva2VuGAYgASgEQg0KC19pZl92ZXJzaW9uIiMKDkFwcGVuZFJlc3BvbnNlEhEKCXRpbWVzdGFtcBgBIAEoASJiCg5EZWxpdmVyUmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iHwoPRGVsaXZlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiawoXRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIigKGERlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRIMCgRkYXRhGAEgASgMIjoKD0Fubm91bmNlUmVxdWVzdBInCgZsZWFkZXIYASABKAsyFy5oZWRnZXJvdy52MS5MZWFkZXJIaW50IhIKEEFubm91bmNlUmVzcG9uc2UiMAoTUmVzaWduTGVhZGVyUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoBCJFChRSZXNpZ25MZWFkZXJSZXNwb25zZRIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEg0KBXN0YXlzGAMgASgIIjoKFlByZWZlclN1Y2Nlc3NvclJlcXVlc3QSDQoFdG9rZW4YASABKAQSEQoJc3VjY2Vzc29yGAIgASgJIhkKF1ByZWZlclN1Y2Nlc3NvclJlc3BvbnNlIhAKDkV4YW1pbmVSZXF1ZXN0IkAKD0V4YW1pbmVSZXNwb25zZRItCgljb25kaXRpb24YASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uIhYKFExpc3RQcm9jZXNzZXNSZXF1ZXN0IkEKFUxpc3RQcm9jZXNzZXNSZXNwb25zZRIoCgRub2RlGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcyI4CgxDYXJyeVJlcXVlc3QSKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUiOQoNQ2FycnlSZXNwb25zZRIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZSJeCgtMaW5rUmVxdWVzdBIoCgZmcmFtZXMYASADKAsyGC5oZWRnZXJvdy52MS5TdHJlYW1GcmFtZRIlCgVjYWxscxgCIAMoCzIWLmhlZGdlcm93LnYxLkNhbGxGcmFtZSJfCgxMaW5rUmVzcG9uc2USKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUSJQoFY2FsbHMYAiADKAsyFi5oZWRnZXJvdy52MS5DYWxsRnJhbWUigwIKCUNhbGxGcmFtZRIKCgJpZBgBIAEoDRIOCgZtZXRob2QYAiABKA0SEgoKdGltZW91dF9tcxgDIAEoDRIPCgdtZXNzYWdlGAQgASgMEiYKBWVycm9yGAUgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvchIMCgRuYW1lGAYgASgJEg4KBmNhbmNlbBgHIAEoCBIPCgdsZWF2aW5nGAggASgIEhAKCGZpbmlzaGVkGAkgASgIEhMKC3RvdGFsX2J5dGVzGAogASgNEg4KBmNyZWRpdBgLIAEoDRITCgt0cmFjZXBhcmVudBgMIAEoCRISCgp0cmFjZXN0YXRlGA0gASgJIpoBCgtTdHJlYW1GcmFtZRIOCgZzdHJlYW0YASABKA0SEAoIbWVzc2FnZXMYAiADKAwSDgoGY3JlZGl0GAMgASgNEiUKBG9wZW4YBCABKAsyFy5oZWRnZXJvdy52MS5TdHJlYW1PcGVuEg0KBXRha2VuGAUgASgIEiMKA2VuZBgGIAEoCzIWLmhlZGdlcm93LnYxLlN0cmVhbUVuZCJUCgpTdHJlYW1PcGVuEgwKBGtpbmQYASABKAkSDwoHb3BlbmluZxgCIAEoDBITCgt0cmFjZXBhcmVudBgDIAEoCRISCgp0cmFjZXN0YXRlGAQgASgJIjMKCVN0cmVhbUVuZBImCgVlcnJvchgBIAEoCzIXLmhlZGdlcm93LnYxLkJhdGNoRXJyb3IiigEKDVN0cmVhbU9wZW5pbmcSOgoIbWV0YWRhdGEYASADKAsyKC5oZWRnZXJvdy52MS5TdHJlYW1PcGVuaW5nLk1ldGFkYXRhRW50cnkSDAoEZnJvbRgCIAEoCRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEy1gYKC1BlZXJTZXJ2aWNlEj4KBUJhdGNoEhkuaGVkZ2Vyb3cudjEuQmF0Y2hSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQmF0Y2hSZXNwb25zZRJBCgZBcHBlbmQSGi5oZWRnZXJvdy52MS5BcHBlbmRSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQXBwZW5kUmVzcG9uc2USRAoHRGVsaXZlchIbLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRGVsaXZlclJlc3BvbnNlEl8KEERlbGl2ZXJCcm9hZGNhc3QSJC5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVxdWVzdBolLmhlZGdlcm93LnYxLkRlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRJHCghBbm5vdW5jZRIcLmhlZGdlcm93LnYxLkFubm91bmNlUmVxdWVzdBodLmhlZGdlcm93LnYxLkFubm91bmNlUmVzcG9uc2USUwoMUmVzaWduTGVhZGVyEiAuaGVkZ2Vyb3cudjEuUmVzaWduTGVhZGVyUmVxdWVzdBohLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlc3BvbnNlElwKD1ByZWZlclN1Y2Nlc3NvchIjLmhlZGdlcm93LnYxLlByZWZlclN1Y2Nlc3NvclJlcXVlc3QaJC5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXNwb25zZRJECgdFeGFtaW5lEhsuaGVkZ2Vyb3cudjEuRXhhbWluZVJlcXVlc3QaHC5oZWRnZXJvdy52MS5FeGFtaW5lUmVzcG9uc2USVgoNTGlzdFByb2Nlc3NlcxIhLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTGlzdFByb2Nlc3Nlc1Jlc3BvbnNlEkIKBUNhcnJ5EhkuaGVkZ2Vyb3cudjEuQ2FycnlSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuQ2FycnlSZXNwb25zZSgBMAESPwoETGluaxIYLmhlZGdlcm93LnYxLkxpbmtSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuTGlua1Jlc3BvbnNlKAEwAWIGcHJvdG8z", [file_hedgerow_v1_hedgerow]);
+var LeaderHintSchema = /* @__PURE__ */ messageDesc2(file_hedgerow_v1_peer, 5);
+
+// src/rpc/leader-hint.ts
+import { create } from "@bufbuild/protobuf";
+function hintFromWire(hint) {
+  if (hint === undefined)
+    return null;
+  const token = Number(hint.token);
+  if (!Number.isSafeInteger(token) || token <= 0 || hint.address === "")
+    return null;
+  return { address: hint.address, token, released: hint.released };
+}
+
+// src/rpc/proxy-error.ts
+var MEANINGS = {
+  400: ["invalid_argument", "see its log"],
+  401: ["unauthenticated", "give the credentials that it asks for"],
+  403: ["forbidden", "have it admit this client"],
+  404: ["not_found", "have it pass /hedgerow.v1.HedgerowService/ on to a node"],
+  413: ["too_large", "raise its limit for request bodies, as client_max_body_size of nginx"],
+  429: ["overloaded", "raise its rate limit, or try again later"],
+  502: ["outcome_unknown", "check that the nodes behind it run"],
+  503: ["unavailable", "check that the nodes behind it run"],
+  504: ["outcome_unknown", "raise its time-out, and check that the nodes behind it run"]
+};
+var MAYBE_SENT = /disconnect\/reset before headers/;
+var NOT_SENT = /connection (failure|timeout)|overflow|refused/;
+var NEVER_MS = 2 ** 32 - 1;
+function isProxyStatus(status) {
+  return status in MEANINGS;
+}
+function proxyError(status, headers, body, url, cause) {
+  const [code, fix] = MEANINGS[status] ?? ["outcome_unknown", "check that it is a node's address"];
+  const server = /^[\w.+/ ()-]{1,60}$/.exec(headers.get("server") ?? "")?.[0] ?? "a proxy";
+  const where = url === null ? server : `${server} at ${shownUrl(url)}`;
+  const message = `HTTP status ${status} from ${where}, not from a node: ${fix}`;
+  if (status === 503 && mayHaveArrived(body))
+    return new HedgerowError("outcome_unknown", message, { cause });
+  const retryDelayMs = status === 429 || status === 503 ? retryAfterMs(status, headers) : undefined;
+  return new HedgerowError(code, message, { retryDelayMs, cause });
+}
+function mayHaveArrived(body) {
+  const text = new TextDecoder().decode(body.subarray(0, 1000));
+  return MAYBE_SENT.test(text) && !NOT_SENT.test(text);
+}
+function retryAfterMs(status, headers) {
+  const seconds = /^\d{1,6}$/.exec(headers.get("retry-after") ?? "")?.[0];
+  if (seconds !== undefined)
+    return Number(seconds) * 1000;
+  return status === 429 ? NEVER_MS : undefined;
+}
+
+// src/rpc/errors.ts
+var FOREIGN_CODES = {
+  [Code2.Canceled]: "canceled",
+  [Code2.Unknown]: "outcome_unknown",
+  [Code2.InvalidArgument]: "invalid_argument",
+  [Code2.DeadlineExceeded]: "timeout",
+  [Code2.NotFound]: "not_found",
+  [Code2.AlreadyExists]: "conflict",
+  [Code2.PermissionDenied]: "forbidden",
+  [Code2.ResourceExhausted]: "too_large",
+  [Code2.FailedPrecondition]: "invalid_argument",
+  [Code2.Aborted]: "outcome_unknown",
+  [Code2.OutOfRange]: "invalid_argument",
+  [Code2.Unimplemented]: "not_supported",
+  [Code2.Internal]: "internal",
+  [Code2.Unavailable]: "unavailable",
+  [Code2.DataLoss]: "internal",
+  [Code2.Unauthenticated]: "unauthenticated"
+};
+var NEVER_SENT = new Set([
+  "ECONNREFUSED",
+  "ENOTFOUND",
+  "EAI_AGAIN",
+  "HTTP2Unsupported",
+  "UND_ERR_CONNECT_TIMEOUT"
+]);
+var CERTIFICATE_REJECTED = new Set([
+  "ERR_TLS_CERT_ALTNAME_INVALID",
+  "CERT_CHAIN_TOO_LONG",
+  "CERT_HAS_EXPIRED",
+  "CERT_NOT_YET_VALID",
+  "CERT_REJECTED",
+  "CERT_SIGNATURE_FAILURE",
+  "CERT_UNTRUSTED",
+  "DEPTH_ZERO_SELF_SIGNED_CERT",
+  "INVALID_CA",
+  "INVALID_PURPOSE",
+  "SELF_SIGNED_CERT_IN_CHAIN",
+  "UNABLE_TO_GET_ISSUER_CERT",
+  "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
+  "UNABLE_TO_VERIFY_LEAF_SIGNATURE"
+]);
+function errorDetailOf(error) {
+  const { code, leader, retryDelayMs, current, key = "", lost } = error;
+  return {
+    ...current !== undefined && { current },
+    ...lost !== undefined && { lost: lostToWire(lost) },
+    code,
+    key,
+    leader: leader?.address ?? "",
+    token: BigInt(leader?.token ?? 0),
+    released: leader?.released ?? false,
+    retryDelayMs: retryDelayToWire(retryDelayMs)
+  };
+}
+function toConnectError(error) {
+  return new ConnectError(error.message, ERROR_CODES[error.code].connect, undefined, [{ desc: ErrorDetailSchema, value: errorDetailOf(error) }], error.cause);
+}
+function fromConnectError(error) {
+  return detailOf(error) ?? new HedgerowError(FOREIGN_CODES[error.code] ?? "internal", error.rawMessage, { cause: error });
+}
+function detailOf(error) {
+  for (const detail of error.findDetails(ErrorDetailSchema)) {
+    if (!isErrorCode(detail.code))
+      continue;
+    const hint = create2(LeaderHintSchema, {
+      address: detail.leader,
+      token: detail.token,
+      released: detail.released
+    });
+    return new HedgerowError(detail.code, error.rawMessage, {
+      leader: hintFromWire(hint) ?? undefined,
+      retryDelayMs: retryDelayFromWire(detail.retryDelayMs),
+      current: detail.current,
+      ...detail.key !== "" && { key: detail.key },
+      ...detail.lost && { lost: lostFromWire(detail.lost) }
+    });
+  }
+  return null;
+}
+function errorFromResponse(status, headers, body, url = null) {
+  const error = connectErrorOf(headers, body);
+  const reported = error && (detailOf(error) ?? (isProxyStatus(status) ? null : fromConnectError(error)));
+  return reported ?? proxyError(status, headers, body, url, error ?? undefined);
+}
+function connectErrorOf(headers, body) {
+  const none = new ConnectError("no error of Connect");
+  try {
+    return errorFromJsonBytes(body, headers, none);
+  } catch (error) {
+    if (error !== none)
+      throw error;
+    return null;
+  }
+}
+function errorFromFetch(thrown, peer) {
+  if (thrown instanceof HedgerowError)
+    return thrown;
+  const code = codeOf(thrown);
+  if (code === "ERR_INVALID_URL") {
+    return new HedgerowError("invalid_argument", `${peer} is not an address: give host:port`);
+  }
+  if (code !== undefined && (NEVER_SENT.has(code) || CERTIFICATE_REJECTED.has(code))) {
+    return new HedgerowError("unavailable", `${peer} cannot be reached: ${code}`, {
+      cause: thrown
+    });
+  }
+  const what = code ?? messageOf(thrown);
+  return new HedgerowError("outcome_unknown", `the connection to ${peer} broke: ${what}`, {
+    cause: thrown
+  });
+}
+function isCertificateRejected(thrown) {
+  return CERTIFICATE_REJECTED.has(codeOf(thrown) ?? "");
+}
+var DENO_CODES = [
+  ["client error (Connect): tcp connect error: Connection refused", "ECONNREFUSED"],
+  ["client error (Connect): dns error", "ENOTFOUND"],
+  ["client error (Connect): invalid peer certificate", "UNABLE_TO_VERIFY_LEAF_SIGNATURE"]
+];
+function codeOf(thrown) {
+  if (!isError(thrown))
+    return;
+  if (!("code" in thrown))
+    return DENO_CODES.find(([text]) => thrown.message.includes(text))?.[1];
+  return typeof thrown.code === "string" ? thrown.code : undefined;
+}
+function lostToWire({ from, to }) {
+  return create2(LostRecordsSchema, { from: BigInt(from), to: BigInt(to) });
+}
+function lostFromWire({ from, to }) {
+  return { from: Number(from), to: Number(to) };
+}
+function retryDelayToWire(ms) {
+  return ms === undefined ? 0 : Math.min(Math.ceil(Math.max(0, ms)), 2 ** 32 - 1);
+}
+function retryDelayFromWire(ms) {
+  return ms === 0 ? undefined : ms;
+}
+
+// src/client/transport/response-decoder.ts
+import { Code as Code3, ConnectError as ConnectError2 } from "@connectrpc/connect";
+import { endStreamFlag, endStreamFromJson } from "@connectrpc/connect/protocol-connect";
+var HEADER_BYTES = 5;
+
+class ResponseDecoder {
+  codec;
+  maxBytes;
+  #part = null;
+  #filled = 0;
+  #flags = null;
+  #wanted = HEADER_BYTES;
+  #hasEnded = false;
+  constructor(codec, maxBytes) {
+    this.codec = codec;
+    this.maxBytes = maxBytes;
+  }
+  *read(chunk) {
+    for (let at = 0;at < chunk.length || this.#wanted === 0; ) {
+      const piece = chunk.subarray(at, at + this.#wanted - this.#filled);
+      at += piece.length;
+      const whole = piece.length === this.#wanted ? piece : this.#collect(piece);
+      if (whole === null)
+        return;
+      const flags = this.#flags;
+      if (flags === null) {
+        this.#readHeader(whole);
+        continue;
+      }
+      this.#flags = null;
+      this.#wanted = HEADER_BYTES;
+      if (flags === endStreamFlag)
+        this.#readEnd(whole);
+      else
+        yield this.codec.parse(whole);
+    }
+  }
+  end() {
+    if (!this.#hasEnded || this.#filled > 0)
+      throw new ConnectError2("protocol error: missing EndStreamResponse", Code3.InvalidArgument);
+  }
+  #collect(piece) {
+    const part = this.#part ?? new Uint8Array(this.#wanted);
+    part.set(piece, this.#filled);
+    const isComplete = this.#filled + piece.length === part.length;
+    this.#part = isComplete ? null : part;
+    this.#filled = isComplete ? 0 : this.#filled + piece.length;
+    return isComplete ? part : null;
+  }
+  #readHeader(header) {
+    const flags = header[0];
+    let length = 0;
+    for (let i = 1;i < HEADER_BYTES; i++)
+      length = length * 256 + header[i];
+    if (this.#hasEnded || flags !== 0 && flags !== endStreamFlag)
+      throw new ConnectError2("protocol error: unexpected message", Code3.Internal);
+    if (length > this.maxBytes)
+      throw new ConnectError2(`a message exceeds ${this.maxBytes} bytes`, Code3.ResourceExhausted);
+    this.#flags = flags;
+    this.#wanted = length;
+  }
+  #readEnd(data) {
+    const isEmpty = data.length === 2 && data[0] === 123 && data[1] === 125;
+    const error = isEmpty ? undefined : endStreamFromJson(data).error;
+    if (error !== undefined)
+      throw error;
+    this.#hasEnded = true;
+  }
+}
+
+// src/client/transport/connection.ts
+var MAX_BYTES2 = 64 * 1024 * 1024 + 64 * 1024;
+var LIMITS = { readMaxBytes: MAX_BYTES2, writeMaxBytes: MAX_BYTES2 };
+function connectionTo(options) {
+  const transportWith = (isStreamed) => createTransport({
+    baseUrl: options.url,
+    httpClient: (request) => sendRequest(options, request, isStreamed),
+    useBinaryFormat: true,
+    interceptors: [...options.interceptors ?? []],
+    acceptCompression: [],
+    sendCompression: null,
+    compressMinBytes: Number.MAX_SAFE_INTEGER,
+    ...LIMITS
+  });
+  const whole = transportWith(false);
+  const streamed = transportWith(true);
+  return {
+    unary: whole.unary,
+    stream: (method, ...call) => (method.methodKind === "server_streaming" ? whole : streamed).stream(method, ...call)
+  };
+}
+var codecs = new WeakMap;
+function codecOf(method) {
+  let codec = codecs.get(method);
+  if (codec === undefined) {
+    const lookup = createMethodSerializationLookup(method, undefined, undefined, LIMITS);
+    codec = { request: lookup.getI(true), response: lookup.getO(true) };
+    codecs.set(method, codec);
+  }
+  return codec;
+}
+async function plainCall(options, method, request, attempt) {
+  const header = new Headers;
+  header.set("content-type", "application/proto");
+  header.set("connect-timeout-ms", `${Math.max(1, Math.ceil(attempt.remainingMs()))}`);
+  try {
+    const response = await post(options, method, header, request, attempt.signal);
+    const bytes = await readAllBytes(response.body, MAX_BYTES2);
+    return { header: response.header, message: codecOf(method).response.parse(bytes) };
+  } catch (error) {
+    const { ended } = attempt;
+    attempt.abandon();
+    throw ended ?? error;
+  }
+}
+async function plainStream(options, method, request, signal, header = new Headers) {
+  const codec = codecOf(method);
+  header.set("content-type", "application/connect+proto");
+  const body = encodeEnvelope(0, codec.request.serialize(request));
+  const response = await post(options, method, header, body, signal);
+  return { header: response.header, message: messagesOf(response.body, codec) };
+}
+async function* messagesOf(body, codec) {
+  const reader = new ResponseDecoder(codec.response, MAX_BYTES2);
+  try {
+    for await (const chunk of body)
+      for (const message of reader.read(chunk))
+        yield message;
+  } catch (error) {
+    throw ConnectError3.from(error);
+  }
+  reader.end();
+}
+function post(options, { parent, name }, header, bytes, signal) {
+  header.set("connect-protocol-version", "1");
+  const url = `${options.url}/${parent.typeName}/${name}`;
+  const body = onlyChunk(bytes);
+  return sendRequest(options, { url, method: "POST", header, body, signal }, false);
+}
+async function* onlyChunk(bytes) {
+  yield bytes;
+}
+
+class FetchFailure extends Error {
+  origin;
+  constructor(url, cause) {
+    super("fetch failed", { cause });
+    this.origin = new URL(url).origin;
+  }
+}
+
+class UnknownMethod extends Error {
+  method;
+  constructor(method, cause) {
+    super(`unknown method ${method}`, { cause });
+    this.method = method;
+  }
+}
+var UNKNOWN_METHOD = /^nothing is served at \S*\/(\w*)/;
+function failureOf(thrown) {
+  if (thrown instanceof HedgerowError)
+    return thrown;
+  const error = ConnectError3.from(thrown);
+  const ended = error.code === Code4.Canceled || error.code === Code4.DeadlineExceeded;
+  if (error.isWireError || ended || error.details.length > 0) {
+    const reported = fromConnectError(error);
+    if (error.cause instanceof FetchFailure)
+      return withCause(reported, error.cause);
+    const method = UNKNOWN_METHOD.exec(reported.message)?.[1];
+    if (method === undefined)
+      return reported;
+    const cause = new UnknownMethod(method, error);
+    return new HedgerowError("not_supported", `${reported.message}: update the node`, { cause });
+  }
+  const unsent = unsentError(error);
+  if (unsent !== null)
+    return unsent;
+  const message = `the response is incomplete or unreadable: ${error.rawMessage}`;
+  return new HedgerowError("outcome_unknown", message, { cause: error });
+}
+function withFix(error) {
+  if (!HedgerowError.is(error) || !(error.cause instanceof FetchFailure))
+    return error;
+  const { code, message, cause } = error;
+  const fix = isCertificateRejected(cause.cause) ? "give its authority as tls.ca, and use a host name of its certificate" : code === "unavailable" ? 'start a node there, as with "hedgerow dev", or correct the address' : "if it happens again, check that the address is a node's http listener, with https if that has TLS";
+  return new HedgerowError(code, `${message}: ${fix}`, { cause: error });
+}
+function unsentError(cause) {
+  const { rawMessage } = cause;
+  if (rawMessage.startsWith("serialize binary: ")) {
+    const problem = rawMessage.replace("serialize binary: ", "");
+    return new HedgerowError("invalid_argument", `${problem}: correct the request`, { cause });
+  }
+  if (!rawMessage.includes("larger than configured writeMaxBytes"))
+    return null;
+  return new HedgerowError("too_large", "the request exceeds 64 MiB: split it", { cause });
+}
+async function sendRequest({ url, http, headers, graceMs = 0 }, request, isStreamed) {
+  const all = await headers().catch((error) => {
+    throw toConnectError(HedgerowError.from(error));
+  });
+  for (const [name, value] of request.header)
+    all.set(name, value);
+  all.delete("user-agent");
+  const timeoutMs = all.get("connect-timeout-ms");
+  if (timeoutMs !== null)
+    all.set("connect-timeout-ms", String(Math.max(1, Number(timeoutMs) - graceMs)));
+  try {
+    const response = await http({ ...request, header: all }, isStreamed);
+    const isFromNode = CONNECT.test(response.header.get("content-type") ?? "");
+    if (response.status === 200 && !isFromNode)
+      throw notANodeError(url);
+    if (response.status === 200)
+      return response;
+    const body = await bytesOf(response.body);
+    throw errorFromResponse(response.status, response.header, body, url);
+  } catch (thrown) {
+    if (request.signal?.aborted)
+      throw thrown;
+    const reason = reasonOf(thrown);
+    if (reason instanceof HedgerowError)
+      throw toConnectError(reason);
+    const error = errorFromFetch(reason, shownUrl(url));
+    throw toConnectError(withCause(error, new FetchFailure(url, reason)));
+  }
+}
+function withCause({ code, message }, cause) {
+  return new HedgerowError(code, message, { cause });
+}
+var CONNECT = /^application\/(connect\+)?proto\b/;
+function notANodeError(url) {
+  const fix = "name a node's http listener, or let the proxy there forward this host name to one";
+  return new HedgerowError("outcome_unknown", `${url} responded, but is not a node: ${fix}`);
+}
+function reasonOf(thrown) {
+  return isError(thrown) && thrown.name === "TypeError" ? thrown.cause ?? thrown : thrown;
+}
+
 // src/client/transport/older-releases.ts
 import { isMessage } from "@bufbuild/protobuf";
 
@@ -3344,7 +3537,7 @@ function batchMethodOf(method, request, { acquisition }) {
 }
 
 // src/client/transport/sharing/shared-attempt.ts
-import { durationFromMs as durationFromMs2, durationMs as durationMs3 } from "@bufbuild/protobuf/wkt";
+import { durationFromMs as durationFromMs2, durationMs as durationMs2 } from "@bufbuild/protobuf/wkt";
 import { ConnectError as ConnectError5 } from "@connectrpc/connect";
 class NotSent {
   reason;
@@ -3426,8 +3619,8 @@ class SharedAttempt {
       return request;
     const codec = codecOf(method).request;
     const message = codec.parse(request);
-    message.wait = durationFromMs2(Math.max(1, durationMs3(message.wait) - elapsedMs));
-    message.waited = durationFromMs2(durationMs3(message.waited) + elapsedMs);
+    message.wait = durationFromMs2(Math.max(1, durationMs2(message.wait) - elapsedMs));
+    message.waited = durationFromMs2(durationMs2(message.waited) + elapsedMs);
     return codec.serialize(message);
   }
   #respond(bytes, header) {
@@ -3766,19 +3959,20 @@ class Calls {
   }
   unary(method, given, options) {
     const request = this.#withId(method, create4(method.input, given));
-    return this.#call(method, options, (send) => send(request));
+    return this.#call(method, options, (send) => send(request), !isFromHandler(request));
   }
   get(given, options) {
     const request = create4(GetRequestSchema, given);
     return this.#call(HedgerowService.method.get, options, (send) => needsPages(request) ? wholeHistory(request, send) : send(request));
   }
-  async #call(method, options, make) {
+  async #call(method, options, make, isLimited = true) {
     let __stack = [];
     try {
       const operation = __using(__stack, this.#begin(method.name, options, this.options.timeoutMs), 0);
       const send = (request) => isWrite(method) ? this.#write(method, request, options, operation) : this.#send(method, request, options, operation);
       const call = () => make(send);
-      return await (this.#limiters.get(method)?.run(operation, 0, call, inCurrentContext) ?? call());
+      const limiter = isLimited ? this.#limiters.get(method) : undefined;
+      return await (limiter?.run(operation, 0, call, inCurrentContext) ?? call());
     } catch (_catch) {
       var _err = _catch, _hasErr = 1;
     } finally {
@@ -3869,7 +4063,7 @@ class Calls {
     const isPlain = this.#isPlain(options);
     const call = async (connection, timeoutMs, url) => {
       const ms = wireMs(timeoutMs);
-      const response = await (isPlain ? this.#plainCall(url, method, request, ms, options, operation) : connection.unary(method, operation.signal, ms, options.headers, request));
+      const response = await (isPlain ? this.#plainCall(url, method, request, ms, options, operation) : this.#connectCall(connection, method, request, ms, options, operation));
       if (response.header.get("connection") === "close")
         this.#addresses.leave(url);
       checkAcknowledgement(response.message);
@@ -3903,6 +4097,23 @@ class Calls {
         acquisition: options.acquisition
       }) : await plainCall(connection, method, encoded, attempt);
       return response;
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async #connectCall(connection, method, request, timeoutMs, options, { what, signal }) {
+    let __stack = [];
+    try {
+      const attempt = __using(__stack, new Operation(this.runtime.clock, what, { signal }, timeoutMs), 0);
+      const headers = new Headers(options.headers);
+      headers.set("connect-timeout-ms", `${timeoutMs}`);
+      try {
+        return await connection.unary(method, attempt.signal, undefined, headers, request);
+      } catch (error) {
+        throw attempt.ended ?? error;
+      }
     } catch (_catch) {
       var _err = _catch, _hasErr = 1;
     } finally {
@@ -3974,9 +4185,11 @@ class Calls {
   }
   async #locate(operation) {
     const timeoutMs = wireMs(Math.min(LOCATE_TIMEOUT_MS, operation.remainingMs()));
+    const { status } = HedgerowService.method;
+    const request = create4(status.input);
     const requests = [...this.#connections].map(async ([url, connection]) => {
-      const client = createClient(HedgerowService, connection);
-      const { node, members } = await client.status({}, { timeoutMs, signal: operation.signal });
+      const { message } = await this.#connectCall(connection, status, request, timeoutMs, {}, operation);
+      const { node, members } = message;
       const address = members.find(({ name }) => name === node)?.address ?? node;
       this.#addresses.byNode.set(address, url);
     });
@@ -3991,9 +4204,12 @@ class Calls {
     return lacksId(method, request) ? { ...request, id: this.runtime.random.id() } : request;
   }
 }
+function isFromHandler(request) {
+  return isMessage2(request, SendToOwnerRequestSchema) && Boolean(request.callers);
+}
 function waitMsOf(request) {
   const isClaim = isMessage2(request, AcquireLockRequestSchema) || isMessage2(request, AcquireSemaphoreRequestSchema);
-  return isClaim && request.wait !== undefined ? durationMs4(request.wait) : 0;
+  return isClaim && request.wait !== undefined ? durationMs3(request.wait) : 0;
 }
 function wireMs(ms) {
   return Math.min(Math.max(1, Math.ceil(ms)), 2 ** 31 - 1);
@@ -4038,6 +4254,48 @@ async function endWork(clock, logger, claims, why) {
   const problem = `work has not ended ${WORK_STOP_MS / 1000} s after its signal, so its claim is left to expire`;
   const fix = "end the work and release the claim when the signal aborts";
   logger.warn(`${problem}: ${fix}`, { claim: outlasting[0]?.what, claims: outlasting.length });
+}
+
+// src/portable/block-meter.ts
+var TOLERANCE_MS = 50;
+var MIN_CAUSE_MS = 200;
+var MAX_BLOCKS = 64;
+
+class BlockMeter {
+  clock;
+  #blocks = [];
+  #dueAt = Number.POSITIVE_INFINITY;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  expectTimer(ms) {
+    const now = this.clock.now();
+    if (now - this.#dueAt > TOLERANCE_MS)
+      this.#blocks.push({ from: this.#dueAt, to: now });
+    if (this.#blocks.length > MAX_BLOCKS)
+      this.#blocks.shift();
+    this.#dueAt = now + Math.max(0, ms);
+  }
+  blockedMsSince(since) {
+    return totalMs(this.#blocksSince(since));
+  }
+  blockedMsOfLease(sentAt, deadline) {
+    const blocks = this.#blocksSince(sentAt).filter(({ from }) => from < deadline);
+    const within = blocks.map(({ from, to }) => ({ from, to: Math.min(to, deadline) }));
+    const isCause = totalMs(within) >= Math.max(MIN_CAUSE_MS, (deadline - sentAt) / 3);
+    return isCause ? totalMs(blocks) : 0;
+  }
+  #blocksSince(since) {
+    const pending = { from: this.#dueAt, to: this.clock.now() };
+    return [...this.#blocks, pending].filter(({ from, to }) => to > since && to - from > TOLERANCE_MS);
+  }
+}
+function blockedText(blockedMs) {
+  return `this process was blocked or suspended for at least ${Math.round(blockedMs)} ms`;
+}
+var BLOCKED_FIX = "move long work off the event loop, or use a longer lease";
+function totalMs(blocks) {
+  return blocks.reduce((sum, { from, to }) => sum + to - from, 0);
 }
 
 // src/api/checks/locks.ts
@@ -4143,7 +4401,7 @@ class CancelableWait {
 }
 
 // src/client/cluster/claims/client-claim.ts
-import { durationMs as durationMs6 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
 
 // src/portable/held-claim.ts
 class HeldClaim {
@@ -4214,9 +4472,12 @@ class HeldClaim {
     return this.release;
   }
   onLost() {}
+  expire() {
+    this.lose("not renewed in time");
+  }
   #loseIfExpired() {
     if (!this.held)
-      this.lose("not renewed in time");
+      this.expire();
   }
   #abort(why) {
     this.#reason ??= new HedgerowError("claim_lost", `${this.what} is lost: ${why}`);
@@ -4225,40 +4486,60 @@ class HeldClaim {
 }
 
 // src/client/cluster/claims/lease-renewer.ts
-import { durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
+import { durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
 var MIN_INTERVAL_MS = 10;
 var MAX_UNCONFIRMED_INTERVAL_MS = 500;
+var MAX_UNCONFIRMED_RENEWALS = 8;
 var CHECK_EVERY_MS = 1000;
 
 class LeaseRenewer {
   options;
   #deadline = Number.NEGATIVE_INFINITY;
+  #renewedAt = Number.NEGATIVE_INFINITY;
   #renewAt = Number.POSITIVE_INFINITY;
   #forMs;
+  #blocks;
   constructor(options) {
     this.options = options;
     this.#forMs = options.forMs;
+    this.#blocks = new BlockMeter(options.clock);
   }
   get remainingMs() {
     return this.#deadline - this.options.clock.now();
   }
+  get blockedMs() {
+    if (this.remainingMs > 0 || this.options.signal.aborted)
+      return 0;
+    return this.#blocks.blockedMsOfLease(this.#renewedAt, this.#deadline);
+  }
   async confirmed() {
     const { clock, signal, forMs, sentAt = Number.NEGATIVE_INFINITY } = this.options;
     if (forMs > 0 && clock.now() < sentAt + this.#intervalMs) {
-      this.#deadline = sentAt + forMs;
+      this.#extendTo({ sentAt, deadline: sentAt + forMs });
       this.#renewAt = sentAt + this.#intervalMs;
       return true;
     }
     const giveUpAt = clock.now() + forMs;
-    while (!signal.aborted && clock.now() < giveUpAt) {
-      const everyMs = Math.min(this.#timeoutMs, MAX_UNCONFIRMED_INTERVAL_MS);
-      this.#deadline = await this.#renew(everyMs) ?? this.#deadline;
-      this.#renewAt = clock.now() + this.#intervalMs;
-      if (clock.now() < this.#deadline)
-        return true;
-      await this.#pause(everyMs);
+    const confirmation = new AbortController;
+    const { signal: ended, leave } = anySignal(signal, confirmation.signal);
+    let inFlight = 0;
+    const renew = async () => {
+      inFlight++;
+      const renewal = await this.#renew();
+      inFlight--;
+      if (renewal === null || clock.now() >= renewal.deadline || ended.aborted)
+        return;
+      this.#extendTo(renewal);
+      confirmation.abort("confirmed");
+    };
+    while (!ended.aborted && clock.now() < giveUpAt) {
+      if (inFlight < MAX_UNCONFIRMED_RENEWALS)
+        renew();
+      const pauseMs = Math.min(this.#retryMs, MAX_UNCONFIRMED_INTERVAL_MS, giveUpAt - clock.now());
+      await sleep(clock, pauseMs, ended).catch(() => {});
     }
-    return false;
+    leave();
+    return confirmation.signal.aborted;
   }
   async untilOver() {
     const { clock, signal } = this.options;
@@ -4271,12 +4552,14 @@ class LeaseRenewer {
     }
   }
   async #extend() {
-    const { clock } = this.options;
-    const deadline = await this.#renew(this.#timeoutMs);
-    if (deadline === null || clock.now() >= this.#deadline)
-      return;
-    this.#deadline = Math.max(this.#deadline, deadline);
-    this.#renewAt = clock.now() + this.#intervalMs;
+    const renewal = await this.#renew();
+    if (renewal !== null && this.remainingMs > 0)
+      this.#extendTo(renewal);
+  }
+  #extendTo({ sentAt, deadline }) {
+    if (deadline > this.#deadline)
+      [this.#renewedAt, this.#deadline] = [sentAt, deadline];
+    this.#renewAt = this.options.clock.now() + this.#intervalMs;
   }
   get #intervalMs() {
     return Math.max(MIN_INTERVAL_MS, this.#forMs / 8);
@@ -4287,17 +4570,18 @@ class LeaseRenewer {
   get #timeoutMs() {
     return Math.max(MIN_INTERVAL_MS, this.#forMs / 4);
   }
-  async #renew(timeoutMs) {
+  async #renew() {
     const sentAt = this.options.clock.now();
-    const lease = await this.options.renew(timeoutMs).catch(() => {
+    const lease = await this.options.renew(this.#timeoutMs).catch(() => {
       return;
     });
     if (lease === undefined)
       return null;
-    this.#forMs = durationMs5(lease);
-    return sentAt + this.#forMs;
+    this.#forMs = durationMs4(lease);
+    return { sentAt, deadline: sentAt + this.#forMs };
   }
   #pause(ms) {
+    this.#blocks.expectTimer(ms);
     return sleep(this.options.clock, ms, this.options.signal).catch(() => {});
   }
 }
@@ -4317,6 +4601,7 @@ class ClientClaim extends HeldClaim {
   #renewalsEnd = new AbortController;
   #loss = promiseWithResolvers();
   #end = promiseWithResolvers();
+  #isCanceled = false;
   constructor(options, grant) {
     super(options.what, () => this.#release());
     this.id = grant.id;
@@ -4326,20 +4611,26 @@ class ClientClaim extends HeldClaim {
     this.#renewer = new LeaseRenewer({
       clock: options.clock,
       renew: (timeoutMs) => this.#renew(timeoutMs),
-      forMs: grant.lease === undefined ? 0 : durationMs6(grant.lease),
+      forMs: grant.lease === undefined ? 0 : durationMs5(grant.lease),
       sentAt: grant.sentAt,
       signal: this.#renewalsEnd.signal
     });
     grant.lost?.then((error) => this.#loseBy(error));
   }
-  static async confirm(options, grant) {
+  static async confirm(options, grant, canceled) {
     const claim = new ClientClaim(options, grant);
+    const cancel = () => {
+      claim.#isCanceled = true;
+      claim.release();
+    };
+    const unfollow = canceled && onAbort(canceled, cancel);
     const confirmed = await Promise.race([claim.#renewer.confirmed(), claim.lost]);
+    unfollow?.();
     if (confirmed !== true) {
       await claim.release();
       throw confirmed || unconfirmedError();
     }
-    claim.#renewer.untilOver().then(() => claim.lose("not renewed in time"));
+    claim.#renewer.untilOver().then(() => claim.expire());
     return claim;
   }
   get lost() {
@@ -4350,6 +4641,18 @@ class ClientClaim extends HeldClaim {
   }
   get remainingMs() {
     return this.#renewer.remainingMs;
+  }
+  expire() {
+    this.#loseIfBlocked();
+    super.expire();
+  }
+  #loseIfBlocked() {
+    const { blockedMs } = this.#renewer;
+    if (blockedMs === 0)
+      return;
+    const cause = `not renewed in time, since ${blockedText(blockedMs)}`;
+    this.#loseBy(new HedgerowError("claim_lost", cause));
+    this.#options.onBlocked?.(blockedMs);
   }
   onLost() {
     this.#renewalsEnd.abort(RENEWALS_ENDED);
@@ -4364,13 +4667,18 @@ class ClientClaim extends HeldClaim {
     const renewal = this.#grant.renew({ timeoutMs });
     this.#renewals.add(renewal);
     renewal.catch((error) => {
-      if (HedgerowError.is(error, "claim_lost"))
-        this.#loseBy(error);
+      if (!HedgerowError.is(error, "claim_lost"))
+        return;
+      this.#loseIfBlocked();
+      this.#loseBy(error);
     }).finally(() => this.#renewals.delete(renewal));
     return renewal;
   }
   async #release() {
-    const wasHeld = this.remainingMs > 0 && !this.#renewalsEnd.signal.aborted;
+    const { blockedMs } = this.#renewer;
+    if (blockedMs > 0)
+      this.#options.onBlocked?.(blockedMs);
+    const wasHeld = (this.remainingMs > 0 || this.#isCanceled) && !this.#renewalsEnd.signal.aborted;
     this.#renewalsEnd.abort(RENEWALS_ENDED);
     await Promise.allSettled(this.#renewals);
     try {
@@ -4438,7 +4746,7 @@ var PAUSE_MS5 = 500;
 var RETRY_MS2 = 100;
 async function acquireClaim(clients, calls, options) {
   const { clock } = clients.runtime;
-  const { what, signal, onUnreleased } = options;
+  const { what, signal, onUnreleased, onBlocked } = options;
   const since = clock.now();
   for (;; ) {
     const grant = await awaitGrant(clients, calls, options, since);
@@ -4447,12 +4755,14 @@ async function acquireClaim(clients, calls, options) {
       throw canceledError2(what);
     }
     try {
-      const claim = await ClientClaim.confirm({ clock, what, onUnreleased }, grant);
+      const claim = await ClientClaim.confirm({ clock, what, onUnreleased, onBlocked }, grant, signal);
       if (!signal.aborted)
         return claim;
       await claim.release();
       throw canceledError2(what);
     } catch (error) {
+      if (signal.aborted)
+        throw canceledError2(what);
       const isOver = clock.now() >= since + options.waitMs;
       if (isOver || !HedgerowError.is(error, "claim_lost"))
         throw error;
@@ -4700,7 +5010,12 @@ class ClientClaims {
   #errorOptions(what) {
     const message = `${what} was not released: it is free when its lease expires`;
     const onUnreleased = (error) => this.options.logger.warn(message, errorFields(error));
-    return { what, onUnreleased };
+    const onBlocked = (blockedMs) => {
+      const problem = "a lock or permit has expired while this process was blocked";
+      const fields = { claim: what, blockedMs: Math.round(blockedMs) };
+      this.options.warner.warn("blocked", `${problem}: ${BLOCKED_FIX}`, fields);
+    };
+    return { what, onUnreleased, onBlocked };
   }
 }
 function waitTimeoutError(what, { timeoutMs }, reason, cause) {
@@ -5014,7 +5329,7 @@ function fieldNames({ members }) {
 }
 
 // src/client/client.ts
-function createClient2(options) {
+function createClient(options) {
   const runtime = webRuntime();
   const calls = new Calls(checkClientOptions(options), runtime);
   return clientOf(calls, runtime.clock, new RequestChecker(stderrLogger.warn));
@@ -5176,47 +5491,8 @@ var LINGER_MS = 5000;
 function timedOutResult(timeoutMs) {
   return { outcome: "timed_out", error: `not done within ${timeoutMs} ms` };
 }
-var MAX_ERRORS = 8;
-var MAX_STACK_LENGTH = 2000;
 function failedResult(thrown) {
-  if (!(thrown instanceof Error))
-    return { outcome: "failed", error: thrownText(thrown) };
-  const errors = withCauses(thrown);
-  const isBare = thrown instanceof AggregateError && thrown.message === "";
-  const error = (isBare ? errors : [thrown]).map(thrownText).join("; ");
-  return { outcome: "failed", error, stack: errors.map(stackOf).join(`
-caused by: `) };
-}
-function withCauses(thrown) {
-  const found = new Set([thrown]);
-  for (const error of found) {
-    if (!(error instanceof Error))
-      continue;
-    const inner = error instanceof AggregateError ? [error.errors].flat() : [];
-    for (const cause of [error.cause, ...inner])
-      if (cause !== undefined && found.size < MAX_ERRORS)
-        found.add(cause);
-  }
-  return [...found];
-}
-function stackOf(thrown) {
-  const text = thrownText(thrown);
-  const stack = thrown instanceof Error && typeof thrown.stack === "string" ? thrown.stack : "";
-  const whole = stack.includes(text) ? stack : `${text}
-${stack}`.trimEnd();
-  return whole.slice(0, MAX_STACK_LENGTH);
-}
-function thrownText(thrown) {
-  const text = thrown instanceof Error ? messageOf(thrown) : thrown;
-  if (typeof text === "string")
-    return text;
-  if (typeof Bun !== "undefined")
-    return Bun.inspect(text, { compact: true });
-  try {
-    return JSON.stringify(text) ?? String(text);
-  } catch {
-    return `the job threw ${kindOf(text)}`;
-  }
+  return { outcome: "failed", ...thrownFields(thrown) };
 }
 
 // src/api/checks/cron-expression.ts
@@ -5430,10 +5706,11 @@ class ScheduleLoop {
   }
   async #attempt({ run, granted, sentAt }) {
     const { client, rules, signal, runJob, onProblem } = this.options;
-    const held = await this.#hold(granted, sentAt);
+    let lossCause = "no node has confirmed it in time";
+    const held = await this.#hold(granted, sentAt, (ms) => lossCause = blockedText(ms));
     const end = held && (signal.aborted ? NOT_CALLED : await runJob({ run, held }));
     if (end === null)
-      return onProblem(run, "lost: no node has confirmed it in time");
+      return onProblem(run, `lost: ${lossCause}`);
     if (end.isJobRunning) {
       held?.leaveToExpire("its job has not ended");
       return onProblem(run, "left to expire: end the job when its signal aborts");
@@ -5448,11 +5725,11 @@ class ScheduleLoop {
     await client.finishRun(request, { timeoutMs: CALL_TIMEOUT_MS }).catch((error) => onProblem(run, `its outcome is not recorded: ${messageOf(error)}`));
     await held?.release();
   }
-  async #hold({ lock, token, lease }, sentAt) {
+  async #hold({ lock, token, lease }, sentAt, onBlocked) {
     const { clock, holding, rules } = this.options;
     const what = `the attempt of schedule ${JSON.stringify(rules.name)}`;
     try {
-      const claim = await ClientClaim.confirm({ clock, what, onUnreleased: () => {} }, {
+      const claim = await ClientClaim.confirm({ clock, what, onUnreleased: () => {}, onBlocked }, {
         ...{ id: token, lease, sentAt },
         renew: async (call) => (await holding.renewRun({ name: rules.name, token }, call)).lease,
         release: async () => {}
@@ -5546,6 +5823,108 @@ function runtimeZone() {
   return timeZone === undefined || timeZone === "Etc/Unknown" ? "UTC" : timeZone;
 }
 
+// src/client/cluster/stream-freshness.ts
+import { durationMs as durationMs6 } from "@bufbuild/protobuf/wkt";
+var UNTIMED_MS = 11000;
+var MAX_CLOCK_RATE = 1.01;
+
+class StreamFreshness {
+  clock;
+  #last = null;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  restart() {
+    this.#last = null;
+  }
+  freshUntil(elapsed) {
+    const now = this.clock.now();
+    if (elapsed === undefined)
+      return now + UNTIMED_MS;
+    const elapsedMs = durationMs6(elapsed);
+    const last = this.#last ?? { elapsedMs, sentAt: now };
+    const sentAt = Math.min(now, last.sentAt + (elapsedMs - last.elapsedMs) * MAX_CLOCK_RATE);
+    this.#last = { elapsedMs, sentAt };
+    return sentAt + MAX_LAG_MS;
+  }
+}
+
+// src/client/cluster/client-watches.ts
+var BUSY_PAUSE_MS = 1000;
+
+class ClientWatches {
+  options;
+  #client;
+  #isRefusalLogged = false;
+  constructor(options) {
+    this.options = options;
+    this.#client = options.reportingClient((error) => this.#logRefusal(error));
+  }
+  async* watch(key, { fromId, signal } = {}) {
+    const open = () => this.#client.watchLog({ key, fromId }, this.#callOf(signal));
+    for await (const { entry } of this.#responsesOf(open, signal))
+      if (entry !== undefined)
+        yield entryFromWire(entry);
+  }
+  async* watchPrefix(options) {
+    const { prefix, cursor = "", signal } = options;
+    const open = () => this.#client.watchPrefix({ prefix, cursor }, this.#callOf(signal));
+    for await (const response of this.#responsesOf(open, signal))
+      yield batchFromWire(response);
+  }
+  async* watchForMirror({ prefix, cursor = "", signal }, onOutage) {
+    const { clock, shutdown, reportingClient } = this.options;
+    const client = reportingClient((cause) => onOutage(mirrorOutageError(cause)));
+    const freshness = new StreamFreshness(clock);
+    const hasJumped = jumpDetector(clock);
+    const call = { ...callOf({ signal }), onHeader: () => freshness.restart() };
+    const open = () => client.watchPrefix({ prefix, cursor, timed: true }, call);
+    try {
+      for await (const response of this.#responsesOf(open, signal)) {
+        if (hasJumped())
+          return;
+        yield { ...batchFromWire(response), freshUntil: freshness.freshUntil(response.elapsed) };
+      }
+    } catch (error) {
+      const isOfNode = HedgerowError.is(error, "stopped") && !shutdown.aborted;
+      throw isOfNode ? mirrorOutageError(error) : error;
+    }
+  }
+  async* #responsesOf(open, signal) {
+    for (let hasResponse = false;; ) {
+      try {
+        for await (const response of open()) {
+          hasResponse = true;
+          yield response;
+        }
+        return;
+      } catch (error) {
+        if (signal?.aborted)
+          return;
+        const isBusy = HedgerowError.is(error, "overloaded") && error.retryDelayMs !== NEVER_MS;
+        if (hasResponse || !isBusy)
+          throw withFix(error);
+      }
+      await sleep(this.options.clock, BUSY_PAUSE_MS, signal).catch(() => {});
+    }
+  }
+  #callOf(signal) {
+    return { ...callOf({ signal }), onHeader: () => this.#isRefusalLogged = false };
+  }
+  #logRefusal(error) {
+    if (error.code !== "overloaded" || this.#isRefusalLogged)
+      return;
+    this.#isRefusalLogged = true;
+    this.options.logger.warn("a node has refused a watch: trying again", errorFields(error));
+  }
+}
+function mirrorOutageError(cause) {
+  if (cause.code === "overloaded")
+    return cause;
+  const message = `mirror: cannot reach a node: ${messageOf(withFix(cause))}`;
+  return new HedgerowError("unavailable", message, { cause });
+}
+
 // src/client/cluster/remote-cluster.ts
 var GRACE_MS = 250;
 var DRAIN_MS = 2000;
@@ -5560,6 +5939,7 @@ class RemoteCluster {
   #http;
   #client;
   #keys;
+  #watches;
   #updater;
   #claims;
   #tasks;
@@ -5568,7 +5948,8 @@ class RemoteCluster {
   #shutdown = new AbortController;
   #closing = null;
   #takesCalls = true;
-  constructor({ tls, logger = stderrLogger, onEphemeralLost, ...options }, platform) {
+  constructor({ tls, logger: givenLogger, onEphemeralLost, ...options }, platform) {
+    const logger = givenLogger ? guardedLogger(givenLogger, stderrLogger) : stderrLogger;
     const runtime = this.#runtime;
     const { clock } = runtime;
     const shutdown = this.#shutdown.signal;
@@ -5585,7 +5966,7 @@ class RemoteCluster {
     this.#client = client;
     this.parts = { runtime, logger, calls, client };
     this.#claims = new ClientClaims({
-      ...{ runtime, logger, holding, trying: client, timeoutMs: checked.timeoutMs },
+      ...{ runtime, logger, warner, holding, trying: client, timeoutMs: checked.timeoutMs },
       acquiring: clientWith({ retries: checked.urls.length - 1 }),
       lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
       owner: `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
@@ -5603,16 +5984,21 @@ class RemoteCluster {
     });
     this.#keys = new ClientKeys({
       client,
-      clock,
-      reportingClient: (onRetry) => clientWith({ onRetry }),
       ephemeralFence: (what, call) => ephemeralLock.held(what, call),
       onFenced: (fence) => {
         this.#claims.invalidate(fence);
         this.attached?.invalidate(fence);
       }
     });
+    this.#watches = new ClientWatches({
+      ...{ clock, logger, shutdown },
+      reportingClient: (onRetry) => clientWith({ onRetry })
+    });
     this.#updater = new KeyUpdater({ cluster: this, runtime, timeoutMs: checked.timeoutMs });
-    this.#tasks = new LockedTasks({ runtime, logger });
+    this.#tasks = new LockedTasks({
+      ...{ runtime, logger },
+      onFailure: () => this.attached?.countTaskFailure("lock")
+    });
     this.#schedules = new ClientSchedules({
       clock,
       random: runtime.random,
@@ -5653,14 +6039,17 @@ class RemoteCluster {
   });
   watch = (target, options) => {
     checkWatch(target, options);
-    return typeof target === "string" ? this.#keys.watch(target, options) : this.#keys.watchPrefix(target);
+    return typeof target === "string" ? this.#watches.watch(target, options) : this.#watches.watchPrefix(target);
   };
   mirror = (prefix, options) => this.call(() => {
     checkArguments("mirror", { prefix }, options, OPTIONS_OF.mirror);
+    if (options?.background && prefix !== "")
+      checkKey(prefix);
     const source = {
       runtime: this.#runtime,
-      watch: (cursor, signal, onOutage) => this.#keys.watchForMirror({ prefix, cursor, signal }, onOutage),
-      logError: (error) => this.#logger.warn("a mirror has failed", { prefix, ...errorFields(error) })
+      watch: (cursor, signal, onOutage) => this.#watches.watchForMirror({ prefix, cursor, signal }, onOutage),
+      logError: (error) => logMirrorError(this.#logger, prefix, error),
+      shutdown: this.#shutdown.signal
     };
     return openMirror(source, options);
   });
@@ -5919,7 +6308,7 @@ class MemberObservers {
     if (this.#due)
       return;
     this.#due = true;
-    queueMicrotask(() => {
+    Promise.resolve().then(() => {
       this.#due = false;
       for (const registration of this.#registrations)
         this.#call(registration);
@@ -5977,7 +6366,7 @@ class OwnedObservers {
     const change = { gained: this.#keySet(gained), lost: this.#keySet(lost) };
     for (const observer of this.#observers) {
       (async () => observer(change))().catch((error) => {
-        this.logger.error("callback failed", { name: "observeOwned", error: messageOf(error) });
+        this.logger.error("callback failed", { name: "observeOwned", ...thrownFields(error) });
       });
     }
   }
@@ -5999,6 +6388,7 @@ class ClientGrant {
   token;
   remainingMs;
   work = new CallGate;
+  lossCause;
   #end = new AbortController;
   #isAborted = false;
   constructor(shard, name, token, remainingMs) {
@@ -6032,11 +6422,12 @@ class ClientGrant {
     if (this.#isAborted)
       return;
     this.#isAborted = true;
-    this.#end.abort(grantLostError(this.shard));
+    this.#end.abort(grantLostError(this.shard, this.lossCause));
   }
 }
-function grantLostError(shard) {
-  return shard === LEADERSHIP ? new HedgerowError("not_leader", "this process no longer leads") : new HedgerowError("moved", "this process no longer owns the key");
+function grantLostError(shard, cause) {
+  const since = cause === undefined ? "" : `, since ${cause}`;
+  return shard === LEADERSHIP ? new HedgerowError("not_leader", `this process no longer leads${since}`) : new HedgerowError("moved", `this process no longer owns the key${since}`);
 }
 
 // src/client/attach/grant-table.ts
@@ -6049,6 +6440,7 @@ class GrantTable {
   #draining = new Map;
   #applied = 0n;
   #listed = new Map;
+  #sentAt = Number.NEGATIVE_INFINITY;
   #leaderDeadline = Number.NEGATIVE_INFINITY;
   #shardsDeadline = Number.NEGATIVE_INFINITY;
   #nextDeadline = Number.POSITIVE_INFINITY;
@@ -6081,6 +6473,7 @@ class GrantTable {
     const added = [...listed].filter(([shard, token]) => this.#listed.get(shard) !== token);
     this.#applied = sequence;
     this.#listed = listed;
+    this.#sentAt = sentAt;
     this.#leaderDeadline = sentAt + leaseMsOf(response.leaderLease);
     this.#shardsDeadline = sentAt + leaseMsOf(response.shardsLease);
     if (added.length > 0)
@@ -6093,6 +6486,7 @@ class GrantTable {
   }
   async close() {
     this.#isClosed = true;
+    this.#loseExpired();
     this.#loseWhere(() => true);
     this.#watchDeadlines();
     await Promise.all(this.#draining.values());
@@ -6123,20 +6517,26 @@ class GrantTable {
     const now = this.options.clock.now();
     if (now < this.#nextDeadline)
       return;
-    this.#loseWhere(({ shard }) => this.#deadlineOf(shard) <= now);
+    const blockedMs = this.options.blocks.blockedMsOfLease(this.#sentAt, this.#nextDeadline);
+    const cause = blockedMs > 0 ? blockedText(blockedMs) : undefined;
+    const expired = this.#loseWhere(({ shard }) => this.#deadlineOf(shard) <= now, cause);
     this.#watchDeadlines();
+    if (expired.length > 0)
+      this.options.onExpired(expired, blockedMs);
   }
-  #loseWhere(isLost) {
+  #loseWhere(isLost, cause) {
     const lost = [...this.#held.values()].filter(isLost);
     if (lost.length === 0)
-      return;
+      return lost;
     for (const grant of lost) {
+      grant.lossCause = cause;
       this.#held.delete(grant.shard);
       this.#draining.set(grant, this.#drain(grant));
     }
     for (const grant of lost)
       grant.abort();
     this.options.onLost(lost);
+    return lost;
   }
   async #drain(grant) {
     await grant.work.drained(this.options.clock, LOST_WORK_MS);
@@ -6193,15 +6593,16 @@ class AttachmentRenewer {
       this.#renewIn(0);
   }
   #renewIn(ms) {
-    const { clock, link } = this.options;
+    const { clock, link, blocks } = this.options;
     this.#timer?.cancel();
+    blocks.expectTimer(ms);
     if (!link.signal.aborted)
       this.#timer = clock.schedule(ms, () => void this.#renew());
   }
   async #renew() {
-    const { clock, link, grants, roles, onRenewed } = this.options;
+    const { clock, link, grants, roles, taskFailures, onRenewed } = this.options;
     const { id: attachment, leaseMs, signal } = link;
-    const state = { ...grants.report(), roles: roles() };
+    const state = { ...grants.report(), roles: roles(), taskFailures: taskFailures() };
     const sequence = ++this.#sequence;
     const sentAt = clock.now();
     this.#isWaiting = true;
@@ -6317,6 +6718,7 @@ class ClientAttachment {
   renewer;
   #link;
   #results;
+  #blocks;
   #end = new AbortController;
   #streamEnd = new AbortController;
   #open = new Map;
@@ -6324,7 +6726,7 @@ class ClientAttachment {
   #isWatching = false;
   constructor(options) {
     this.options = options;
-    const { runtime, calls, node, roles, onGained, onLost, onSuccess } = options;
+    const { runtime, calls, node, roles, taskFailures, onGained, onLost, onExpired, onSuccess } = options;
     const { clock } = runtime;
     const link = {
       ...{ calls, id: node.attachment, leaseMs: leaseMsOf(node.lease), onSuccess },
@@ -6332,14 +6734,27 @@ class ClientAttachment {
       onFailure: (method, error) => this.#fail(method, error)
     };
     const onUseChanged = () => this.renewer.renewSoon();
-    const grants = new GrantTable({ clock, lockNames: node, onGained, onLost, onUseChanged });
+    const blocks = new BlockMeter(clock);
+    const grants = new GrantTable({
+      ...{ clock, blocks, lockNames: node },
+      ...{ onGained, onLost, onExpired, onUseChanged }
+    });
     const onRenewed = () => {
       if (!this.#isWatching)
         this.#watch();
     };
     this.node = node;
     this.grants = grants;
-    this.renewer = new AttachmentRenewer({ clock, link, grants, roles, onRenewed });
+    this.renewer = new AttachmentRenewer({
+      clock,
+      link,
+      grants,
+      blocks,
+      roles,
+      taskFailures,
+      onRenewed
+    });
+    this.#blocks = blocks;
     this.#link = link;
     this.#results = new ResultSender(runtime, link);
     this.renewer.renewSoon();
@@ -6372,14 +6787,26 @@ class ClientAttachment {
   #fail(method, error) {
     if (this.signal.aborted)
       return;
-    this.options.onFailure(method, error);
+    const blockedMs = this.#blockedMsBefore(error);
+    if (blockedMs > 0)
+      this.options.onBlocked(HedgerowError.from(error), blockedMs);
+    else
+      this.options.onFailure(method, error);
     if (!HedgerowError.is(error, "claim_lost", "wrong_node"))
       return;
-    const reason = new HedgerowError("claim_lost", `the attachment is lost: ${error.message}`);
+    const cause = blockedMs > 0 ? blockedText(blockedMs) : error.message;
+    const reason = new HedgerowError("claim_lost", `the attachment is lost: ${cause}`);
     this.#end.abort(reason);
     this.#streamEnd.abort(reason);
     this.grants.close();
     this.cancelDeliveries(reason);
+  }
+  #blockedMsBefore(error) {
+    if (!HedgerowError.is(error, "timeout", "outcome_unknown", "claim_lost"))
+      return 0;
+    const quarterMs = this.#link.leaseMs / 4;
+    const blockedMs = this.#blocks.blockedMsSince(this.options.runtime.clock.now() - quarterMs);
+    return blockedMs >= quarterMs ? blockedMs : 0;
   }
   async #watch() {
     const { runtime, ready, onMembers, onStreamOpened, onGap } = this.options;
@@ -6515,7 +6942,10 @@ class DeliveryRunner {
         return { case: "reply", value: this.#replyBytes(reply, maxReplyBytes) };
       } catch (error) {
         this.#logFailure(open, error);
-        return { case: "failure", value: messageOf(error).slice(0, MAX_FAILURE_CHARACTERS) };
+        return {
+          case: "failure",
+          value: messageOf(error).slice(0, MAX_FAILURE_CHARACTERS).toWellFormed()
+        };
       } finally {
         run.hasEnded = true;
         for (const leave of leaves)
@@ -6530,7 +6960,7 @@ class DeliveryRunner {
   #handlerOf({ delivery, grant, operation }, run) {
     const { onSend, onBroadcast, onKey } = this.handlers;
     const { kind, data, key, id, attempt, from } = delivery;
-    const signal = () => run.hasEnded && grant !== null ? grant.signal : checkOnRead(operation.signal, () => grant?.signal.aborted);
+    const signal = () => run.hasEnded && grant !== null && operation.ended === null ? grant.signal : checkOnRead(operation.signal, () => grant?.signal.aborted);
     const facts = () => ({ timeoutMs: operation.remainingMs(), id, attempt, from });
     const context = () => ({
       ...facts(),
@@ -6552,9 +6982,8 @@ class DeliveryRunner {
     if (operation.signal.aborted && isAbortError(operation.signal, thrown))
       return;
     const { kind, key, id } = delivery;
-    const { error, stack } = failedResult(thrown);
-    const fields = { handler: HANDLER_NAMES[kind], ...key && { key }, id, error };
-    this.logger.warn("a handler has failed", { ...fields, ...stack && { stack } });
+    const fields = { handler: HANDLER_NAMES[kind], ...key && { key }, id };
+    this.logger.warn("a handler has failed", { ...fields, ...thrownFields(thrown) });
   }
   async #turnOf(key, operation) {
     try {
@@ -6633,18 +7062,22 @@ async function runTask(abandoned, name, signal, task) {
 class GrantedTasks {
   options;
   #tasks = new Map;
+  #leaderTasks = new Set;
   #abandoned;
   constructor(options) {
     this.options = options;
     this.#abandoned = new AbandonedHandlers(options);
   }
+  get leaderKeepsFailing() {
+    return [...this.#leaderTasks].some((task) => task.keepsFailing);
+  }
   whileLeader(task) {
     const run = ({ name, token }, signal) => task({ name, token, signal });
-    return this.#add("whileLeader", () => LEADERSHIP, run);
+    return this.#add("leader", "whileLeader", () => LEADERSHIP, run);
   }
   whileOwner(key, task) {
     const run = (grant, signal) => task(grant.ownedKey(key, () => signal));
-    return this.#add(`whileOwner ${key}`, () => this.options.shardOf(key), run);
+    return this.#add("owner", `whileOwner ${key}`, () => this.options.shardOf(key), run);
   }
   begin(gained) {
     const byShard = new Map(gained.map((grant) => [grant.shard, grant]));
@@ -6654,9 +7087,10 @@ class GrantedTasks {
         task.begin(grant.signal);
     }
   }
-  #add(name, shard, run) {
-    const { work, held } = this.options;
-    const task = new HeldTask(name, this.options, (signal) => {
+  #add(kind, name, shard, run) {
+    const { runtime, logger, work, held } = this.options;
+    const onFailure = () => this.options.onFailure(kind);
+    const task = new HeldTask(name, { runtime, logger, onFailure }, (signal) => {
       const grant = held(shard());
       if (grant === null)
         throw grantLostError(shard());
@@ -6664,11 +7098,14 @@ class GrantedTasks {
       return work.run(() => grant.work.run(start));
     });
     this.#tasks.set(task, shard);
+    if (kind === "leader")
+      this.#leaderTasks.add(task);
     const grant = held(shard());
     if (grant !== null)
       task.begin(grant.signal);
     return () => {
       this.#tasks.delete(task);
+      this.#leaderTasks.delete(task);
       task.end();
     };
   }
@@ -6765,6 +7202,30 @@ class OutageLog {
     const problem = isOutage ? "the node is unavailable" : "the node has refused the attachment";
     this.logger.warn(`${problem}: trying again`, { method, ...errorFields(error) });
   }
+  failedByBlock(error, blockedMs) {
+    const fields = { blockedMs: Math.round(blockedMs) };
+    if (error.code === "claim_lost") {
+      const problem = "the attachment has expired while this process was blocked";
+      this.logger.warn(`${problem}: ${BLOCKED_FIX}`, fields);
+    } else {
+      const message = "a call has failed while this process was blocked";
+      this.logger.debug(message, { ...fields, ...errorFields(error) });
+    }
+  }
+  expired(grants, blockedMs) {
+    const shards = grants.filter(({ shard }) => shard !== LEADERSHIP).length;
+    const fields = { leadership: shards < grants.length, shards };
+    if (blockedMs > 0) {
+      const problem = "grants have expired while this process was blocked";
+      this.logger.warn(`${problem}: ${BLOCKED_FIX}`, {
+        ...fields,
+        blockedMs: Math.round(blockedMs)
+      });
+    } else {
+      const fix = "check the node, its database and the network";
+      this.logger.warn(`grants were not renewed in time: ${fix}`, fields);
+    }
+  }
   succeeded(method) {
     if (!this.#failing.delete(method) || this.#failing.size > 0)
       return;
@@ -6799,7 +7260,8 @@ class AttachedMember {
   #ready = promiseWithResolvers();
   #attachment = null;
   #members = [];
-  #hasOpened = false;
+  #hasStarted = false;
+  #taskFailures = noFailures();
   #lastFailure = null;
   constructor(options) {
     this.options = options;
@@ -6809,7 +7271,8 @@ class AttachedMember {
     this.#deliveries = new DeliveryRunner(handlers, this.#work, logger);
     this.#tasks = new GrantedTasks({
       ...{ runtime, logger, shardOf, work: this.#work, shutdown: this.#closed.signal },
-      held: (shard) => this.#held(shard)
+      held: (shard) => this.#held(shard),
+      onFailure: (kind) => this.countTaskFailure(kind)
     });
     this.#ownedObservers = new OwnedObservers(logger, shardOf);
     this.#memberObservers = new MemberObservers(runtime.clock, (error) => this.#logCallback("observer", error), ({ state }) => state === "participant");
@@ -6833,11 +7296,16 @@ class AttachedMember {
       __callDispose(__stack, _err, _hasErr);
     }
   }
+  startInBackground() {
+    this.#hasStarted = true;
+    this.#stayAttached();
+    sleep(this.options.runtime.clock, 0).then(this.#ready.resolve);
+  }
   get node() {
-    return this.#attachment.node;
+    return this.#attachment?.node ?? null;
   }
   get attachmentId() {
-    return this.#attachment?.signal.aborted === false ? this.node.attachment : null;
+    return this.#attachment?.signal.aborted === false ? this.#attachment.node.attachment : null;
   }
   get callers() {
     return this.#deliveries.callers;
@@ -6851,22 +7319,22 @@ class AttachedMember {
   }
   owned(key) {
     checkKey(key);
-    checkRole("owned", this.node, "owns");
+    this.#checkRole("owned", "owns");
     this.#roles.warnUnlessOffered("owns");
     const grant = this.#held(this.#shardOf(key));
     return grant?.ownedKey(key, () => grant.signal) ?? null;
   }
   whileLeader(task) {
-    checkRole("whileLeader", this.node, "leads");
+    this.#checkRole("whileLeader", "leads");
     return this.#roles.add("leads", this.#tasks.whileLeader(task));
   }
   whileOwner(key, task) {
     checkKey(key);
-    checkRole("whileOwner", this.node, "owns");
+    this.#checkRole("whileOwner", "owns");
     return this.#roles.add("owns", this.#tasks.whileOwner(key, task));
   }
   observeOwned(observer) {
-    checkRole("observeOwned", this.node, "owns");
+    this.#checkRole("observeOwned", "owns");
     return this.#roles.add("owns", this.#ownedObservers.observe(observer));
   }
   members() {
@@ -6877,6 +7345,9 @@ class AttachedMember {
   }
   invalidate(fence) {
     this.#attachment?.grants.invalidate(fence);
+  }
+  countTaskFailure(kind) {
+    this.#taskFailures[kind]++;
   }
   async close() {
     if (!this.#closing.signal.aborted)
@@ -6924,25 +7395,33 @@ class AttachedMember {
     const { runtime, calls, logger } = this.options;
     const unsupported = this.#roles.unsupportedError(node);
     if (unsupported !== null) {
-      if (this.#hasOpened)
-        logger.error("the node has other flags now", errorFields(unsupported));
+      const problem = this.node ? "the node has other flags now" : "the node lacks a flag";
+      if (this.#hasStarted)
+        logger.error(problem, errorFields(unsupported));
       else
         this.#opened.reject(unsupported);
     }
+    this.#taskFailures = noFailures();
     const attachment = new ClientAttachment({
       ...{ runtime, calls, node, ready: this.#ready.promise },
       roles: () => this.#roles.offerTo(node),
+      taskFailures: () => ({
+        ...this.#taskFailures,
+        leaderKeepsFailing: this.#tasks.leaderKeepsFailing
+      }),
       handle: (open) => this.#deliveries.run(open, node.maxMessageBytes),
       onGained: (grants) => {
         this.#tasks.begin(grants);
         this.#notifyOwned(grants, []);
       },
       onLost: (grants) => this.#notifyOwned([], grants),
+      onExpired: (grants, blockedMs) => this.#outages.expired(grants, blockedMs),
+      onBlocked: (error, blockedMs) => this.#outages.failedByBlock(error, blockedMs),
       onMembers: (members) => this.#setMembers(members),
       onStreamOpened: () => {
-        if (this.#hasOpened)
+        if (this.#hasStarted)
           this.#notifyGap();
-        this.#hasOpened = true;
+        this.#hasStarted = true;
         this.#opened.resolve();
       },
       onGap: () => this.#notifyGap(),
@@ -6962,7 +7441,7 @@ class AttachedMember {
         method,
         ...errorFields(error)
       });
-    } else if (this.#hasOpened || isTemporary)
+    } else if (this.#hasStarted || isTemporary)
       this.#outages.failed(method, error);
     else
       this.#opened.reject(error);
@@ -6973,11 +7452,15 @@ class AttachedMember {
     const fix = "start one with --attach, or correct the address";
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
+  #checkRole(what, role) {
+    if (this.node !== null)
+      checkRole(what, this.node, role);
+  }
   #held(shard) {
     return this.#attachment?.grants.held(shard) ?? null;
   }
   #shardOf(key) {
-    return Number(xxh64(this.#utf8.encode(key)) % BigInt(this.node.shards || 1));
+    return Number(xxh64(this.#utf8.encode(key)) % BigInt(this.node?.shards || 1));
   }
   #setMembers(listed) {
     const members = listed.map(memberFromWire);
@@ -6999,8 +7482,11 @@ class AttachedMember {
     (async () => onGap())().catch((error) => this.#logCallback("onGap", error));
   }
   #logCallback(name, error) {
-    this.options.logger.error("callback failed", { name, error: messageOf(error) });
+    this.options.logger.error("callback failed", { name, ...thrownFields(error) });
   }
+}
+function noFailures() {
+  return { leader: 0n, owner: 0n, lock: 0n };
 }
 function namingTheFlag(error) {
   if (!(error.cause instanceof UnknownMethod))
@@ -7030,7 +7516,10 @@ class AttachedCluster extends RemoteCluster {
     const options = attachOptionsOf(address, given);
     const cluster = new AttachedCluster(options, platform);
     try {
-      await cluster.attached.start(options.wait);
+      if (options.wait === null)
+        cluster.attached.startInBackground();
+      else
+        await cluster.attached.start(options.wait);
       return cluster;
     } catch (error) {
       await cluster.close();
@@ -7049,10 +7538,10 @@ class AttachedCluster extends RemoteCluster {
     });
   }
   get name() {
-    return this.attached.node.name;
+    return this.attached.node?.name ?? "";
   }
   get address() {
-    return this.attached.node.node;
+    return this.attached.node?.node ?? "";
   }
   get isLeader() {
     return this.attached.isLeader;
@@ -7196,13 +7685,177 @@ connection: close\r
 
 // src/client/transport/node-http.ts
 import { Agent as HttpAgent } from "node:http";
-import { connect as connect2, constants as constants2 } from "node:http2";
+import { connect as connect3, constants as constants3 } from "node:http2";
 import { Agent as HttpsAgent } from "node:https";
 import { ConnectError as ConnectError7 } from "@connectrpc/connect";
-import { createNodeHttpClient, Http2SessionManager } from "@connectrpc/connect-node";
+import { createNodeHttpClient } from "@connectrpc/connect-node";
+
+// src/client/transport/node-http2-connection.ts
+import {
+  connect as connect2,
+  constants
+} from "node:http2";
+var MAX_CALLS = 100;
+var QUIET_MS = 5000;
+var RESPONSE_MS2 = 5000;
+var IDLE_MS = 15 * 60000;
+var MAX_SESSION_MEMORY = 1000;
+
+class NodeHttp2Connection {
+  clock;
+  origin;
+  onEnd;
+  #session;
+  #calls = 0;
+  #hasConnected = false;
+  #isDraining = false;
+  #error = null;
+  #aliveAt = 0;
+  #check = null;
+  #timer = null;
+  constructor(clock, origin, tls, onEnd) {
+    this.clock = clock;
+    this.origin = origin;
+    this.onEnd = onEnd;
+    const session = connect2(origin, { ...tls, maxSessionMemory: MAX_SESSION_MEMORY });
+    this.#session = session;
+    session.on("error", (error) => this.destroy(error));
+    session.on("close", () => this.destroy(new Error("the server has closed it")));
+    session.on("connect", () => {
+      this.#hasConnected = true;
+      this.noteAlive();
+    });
+    session.on("goaway", () => {
+      this.#isDraining = true;
+      this.noteAlive();
+      this.#closeIfUnused();
+    });
+    session.on("timeout", () => this.#closeIfUnused()).setTimeout(IDLE_MS);
+    this.#beginCheck();
+  }
+  get takesCalls() {
+    return this.#calls < MAX_CALLS && this.#isOpen;
+  }
+  async openStream(headers, signal) {
+    const isNew = !this.#hasConnected;
+    this.#addCall();
+    let stream = null;
+    try {
+      if (this.#check === null && this.#quietMs >= QUIET_MS)
+        this.#ping();
+      if (this.#check !== null)
+        await this.#check.promise;
+      if (signal?.aborted)
+        throw signal.reason;
+      if (!this.#hasConnected)
+        throw this.#error;
+      if (!this.#isOpen && isNew)
+        throw closedAtOnceError(this.origin);
+      if (!this.#isOpen)
+        return null;
+      stream = this.#session.request(headers);
+      stream.on("error", () => {});
+      stream.on("response", () => this.noteAlive());
+      return stream.on("close", () => this.#removeCall());
+    } finally {
+      if (stream === null)
+        this.#removeCall();
+    }
+  }
+  noteAlive() {
+    this.#aliveAt = this.clock.now();
+    if (this.#check === null)
+      return;
+    this.#endCheck();
+    this.#schedulePing();
+  }
+  destroy(error) {
+    if (this.#error !== null)
+      return;
+    this.#error = error;
+    this.#endCheck();
+    if (!this.#session.destroyed) {
+      this.#session.unref();
+      this.#session.destroy(error, constants.NGHTTP2_CANCEL);
+    }
+    this.onEnd();
+  }
+  get #isOpen() {
+    const { closed, destroyed } = this.#session;
+    return !(this.#isDraining || closed || destroyed);
+  }
+  get #quietMs() {
+    return this.clock.now() - this.#aliveAt;
+  }
+  #addCall() {
+    if (++this.#calls > 1)
+      return;
+    this.#session.ref();
+    this.#schedulePing();
+  }
+  #removeCall() {
+    if (--this.#calls > 0 || this.#error !== null)
+      return;
+    this.#session.unref();
+    this.#endCheck();
+    if (this.#isDraining)
+      this.#closeIfUnused();
+  }
+  #closeIfUnused() {
+    if (this.#calls === 0)
+      this.destroy(new Error("it has no calls"));
+  }
+  #schedulePing() {
+    if (this.#check !== null || this.#calls === 0)
+      return;
+    this.#setTimer(QUIET_MS - this.#quietMs, () => {
+      if (this.#quietMs >= QUIET_MS)
+        this.#ping();
+      else
+        this.#schedulePing();
+    });
+  }
+  #ping() {
+    if (!this.#isOpen)
+      return;
+    this.#beginCheck();
+    this.#session.ping((error) => {
+      if (!error)
+        this.noteAlive();
+    });
+  }
+  #beginCheck() {
+    const check = promiseWithResolvers();
+    this.#check = check;
+    const fail = () => {
+      if (this.#check !== check)
+        return;
+      const silence = `no response to a ping within ${RESPONSE_MS2 / 1000} s`;
+      this.destroy(this.#hasConnected ? new Error(silence) : silentServerError(this.origin));
+    };
+    this.#setTimer(RESPONSE_MS2, () => afterTurn(fail));
+  }
+  #endCheck() {
+    this.#check?.resolve();
+    this.#check = null;
+    this.#timer?.cancel();
+  }
+  #setTimer(ms, run) {
+    this.#timer?.cancel();
+    this.#timer = this.clock.schedule(ms, run);
+  }
+}
+function silentServerError(origin) {
+  const problem = `${origin} does not respond to a connection`;
+  return new HedgerowError("unavailable", `${problem}: check the address and the network`);
+}
+function closedAtOnceError(origin) {
+  const problem = `${origin} has closed a new connection`;
+  return new HedgerowError("unavailable", `${problem}: check the node, or the proxy there`);
+}
 
 // src/client/transport/node-http2-request.ts
-import { constants } from "node:http2";
+import { constants as constants2 } from "node:http2";
 class NodeHttp2Request {
   stream;
   options;
@@ -7302,7 +7955,7 @@ class NodeHttp2Request {
     this.#response.reject(error);
     this.#finish({ error });
     if (!this.stream.closed)
-      this.stream.close(constants.NGHTTP2_CANCEL);
+      this.stream.close(constants2.NGHTTP2_CANCEL);
     this.stream.resume();
   }
   #finish(end) {
@@ -7321,11 +7974,6 @@ function closedError2({ rstCode }) {
 }
 
 // src/client/transport/node-http.ts
-var MAX_STREAMS = 100;
-var PINGS = { pingIntervalMs: 5000, pingTimeoutMs: 5000 };
-var MAX_SESSION_MEMORY = 1000;
-var PROBE_MS = 5000;
-
 class NodeHttp {
   clock;
   tls;
@@ -7353,59 +8001,89 @@ class ServerConnections {
   clock;
   origin;
   tls;
-  #sessions;
+  #connections = new Set;
   #agent;
   #http1;
-  #http2;
   #closed = new AbortController;
-  #client = null;
+  #hasHttp2 = null;
   #probing = null;
   constructor(clock, origin, tls) {
     this.clock = clock;
     this.origin = origin;
     this.tls = tls;
-    this.#sessions = new SessionPool(origin, tls);
     const Agent = origin.startsWith("https:") ? HttpsAgent : HttpAgent;
     this.#agent = new Agent({ ...tls, keepAlive: true });
     this.#http1 = createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
-    this.#http2 = createNodeHttpClient({ httpVersion: "2", sessionProvider: () => this.#sessions });
   }
   async send(request, isStreamed) {
-    const client = this.#client ?? await this.#findClient(request.signal);
+    const hasHttp2 = this.#hasHttp2 ?? await this.#findProtocol(request.signal);
     try {
-      if (client === this.#http2 && !isStreamed)
-        return await this.#exchange(request);
-      const response = await client(request);
+      if (hasHttp2 && !isStreamed)
+        return await this.#sendWhole(request);
+      const response = await (hasHttp2 ? this.#sendStreamed(request) : this.#http1(request));
       return { ...response, body: this.#wholeBody(response, request.signal) };
     } catch (error) {
-      this.#client = null;
+      this.#hasHttp2 = null;
       throw request.signal?.aborted ? error : reasonOf2(error);
     }
   }
   close() {
     this.#closed.abort();
-    this.#sessions.close();
+    for (const connection of this.#connections)
+      connection.destroy(closedClientError());
     this.#agent.destroy();
   }
-  async #exchange(request) {
+  async #sendWhole(request) {
     const { url, method, header, body, signal } = request;
     const bytes = await joined(body);
     const { pathname, search } = new URL(url);
-    const opening = this.#sessions.request(method, pathname + search, headersOf(header));
-    const stream = await unlessAborted(opening, signal);
+    const opening = this.#openStream(method, pathname + search, headersOf(header), signal);
+    const { stream, connection } = await unlessAborted(opening, signal);
     return await new NodeHttp2Request(stream, {
       signal,
-      onChunk: () => this.#sessions.notifyResponseByteRead(stream),
+      onChunk: () => connection.noteAlive(),
       bodyError: (reason) => this.#bodyError(reason)
     }).send(bytes);
+  }
+  #sendStreamed(request) {
+    let opened;
+    const sessions = {
+      authority: this.origin,
+      request: async (method, path, headers) => {
+        opened = await this.#openStream(method, path, headers, request.signal);
+        return opened.stream;
+      },
+      notifyResponseByteRead: () => opened?.connection.noteAlive()
+    };
+    return createNodeHttpClient({ httpVersion: "2", sessionProvider: () => sessions })(request);
+  }
+  async #openStream(method, path, headers, signal) {
+    for (;; ) {
+      const connection = this.#freeConnection();
+      const all = { ...headers, ":method": method, ":path": path };
+      const stream = await connection.openStream(all, signal);
+      if (stream !== null)
+        return { stream, connection };
+    }
+  }
+  #freeConnection() {
+    for (const connection of this.#connections)
+      if (connection.takesCalls)
+        return connection;
+    if (this.#closed.signal.aborted)
+      throw closedClientError();
+    const onEnd = () => void this.#connections.delete(added);
+    const added = new NodeHttp2Connection(this.clock, this.origin, this.tls, onEnd);
+    this.#connections.add(added);
+    return added;
   }
   #bodyError(reason) {
     return toConnectError(errorFromFetch(reasonOf2(reason), this.origin));
   }
-  async #findClient(signal) {
+  async #findProtocol(signal) {
     let __stack = [];
     try {
-      this.#probing ??= this.#speaksHttp2().then((speaks) => this.#client = speaks ? this.#http2 : this.#http1).finally(() => this.#probing = null);
+      this.#probing ??= this.#speaksHttp2().then((speaks) => this.#hasHttp2 = speaks).finally(() => this.#probing = null);
       const waiting = __using(__stack, new Operation(this.clock, "connect", { signal }, Infinity), 0);
       return await waiting.race(this.#probing).catch((error) => {
         throw signal?.aborted ? signal.reason : error;
@@ -7419,8 +8097,8 @@ class ServerConnections {
   async #speaksHttp2() {
     let __stack = [];
     try {
-      const probe = __using(__stack, new Operation(this.clock, "connect", {}, PROBE_MS, this.#closed.signal), 0);
-      const session = connect2(this.origin, this.tls);
+      const probe = __using(__stack, new Operation(this.clock, "connect", {}, RESPONSE_MS2, this.#closed.signal), 0);
+      const session = connect3(this.origin, this.tls);
       const speaks = new Promise((resolve, reject) => {
         session.once("remoteSettings", () => resolve(true));
         session.once("close", () => resolve(false));
@@ -7434,10 +8112,7 @@ class ServerConnections {
       try {
         return await probe.race(speaks);
       } catch (error) {
-        if (!HedgerowError.is(error, "timeout"))
-          throw error;
-        const problem = `${this.origin} does not respond to a connection`;
-        throw new HedgerowError("unavailable", `${problem}: check the address and the network`);
+        throw HedgerowError.is(error, "timeout") ? silentServerError(this.origin) : error;
       } finally {
         session.destroy();
       }
@@ -7461,43 +8136,8 @@ class ServerConnections {
     }
   }
 }
-
-class SessionPool {
-  authority;
-  tls;
-  #sessions = [];
-  constructor(authority, tls) {
-    this.authority = authority;
-    this.tls = tls;
-  }
-  async request(method, path, headers) {
-    const session = this.#sessions.find(({ streams }) => streams < MAX_STREAMS) ?? this.#add();
-    session.streams++;
-    try {
-      const stream = await session.manager.request(method, path, headers, {});
-      return stream.once("close", () => session.streams--);
-    } catch (error) {
-      session.streams--;
-      throw error;
-    }
-  }
-  notifyResponseByteRead(stream) {
-    for (const { manager } of this.#sessions)
-      manager.notifyResponseByteRead(stream);
-  }
-  close() {
-    for (const { manager } of this.#sessions)
-      manager.abort();
-  }
-  #add() {
-    const options = { ...this.tls, maxSessionMemory: MAX_SESSION_MEMORY };
-    const session = {
-      manager: new Http2SessionManager(this.authority, PINGS, options),
-      streams: 0
-    };
-    this.#sessions.push(session);
-    return session;
-  }
+function closedClientError() {
+  return new Error("the client is closed");
 }
 async function joined(body) {
   const chunks = [];
@@ -7520,11 +8160,11 @@ function unlessAborted(opening, signal) {
     const unfollow = onAbort(signal, abort);
     if (signal.aborted)
       abort();
-    const open = (stream) => {
+    const open = (opened) => {
       if (signal.aborted)
-        stream.on("error", abort).close(constants2.NGHTTP2_CANCEL);
+        opened.stream.close(constants3.NGHTTP2_CANCEL);
       else
-        resolve(stream);
+        resolve(opened);
     };
     opening.then(open, reject).finally(unfollow);
   });
@@ -7534,13 +8174,6 @@ function reasonOf2(thrown) {
     return thrown;
   return isError(thrown.cause) ? thrown.cause : new Error(thrown.rawMessage);
 }
-// src/observe/logger.ts
-var silentLogger = {
-  debug() {},
-  info() {},
-  warn() {},
-  error() {}
-};
 // src/client/node.ts
 var NODE = {
   worker: `${hostname()}/${process.pid}`,
@@ -7548,7 +8181,7 @@ var NODE = {
   openHttp: (clock, tls) => new NodeHttp(clock, tls),
   openResultShortcut
 };
-var connect4 = (addresses, options) => new RemoteCluster(connectOptionsOf(addresses, options), NODE);
+var connect5 = (addresses, options) => new RemoteCluster(connectOptionsOf(addresses, options), NODE);
 var attach2 = (address, options) => AttachedCluster.open(address, options, NODE);
 export {
   AcquireLockRequestSchema,
@@ -7598,6 +8231,7 @@ export {
   GetRequestSchema,
   GetResponseSchema,
   GrantsSchema,
+  HandlerFailureSchema,
   HedgerowError,
   HedgerowService,
   HoldLockRequestSchema,
@@ -7696,8 +8330,8 @@ export {
   WatchPrefixRequestSchema,
   WatchPrefixResponseSchema,
   attach2 as attach,
-  connect4 as connect,
-  createClient2 as createClient,
+  connect5 as connect,
+  createClient,
   file_hedgerow_v1_hedgerow,
   silentLogger
 };

@@ -9,9 +9,10 @@ import { Duration, Timestamp } from '@bufbuild/protobuf/wkt';
 import { Message } from '@bufbuild/protobuf';
 
 /**
- * A process that `attach` has attached to its node. `name` and `address` are the node's. The process can lead while it
- * has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`, a `whileOwner` task or an `observeOwned`
- * observer. Of several such processes at one node, one is active and the others stand by.
+ * A process that `attach` has attached to its node. `name` and `address` are the node's, and empty before the first
+ * attachment. The process can lead while it has `onSend` or a `whileLeader` task. It can own keys while it has `onKey`,
+ * a `whileOwner` task or an `observeOwned` observer. Of several such processes at one node, one is active and the
+ * others stand by.
  *
  * `close` gives running handlers half a second. Then it gives up the leadership and the keys, and waits up to 5 s for
  * handlers and tasks.
@@ -227,12 +228,60 @@ type NodeProcesses = Message<"hedgerow.v1.NodeProcesses"> & {
      * @generated from field: string error = 3;
      */
     error: string;
+    /**
+     * Absent if no handler has failed since the node's start, and on nodes before 0.6.0.
+     *
+     * @generated from field: optional hedgerow.v1.HandlerFailure last_handler_failure = 4;
+     */
+    lastHandlerFailure?: HandlerFailure | undefined;
 };
 /**
  * Describes the message hedgerow.v1.NodeProcesses.
  * Use `create(NodeProcessesSchema)` to create a new message.
  */
 declare const NodeProcessesSchema: GenMessage<NodeProcesses>;
+/**
+ * A message whose handler in an attached process has failed.
+ *
+ * @generated from message hedgerow.v1.HandlerFailure
+ */
+type HandlerFailure = Message<"hedgerow.v1.HandlerFailure"> & {
+    /**
+     * `send`, `key` or `broadcast`.
+     *
+     * @generated from field: string kind = 1;
+     */
+    kind: string;
+    /**
+     * The name from `AttachRequest.process`.
+     *
+     * @generated from field: string process = 2;
+     */
+    process: string;
+    /**
+     * The handler's error.
+     *
+     * @generated from field: string error = 3;
+     */
+    error: string;
+    /**
+     * Time since the failure.
+     *
+     * @generated from field: google.protobuf.Duration age = 4;
+     */
+    age?: Duration | undefined;
+    /**
+     * Number of failed messages of this kind at this node, since the node's start.
+     *
+     * @generated from field: uint64 count = 5;
+     */
+    count: bigint;
+};
+/**
+ * Describes the message hedgerow.v1.HandlerFailure.
+ * Use `create(HandlerFailureSchema)` to create a new message.
+ */
+declare const HandlerFailureSchema: GenMessage<HandlerFailure>;
 /**
  * An attached process. Its roles are `leadership`, `keys` and `broadcasts`.
  *
@@ -5031,7 +5080,7 @@ interface ConnectOptions extends Pick<ClientOptions, "addresses" | "token" | "sh
     readonly tls?: ConnectTls | undefined;
     /** Default timeout of a call in milliseconds, including all its attempts. Default 10,000. */
     readonly timeoutMs?: number | undefined;
-    /** Logs the failures of tasks, jobs and mirrors. Default: warnings and errors go to the console. */
+    /** Logs outages, and the failures of tasks, jobs and callbacks. Default: warnings and errors go to the console. */
     readonly logger?: Logger | undefined;
     /**
      * Called when the client's ephemeral keys without a fence are lost, since it could not renew their lease. Put them
@@ -5055,6 +5104,11 @@ interface ConnectTls {
 }
 
 interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"> {
+    /**
+     * Returns at once, and attaches whenever the node is ready. Until then the process leads and owns nothing. Refusals
+     * are logged, and the process tries again. Excludes `waitMs` and `signal`. Default false.
+     */
+    readonly background?: boolean | undefined;
     /** Milliseconds that `attach` waits for a node that is starting. Default 60,000. */
     readonly waitMs?: number | undefined;
     /** Ends that wait with `canceled`. Has no effect once `attach` has returned. */
@@ -5068,6 +5122,7 @@ interface AttachOptions extends AttachHandlers, Omit<ConnectOptions, "addresses"
  *
  * Waits for a node that is starting. Throws `invalid_argument`, `unavailable`, `unauthenticated`, `forbidden`,
  * `wrong_node`, and `not_supported` for a node without the flag, or without the store or shards that a handler needs.
+ * With `background` it returns at once, and throws only `invalid_argument`.
  *
  * @example
  * const attached = await attach("http://127.0.0.1:9090", {
@@ -5411,5 +5466,5 @@ declare function createClient(options: ClientOptions): HedgerowClient;
  */
 declare function connect(addresses: ConnectOptions | ConnectOptions["addresses"], options?: Omit<ConnectOptions, "addresses">): ClusterClient;
 
-export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterClient, ClusterMember, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyHandler, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, Logger, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberInfo, MemberStatusSchema, MessageHandler, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TaskFailuresSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, attach, connect, createClient, file_hedgerow_v1_hedgerow };
-export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, ConnectOptions, ConnectTls, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorDetail, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, Grants, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberStatus, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, ProcessLimits, ProcessRoles, ProcessStatus, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TaskFailures, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };
+export { AcquireLockRequestSchema, AcquireLockResponseSchema, AcquireRunRequestSchema, AcquireRunResponseSchema, AcquireSemaphoreRequestSchema, AcquireSemaphoreResponseSchema, AttachReportSchema, AttachRequestSchema, AttachResponseSchema, BatchClaimsRequestSchema, BatchClaimsResponseSchema, BatchReadsRequestSchema, BatchReadsResponseSchema, BatchWritesRequestSchema, BatchWritesResponseSchema, BatchedCallSchema, BatchedErrorSchema, BatchedResultSchema, BroadcastRequestSchema, BroadcastResponseSchema, CancelWaitRequestSchema, CancelWaitResponseSchema, ClaimStatusSchema, ClaimantSchema, ClaimsRequestSchema, ClaimsResponseSchema, ClusterClient, ClusterMember, ClusterReportSchema, DeleteRequestSchema, DeleteResponseSchema, DeleteScheduleRequestSchema, DeleteScheduleResponseSchema, DeliveryKind, DeliveryKindSchema, DeliveryResultSchema, DeliverySchema, DetachRequestSchema, DetachResponseSchema, EntrySchema, ErrorDetailSchema, FenceSchema, FinishDeliveriesRequestSchema, FinishDeliveriesResponseSchema, FinishRunRequestSchema, FinishRunResponseSchema, GetRequestSchema, GetResponseSchema, GrantsSchema, HandlerFailureSchema, HedgerowError, HedgerowService, HoldLockRequestSchema, HoldLockResponseSchema, HoldSemaphoreRequestSchema, HoldSemaphoreResponseSchema, KeepHoldRequestSchema, KeepHoldResponseSchema, KeyConditionSchema, KeyHandler, KeyInfoSchema, KeyPutSchema, KeysRequestSchema, KeysResponseSchema, ListRequestSchema, ListResponseSchema, Logger, LookUpSharderRequestSchema, LookUpSharderResponseSchema, LostRecordsSchema, MemberInfo, MemberStatusSchema, MessageHandler, NodeConditionSchema, NodeProcessesSchema, NodeReportSchema, NodeRoleSchema, NodeSettingsSchema, OwnerRequestSchema, OwnerResponseSchema, PauseScheduleRequestSchema, PauseScheduleResponseSchema, ProcessLimitsSchema, ProcessRolesSchema, ProcessStatusSchema, PurgeRequestSchema, PurgeResponseSchema, PutRequestSchema, PutResponseSchema, ReleaseLockRequestSchema, ReleaseLockResponseSchema, ReleaseSemaphoreRequestSchema, ReleaseSemaphoreResponseSchema, RenewAttachmentRequestSchema, RenewAttachmentResponseSchema, RenewRunRequestSchema, RenewRunResponseSchema, ResumeScheduleRequestSchema, ResumeScheduleResponseSchema, RevokeLockRequestSchema, RevokeLockResponseSchema, RevokePermitRequestSchema, RevokePermitResponseSchema, RunScheduleRequestSchema, RunScheduleResponseSchema, RunStatusSchema, ScheduleRunsRequestSchema, ScheduleRunsResponseSchema, ScheduleStatusSchema, SchedulesRequestSchema, SchedulesResponseSchema, SendRequestSchema, SendResponseSchema, SendToOwnerRequestSchema, SendToOwnerResponseSchema, ShardOwnerSchema, ShardsRequestSchema, ShardsResponseSchema, SpillCloseRequestSchema, SpillCloseResponseSchema, SpillLimitsSchema, SpillReadRequestSchema, SpillReadResponseSchema, SpillStatsRequestSchema, SpillStatsResponseSchema, SpillStatusSchema, SpillTierSchema, SpillWriteRequestSchema, SpillWriteResponseSchema, StatusRequestSchema, StatusResponseSchema, StepDownRequestSchema, StepDownResponseSchema, StreamBroadcastOpenSchema, StreamBroadcastRequestSchema, StreamBroadcastResponseSchema, StreamFailureSchema, StreamToLeaderOpenSchema, StreamToLeaderRequestSchema, StreamToLeaderResponseSchema, TaskFailuresSchema, TransactRequestSchema, TransactResponseSchema, WatchAttachmentRequestSchema, WatchAttachmentResponseSchema, WatchLogRequestSchema, WatchLogResponseSchema, WatchMembersRequestSchema, WatchMembersResponseSchema, WatchPrefixRequestSchema, WatchPrefixResponseSchema, attach, connect, createClient, file_hedgerow_v1_hedgerow };
+export type { AcquireLockRequest, AcquireLockResponse, AcquireRunRequest, AcquireRunResponse, AcquireSemaphoreRequest, AcquireSemaphoreResponse, AttachHandlers, AttachOptions, AttachReport, AttachRequest, AttachResponse, AttachedNode, AttachedSharder, BatchClaimsRequest, BatchClaimsResponse, BatchReadsRequest, BatchReadsResponse, BatchWritesRequest, BatchWritesResponse, BatchedCall, BatchedError, BatchedResult, BroadcastRequest, BroadcastResponse, CancelWaitRequest, CancelWaitResponse, ClaimStatus, Claimant, ClaimsRequest, ClaimsResponse, ClientOptions, ClusterReport, ConnectOptions, ConnectTls, DeleteRequest, DeleteResponse, DeleteScheduleRequest, DeleteScheduleResponse, Delivery, DeliveryResult, DetachRequest, DetachResponse, Entry, ErrorDetail, Fence, FinishDeliveriesRequest, FinishDeliveriesResponse, FinishRunRequest, FinishRunResponse, GetRequest, GetResponse, Grants, HandlerFailure, HedgerowClient, HoldLockRequest, HoldLockResponse, HoldSemaphoreRequest, HoldSemaphoreResponse, KeepHoldRequest, KeepHoldResponse, KeyCondition, KeyInfo, KeyPut, KeysRequest, KeysResponse, ListRequest, ListResponse, LookUpSharderRequest, LookUpSharderResponse, LostRecords, MemberStatus, NodeCondition, NodeProcesses, NodeReport, NodeRole, NodeSettings, OwnerRequest, OwnerResponse, PauseScheduleRequest, PauseScheduleResponse, ProcessLimits, ProcessRoles, ProcessStatus, PurgeRequest, PurgeResponse, PutRequest, PutResponse, ReleaseLockRequest, ReleaseLockResponse, ReleaseSemaphoreRequest, ReleaseSemaphoreResponse, RenewAttachmentRequest, RenewAttachmentResponse, RenewRunRequest, RenewRunResponse, ResumeScheduleRequest, ResumeScheduleResponse, RevokeLockRequest, RevokeLockResponse, RevokePermitRequest, RevokePermitResponse, RunScheduleRequest, RunScheduleResponse, RunStatus, ScheduleRunsRequest, ScheduleRunsResponse, ScheduleStatus, SchedulesRequest, SchedulesResponse, SendRequest, SendResponse, SendToOwnerRequest, SendToOwnerResponse, ShardOwner, ShardsRequest, ShardsResponse, SpillCloseRequest, SpillCloseResponse, SpillLimits, SpillReadRequest, SpillReadResponse, SpillStatsRequest, SpillStatsResponse, SpillStatus, SpillTier, SpillWriteRequest, SpillWriteResponse, StatusRequest, StatusResponse, StepDownRequest, StepDownResponse, StreamBroadcastOpen, StreamBroadcastRequest, StreamBroadcastResponse, StreamFailure, StreamToLeaderOpen, StreamToLeaderRequest, StreamToLeaderResponse, TaskFailures, TransactRequest, TransactResponse, WatchAttachmentRequest, WatchAttachmentResponse, WatchLogRequest, WatchLogResponse, WatchMembersRequest, WatchMembersResponse, WatchPrefixRequest, WatchPrefixResponse };

@@ -244,7 +244,7 @@ interface LockTenure {
     readonly name: string;
     /** Fencing token: decimal microseconds since the epoch, greater for each new holder. */
     readonly token: string;
-    /** Aborts before another process can acquire the lock, and when the task is ended. */
+    /** Aborts before another process can acquire the lock, when the task is ended, and when this attempt throws. */
     readonly signal: AbortSignal;
 }
 /** A held lock or permit. It ends when it is released, disposed or lost. */
@@ -822,8 +822,14 @@ interface Mirror extends ReadonlyMap<string, LogEntry>, AsyncDisposable {
 /** `timeoutMs` (default 30,000) and `signal` limit only the wait for the first complete copy. */
 interface MirrorOptions extends CallOptions {
     /**
-     * Called after each update of the mirror, with one change for each key. Not called for the first copy. Calls do not
-     * overlap: while an async call runs, the mirror keeps updating, and the next call gets those changes together.
+     * Returns the mirror at once. It is empty and not `synced` until its first copy, which `onChange` gets as changes. It
+     * outlasts any outage, and reports refusals to `onError`. Excludes `timeoutMs` and `signal`. Default false.
+     */
+    readonly background?: boolean | undefined;
+    /**
+     * Called after each update of the mirror, with one change for each key. Not called for the first copy, except
+     * with `background`. Calls do not overlap: while an async call runs, the mirror keeps updating, and the next call
+     * gets those changes together.
      */
     readonly onChange?: ((changes: readonly MirrorChange[]) => void) | undefined;
     /**
@@ -1079,6 +1085,7 @@ interface Cluster extends AsyncDisposable {
      * Keeps a live copy of the keys that begin with `prefix`, as a read-only map. Resolves when the copy is complete. The
      * map never shows part of a transaction. During an outage it keeps its entries and reports the cause in `error`;
      * afterwards it catches up by itself. Throws `timeout`, `canceled` and the errors of `watch`, except `expired`.
+     * With `background` it resolves at once, so a service can start during an outage.
      *
      * @example
      * await using flags = await cluster.mirror("flags/", { onChange: (changes) => console.log(changes) });
@@ -1138,8 +1145,9 @@ interface Cluster extends AsyncDisposable {
     withLock<T>(name: string, work: (held: HeldLock) => T | Promise<T>, options?: LockOptions & CallOptions): Promise<T>;
     /**
      * Runs `task` in one process at a time: the one that holds the lock `name`. The process keeps the lock when the task
-     * returns. If the task throws, it runs again after 1 s, then with back-off up to a minute. If the process loses the
-     * lock, it waits until the task has ended, and then waits for the lock again.
+     * returns. If the task throws, its signal aborts, and it runs again after 1 s, then with back-off up to a minute.
+     * After five failures in a row the process releases the lock for other waiters, at most once in five minutes. If the
+     * process loses the lock, it waits until the task has ended, and then waits for the lock again.
      *
      * The returned function aborts the task's signal, and releases the lock when the task has ended. A stopping node or
      * closing client waits 5 s for that, then leaves the lock to expire. Throws `invalid_argument`.
@@ -1271,7 +1279,7 @@ interface LeaderTerm {
     readonly name: string;
     /** Fencing token: decimal microseconds since the epoch, greater for each new leader. */
     readonly token: string;
-    /** Aborts when the node no longer leads, and when the task is ended. */
+    /** Aborts when the node no longer leads, when the task is ended, and when this attempt of the task throws. */
     readonly signal: AbortSignal;
 }
 interface StepDownOptions extends CallOptions {
@@ -1325,8 +1333,9 @@ interface KeyOwners extends Pick<Cluster, "sendToOwner"> {
      */
     observeOwned(observer: OwnedObserver): () => void;
     /**
-     * Runs `task` while this node owns the key, again each time the key returns to this node. If the task throws, it runs
-     * again after 1 s, then with back-off up to a minute. Ends when you call the returned function.
+     * Runs `task` while this node owns the key, again each time the key returns to this node. If the task throws, its
+     * signal aborts, and it runs again after 1 s, then with back-off up to a minute. Ends when you call the returned
+     * function.
      *
      * @example
      * node.whileOwner("acme", async (owned) => {
@@ -1346,7 +1355,7 @@ interface OwnedKey {
     readonly name: string;
     /** Fencing token: decimal microseconds since the epoch, greater for each new owner. */
     readonly token: string;
-    /** Aborts when this node no longer owns the key. */
+    /** Aborts when this node no longer owns the key. A task's signal also aborts when its attempt throws. */
     readonly signal: AbortSignal;
     /** Milliseconds for which this node owns the key unless it renews its lease; 0 once the key is lost. */
     readonly heldForMs: number;

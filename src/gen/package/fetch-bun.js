@@ -1,16 +1,80 @@
 // src/launcher/main.ts
 import { existsSync as existsSync2 } from "node:fs";
 
-// src/launcher/fetch-bun.ts
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync as rmSync2, writeFileSync } from "node:fs";
+// src/launcher/cache.ts
+import { accessSync, constants, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { dirname, join as join2 } from "node:path";
+import { dirname, join } from "node:path";
+var UNWRITABLE = ["EACCES", "EDQUOT", "ENOENT", "ENOSPC", "ENOTDIR", "EPERM", "EROFS"];
+
+class CacheError extends Error {
+  constructor(problem) {
+    super(`${problem}: set XDG_CACHE_HOME to a writable folder from which programs can run`);
+  }
+}
+function cachePath(...names) {
+  return join(process.env.XDG_CACHE_HOME || join(homeFolder(), ".cache"), "hedgerow", ...names);
+}
+function homeFolder() {
+  try {
+    return homedir();
+  } catch {
+    throw new CacheError("this user has no home folder");
+  }
+}
+function withStaging(path, work) {
+  try {
+    mkdirSync(dirname(path), { recursive: true });
+    const staging = mkdtempSync(`${path}-`);
+    try {
+      work(staging);
+    } finally {
+      rmSync(staging, { recursive: true });
+    }
+  } catch (error) {
+    const { code = "", syscall } = error;
+    if (syscall === undefined || !UNWRITABLE.includes(code))
+      throw error;
+    throw new CacheError(`cannot write to ${dirname(path)} (${code})`);
+  }
+}
+function checkTakesProgram(path) {
+  withStaging(path, (staging) => {
+    const probe = join(staging, "probe");
+    writeFileSync(probe, "", { mode: 493 });
+    checkRunnable(probe, dirname(path));
+  });
+}
+function checkRunnable(path, folder = dirname(path)) {
+  if (!hasAccess(path, constants.X_OK))
+    throw new CacheError(`no program can run from ${folder}, as on a mount with noexec`);
+}
+function hasNpmCache() {
+  const { npm_config_cache: given, HOME = "" } = process.env;
+  const folder = given || join(HOME || "/", ".npm");
+  return hasAccess(hasAccess(folder, constants.F_OK) ? folder : dirname(folder), constants.W_OK);
+}
+function hasAccess(path, mode) {
+  try {
+    accessSync(path, mode);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+// src/launcher/exit-code.ts
+var NOT_FOUND = 127;
+
+// src/launcher/fetch-bun.ts
+import { existsSync, renameSync, writeFileSync as writeFileSync2 } from "node:fs";
+import { dirname as dirname2, join as join3 } from "node:path";
 
 // src/launcher/download-bun.ts
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join as join2 } from "node:path";
 import { gunzipSync } from "node:zlib";
 
 // src/launcher/pinned-bun.ts
@@ -45,15 +109,17 @@ function downloadBun(platform, folder) {
   const { name, integrity } = PINNED_BUN.packages[platform];
   const spec = `${name}@${PINNED_BUN.version}`;
   const flags = ["--prefer-offline", "--ignore-scripts", "--loglevel=error"];
+  if (!hasNpmCache())
+    flags.push("--cache", join2(folder, "npm"));
   const npm = spawnSync("npm", ["pack", spec, ...flags, "--pack-destination", folder], {
     stdio: ["ignore", "ignore", "inherit"]
   });
   if (npm.error !== undefined)
     throw new Error(`npm does not start (${npm.error.message})`);
-  const [file] = readdirSync(folder);
+  const file = readdirSync(folder).find((name) => name.endsWith(".tgz"));
   if (npm.status !== 0 || file === undefined)
     throw new Error(`npm pack ${spec} ended with ${npm.status ?? npm.signal}`);
-  const packed = readFileSync(join(folder, file));
+  const packed = readFileSync(join2(folder, file));
   if (`sha512-${createHash("sha512").update(packed).digest("base64")}` !== integrity)
     throw new Error(`the registry's ${spec} does not have the pinned checksum`);
   return extractFile(gunzipSync(packed), "package/bin/bun");
@@ -71,7 +137,7 @@ function extractFile(tar, path) {
 }
 
 // src/launcher/fetch-lock.ts
-import { readlinkSync, rmSync, symlinkSync } from "node:fs";
+import { readlinkSync, rmSync as rmSync2, symlinkSync } from "node:fs";
 var POLL_MS = 100;
 var MAX_POLLS = 1200;
 async function withFetchLock(path, work) {
@@ -81,7 +147,7 @@ async function withFetchLock(path, work) {
   try {
     work();
   } finally {
-    rmSync(path, { force: true });
+    rmSync2(path, { force: true });
   }
 }
 function tryAcquire(path) {
@@ -96,7 +162,7 @@ function tryAcquire(path) {
     process.kill(Number(readlinkSync(path)), 0);
   } catch (error) {
     if (codeOf(error) === "ESRCH")
-      rmSync(path, { force: true });
+      rmSync2(path, { force: true });
   }
   return false;
 }
@@ -106,35 +172,30 @@ function codeOf(error) {
 
 // src/launcher/fetch-bun.ts
 function cachedBunPath(platform) {
-  const cache = process.env.XDG_CACHE_HOME || join2(homedir(), ".cache");
-  return join2(cache, "hedgerow", `bun-${PINNED_BUN.version}-${platform}`, "bun");
+  return cachePath(`bun-${PINNED_BUN.version}-${platform}`, "bun");
 }
 async function fetchBun(platform) {
   const path = cachedBunPath(platform);
   if (existsSync(path))
     return path;
-  const folder = dirname(path);
+  checkTakesProgram(path);
+  const folder = dirname2(path);
   console.error(`hedgerow: fetching Bun ${PINNED_BUN.version} with npm, once, into ${folder}`);
-  mkdirSync(folder, { recursive: true });
-  await withFetchLock(join2(folder, "lock"), () => {
+  await withFetchLock(join3(folder, "lock"), () => {
     if (!existsSync(path))
       install(platform, path);
   });
   return path;
 }
 function install(platform, path) {
-  const staging = mkdtempSync(`${path}-`);
-  try {
-    const staged = join2(staging, "bun");
-    writeFileSync(staged, downloadBun(platform, staging), { mode: 493, flush: true });
+  withStaging(path, (staging) => {
+    const staged = join3(staging, "bun");
+    writeFileSync2(staged, downloadBun(platform, staging), { mode: 493, flush: true });
     renameSync(staged, path);
-  } finally {
-    rmSync2(staging, { recursive: true });
-  }
+  });
 }
 
 // src/launcher/main.ts
-var NOT_FOUND = 127;
 function isMusl() {
   if (process.platform !== "linux")
     return false;
@@ -146,8 +207,10 @@ async function findBun() {
   if (!isBunPlatform(platform))
     throw new Error(`none is pinned for ${platform}`);
   const cached = cachedBunPath(platform);
-  if (existsSync2(cached))
+  if (existsSync2(cached)) {
+    checkRunnable(cached);
     return cached;
+  }
   if (isMusl())
     throw new Error("the pinned one needs glibc");
   process.once("SIGINT", () => process.exit(NOT_FOUND));
@@ -157,6 +220,8 @@ try {
   console.log(await findBun());
 } catch (error) {
   const fix = "install Bun 1.4 or later, or use the binary of a release";
-  console.error(`hedgerow: cannot fetch Bun, ${error.message}: ${fix}`);
+  const { message } = error;
+  const line = error instanceof CacheError ? message : `cannot fetch Bun, ${message}: ${fix}`;
+  console.error(`hedgerow: ${line}`);
   process.exitCode = NOT_FOUND;
 }

@@ -449,6 +449,18 @@ interface HedgerowNode extends ClusterMember, KeyOwners, ClusterTasks {
      */
     ready(options?: CallOptions): Promise<void>;
     /**
+     * Checks whether your service should get requests: use it for your pod's readiness probe. Rejects until the node has
+     * joined for the first time, while it stops, and while `route.health` fails. Unlike `ready`, it ignores later outages
+     * of the store, which would take all pods out of their Service at once. Needs no I/O.
+     *
+     * @example
+     * const isServing = await node.serving().then(
+     *   () => true,
+     *   () => false,
+     * );
+     */
+    serving(): Promise<void>;
+    /**
      * Leaves the cluster, releases the lease, ends calls and closes all resources. Idempotent.
      *
      * @example
@@ -564,10 +576,12 @@ type Compression = (typeof COMPRESSIONS)[number];
 type GossipPace = "fast" | "lan" | "wan";
 /** The listener for the dashboard, the client API, probes and metrics. */
 interface HttpOptions {
-    /** `host:port`, or `:port` for all interfaces. An address that other machines can reach needs `tokenFile` or `open`. */
+    /** `host:port`, or `:port` for all interfaces. An address that other machines can reach needs tokens or `open`. */
     readonly listen: string;
     /** File of client tokens, one per line: `rw TOKEN` or `ro TOKEN`. Reloaded on change. Probes need no token. */
     readonly tokenFile?: string | undefined;
+    /** Client tokens in place of that file, for example from a variable: `rw TOKEN,ro TOKEN`. */
+    readonly tokens?: string | undefined;
     /** true: anyone who reaches the address may read and write, without a token. Default false. */
     readonly open?: boolean | undefined;
     /**
@@ -612,7 +626,7 @@ interface HedgerowOptions {
      */
     readonly network?: MemoryNetwork | undefined;
     /**
-     * Serves the dashboard, the client API, `/livez`, `/readyz` and `/metrics`, as `hedgerow serve` does: an address such as
+     * Serves the dashboard, the client API, the probes and `/metrics`, as `hedgerow serve` does: an address such as
      * "127.0.0.1:9090", or an address with tokens and host names. Default: no listener for clients.
      */
     readonly http?: string | HttpOptions | undefined;
@@ -682,9 +696,9 @@ interface HedgerowOptions {
      * 64 MiB. Larger messages fail with `too_large`. Default 4 MiB.
      */
     readonly maxMessage?: number | string | undefined;
-    /** Maximum open streams per other node. More fail with `overloaded`. Default 4,096. */
+    /** Maximum open streams of each kind per other node. More fail with `overloaded`. Default 4,096. */
     readonly maxStreams?: number | undefined;
-    /** Maximum concurrent puts and messages from other nodes. More fail with `overloaded`. Default 10,000. */
+    /** Maximum concurrent writes from other nodes, and as many messages. More fail with `overloaded`. Default 10,000. */
     readonly maxCalls?: number | undefined;
     /** Addresses of nodes to join through, in addition to the leader that the lock names. See HedgerowNode.join. */
     readonly join?: readonly string[] | undefined;
@@ -716,7 +730,7 @@ interface HedgerowOptions {
         readonly header?: string | undefined;
         /**
          * Path at `to`, such as `/healthz`. The node owns keys and is ready only while it returns 2xx, so its handler
-         * must not call `ready()`. Default: the application only has to accept connections.
+         * must not call `ready()` or `serving()`. Default: the application only has to accept connections.
          */
         readonly health?: string | undefined;
         /**
@@ -893,6 +907,7 @@ declare class Hedgerow implements HedgerowNode {
     status(): NodeStatus;
     metrics(options?: MetricsOptions): Promise<string>;
     ready(options?: CallOptions): Promise<void>;
+    serving(): Promise<void>;
     /**
      * Releases the lease first, then waits up to 2 s for calls in progress. With `http` the node serves for 0.2 s more before
      * that, and asks its clients to close their connections.

@@ -47,7 +47,7 @@ var import_node_fs = require("node:fs");
 var import_node_path = require("node:path");
 var import_node_url = require("node:url");
 function findCommand(env) {
-  const { HEDGEROW_BINARY: given, PATH = "" } = env;
+  const { HEDGEROW_BINARY: given, PATH = "", BERRY_BIN_FOLDER: yarnFolder } = env;
   const onPath = (name) => PATH.split(import_node_path.delimiter).filter((folder) => folder !== "").map((folder) => import_node_path.join(folder, name)).filter(isProgram);
   if (given) {
     const [path] = given.includes(import_node_path.sep) ? [given].filter(isProgram) : onPath(given);
@@ -57,8 +57,11 @@ function findCommand(env) {
     throw new Error(`HEDGEROW_BINARY=${given} is not a program: ${fix}`);
   }
   const hasBun = onPath("bun").length > 0;
-  const path = onPath("hedgerow").find((each) => hasBun || !each.includes(import_node_path.join("node_modules", ".bin")));
-  return [path ?? packageCommand()];
+  const isOwn = (path) => path.includes(import_node_path.join("node_modules", ".bin")) || import_node_path.dirname(path) === yarnFolder;
+  const path = onPath("hedgerow").find((each) => hasBun || !isOwn(each));
+  if (path !== undefined)
+    return [path];
+  return "pnp" in process.versions ? [process.execPath, packageCommand()] : [packageCommand()];
 }
 function packageCommand() {
   const ownFile = /\/(testing|gen\/package)\/[^/]+$/;

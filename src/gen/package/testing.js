@@ -3,10 +3,10 @@ import { connect, createClient } from "hedgerow/client";
 
 // src/testing/find-command.ts
 import { accessSync, constants, statSync } from "node:fs";
-import { delimiter, join, sep } from "node:path";
+import { delimiter, dirname, join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 function findCommand(env) {
-  const { HEDGEROW_BINARY: given, PATH = "" } = env;
+  const { HEDGEROW_BINARY: given, PATH = "", BERRY_BIN_FOLDER: yarnFolder } = env;
   const onPath = (name) => PATH.split(delimiter).filter((folder) => folder !== "").map((folder) => join(folder, name)).filter(isProgram);
   if (given) {
     const [path] = given.includes(sep) ? [given].filter(isProgram) : onPath(given);
@@ -16,8 +16,11 @@ function findCommand(env) {
     throw new Error(`HEDGEROW_BINARY=${given} is not a program: ${fix}`);
   }
   const hasBun = onPath("bun").length > 0;
-  const path = onPath("hedgerow").find((each) => hasBun || !each.includes(join("node_modules", ".bin")));
-  return [path ?? packageCommand()];
+  const isOwn = (path) => path.includes(join("node_modules", ".bin")) || dirname(path) === yarnFolder;
+  const path = onPath("hedgerow").find((each) => hasBun || !isOwn(each));
+  if (path !== undefined)
+    return [path];
+  return "pnp" in process.versions ? [process.execPath, packageCommand()] : [packageCommand()];
 }
 function packageCommand() {
   const ownFile = /\/(testing|gen\/package)\/[^/]+$/;

@@ -21,6 +21,9 @@ import type { DeliveryOutcome, OutgoingMessage } from "./outbox.ts";
 const MAX_WAIT_SHARE = 0.9;
 /** Limits of the broadcasts that one process has not finished. */
 const MAX_BROADCASTS = { count: SERVICE_BOUNDS.waiting, bytes: SERVICE_BOUNDS.waitingBytes };
+const MIB = 1024 * 1024;
+/** Limit of one kind of messages that a process has not finished, although their senders have left. */
+const MAX_ABANDONED_BYTES = 64 * MIB;
 const EMPTY = new Uint8Array();
 /** The kind of the messages of each call, in metrics. */
 const KINDS = { send: "send", sendToOwner: "key", broadcast: "broadcast" } as const;
@@ -51,8 +54,8 @@ type Handled = Exclude<DeliveryOutcome, { case: "undelivered" | "refused" }>;
 
 /**
  * The node's handlers with `--attach`: they hand each message to the process that must handle it. A handler settles
- * only at the process's result or the end of its attachment, so the key's turn lasts that long. Messages to the
- * leader and to owners have only the limits of the library's handlers, since a handler may wait for another message.
+ * only at the process's result or the end of its attachment, so the key's turn lasts that long. It limits messages
+ * to the leader and to owners only once their senders have left, since a handler may wait for another message.
  */
 export class MessageRelay {
   readonly handlerFailures: HandlerFailures;
@@ -162,6 +165,7 @@ export class MessageRelay {
           await this.#waitForChange(to, message, waitsUntil);
           continue;
         }
+        this.#checkAbandoned(to, message, grant.attachment);
         const deliver = () => grant.attachment.outbox.deliver(message, grant.token);
         const outcome = await (to.deliveries?.run(deliver) ?? deliver());
         if (outcome.case === "refused") throw to.refusedError();
@@ -184,6 +188,16 @@ export class MessageRelay {
     const { address } = this.options.node.config;
     const problem = `the process ${JSON.stringify(process)} on ${address} has no message handler`;
     throw new HedgerowError("no_handler", `${to.what}: ${problem}: attach it with ${to.handler}`);
+  }
+
+  /** Throws `overloaded`. The node keeps each message until its result, which a hanging handler never gives. */
+  #checkAbandoned(to: Destination, message: OutgoingMessage, attachment: Attachment): void {
+    const bytes = attachment.outbox.abandonedBytes(message.fields.kind);
+    if (bytes < MAX_ABANDONED_BYTES) return;
+    const process = `the process ${JSON.stringify(attachment.process)} on ${this.options.node.config.address}`;
+    const problem = `${process} still handles ${Math.floor(bytes / MIB)} MiB of messages whose senders have left`;
+    const fix = `end its ${to.handler} when the signal aborts`;
+    throw new HedgerowError("overloaded", `${to.what}: ${problem}: ${fix}`);
   }
 
   /** Resolves at a change that may give the message a process. Throws `unavailable` at the time `until`. */

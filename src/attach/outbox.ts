@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { HedgerowError } from "../errors.ts";
 import type {
+  DeliveryKind,
   DeliveryResult,
   DeliverySchema,
   WatchAttachmentRequest,
@@ -20,7 +21,7 @@ export type OutboxResponse = MessageInitShape<typeof WatchAttachmentResponseSche
 /** A message for a process. */
 export interface OutgoingMessage {
   /** The fields of its delivery, except for the number, the token and the timeout. */
-  readonly fields: WireDelivery & { readonly data: Uint8Array };
+  readonly fields: WireDelivery & { readonly kind: DeliveryKind; readonly data: Uint8Array };
   /** When the sender stops waiting. */
   readonly deadline: number;
   /** Aborts when the sender has left. */
@@ -41,6 +42,8 @@ interface OpenDelivery {
   /** Token of the grant under which the process gets the message. */
   readonly token: string;
   readonly settle: (outcome: DeliveryOutcome) => void;
+  /** Whether the sender has left after a stream had taken the delivery. */
+  isAbandoned: boolean;
 }
 
 /** One call of WatchAttachment. */
@@ -60,6 +63,7 @@ export class Outbox {
   readonly #open = new Map<bigint, OpenDelivery>();
   /** The open deliveries that no stream has taken. Empty without a stream. */
   readonly #unsent = new Set<OpenDelivery>();
+  readonly #abandonedBytes = new Map<DeliveryKind, number>();
   #lastNumber = 0n;
   #canceled: bigint[] = [];
   #members: NonNullable<OutboxResponse["members"]> = [];
@@ -80,6 +84,11 @@ export class Outbox {
     return this.#streamClosedAt;
   }
 
+  /** Bytes of the messages of one kind that the process has not finished, although their senders have left. */
+  abandonedBytes(kind: DeliveryKind): number {
+    return this.#abandonedBytes.get(kind) ?? 0;
+  }
+
   /** Hands a message to the process. Resolves only at the outcome, even if the sender leaves before. */
   deliver(message: OutgoingMessage, token = ""): Promise<DeliveryOutcome> {
     const isAbandoned = message.signal.aborted && !message.outlivesSender;
@@ -89,10 +98,11 @@ export class Outbox {
       const settle = (outcome: DeliveryOutcome) => {
         this.#open.delete(number);
         this.#unsent.delete(delivery);
+        if (delivery.isAbandoned) this.#countAbandoned(message, -1);
         unfollow();
         resolve(outcome);
       };
-      const delivery = { number, message, token, settle };
+      const delivery: OpenDelivery = { number, message, token, settle, isAbandoned: false };
       this.#open.set(number, delivery);
       this.#unsent.add(delivery);
       const unfollow = onAbort(message.signal, () => this.#cancel(delivery));
@@ -209,9 +219,15 @@ export class Outbox {
 
   #cancel(delivery: OpenDelivery): void {
     if (!this.#unsent.has(delivery)) {
+      delivery.isAbandoned = true;
+      this.#countAbandoned(delivery.message, 1);
       this.#canceled.push(delivery.number);
       this.#wake();
     } else if (!delivery.message.outlivesSender) delivery.settle({ case: "undelivered" });
+  }
+
+  #countAbandoned({ fields: { kind, data } }: OutgoingMessage, sign: 1 | -1): void {
+    this.#abandonedBytes.set(kind, this.abandonedBytes(kind) + sign * data.length);
   }
 
   #takeBackAfter(received: bigint): void {

@@ -66,3 +66,33 @@ test.each([
     expect(tookMs).toBeCloseTo(timeoutMs - marginMs, -1);
   },
 );
+
+test.each(["send", "sendToOwner"] as const)(
+  "%s is overloaded while a process has 64 MiB of such messages whose senders have left",
+  (call) => {
+    const story = new AttachStory({ nodes: 1 });
+    const roles = { leads: true, handlesSend: true, owns: true, handlesKey: true };
+    const process = story.attachAll({ roles });
+    const { messaging, owners } = process.node.core;
+    const data = new Uint8Array(4 * 1024 * 1024);
+    let keys = 0;
+    const options = { timeoutMs: 200 };
+    const calls = {
+      send: () => messaging.send(data, options),
+      sendToOwner: () => owners.messages.send(`key-${keys++}`, data, options),
+    };
+    story.value(Promise.allSettled(Array.from({ length: 16 }, calls[call])));
+    story.pass(100);
+    expect(process.deliveries).toHaveLength(16);
+    expect(story.outcome(calls[call]()).error).toMatchObject({
+      code: "overloaded",
+      message: expect.stringContaining("64 MiB of messages whose senders have left"),
+    });
+    story.outcome(calls[call === "send" ? "sendToOwner" : "send"]());
+    expect(process.deliveries).toHaveLength(17);
+    process.reply();
+    story.pass(100);
+    story.outcome(calls[call]());
+    expect(process.deliveries).toHaveLength(18);
+  },
+);

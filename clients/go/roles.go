@@ -58,6 +58,8 @@ func (n *AttachedNode) roles(settings *pb.AttachResponse) *pb.ProcessRoles {
 	return &pb.ProcessRoles{
 		Leads: leads, Owns: owns, HandlesBroadcast: n.config.OnBroadcast != nil,
 		HandlesSend: leads && n.config.OnSend != nil, HandlesKey: owns && n.config.OnKey != nil,
+		// OnSend is one of the role's users, and each other user is a task.
+		HasLeaderTask: leads && (n.config.OnSend == nil || n.leads.users.Load() > 1),
 	}
 }
 

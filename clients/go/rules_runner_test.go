@@ -47,7 +47,7 @@ type ruleCall struct {
 	IfVersion                           *string
 	IfVersions                          map[string]string
 	Fence                               *ruleFence
-	NoAppend, Background                bool
+	NoAppend, Background, OnSend        bool
 	Failures                            int
 	TimeoutMs, TTLMs, LeaseMs, LingerMs milliseconds
 }
@@ -260,7 +260,7 @@ func (s *ruleSession) call(ctx context.Context, c ruleCall) (any, error) {
 	case "release":
 		s.releases[c.Name]()
 	case "attach":
-		return nil, s.attach(ctx, c.Background)
+		return nil, s.attach(ctx, c.Background, c.OnSend)
 	case "isLeader":
 		return s.node.IsLeader(), nil
 	case "owned":
@@ -306,8 +306,11 @@ func valueIf(exists bool, value string) any {
 	return value
 }
 
-func (s *ruleSession) attach(ctx context.Context, background bool) error {
+func (s *ruleSession) attach(ctx context.Context, background, onSend bool) error {
 	config := hedgerow.AttachConfig{Config: s.config, Background: background}
+	if onSend {
+		config.OnSend = func(context.Context, hedgerow.Message) ([]byte, error) { return nil, nil }
+	}
 	config.Addresses, config.Transport = nil, s
 	node, err := hedgerow.Attach(ctx, s.config.Addresses[0], config)
 	if err == nil {

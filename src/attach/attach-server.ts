@@ -148,6 +148,11 @@ export class AttachServer {
     return this.grants.leadership?.active?.roles.handlesSend ?? false;
   }
 
+  /** Whether that process has a `whileLeader` task. */
+  get hasLeaderTask(): boolean {
+    return this.grants.leadership?.active?.roles.hasLeaderTask ?? false;
+  }
+
   metrics(): Family[] {
     return attachMetrics({
       roles: Array.from(this.#attachments.all(), ({ roles }) => roles),

@@ -17,6 +17,7 @@ const NO_ROLES: Roles = {
   handlesSend: false,
   handlesBroadcast: false,
   handlesKey: false,
+  hasLeaderTask: false,
 };
 
 interface AttachmentOptions {
@@ -38,6 +39,7 @@ export class Attachment {
   /** By the node's clock, like all times here. */
   readonly attachedAt: number;
   #roles = NO_ROLES;
+  #hasHadRole = false;
   #sequence = 0n;
   readonly #taskFailures: TaskFailureCounts = { whileLeader: 0, whileOwner: 0, whileLocked: 0 };
   #renewedAt: number;
@@ -56,6 +58,11 @@ export class Attachment {
   /** The roles in the newest renewal. */
   get roles(): Roles {
     return this.#roles;
+  }
+
+  /** Whether the process has ever offered to lead or to own keys. A client drops its roles before it detaches. */
+  get hasHadRole(): boolean {
+    return this.#hasHadRole;
   }
 
   /** Time of the newest renewal, or of the attachment's start. */
@@ -85,7 +92,10 @@ export class Attachment {
     }
     this.#sequence = sequence;
     const { leads, owns, handlesSend, handlesBroadcast, handlesKey } = roles;
-    this.#roles = { leads, owns, handlesSend, handlesBroadcast, handlesKey };
+    // Clients before 0.6.0 do not report their tasks. Without a handler, a process leads only for a task.
+    const hasLeaderTask = leads && (roles.hasLeaderTask || !handlesSend);
+    this.#roles = { leads, owns, handlesSend, handlesBroadcast, handlesKey, hasLeaderTask };
+    this.#hasHadRole ||= leads || owns;
     this.#renewedAt = this.options.clock.now();
     this.#scheduleExpiry();
   }

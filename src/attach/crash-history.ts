@@ -3,6 +3,8 @@ import type { Attachment, AttachmentEnd } from "./attachment.ts";
 
 /** Milliseconds for which a process must have renewed to count as stable. */
 const STABLE_MS = 60_000;
+/** A detach within this many milliseconds of the attachment's start counts as a crash: many programs close as they die. */
+const EARLY_DETACH_MS = 3_000;
 /** Milliseconds for which a crash counts. Kubernetes restarts a crashed container after at most five minutes. */
 const REMEMBERED_MS = 15 * 60_000;
 /** Maximum remembered crashes: two generations of a node's maximum attachments. */
@@ -20,13 +22,16 @@ export class CrashHistory {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Called once, when an attachment has ended. A process that began after the last crash and detaches ends the loop. */
+  /** Called once, when an attachment has ended. A later process that detaches, and not early, ends the loop. */
   onEnd(attachment: Attachment, how: AttachmentEnd): void {
     const { attachedAt, renewedAt } = attachment;
-    if (how === "detached") {
-      if (this.#crashes.every((crash) => crash.renewedAt < attachedAt)) this.#crashes = [];
-    } else if (isYoungWorker(attachment)) {
-      this.#crashes = [...this.#crashes.slice(1 - MAX_CRASHES), { attachedAt, renewedAt }];
+    const now = this.clock.now();
+    if (how === "expired") {
+      if (isYoungWorker(attachment)) this.#add({ attachedAt, renewedAt });
+    } else if (now - attachedAt < EARLY_DETACH_MS) {
+      if (attachment.hasHadRole) this.#add({ attachedAt, renewedAt: now });
+    } else if (this.#crashes.every((crash) => crash.renewedAt < attachedAt)) {
+      this.#crashes = [];
     }
   }
 
@@ -39,6 +44,10 @@ export class CrashHistory {
     ];
     const firstCrashAt = Math.min(...crashes.map(({ renewedAt }) => renewedAt));
     return crashes.some(({ attachedAt }) => attachedAt > firstCrashAt);
+  }
+
+  #add(crash: Lifetime): void {
+    this.#crashes = [...this.#crashes.slice(1 - MAX_CRASHES), crash];
   }
 }
 

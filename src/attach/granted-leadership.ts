@@ -7,7 +7,7 @@ import type { Logger } from "../observe/logger.ts";
 import type { Timer } from "../runtime/runtime.ts";
 import { type GrantableClaim, GrantLedger, type GrantLedgerOptions } from "./grant-ledger.ts";
 import type { GrantedRole, Grantee } from "./granted-role.ts";
-import { TermPacer } from "./term-pacer.ts";
+import { TermPacer, type TermPermits } from "./term-pacer.ts";
 
 /** Milliseconds between checks whether the term may end, while no process can get it. A check needs no I/O. */
 const CHECK_EVERY_MS = 250;
@@ -24,8 +24,7 @@ export interface GrantedLeadershipOptions extends Omit<GrantLedgerOptions, "onEn
   readonly announce: (hasProcess: boolean) => void;
   /** Does the due expiry and erasure before a short term ends. Returns null if there is nothing to wait for. */
   readonly finishTerm: () => Promise<void> | null;
-  /** Whether a permit would expire if the term lasted long enough. */
-  readonly hasUnrenewedPermit: () => boolean;
+  readonly permits: () => TermPermits;
 }
 
 /**
@@ -52,7 +51,9 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
   constructor(private readonly options: GrantedLeadershipOptions) {
     const { directory } = options.election;
     this.ledger = new GrantLedger({ ...options, onEnded: () => this.#onGrantEnded() });
-    this.#pacer = new TermPacer(options.clock, options.leaseMs, options.hasUnrenewedPermit);
+    this.#pacer = new TermPacer(options.clock, options.leaseMs, options.permits, () =>
+      this.#review(),
+    );
     directory.onChange(() => {
       this.#pacer.observe(directory.newest?.token ?? 0);
       if (directory.newest?.address !== options.self) this.#backOff = { ms: 0, until: 0 };
@@ -170,7 +171,7 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
     const claim = this.term;
     if (claim === null || this.#isChanging) return;
     if (this.#active !== null && !this.ledger.isSpent(claim)) return;
-    const { mayEndTerm } = this.#pacer;
+    const mayEndTerm = this.#pacer.mayEndTerm();
     if (mayEndTerm && this.#active !== null) {
       void this.#change(() => this.#replaceToken(claim.token));
     } else if (

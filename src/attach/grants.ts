@@ -83,7 +83,7 @@ export class Grants {
         election,
         announce: (hasProcess) => node.announceProcess(hasProcess),
         finishTerm: () => node.log.expiry?.finishTerm() ?? null,
-        hasUnrenewedPermit: () => node.semaphores.server.hasUnrenewedPermit,
+        permits: () => node.semaphores.server,
       });
     const hasShards = election !== null && config.sharding !== undefined;
     this.#shards = hasShards ? new GrantedShards({ ...shared, owners: node.owners }) : null;
@@ -206,13 +206,13 @@ export class Grants {
     });
   }
 
-  /** The next process that can lead, in the cyclic order of their ages. A process of a crash loop gets no turn. */
+  /** The next process with a `whileLeader` task, in the cyclic order of their ages. A crash loop gets no turn. */
   #standbyAfter(active: Attachment): Attachment | null {
     const all = [...this.options.attachments.all()];
     const index = all.indexOf(active);
     const isLooping = this.#crashes.isLooping(all);
     const canLead = (each: Attachment) =>
-      each.roles.leads && !each.seemsDead && (!isLooping || isStable(each));
+      each.roles.hasLeaderTask && !each.seemsDead && (!isLooping || isStable(each));
     return [...all.slice(index + 1), ...all.slice(0, index)].find(canLead) ?? null;
   }
 

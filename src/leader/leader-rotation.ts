@@ -12,7 +12,7 @@ const RETRY_MS = 15_000;
 /** Timeout of a question to a member, in milliseconds. Its check of its readiness takes up to 2 s. */
 const ASK_TIMEOUT_MS = 3_000;
 
-/** The other attached processes of this node that offer to lead. */
+/** The other attached processes of this node that have a `whileLeader` task. */
 export interface Standbys {
   exist(): boolean;
   /** Makes the next one the active process, and ends this node's term if it has one. */
@@ -108,9 +108,15 @@ export class LeaderRotation {
       if (isUnknownMethod(error)) return null; // an older release, without `--attach`
       throw error;
     });
-    if (listed?.node !== undefined)
-      return listed.node.processes.some(({ active }) => active.includes("leadership"));
+    if (listed?.hasLeaderTask === true) return true;
+    const processes = listed?.node?.processes;
+    if (processes?.some(({ active }) => active.includes("leadership")) === false) return false;
     const { condition } = await peers.unary(member, examine, {}, call);
-    return condition?.role?.leaderHandlers.includes("whileLeader") ?? false;
+    const handlers = condition?.role?.leaderHandlers;
+    if (handlers === undefined) return false;
+    // A node of 0.5.0 does not know its process's tasks. Without a handler, a process leads only for a task.
+    return processes === undefined
+      ? handlers.includes("whileLeader")
+      : !handlers.includes("onSend");
   }
 }

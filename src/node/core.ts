@@ -405,6 +405,7 @@ export class Core {
         gossip,
         owners: this.#owners,
         processes: () => this.attachServer?.processes(),
+        hasLeaderTask: () => this.attachServer?.hasLeaderTask ?? false,
         lastHandlerFailure: () => this.attachServer?.relay.handlerFailures.reportLast(),
       }),
     );

@@ -25,6 +25,8 @@ export interface ProcessReporterOptions {
   readonly owners: Pick<Owners, "shardsByNode"> | null;
   /** This node's attached processes; undefined without `--attach`. */
   readonly processes: () => MessageInitShape<typeof ProcessStatusSchema>[] | undefined;
+  /** Whether the process that is active for the leadership has a `whileLeader` task. */
+  readonly hasLeaderTask: () => boolean;
   /** undefined if no handler of an attached process has failed. */
   readonly lastHandlerFailure: () => MessageInitShape<typeof HandlerFailureSchema> | undefined;
 }
@@ -35,7 +37,7 @@ export class ProcessReporter {
   readonly routes: readonly PeerRoute[] = [
     serve(PeerService.method.listProcesses, async () => {
       const node = this.#own();
-      return node === undefined ? {} : { node };
+      return node === undefined ? {} : { node, hasLeaderTask: this.options.hasLeaderTask() };
     }),
   ];
   #asking: Promise<NodeProcesses[]> | null = null;

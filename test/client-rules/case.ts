@@ -172,7 +172,7 @@ export type Call = { readonly timeoutMs?: number } &
     | { readonly call: "permit" | "tryPermit"; readonly name: string }
     | { readonly call: "release"; readonly name: string }
     /** Later calls go to the attached client. */
-    | { readonly call: "attach"; readonly background?: true }
+    | { readonly call: "attach"; readonly background?: true; readonly onSend?: true }
     | { readonly call: "isLeader" | "close" }
     /** Returns the token, or null. */
     | { readonly call: "owned"; readonly key: string }

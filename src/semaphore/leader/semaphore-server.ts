@@ -60,6 +60,11 @@ export class SemaphoreServer {
     return this.#term?.hasUnrenewedPermit ?? false;
   }
 
+  /** See `SemaphoreTerm.openAll`. Never rejects. */
+  async openAll(): Promise<void> {
+    await this.#term?.openAll();
+  }
+
   async serveAcquire(request: AcquirePermitRequest) {
     const { clock } = this.options.runtime;
     const arrivedAt = clock.now();

@@ -146,7 +146,7 @@ export class SemaphoreTerm implements AllocatorTerm {
     return new Map(states.filter(([, { taken, waiting }]) => taken + waiting > 0));
   }
 
-  /** Whether a semaphore in use has a permit from an earlier term that its holder has not renewed in this one. */
+  /** Whether an open allocator has a permit from an earlier term that its holder has not renewed in this one. */
   get hasUnrenewedPermit(): boolean {
     const firstExpiry = this.#since + this.options.timing.revokeAfterMs;
     const held = this.#allocators.values().flatMap(({ state }) => state.holders(Infinity));
@@ -196,19 +196,25 @@ export class SemaphoreTerm implements AllocatorTerm {
    * now. Other clusters may wait for these permits, and their leaders do not revoke them.
    */
   async #expireForgotten(): Promise<void> {
-    const { runtime, timing, shutdown, cluster, logger } = this.options;
+    const { runtime, timing, shutdown } = this.options;
     await sleep(runtime.clock, timing.revokeAfterMs, shutdown).catch(() => {}); // the term is then over
-    if (this.claim() === null) return;
+    if (this.claim() !== null && !(await this.openAll())) void this.#expireForgotten();
+  }
+
+  /** Opens the allocator of each semaphore with a permit of this cluster. Returns false after logging a failure. */
+  async openAll(): Promise<boolean> {
+    const { cluster, logger } = this.options;
     try {
       for (const name of await this.store.namesOf(cluster)) {
-        if (this.claim() === null) return;
+        if (this.claim() === null) break;
         if (!this.#allocators.has(name)) await this.allocator(name).open();
       }
     } catch (error) {
-      if (this.claim() === null) return;
+      if (this.claim() === null) return true;
       logger.warn("cannot read the permits of earlier holders", errorFields(error));
-      void this.#expireForgotten();
+      return false;
     }
+    return true;
   }
 
   /** The semaphore's allocator, which is opened at first use. */

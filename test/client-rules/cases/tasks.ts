@@ -69,6 +69,26 @@ export const TASKS: readonly Case[] = [
     ],
   })),
   {
+    name: "renewals of a process with onSend say whether it also has a whileLeader task",
+    steps: [
+      NODE,
+      { call: "attach", onSend: true, returns: null },
+      { passMs: 100 },
+      {
+        ...RENEWAL,
+        with: { roles: { leads: true, handlesSend: true, hasLeaderTask: null } },
+        respond: listing({}),
+      },
+      { call: "whileLeader", returns: null },
+      { passMs: 100 },
+      {
+        ...RENEWAL,
+        with: { roles: { leads: true, handlesSend: true, hasLeaderTask: true } },
+        respond: listing({}),
+      },
+    ],
+  },
+  {
     name: "a new attachment counts the failures of tasks from its own start",
     steps: [
       ATTACHED,

@@ -45,6 +45,7 @@ class Call:
     linger_ms: float = 0
     failures: int = 0
     background: bool = False
+    on_send: bool = False
 
 
 class Session:
@@ -141,7 +142,9 @@ class Session:
                 await self._release(name)
             case "attach":
                 attach = hedgerow.attach if USES_THREADS else hedgerow.attach_async
-                self._cluster = await result_of(attach(self._address, background=call.background, **self._settings))
+                on_send = (lambda *_: None) if USES_THREADS else reply_nothing
+                options: Json = {**self._settings, "on_send": on_send if call.on_send else None}
+                self._cluster = await result_of(attach(self._address, background=call.background, **options))
             case "whileLeader":
                 await result_of(cluster.while_leader(task_of("leading", call)))
             case "whileOwner":
@@ -200,7 +203,11 @@ def task_of(role: str, call: Call) -> Callable[[Any], object]:
 def spawn(work: Coroutine[Any, Any, None]) -> Callable[[], object]:
     """Starts a thread or a task. Returns the function that cancels it, for a thread as Ctrl-C does."""
 
-    async def exit_on_error() -> None:
+    async def reply_nothing(*_: object) -> None:
+    return None
+
+
+async def exit_on_error() -> None:
         try:
             await work
         except Exception:

@@ -67,7 +67,7 @@ class Session {
   async #call(given: Call, signal: AbortSignal): Promise<unknown> {
     const { call, key, name, value = "v", ifVersions = {}, ...rest } = given as Call & AllFields;
     const { timeoutMs, ifVersion, id, fence, noAppend, ttlMs, leaseMs, ...more } = rest;
-    const { background, lingerMs, failures, ...other } = more;
+    const { background, onSend, lingerMs, failures, ...other } = more;
     refuseFields(other);
     const cluster = this.#cluster as AttachedNode;
     const task = (role: string) => this.#taskOf(role, lingerMs, failures);
@@ -123,7 +123,12 @@ class Session {
         return (this.#releases.get(name) as () => Promise<void>)();
       case "attach": {
         const { addresses, ...settings } = this.settings;
-        const options = { ...settings, background, logger: silentLogger };
+        const options = {
+          ...settings,
+          ...(onSend && { onSend: () => "" }),
+          background,
+          logger: silentLogger,
+        };
         this.#cluster = await AttachedCluster.open(addresses[0] as string, options, this.#platform);
         return null;
       }
@@ -216,6 +221,7 @@ interface AllFields {
   readonly ttlMs?: number;
   readonly leaseMs?: number;
   readonly background?: true;
+  readonly onSend?: true;
   readonly lingerMs?: number;
   readonly failures?: number;
 }

@@ -39,6 +39,33 @@ test("while the service at the leader's node keeps crashing, the others lead and
   expect(warnings.filter((each) => each.includes("keep crashing"))).toHaveLength(1);
 });
 
+/** Runs a process that drops its roles and detaches after `lifeMs`, as a client's `close` does. */
+function runAndClose(story: AttachStory, node: SimulatedNode, lifeMs: number): AttachedProcess {
+  const process = story.attach(node);
+  story.pass(lifeMs);
+  process.setRoles({});
+  story.pass(10);
+  process.close();
+  story.pass(10);
+  return process;
+}
+
+test("a service that detaches as it dies takes no keys from its third start on, until a process has run for longer", () => {
+  const story = new AttachStory({ nodes: 2, leaseMs: LEASE_MS });
+  const [leader, other] = story.leaderFirst();
+  story.untilServed([story.attach(leader)], 2_000);
+  const lives = [2_000, 2_000, 2_000, 8_000, 2_000];
+  const gains = lives.map((ms) => runAndClose(story, other, ms).gained.length > 0);
+  expect(gains).toEqual([true, true, false, false, true]);
+});
+
+test("on a single node, each of many short processes leads and owns all keys", () => {
+  const story = new AttachStory({ nodes: 1, leaseMs: LEASE_MS });
+  const node = story.settledLeader();
+  const gains = [1, 2, 3, 4].map(() => runAndClose(story, node, 1_000).gained.length);
+  expect(gains).toEqual(Array(4).fill(SHARDS + 1));
+});
+
 test("a healthy process that attaches beside a crash loop leads and owns all keys", () => {
   const story = new AttachStory({ nodes: 1, leaseMs: LEASE_MS });
   const node = story.settledLeader();

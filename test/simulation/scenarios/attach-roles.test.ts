@@ -261,3 +261,26 @@ test("control: in short terms alone that permit never expires", () => {
   using _ = spyOn(TermPacer.prototype, "observe").mockImplementation(() => {});
   expect(getsPermit()).toBe(false);
 });
+
+test("among short terms a crashed holder's permit also expires if only another cluster waits for it", () => {
+  const story = new AttachStory({
+    attach: (address) => !address.includes(".3:"),
+    configure: (address) => {
+      const name = address.includes(".3:") ? "beta" : "alpha";
+      return { lockName: name, label: name };
+    },
+  });
+  story.cluster.scheduler.afterEach = () => {}; // each cluster has a leader
+  story.until("both clusters have a leader", 10_000, () => story.cluster.leaders().length === 2);
+  story.pass(1_000);
+  const alpha = story.cluster.nodes.slice(0, 2);
+  const node = alpha.find(({ core }) => core.isLeader) as SimulatedNode;
+  const holder = alpha.find((each) => each !== node) as SimulatedNode;
+  const beta = story.cluster.nodes[2] as SimulatedNode;
+  const acquire = ({ core }: SimulatedNode) => core.semaphores.semaphore("jobs", 1).acquire();
+  story.value(acquire(holder));
+  story.cluster.crash(holder);
+  const waiter = story.waiter(beta, "jobs", acquire(beta));
+  restartInLoop(story, node, 1_000);
+  expect(waiter.claim).not.toBeNull();
+});

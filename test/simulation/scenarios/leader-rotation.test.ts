@@ -1,9 +1,11 @@
 // A `whileLeader` task that keeps failing, in the library and in attached processes.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import type { AttachHandlers } from "../../../src/api/attached-node.ts";
 import { AttachedMember } from "../../../src/client/attach/attached-member.ts";
 import { silentLogger } from "../../../src/observe/logger.ts";
 import { NodeLink } from "../attach/node-link.ts";
 import { STEPPED_TEST_TIMEOUT_MS } from "../timeout.ts";
+import { AttachedProcess } from "../world/attached-process.ts";
 import type { SimulatedNode } from "../world/cluster.ts";
 import { Machine } from "../world/machine.ts";
 import { Story } from "./world.ts";
@@ -29,6 +31,13 @@ class TaskStory extends Story {
     this.settledLeader(60_000);
   }
 
+  /** Attaches a process that leads only for the sake of its handler. */
+  addHandler(node: SimulatedNode): AttachedMember {
+    const member = this.#attach(node, { onSend: () => "" });
+    this.pass(1_000);
+    return member;
+  }
+
   addWorker(node: SimulatedNode, outcome: "works" | "fails"): Worker {
     const worker: Worker = { attempts: [] };
     const host = this.service === "library" ? node.core.tasks : this.#attach(node);
@@ -44,14 +53,14 @@ class TaskStory extends Story {
     this.until("the task runs", withinMs, () => attempts.length > 0);
   }
 
-  #attach(node: SimulatedNode): AttachedMember {
+  #attach(node: SimulatedNode, handlers: AttachHandlers = {}): AttachedMember {
     const { cluster } = this;
     const process = { name: "worker", machine: new Machine(cluster.scheduler) };
     const member = new AttachedMember({
       runtime: { clock: process.machine, random: cluster.prng.fork() },
       logger: silentLogger,
       calls: new NodeLink(cluster, node, process, cluster.prng.fork()),
-      handlers: {},
+      handlers,
       process: process.name,
     });
     this.value(member.start());
@@ -104,6 +113,33 @@ test("on a single node, the next attached process gets its turn under a new toke
   expect([failing.attempts.length, next.attempts.length, story.wrong]).toEqual([5, 1, []]);
   expect(Number(tokensOf(next)[0])).toBeGreaterThan(Number(tokensOf(failing)[0]));
 });
+
+test.each([
+  ["its node", 1],
+  ["another node", 2],
+])("a process with onSend at %s gets no turn until it has a task", (_, nodes) => {
+  const story = new TaskStory("attached", nodes);
+  const [leader, other = leader] = story.leaderFirst();
+  const failing = story.addWorker(leader, "fails");
+  const handler = story.addHandler(other);
+  story.pass(2 * FAILING_MS);
+  expect([tokensOf(failing).length, handler.isLeader]).toEqual([1, false]);
+  handler.whileLeader(() => {});
+  story.until("it leads", 30_000, () => handler.isLeader);
+});
+
+test.each([true, false])(
+  "a process of an older client at another node gets a turn only without onSend: onSend %p",
+  (handlesSend) => {
+    const story = new TaskStory("attached", 2);
+    const [leader, other] = story.leaderFirst();
+    story.addWorker(leader, "fails");
+    const roles = { leads: true, handlesSend };
+    const older = new AttachedProcess(story.cluster.scheduler, other, "older", { roles });
+    story.pass(2 * FAILING_MS);
+    expect(older.token("leader") === null).toBe(handlesSend);
+  },
+);
 
 test("a restart of the node that has handed over does not shorten the five minutes", () => {
   const story = new TaskStory("library", 2);

@@ -189,12 +189,14 @@ class AttachedProcess:
             bool(self._role_users["leads"] and node.leader_lock),
             bool(self._role_users["owns"] and node.shards),
         )
+        handles_send = leads and pb.DeliveryKind.SEND in self._handlers
         return pb.ProcessRoles(
             leads=leads,
             owns=owns,
-            handles_send=leads and pb.DeliveryKind.SEND in self._handlers,
+            handles_send=handles_send,
             handles_broadcast=pb.DeliveryKind.BROADCAST in self._handlers,
             handles_key=owns and pb.DeliveryKind.KEY in self._handlers,
+            has_leader_task=leads and self._role_users["leads"] > (1 if handles_send else 0),
         )
 
     def task_failures(self) -> pb.TaskFailures:

@@ -55,7 +55,7 @@ export const RELEASED_DRIVERS: Readonly<Record<string, PrepareDriver>> = {
 
 /** Changes of the client's code after which it counts from the reply: for renewals, and for grants. */
 const FROM_REPLY = [
-  [/return sentAt \+ this\.#forMs;/, "return this.options.clock.now() + this.#forMs;"],
+  [/deadline: sentAt \+ this\.#forMs/, "deadline: this.options.clock.now() + this.#forMs"],
   [/\{ id, lease, sentAt \}/, "{ id, lease, sentAt: runtime.clock.now() }"],
 ] as const;
 

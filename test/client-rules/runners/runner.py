@@ -48,6 +48,10 @@ class Call:
     on_send: bool = False
 
 
+async def reply_nothing(*_: object) -> None:
+    return None
+
+
 class Session:
     """One case's client, with its program. With threads, its coroutines block instead of awaiting."""
 
@@ -203,11 +207,7 @@ def task_of(role: str, call: Call) -> Callable[[Any], object]:
 def spawn(work: Coroutine[Any, Any, None]) -> Callable[[], object]:
     """Starts a thread or a task. Returns the function that cancels it, for a thread as Ctrl-C does."""
 
-    async def reply_nothing(*_: object) -> None:
-    return None
-
-
-async def exit_on_error() -> None:
+    async def exit_on_error() -> None:
         try:
             await work
         except Exception:

@@ -61,7 +61,15 @@ export class LeaderRotation {
     const setting = `rotation/${lockName}`;
     const last = await settings.read(setting);
     const dueInMs = Number(last ?? -Infinity) + ROTATE_EVERY_MS - this.#storeTimeMs(token);
-    if (dueInMs > 0) return Math.min(dueInMs, ROTATE_EVERY_MS);
+    if (dueInMs > 0) {
+      const pauseMs = Math.min(dueInMs, ROTATE_EVERY_MS);
+      const message =
+        "a whileLeader task keeps failing, but the last hand-over was less than five minutes ago";
+      logger.warn(`${message}: to hand over now, run hedgerow leader step-down`, {
+        inMs: Math.round(pauseMs),
+      });
+      return pauseMs;
+    }
     const to = await this.#findSuccessor();
     if (to === null && standbys?.exist() !== true) return RETRY_MS;
     if (leadership.heldLease()?.token !== token) return 0;

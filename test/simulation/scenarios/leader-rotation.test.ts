@@ -23,11 +23,21 @@ interface Worker {
 
 /** Nodes whose services have one `whileLeader` task each. A long lease keeps the minutes cheap. */
 class TaskStory extends Story {
+  readonly warnings: string[];
+
   constructor(
     private readonly service: "library" | "attached",
     nodes: number,
   ) {
-    super({ nodes, leaseMs: 15_000, attach: () => service === "attached" });
+    const warnings: string[] = [];
+    const logger = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
+    super({
+      nodes,
+      leaseMs: 15_000,
+      attach: () => service === "attached",
+      configure: () => ({ logger }),
+    });
+    this.warnings = warnings;
     this.settledLeader(60_000);
   }
 
@@ -100,6 +110,7 @@ describe.each(["library", "attached"] as const)("%s", (service) => {
       FIVE_MINUTES - 100,
       FIVE_MINUTES + 80_000,
     );
+    expect(story.warnings).toContainEqual(expect.stringContaining("less than five minutes ago"));
   });
 });
 

@@ -7,6 +7,8 @@ import { Attachment, type AttachmentEnd } from "./attachment.ts";
 export const MAX_ATTACHMENTS = 256;
 /** Maximum bytes of the name of a process. */
 const MAX_PROCESS_BYTES = 256;
+/** Milliseconds by which an expiry is late only if this node was blocked. */
+const BLOCKED_MS = 1_000;
 /** An id has the node's incarnation, a unique part, and the node's address. */
 const ID = /^\d+\.\w+@(\S{1,300})$/;
 
@@ -93,11 +95,17 @@ export class Attachments {
   }
 
   #end(attachment: Attachment, how: AttachmentEnd, received?: bigint): void {
-    const { logger, onEnd } = this.options;
-    const { id, process } = attachment;
+    const { logger, onEnd, runtime } = this.options;
+    const { id, process, expiresAt } = attachment;
+    const lateMs = Math.round(runtime.clock.now() - expiresAt);
     this.#live.delete(id);
     if (how === "expired") this.expired++;
     if (how === "detached") logger.info("process detached", { process });
+    else if (lateMs > BLOCKED_MS)
+      logger.warn("an attachment has expired while this node was blocked or suspended", {
+        process,
+        lateMs,
+      });
     else logger.warn("an attached process stopped renewing: see its log", { process });
     attachment.close(attachmentEndedError(), received);
     onEnd(attachment, how);

@@ -39,6 +39,25 @@ test("while the service at the leader's node keeps crashing, the others lead and
   expect(warnings.filter((each) => each.includes("keep crashing"))).toHaveLength(1);
 });
 
+test.each([
+  ["the process has crashed", "stopped renewing"],
+  ["the node was paused", "while this node was blocked or suspended"],
+])("if an attachment expires since %s, the node's warning names that cause", (cause, text) => {
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
+  const story = new AttachStory({
+    leaseMs: LEASE_MS,
+    configure: () => ({ logger, sharding: SHARDING }),
+  });
+  const process = story.attachAll();
+  process.crash(); // else a queued renewal may come before the node's timer
+  if (cause === "the node was paused") story.cluster.pause(process.node);
+  story.pass(2 * LEASE_MS);
+  story.cluster.resume(process.node);
+  story.pass(LEASE_MS);
+  expect(warnings.filter((each) => /attach/.test(each))).toEqual([expect.stringContaining(text)]);
+});
+
 /** Runs a process that drops its roles and detaches after `lifeMs`, as a client's `close` does. */
 function runAndClose(story: AttachStory, node: SimulatedNode, lifeMs: number): AttachedProcess {
   const process = story.attach(node);

@@ -193,8 +193,8 @@ func (n *AttachedNode) report(source outageSource, failure *Error) {
 }
 
 // reportExpiry logs the loss of grants by time, and returns its reason. It runs under the lock of the grants.
-func (n *AttachedNode) reportExpiry(subjects []grantSubject) (reason string) {
-	blocked, shards, leads := n.blocks.recent(), len(subjects), slices.Contains(subjects, leadership)
+func (n *AttachedNode) reportExpiry(subjects []grantSubject, lease time.Duration) (reason string) {
+	blocked, shards, leads := n.blocks.causeOfExpiry(lease), len(subjects), slices.Contains(subjects, leadership)
 	if leads {
 		shards--
 	}
@@ -215,7 +215,7 @@ func (n *AttachedNode) reportGap() {
 	}
 	n.gaps.add(func() {
 		n.isGapQueued.Store(false)
-		notifyApart(n.logger, "OnGap", func() { n.config.OnGap(n.leaving, n) })
+		notifyInGoroutine(n.logger, "OnGap", func() { n.config.OnGap(n.leaving, n) })
 	})
 }
 

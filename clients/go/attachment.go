@@ -95,10 +95,23 @@ func (a *attachment) fail(source outageSource, failure *Error) {
 	if a.ctx.Err() != nil || failure.Code == ErrConflict { // a later request has overtaken this one
 		return
 	}
+	failure = a.blockedError(failure)
 	if failure.Code == ErrClaimLost || failure.Code == ErrWrongNode {
 		defer a.end(failure)
 	}
 	a.process.report(source, failure)
+}
+
+// blockedError returns an error that names the block of this process, if a block explains the failure. Else it returns failure.
+func (a *attachment) blockedError(failure *Error) *Error {
+	blocked := a.process.blocks.recent()
+	isLate := failure.Code == ErrTimeout || failure.Code == ErrOutcomeUnknown || failure.Code == ErrClaimLost
+	if !isLate || blocked < max(minBlock, a.settings.Lease.AsDuration()/4) {
+		return failure
+	}
+	explained := newError(failure.Code, nil, "the attachment was %s", expiryReason(blocked))
+	explained.isBlock = true
+	return explained
 }
 
 // renewal is a successful RenewAttachment.

@@ -182,7 +182,7 @@ func (cl *claim) err() error {
 
 func (cl *claim) errLocked() error {
 	if cl.ctx.Err() == nil && hasPassed(cl.deadline) {
-		blocked := cl.client.blocks.recent()
+		blocked := cl.client.blocks.causeOfExpiry(cl.lease)
 		cl.lose(expiryReason(blocked))
 		if blocked > 0 {
 			// The user's logger must not run under the lock.

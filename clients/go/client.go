@@ -73,7 +73,9 @@ type Client struct {
 	// Writes that wait for a leader must not delay reads, which need none.
 	readCalls, writeCalls callLimit
 	taskFailures          taskFailures
-	blocks                blockDetector
+	blocks                blockMeter
+	// Whether ErrOverloaded was logged since a watch last opened. So many refused watches share one warning.
+	isWatchLimitLogged atomic.Bool
 
 	// closing ends when Close starts, and ends tasks and schedules. jobsEnded ends the other waits and work, since a job
 	// may use locks until its grace is over. closed ends last, and ends all requests.

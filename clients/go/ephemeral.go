@@ -49,7 +49,7 @@ func (c *Client) reportEphemeralLoss(reason error) {
 	lock.reporting.Lock()
 	defer lock.reporting.Unlock()
 	for failures := 0; lock.onLost != nil && c.closing.Err() == nil; failures++ {
-		err := callApart(c.logger, "OnEphemeralLost", func() error { return lock.onLost(c.closing) })
+		err := callInGoroutine(c.logger, "OnEphemeralLost", func() error { return lock.onLost(c.closing) })
 		if err == nil {
 			return
 		}

@@ -67,7 +67,7 @@ type Error struct {
 	hasCurrent bool
 	// HTTP status of a response that no node has sent. Else 0.
 	proxyStatus int
-	// Whether a request has missed its deadline because this process was blocked.
+	// Whether a request has failed because this process was blocked.
 	isBlock bool
 }
 

@@ -46,3 +46,10 @@ func (c *Client) ReplaceTransport(transport http.RoundTripper) {
 		node.transport = transport
 	}
 }
+
+// RecordBlock makes the client believe that a block of this duration has just ended.
+func (c *Client) RecordBlock(duration time.Duration) {
+	c.blocks.mu.Lock()
+	defer c.blocks.mu.Unlock()
+	c.blocks.blocks = append(c.blocks.blocks, block{duration, time.Now()})
+}

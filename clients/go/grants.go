@@ -85,8 +85,8 @@ func (g *attachedGrant) leave() {
 type grantSet struct {
 	// Called when the grants in use have changed.
 	onChange func()
-	// Called under the lock with the grants whose time is over. Returns the reason of their loss.
-	onExpiry func([]grantSubject) string
+	// Called under the lock with the grants whose time is over, and their shortest lease. Returns the reason of their loss.
+	onExpiry func([]grantSubject, time.Duration) string
 	// Runs the observers.
 	notifications *serialQueue
 
@@ -112,7 +112,7 @@ type ownedObserver struct {
 	notify func(OwnedChange)
 }
 
-func newGrantSet(onChange func(), onExpiry func([]grantSubject) string, notifications *serialQueue) *grantSet {
+func newGrantSet(onChange func(), onExpiry func([]grantSubject, time.Duration) string, notifications *serialQueue) *grantSet {
 	return &grantSet{
 		onChange: onChange, onExpiry: onExpiry, notifications: notifications, held: map[grantSubject]*attachedGrant{},
 		ending: map[grantSubject]*attachedGrant{}, lossObserved: map[grantSubject]chan struct{}{},
@@ -275,7 +275,7 @@ func (s *grantSet) expireLocked() {
 		return
 	}
 	if expired := s.table.expire(); len(expired) > 0 {
-		s.loseLocked(expired, lostGrantError(s.onExpiry(expired)))
+		s.loseLocked(expired, lostGrantError(s.onExpiry(expired, s.table.shortestLease(expired))))
 	}
 	if len(s.held) == 0 {
 		return

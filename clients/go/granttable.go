@@ -31,6 +31,8 @@ type grantTable struct {
 	// The listed tokens that are not lost.
 	held                     map[grantSubject]string
 	leaderUntil, shardsUntil time.Time
+	// Start of both leases.
+	sentAt time.Time
 }
 
 // apply applies the response to a request that was sent at sentAt. A subject with a new token is both lost and gained.
@@ -53,6 +55,7 @@ func (t *grantTable) apply(sequence uint64, sentAt time.Time, response *pb.Renew
 			lost = append(lost, subject)
 		}
 	}
+	t.sentAt = sentAt
 	t.leaderUntil = sentAt.Add(response.GetLeaderLease().AsDuration())
 	t.shardsUntil = sentAt.Add(response.GetShardsLease().AsDuration())
 	for subject, token := range listed {
@@ -86,4 +89,12 @@ func (t *grantTable) deadline(subject grantSubject) time.Time {
 		return t.leaderUntil
 	}
 	return t.shardsUntil
+}
+
+func (t *grantTable) shortestLease(subjects []grantSubject) time.Duration {
+	var lease time.Duration = never
+	for _, subject := range subjects {
+		lease = min(lease, t.deadline(subject).Sub(t.sentAt))
+	}
+	return lease
 }

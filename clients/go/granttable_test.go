@@ -50,7 +50,7 @@ func TestGrantTableAppliesResponsesInOrderAndNeverRevivesAToken(t *testing.T) {
 
 func TestShardThatReturnsIsUnusableUntilTheObserversHaveSeenItsLoss(t *testing.T) {
 	t.Parallel()
-	grants := newGrantSet(func() {}, func([]grantSubject) string { return "expired" }, &serialQueue{gate: &gate{}})
+	grants := newGrantSet(func() {}, func([]grantSubject, time.Duration) string { return "expired" }, &serialQueue{gate: &gate{}})
 	defer grants.close()
 	grants.begin(&pb.AttachResponse{Shards: 7})
 	shard := func(uint32) grantSubject { return 3 }

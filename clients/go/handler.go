@@ -123,7 +123,7 @@ func (d *dispatcher) start(delivery *pb.Delivery) bool {
 		if h.grant != nil {
 			ctx = claimContext{ctx, cancel, h.grant}
 		}
-		callWatched(n.logger, handlerNames[delivery.Kind],
+		callDetectingGoexit(n.logger, handlerNames[delivery.Kind],
 			func() { d.finish(h, d.handle(ctx, h)) },
 			func() { d.finish(h, failureResult(delivery.Number, errGoexit.Error())) })
 	}()

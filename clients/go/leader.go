@@ -40,7 +40,7 @@ func (n *AttachedNode) Leader() string {
 // returns and logs [ErrNotSupported] if the node has no store, except with [AttachConfig.Background].
 func (n *AttachedNode) WhileLeader(ctx context.Context, task func(context.Context, Held) error) error {
 	logger := n.logger.With("task", "WhileLeader")
-	failure := n.refusalOf(&n.leads, "WhileLeader")
+	failure := n.roleError(&n.leads, "WhileLeader")
 	if task == nil {
 		failure = usageError("WhileLeader: task is nil: give a function")
 	}

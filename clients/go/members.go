@@ -38,7 +38,7 @@ func (n *AttachedNode) Observe(ctx context.Context, observer func([]*pb.MemberSt
 		return closedError()
 	}
 	o := &membersObserver{ctx: ctx, notify: func(members []*pb.MemberStatus) {
-		notifyApart(n.logger, "an observer of members", func() { observer(members) })
+		notifyInGoroutine(n.logger, "an observer of members", func() { observer(members) })
 	}}
 	for _, option := range options {
 		option(o)

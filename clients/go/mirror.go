@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 )
 
+const maxPrefixBytes = 4096
+
 // Timeout of a mirror's first copy, if the context has no deadline.
 const firstCopyTimeout = 30 * time.Second
 
@@ -54,6 +56,8 @@ func (c *Client) Mirror(ctx context.Context, prefix string, options ...MirrorOpt
 	switch {
 	case !utf8.ValidString(prefix):
 		return nil, encodingError()
+	case len(prefix) > maxPrefixBytes: // in the background no node checks it before the return
+		return nil, newError(ErrTooLarge, nil, "prefix is %d bytes, the limit is %d: shorten it", len(prefix), maxPrefixBytes)
 	case c.closed.Err() != nil:
 		return nil, closedError()
 	}
@@ -174,8 +178,8 @@ func (m *Mirror) follow(c *Client, prefix string, opened chan<- error) {
 		m.err = failure
 		m.mu.Unlock()
 		// checkLag has logged an outage that began with a lag, and the watch logs a limit.
-		isNews := outage.admit(failure) && (isFirstFailure || failure.needsCorrection())
-		if isOpen && isNews && failure.Code != ErrOverloaded {
+		shouldLog := outage.admit(failure) && (isFirstFailure || failure.needsCorrection())
+		if isOpen && shouldLog && failure.Code != ErrOverloaded {
 			m.logError(failure)
 		}
 	}
@@ -191,7 +195,7 @@ func (m *Mirror) follow(c *Client, prefix string, opened chan<- error) {
 				isOpen = true
 				opened <- nil
 			} else if len(changes) > 0 && m.onChange != nil && m.ctx.Err() == nil {
-				notifyApart(c.logger, "OnChange", func() { m.onChange(changes) })
+				notifyInGoroutine(c.logger, "OnChange", func() { m.onChange(changes) })
 			}
 		}
 		return nil

@@ -45,7 +45,7 @@ type node struct {
 	transport http.RoundTripper
 	token     string
 	tokenFunc func(context.Context) (string, error)
-	blocks    *blockDetector
+	blocks    *blockMeter
 	// The attachment of this process to the node, or nil.
 	attachment atomic.Pointer[pb.AttachResponse]
 }
@@ -66,7 +66,7 @@ func newTransport(config *tls.Config) *http.Transport {
 	}
 }
 
-func newNode(address string, config Config, blocks *blockDetector) (*node, error) {
+func newNode(address string, config Config, blocks *blockMeter) (*node, error) {
 	if strings.Contains(address, "@") {
 		return nil, usageError("an address has a user or password: give the token as Config.Token")
 	}
@@ -170,7 +170,7 @@ func (n *node) openWatch(request *http.Request) (*http.Response, error) {
 	silence := &silenceTimer{timeout: timeout}
 	silence.timer = time.AfterFunc(never, func() {
 		failure := newError(ErrUnavailable, nil, "%s has been silent for %v: check that the node runs", n.url, timeout)
-		cancel(n.unlessBlocked(failure, *silence.dueAt.Load()))
+		cancel(n.missedDeadlineError(failure, *silence.dueAt.Load()))
 	})
 	silence.start()
 	defer silence.timer.Stop()
@@ -195,9 +195,9 @@ func (s *silenceTimer) start() {
 	s.timer.Reset(s.timeout)
 }
 
-// unlessBlocked returns failure, which blames the node for a missed deadline. If this process was blocked, it first
+// missedDeadlineError returns failure, which blames the node for a missed deadline. If this process was blocked, it first
 // replaces the message.
-func (n *node) unlessBlocked(failure *Error, deadline time.Time) *Error {
+func (n *node) missedDeadlineError(failure *Error, deadline time.Time) *Error {
 	if blocked := n.blocks.causeOfMissed(deadline); blocked > 0 {
 		failure.Message, failure.isBlock = "no response of "+n.url+" was read in time, since "+blockedText(blocked), true
 	}
@@ -238,7 +238,7 @@ func (n *node) failure(ctx context.Context, err error) *Error {
 	if hasEnded(ctx) && (!isHedgerowError || own.Code == ErrOutcomeUnknown) {
 		failure := newError(ErrTimeout, context.DeadlineExceeded, "%s did not respond in time: check that the node runs", n.url)
 		if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
-			return n.unlessBlocked(failure, deadline)
+			return n.missedDeadlineError(failure, deadline)
 		}
 		return failure
 	}

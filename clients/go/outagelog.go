@@ -9,12 +9,10 @@ import (
 type failureFilter map[string]bool
 
 // admit reports whether a failure is the first of its kind, and so worth a log line. The kinds are each refusal, a limit,
-// a block of this process, and all other transient failures together.
+// and all other transient failures together.
 func (f *failureFilter) admit(failure *Error) bool {
 	kind := string(failure.Code)
-	if failure.isBlock {
-		kind = "block"
-	} else if failure.isTransient() && failure.Code != ErrOverloaded {
+	if failure.isTransient() && failure.Code != ErrOverloaded {
 		kind = "transient"
 	}
 	if *f == nil {
@@ -47,22 +45,26 @@ type outageLog struct {
 }
 
 func (l *outageLog) fail(source outageSource, failure *Error) {
+	if failure.isBlock && failure.Code != ErrClaimLost { // no outage of the node
+		l.logger.Debug("a request has ended while this process was blocked", "error", failure)
+		return
+	}
 	l.mu.Lock()
 	if l.failing == 0 {
 		l.filter = nil
 	}
-	isNews := l.filter.admit(failure)
+	shouldLog := l.filter.admit(failure)
 	l.failing, l.last = l.failing|source, failure
 	l.mu.Unlock()
 
 	switch {
-	case !isNews:
+	case !shouldLog:
+	case failure.isBlock:
+		l.logger.Warn("the attachment has expired while this process was blocked: attaching again", "error", failure)
 	case failure.Code == ErrClaimLost:
 		l.logger.Warn("the attachment has ended: attaching again", "error", failure)
 	case failure.Code == ErrOverloaded:
-		l.logger.Warn("this process is refused at a limit: trying again", "error", failure)
-	case failure.isBlock:
-		l.logger.Warn("a request has ended while this process was blocked: trying again", "error", failure)
+		l.logger.Warn("the node is overloaded, and refuses this process: trying again", "error", failure)
 	case !failure.isTransient():
 		l.logger.Error("the node refuses this process: trying again", "error", failure)
 	default:

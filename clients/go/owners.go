@@ -52,7 +52,7 @@ func (n *AttachedNode) Owned(key string) (Held, bool) {
 // goroutine and no request, so all processes can call it for thousands of keys.
 func (n *AttachedNode) WhileOwner(ctx context.Context, key string, task func(context.Context, Held) error) error {
 	logger := n.logger.With("task", "WhileOwner", "key", key)
-	failure := n.refusalOf(&n.owns, "WhileOwner")
+	failure := n.roleError(&n.owns, "WhileOwner")
 	switch {
 	case task == nil:
 		failure = usageError("WhileOwner: task is nil: give a function")
@@ -81,11 +81,11 @@ func (n *AttachedNode) ObserveOwned(ctx context.Context, observer func(OwnedChan
 	if n.leaving.Err() != nil {
 		return closedError()
 	}
-	if failure := n.refusalOf(&n.owns, "ObserveOwned"); failure != nil {
+	if failure := n.roleError(&n.owns, "ObserveOwned"); failure != nil {
 		return failure
 	}
 	n.grants.observe(ctx, func(change OwnedChange) {
-		notifyApart(n.logger, "an observer of keys", func() { observer(change) })
+		notifyInGoroutine(n.logger, "an observer of keys", func() { observer(change) })
 	})
 	context.AfterFunc(ctx, n.assume(&n.owns))
 	return nil

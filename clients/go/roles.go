@@ -21,9 +21,9 @@ type role struct {
 	taskFailures *atomic.Uint64
 }
 
-// refusalOf returns the error of a new user of a role that the node cannot grant, or nil. In the background the result would
+// roleError returns the error of a new user of a role that the node cannot grant, or nil. In the background the result would
 // depend on whether the process has attached yet, so there the attachment logs the error.
-func (n *AttachedNode) refusalOf(r *role, what string) *Error {
+func (n *AttachedNode) roleError(r *role, what string) *Error {
 	if n.config.Background {
 		return nil
 	}

@@ -222,7 +222,7 @@ func (s *schedule) callJob(ctx context.Context, run Run) (outcome string, err er
 	}
 
 	returned := make(chan error, 1)
-	go callWatched(s.logger, "a scheduled job",
+	go callDetectingGoexit(s.logger, "a scheduled job",
 		func() { returned <- usableError(s.job(jobCtx, run)) },
 		func() { returned <- errGoexit })
 	select {

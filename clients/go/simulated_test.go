@@ -195,6 +195,44 @@ func TestLossOfGrantsByTimeIsLoggedAndBlamesNoBlock(t *testing.T) {
 	})
 }
 
+func TestBlocksAreTheCauseOfAnExpiryOnlyFromAThirdOfTheLease(t *testing.T) {
+	for blocks, isCause := range map[int]bool{1: false, 2: true} {
+		simulate(t, func(t *testing.T, node *scriptedNode) {
+			process := node.attach(t.Context())
+			defer process.Close()
+			key, _ := process.Owned("a")
+			lock := must(process.Lock(t.Context(), "a"))
+			defer lock.Release()
+			node.set("RenewAttachment", silence)
+			node.set("AcquireLock", silence)
+			node.set("RenewLock", silence)
+			pass(scriptedLease - time.Second)
+			for range blocks {
+				process.RecordBlock(scriptedLease / 5)
+			}
+			pass(2 * time.Second)
+			for _, err := range []error{key.Err(), lock.Err()} {
+				expect(t, strings.Contains(err.Error(), "blocked"), isCause)
+			}
+		})
+	}
+}
+
+func TestAfterABlockOnlyTheEndOfTheAttachmentIsLoggedAndNamesTheBlock(t *testing.T) {
+	for code, want := range map[hedgerow.Code]string{hedgerow.ErrTimeout: "[0 0]", hedgerow.ErrClaimLost: "[1 1]"} {
+		simulate(t, func(t *testing.T, node *scriptedNode) {
+			process := node.attach(t.Context())
+			defer process.Close()
+			process.RecordBlock(scriptedLease / 4)
+			renew := node.set("RenewAttachment", refuse(code, "too late"))
+			pass(time.Second)
+			node.set("RenewAttachment", renew)
+			pass(time.Minute)
+			expect(t, []int{node.log.count("level=WARN"), node.log.count("blocked for")}, want)
+		})
+	}
+}
+
 func TestLimitOfANodeIsLoggedOncePerOutageAlsoAfterAnotherFailure(t *testing.T) {
 	simulate(t, func(t *testing.T, node *scriptedNode) {
 		ctx := t.Context()
@@ -231,9 +269,9 @@ func TestLimitOfANodeIsLoggedOncePerOutageAlsoAfterAnotherFailure(t *testing.T) 
 			pass(time.Minute)
 			setAll(func(method string) script { return refuse(hedgerow.ErrOverloaded, method+": raise --max-streams") })
 			pass(time.Minute)
-			for method := range working {
-				expect(t, fmt.Sprint(method, node.log.count(method+": raise --max-streams")), fmt.Sprint(method, outages))
-			}
+			count := func(method string) int { return node.log.count(method + ": raise --max-streams") }
+			// The watches of a client share one warning.
+			expect(t, []int{count("WatchPrefix") + count("WatchLog"), count("WatchAttachment")}, []int{outages, outages})
 			breakAll = setAll(serve)
 		}
 	})

@@ -17,7 +17,7 @@ const (
 	maxTaskBackoff     = time.Minute
 	// Number of failures in a row, under one claim, from which a task keeps failing.
 	keepsFailingFrom = 5
-	// An attempt that runs for this time ends a row of failures, and resets the back-off.
+	// An attempt that runs for this time resets the count of failures, and the back-off.
 	stableAttemptTime = time.Minute
 )
 

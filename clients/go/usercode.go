@@ -11,9 +11,9 @@ import (
 
 var errGoexit = errors.New("the function has called runtime.Goexit, as t.Fatal does: return instead")
 
-// callWatched calls f. If f ends the goroutine by runtime.Goexit, callWatched logs the stack, calls onExit, and does not
-// return.
-func callWatched(logger *slog.Logger, what string, f, onExit func()) {
+// callDetectingGoexit calls f. If f ends the goroutine by runtime.Goexit, callDetectingGoexit logs the stack, calls
+// onExit, and does not return.
+func callDetectingGoexit(logger *slog.Logger, what string, f, onExit func()) {
 	hasReturned := false
 	defer func() {
 		if hasReturned {
@@ -29,16 +29,16 @@ func callWatched(logger *slog.Logger, what string, f, onExit func()) {
 	hasReturned = true
 }
 
-// callApart calls f in a goroutine of its own, and returns its result. runtime.Goexit is errGoexit.
-func callApart(logger *slog.Logger, what string, f func() error) error {
+// callInGoroutine calls f in a goroutine of its own, and returns its result. runtime.Goexit is errGoexit.
+func callInGoroutine(logger *slog.Logger, what string, f func() error) error {
 	result := make(chan error, 1)
-	go callWatched(logger, what, func() { result <- usableError(f()) }, func() { result <- errGoexit })
+	go callDetectingGoexit(logger, what, func() { result <- usableError(f()) }, func() { result <- errGoexit })
 	return <-result
 }
 
-// notifyApart is callApart for a function without a result.
-func notifyApart(logger *slog.Logger, what string, f func()) {
-	_ = callApart(logger, what, func() error { f(); return nil }) // callWatched has logged the only error
+// notifyInGoroutine is callInGoroutine for a function without a result.
+func notifyInGoroutine(logger *slog.Logger, what string, f func()) {
+	_ = callInGoroutine(logger, what, func() error { f(); return nil }) // callDetectingGoexit has logged the only error
 }
 
 // usableError replaces an error of the user's whose methods panic, as those of a nil pointer do. The client's own call of

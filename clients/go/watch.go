@@ -194,9 +194,17 @@ func follow[Response any](ctx context.Context, c *Client, w watch[Response]) err
 	ctx, stop := untilStopped(ctx, c.closed)
 	defer stop()
 	giveUpAt := time.Now().Add(c.timeout)
-	isLimitLogged := false
+	hasOpened, receive := false, w.receive
+	w.receive = func(response *Response) error {
+		if !hasOpened {
+			hasOpened = true
+			c.isWatchLimitLogged.Store(false)
+		}
+		return receive(response)
+	}
 	for failures, refusals := 0, 0; ; failures++ {
 		node := c.current.Load()
+		hasOpened = false
 		hasResponded, err := w.read(ctx, node)
 		if err == errLoopExited {
 			return err
@@ -206,11 +214,10 @@ func follow[Response any](ctx context.Context, c *Client, w watch[Response]) err
 		}
 		failure := asError(err)
 		if hasResponded {
-			w.isEstablished, failures, refusals, isLimitLogged = true, 0, 0, false
+			w.isEstablished, failures, refusals = true, 0, 0
 		}
-		if failure.Code == ErrOverloaded && !isLimitLogged {
-			isLimitLogged = true
-			c.logger.Warn("a watch is refused at a limit: trying again", "error", failure)
+		if failure.Code == ErrOverloaded && !c.isWatchLimitLogged.Swap(true) {
+			c.logger.Warn("the node is overloaded, and refuses a watch: trying again", "error", failure)
 		}
 		// A node's limit proves the address, as a response does.
 		w.isEstablished = w.isEstablished || (failure.Code == ErrOverloaded && failure.proxyStatus == 0)

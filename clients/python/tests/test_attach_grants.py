@@ -8,8 +8,8 @@ from protobuf.wkt import Duration
 
 from hedgerow._attach.grant import LEADERSHIP, Grant
 from hedgerow._attach.grants import Grants
+from hedgerow._block_meter import BlockMeter
 from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
-from hedgerow._stalls import StallMonitor
 
 
 class Process:
@@ -20,7 +20,7 @@ class Process:
             pb.AttachResponse(leader_lock="leader", shards=7, shard_lock_prefix="shard/"),
             lambda gained, lost: self.changes.append(([each.token for each in gained], [each.token for each in lost])),
             lambda: None,
-            StallMonitor(),
+            BlockMeter(),
         )
 
     def apply(self, sequence: int, sent_at: float, shards: dict[int, str], leader: str = "") -> bool:

@@ -6,8 +6,8 @@ import pytest
 from protobuf.wkt import Duration
 
 from hedgerow import _claim
+from hedgerow._block_meter import BlockMeter
 from hedgerow._claim import Claim, Grant
-from hedgerow._stalls import StallMonitor
 
 LEASE = Duration(seconds=8)
 
@@ -31,7 +31,7 @@ def test_a_late_response_does_not_extend_the_lease(
         return LEASE
 
     async def main() -> None:
-        claim = Claim("lock", Grant("1", LEASE, renew, lambda _: asyncio.sleep(0)), 0, StallMonitor())
+        claim = Claim("lock", Grant("1", LEASE, renew, lambda _: asyncio.sleep(0)), 0, BlockMeter())
         await claim.confirm()
         times.append(lost_at - 0.001)
         assert not claim.lost.for_threads.is_set()
@@ -54,7 +54,7 @@ def test_a_renewal_that_returns_after_the_deadline_does_not_revive_the_claim(mon
             renewed.set()
             return LEASE
 
-        claim = Claim("lock", Grant("1", LEASE, renew, lambda _: asyncio.sleep(0)), 0, StallMonitor())
+        claim = Claim("lock", Grant("1", LEASE, renew, lambda _: asyncio.sleep(0)), 0, BlockMeter())
         await claim.confirm()
         times.append(7)
         await renewed.wait()
@@ -72,7 +72,7 @@ def test_a_lease_that_ends_during_a_suspend_wakes_blocked_work(monkeypatch: pyte
         pytest.fail("no renewal is due")
 
     async def main() -> None:
-        claim = Claim("lock", Grant("1", Duration(seconds=3600), renew, lambda _: asyncio.sleep(0)), 0, StallMonitor())
+        claim = Claim("lock", Grant("1", Duration(seconds=3600), renew, lambda _: asyncio.sleep(0)), 0, BlockMeter())
         await asyncio.sleep(0)  # the claim sets its timer
         times.append(3600)
         await asyncio.wait_for(claim.lost.wait(), 40)

@@ -72,7 +72,9 @@ def test_in_the_background_a_refusal_is_logged_and_tried_again(node: Node, caplo
         asyncio.run(main())
 
 
-def test_a_watch_beyond_a_limit_is_logged_once_and_goes_on_trying(node: Node, caplog: pytest.LogCaptureFixture) -> None:
+def test_watches_beyond_a_limit_share_one_warning_and_go_on_trying(
+    node: Node, caplog: pytest.LogCaptureFixture
+) -> None:
     def refuse(*_: object) -> NoReturn:
         refusals.append(None)
         raise hedgerow.HedgerowError("overloaded", "too many streams: raise --max-streams")
@@ -81,8 +83,19 @@ def test_a_watch_beyond_a_limit_is_logged_once_and_goes_on_trying(node: Node, ca
     with connect(node.url) as cluster:
         with patch("hedgerow._connection.Connection.stream", refuse):
             mirror = cluster.mirror("limited/", background=True)
-            until(lambda: len(refusals) > 3)
+            cluster.mirror("also-limited/", background=True)
+            until(lambda: len(refusals) > 6)
             assert mirror.error is not None
             assert mirror.error.code == "overloaded"
         until(lambda: mirror.synced)
     assert sum("--max-streams" in each for each in caplog.messages) == 1
+
+
+def test_in_the_background_a_task_that_the_node_cannot_run_is_logged_once(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    with Node(tmp_path, "--attach") as server, hedgerow.attach(server.url, background=True, timeout=LONG) as process:
+        until(lambda: process.address)
+        process.while_owner("k", lambda _: None)
+        assert process.owned("k") is None
+    assert sum("--shards" in each for each in caplog.messages) == 1

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 import pytest
 
 from hedgerow._attach.grant import Grant, Lease
+from hedgerow._block_meter import BlockMeter
 from hedgerow._errors import HedgerowError
 from hedgerow._signal import Signal, any_signal
-from hedgerow._stalls import StallMonitor
 from hedgerow._waiting_threads import POLL_INTERVAL
 
 LONG = 40
@@ -60,7 +60,7 @@ def have_ended(threads: list[threading.Thread]) -> bool:
 
 
 def test_of_many_idle_threads_only_one_reads_the_clock(clock: Clock) -> None:
-    lease = Lease(10, 0, StallMonitor())
+    lease = Lease(10, 0, BlockMeter())
     threads = [start_waiting(lease, Signal()) for _ in range(50)]
     clock.wait_for_single_reader()
     clock.readers.clear()
@@ -72,7 +72,7 @@ def test_of_many_idle_threads_only_one_reads_the_clock(clock: Clock) -> None:
 
 
 def test_an_expiry_wakes_only_its_threads_also_after_the_polling_thread_has_left(clock: Clock) -> None:
-    short, long, stopping = Lease(10, 0, StallMonitor()), Lease(20, 0, StallMonitor()), Signal()
+    short, long, stopping = Lease(10, 0, BlockMeter()), Lease(20, 0, BlockMeter()), Signal()
     first = start_waiting(long, stopping)
     clock.wait_for_single_reader()
     of_long = [start_waiting(long, Signal()) for _ in range(3)]

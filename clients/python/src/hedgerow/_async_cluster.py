@@ -22,7 +22,7 @@ from ._arguments import (
     seconds_of,
     texts_of,
 )
-from ._callbacks import warning_if_blocking
+from ._callbacks import with_blocking_warning
 from ._calls import Calls
 from ._claim import Claim
 from ._claims import DEFAULT_LEASE, Claims, lease_ms_of, worker_name
@@ -33,7 +33,7 @@ from ._fork import check_process
 from ._from_wire import entry_of, reply_of, run_of, schedule_of, written_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._loop_thread import enter_loop
-from ._mirror import Mirror, open_mirror
+from ._mirror import Mirror, check_prefix_size, open_mirror
 from ._retried_task import FailureCounts
 from ._schedule import Schedule, local_time_zone
 from ._service import Response, Service
@@ -362,6 +362,7 @@ class AsyncCluster:
         check_type(str, prefix=prefix)
         check_background(background, timeout=timeout)
         if background:
+            check_prefix_size(prefix)  # no node checks it before the return
             await enter_loop()
             return Mirror(self._calls, prefix, self._support, in_background=True)
         # The additional second lets the watch's own error come first.
@@ -421,7 +422,7 @@ class AsyncCluster:
         check_text(name=name, label="-" if label is None else label)
         check_callable(task=task)
         lease_ms_of(lease)
-        task = warning_if_blocking(f"the task of lock {name!r}", task)
+        task = with_blocking_warning(f"the task of lock {name!r}", task)
         return self._tasks.start(WhileLocked(self._claims, name, lease, label, task, self._task_failures).run)
 
     async def schedule(
@@ -460,7 +461,7 @@ class AsyncCluster:
             catch_up=catch_up,
             worker=worker_name(),
         )
-        job = warning_if_blocking(f"the job of schedule {name!r}", job)
+        job = with_blocking_warning(f"the job of schedule {name!r}", job)
         schedule = Schedule(self._calls, request, job, seconds_of("grace", grace, 0))
         background = self._schedules.start(schedule.run)
         # A program with many schedules waits only once in an outage.

@@ -70,7 +70,7 @@ def is_async(function: Callable[..., object]) -> bool:
     return any(map(inspect.iscoroutinefunction, (function, inspect.unwrap(function), type(function).__call__)))
 
 
-def warning_if_blocking(what: str, function: Callable[_Arguments, object]) -> Callable[_Arguments, object]:
+def with_blocking_warning(what: str, function: Callable[_Arguments, object]) -> Callable[_Arguments, object]:
     """Warns once if a plain function blocks the loop. A thread logs it, since the function may never return."""
     has_warned = False
 

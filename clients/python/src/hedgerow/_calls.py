@@ -10,6 +10,7 @@ from typing import Any, Protocol, cast
 from protobuf.wkt import Timestamp
 
 from ._arguments import Seconds, seconds_of
+from ._block_meter import BlockMeter
 from ._claim import logger
 from ._clock import backoff, now
 from ._connection import Connection, Method
@@ -30,7 +31,6 @@ from ._older import uncomparable_version_error
 from ._queued_call import grace_of
 from ._service import Request, Response, Service
 from ._signal import Signal, interrupted_by
-from ._stalls import StallMonitor
 from ._timers import sleep
 
 _DRAIN_TIMEOUT = 2
@@ -59,11 +59,13 @@ class Calls:
     def __init__(self, connections: Sequence[Connection], timeout: Seconds) -> None:
         self.timeout = seconds_of("timeout", timeout, maximum=_MAX_TIMEOUT)
         self.closed = Signal()
-        self.stalls = StallMonitor()
+        self.blocks = BlockMeter()
         self.watches = weakref.WeakSet[StreamReader]()
         """Open watches. `close` must end them, since a watch notices `closed` only during a read."""
         self._connections = connections
         self._current = 0
+        self._is_limit_logged = False
+        """Whether an `overloaded` was logged since a watch last opened. So many refused watches share one warning."""
         self._log_time = LogTime()
         self._in_progress: set[object] = set()
 
@@ -95,7 +97,7 @@ class Calls:
         if is_eager():
             timeout = min(timeout, _MAX_EAGER_ATTEMPT)
         elif not self.closed.is_aborted:
-            self.stalls.watch(sent_at + timeout)
+            self.blocks.watch(sent_at + timeout)
         try:
             return await self._connections[index].call(method, request, timeout, self.closed)
         except HedgerowError as error:
@@ -106,7 +108,7 @@ class Calls:
                 raise unsupported from None
             if error.code == "timeout":
                 problem, due_at = f"the call to {address} has timed out", sent_at + timeout + grace_of(timeout)
-                if blocked := self.stalls.timeout_error(sent_at, due_at, problem):
+                if blocked := self.blocks.timeout_error(sent_at, due_at, problem):
                     raise blocked from None
             raise
 
@@ -125,24 +127,28 @@ class Calls:
     ) -> AsyncGenerator[Response | HedgerowError, None]:
         """Yields a stream's responses, and its error when it breaks. The next stream then opens with a new request."""
         give_up_at = math.inf if is_established else now() + self.timeout
-        failures, refusals, has_warned = 0, 0, False
+        failures, refusals = 0, 0
         while True:
-            index = self._current
+            index, has_responded = self._current, False
             first_timeout = (
                 self.attempt_timeout(self.timeout) if responds_immediately and give_up_at < math.inf else None
             )
             try:
                 async with aclosing(self._connections[index].stream(method, request(), first_timeout)) as responses:
                     async for response in responses:
-                        give_up_at, failures, refusals, has_warned = math.inf, 0, 0, False
+                        give_up_at, failures, refusals = math.inf, 0, 0
+                        if not has_responded:
+                            has_responded, self._is_limit_logged = True, False
                         yield response
                         if failure := error_of(response):
                             raise failure
             except HedgerowError as error:
                 pause = self.retry_delay(error, failures)
-                if error.code == "overloaded" and not has_warned:
-                    has_warned, give_up_at = True, math.inf  # the address is right
-                    logger.warning("%s has refused a watch: %s", self._connections[index].address, error)
+                if error.code == "overloaded":
+                    give_up_at = math.inf  # the address is right
+                    if not self._is_limit_logged:
+                        self._is_limit_logged = True
+                        logger.warning("%s has refused a watch: %s", self._connections[index].address, error)
                 if error.code == "unauthenticated" and refusals < _MAX_UNAUTHENTICATED_REOPENS:
                     refusals += 1
                 elif not is_transient(error) or (pause > 0 and now() + pause >= give_up_at):
@@ -167,7 +173,7 @@ class Calls:
         while self._in_progress and now() < deadline:
             await sleep(0.01)
         self.closed.abort(closed_error())
-        self.stalls.stop()
+        self.blocks.stop()
         await asyncio.gather(*(watch._close_stream() for watch in self.watches))
         for connection in self._connections:
             await connection.close()

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 
 from protobuf.wkt import Duration
 
+from ._block_meter import BlockedError, BlockMeter
 from ._clock import now
 from ._errors import HedgerowError
 from ._signal import Signal, interrupted_by
-from ._stalls import BlockedError, StallMonitor
 from ._threads import native_lock
 from ._timers import Timer
 
@@ -39,7 +39,7 @@ class Grant:
 class Claim:
     """A grant that is renewed until it is released or lost. Each lease counts from when its request was sent."""
 
-    def __init__(self, what: str, grant: Grant, sent_at: float, stalls: StallMonitor) -> None:
+    def __init__(self, what: str, grant: Grant, sent_at: float, blocks: BlockMeter) -> None:
         self.id = grant.id
         self.lost = Signal(self._expiry, [self._expiry])
         self.has_work = True
@@ -47,7 +47,7 @@ class Claim:
         self._is_lost = False
         self._what = what
         self._grant = grant
-        self._stalls = stalls
+        self._blocks = blocks
         self._lease = grant.lease.to_seconds() if grant.lease else 0.0
         self._expiry_reason = _NOT_RENEWED
         self._confirmed = asyncio.Event()
@@ -61,7 +61,7 @@ class Claim:
         else:  # until a renewal succeeds, the deadline only limits the wait for it
             self._deadline, self._renew_at = now() + self._lease, now()
         self._timer: asyncio.Handle | Timer = asyncio.get_running_loop().call_soon(self._tick)
-        stalls.watch(self._deadline)
+        blocks.watch(self._deadline)
 
     async def confirm(self) -> None:
         """Returns when the work may start. Otherwise raises `claim_lost`, and the caller must release the claim."""
@@ -135,7 +135,7 @@ class Claim:
             deadline = sent_at + self._lease
             self._deadline = max(self._deadline, deadline) if self._confirmed.is_set() else deadline
         self._renew_at = now() + self._lease / 8
-        self._stalls.watch(self._deadline)
+        self._blocks.watch(self._deadline)
         self._confirmed.set()
 
     def _expiry(self) -> HedgerowError | None:
@@ -143,7 +143,7 @@ class Claim:
             if now() < self._deadline:
                 return None
         problem = f"{self._what} is lost: {_NOT_RENEWED}"
-        blocked = self._stalls.error_since(self._deadline - self._lease, "claim_lost", problem)
+        blocked = self._blocks.blocked_error(self._deadline - self._lease, "claim_lost", problem)
         return blocked or self._lost_error(self._expiry_reason)
 
     def _lost_error(self, reason: str) -> HedgerowError:

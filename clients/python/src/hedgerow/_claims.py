@@ -223,7 +223,7 @@ class Claims:
                 async with time_limit(due_at - now()):
                     return await self._await_claim(what, lock, request_grant, since, since + seconds)
             except TimeoutError:
-                blocked = self._calls.stalls.timeout_error(since, due_at, f"the wait for {what} has timed out")
+                blocked = self._calls.blocks.timeout_error(since, due_at, f"the wait for {what} has timed out")
                 problem = f"{what}: no node has responded within {seconds} s"
                 raise blocked or HedgerowError("timeout", f"{problem}: try again, or raise the timeout") from None
             except HedgerowError as error:
@@ -245,7 +245,7 @@ class Claims:
             wait = min(_MAX_WAIT, max(0, deadline - sent_at))
             try:
                 grant = await self._await_grant(what, request_grant, wait, sent_at - since)
-                return await self._confirm(what, Claim(what, grant, sent_at, self._calls.stalls), lock)
+                return await self._confirm(what, Claim(what, grant, sent_at, self._calls.blocks), lock)
             except HedgerowError as error:
                 if error.code == "already_held" and what in self._canceled and deadline > since:
                     await sleep(min(0.1, deadline - now()))

@@ -287,8 +287,9 @@ class Cluster:
     ) -> Background:
         """Declares a schedule, and runs `job` on a thread. Each run happens in only one process.
 
-        The job must return when `run.lost` is set. `schedule` raises a node's refusal, as of a wrong expression or
-        token. In an outage it returns within a fifth of the client's timeout, and goes on declaring in the background.
+        The job must return when `run.lost` is set. `schedule` raises a node's refusal, for example of a wrong
+        expression or token. In an outage it returns within a fifth of the client's timeout, and goes on declaring in
+        the background.
 
         Example:
             cluster.schedule("report", "30 2 * * *", write_report, time_zone="Europe/Berlin")

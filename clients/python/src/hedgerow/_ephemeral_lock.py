@@ -5,7 +5,7 @@ import uuid
 from collections.abc import Callable
 from functools import partial
 
-from ._callbacks import warning_if_blocking
+from ._callbacks import with_blocking_warning
 from ._claim import Claim, logger
 from ._claims import DEFAULT_LEASE, Claims
 from ._errors import HedgerowError
@@ -22,7 +22,7 @@ class EphemeralLock:
     def __init__(self, claims: Claims, tasks: BackgroundGroup, on_lost: Callable[[], object] | None) -> None:
         self._claims = claims
         self._tasks = tasks
-        self._on_lost = None if on_lost is None else warning_if_blocking("on_ephemeral_lost", on_lost)
+        self._on_lost = None if on_lost is None else with_blocking_warning("on_ephemeral_lost", on_lost)
         self._acquiring = asyncio.Lock()
         self._held: Held[asyncio.Event] | None = None
 

@@ -19,6 +19,8 @@ from ._timers import Timer, sleep, time_limit
 from ._types import Entry
 from ._watches import PrefixWatch
 
+_MAX_PREFIX_BYTES = 4096
+
 
 class Mirror(Mapping[str, Entry]):
     """A read-only mapping from whole keys to their newest versions. Any thread may read it, without a request."""
@@ -160,11 +162,11 @@ class Mirror(Mapping[str, Entry]):
             self._lag_timer.cancel()
         if time < math.inf:
             self._lag_timer = Timer(time - now(), lambda: self._fail(self._lag_error()))
-            self._calls.stalls.watch(time)
+            self._calls.blocks.watch(time)
 
     def _lag_error(self) -> HedgerowError:
         problem = f"the copy of {self._prefix!r} may be more than {MAX_LAG} s old"
-        blocked = self._calls.stalls.error_since(self._fresh_until - MAX_LAG, "unavailable", problem)
+        blocked = self._calls.blocks.blocked_error(self._fresh_until - MAX_LAG, "unavailable", problem)
         fix = "check the node and the network, or write less to the prefix"
         return blocked or HedgerowError("unavailable", f"{problem}: {fix}")
 
@@ -190,3 +192,8 @@ async def open_mirror(calls: Calls, prefix: str, group: BackgroundGroup, timeout
             raise mirror._error or HedgerowError("timeout", message) from None
         raise
     return mirror
+
+
+def check_prefix_size(prefix: str) -> None:
+    if (size := len(prefix.encode())) > _MAX_PREFIX_BYTES:
+        raise HedgerowError("too_large", f"prefix is {size} bytes, the limit is {_MAX_PREFIX_BYTES}: shorten it")

@@ -17,7 +17,7 @@ FailureCounts = Counter[TaskKind]
 _KEEPS_FAILING_FROM = 5
 """Number of failures in a row, under one claim, from which a task keeps failing."""
 _STABLE_AFTER = 60
-"""Seconds after which an attempt ends a row of failures, and resets the back-off."""
+"""Seconds after which an attempt resets the count of failures, and the back-off."""
 
 
 class RetriedTask:

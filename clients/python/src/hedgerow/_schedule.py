@@ -151,7 +151,7 @@ class Schedule:
             return (await self._calls.call(Service.renew_run, request, "read", timeout)).lease
 
         what = f"attempt {status.attempt} of {self._what}"
-        claim = Claim(what, Grant(token, granted.lease, renew, lambda _: asyncio.sleep(0)), sent_at, self._calls.stalls)
+        claim = Claim(what, Grant(token, granted.lease, renew, lambda _: asyncio.sleep(0)), sent_at, self._calls.blocks)
         try:
             await claim.confirm()
             with any_signal(claim.lost) as stop:

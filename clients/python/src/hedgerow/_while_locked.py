@@ -60,7 +60,7 @@ class WhileLocked:
                     return await self._claims.lock(self._name, self._lease, self._label, None)
             except HedgerowError as error:
                 if not stopping.is_set():
-                    logger.warning("%s cannot acquire it, and tries again: %s", self._what, error)
+                    logger.warning("%s cannot acquire the lock, and tries again: %s", self._what, error)
                     await pause(backoff(failures, 1, 10), stopping)
                     failures += 1
         return None

@@ -7,7 +7,7 @@ from typing import Any, Self
 
 from .._arguments import Seconds, bytes_of, check_background, check_callable, check_count, check_type, seconds_of
 from .._async_cluster import AsyncCluster
-from .._callbacks import is_async, warning_if_blocking
+from .._callbacks import is_async, with_blocking_warning
 from .._calls import Calls
 from .._connection import Connection, File, Token
 from .._fork import check_process, is_forked
@@ -146,7 +146,7 @@ class AsyncAttachedCluster(AsyncCluster):
 
     @property
     def address(self) -> str:
-        """`host:port` of the node's peer listener, as in `members`. Empty as long as `name`."""
+        """`host:port` of the node's peer listener, as in `members`. Empty before the first attachment."""
         attachment = self._process.attachment
         return "" if attachment is None else attachment.node.node
 
@@ -199,7 +199,7 @@ class AsyncAttachedCluster(AsyncCluster):
             return task(Term[asyncio.Event](grant.name, grant.token, lost))
 
         check_callable(task=task)
-        task = warning_if_blocking(what := "the task of while_leader", task)
+        task = with_blocking_warning(what := "the task of while_leader", task)
         return self._process.start_task(what, None, call)
 
     async def while_owner(self, key: str, task: Callable[[Owned[asyncio.Event]], object]) -> Background:
@@ -218,7 +218,7 @@ class AsyncAttachedCluster(AsyncCluster):
         check_type(str, key=key)
         check_callable(task=task)
         key.encode()  # raises here for a key that has no shard
-        task = warning_if_blocking(what := f"the task of key {key!r}", task)
+        task = with_blocking_warning(what := f"the task of key {key!r}", task)
         return self._process.start_task(what, key, call)
 
     async def observe_owned(self, observer: Callable[[OwnedChange], object]) -> Background:
@@ -231,7 +231,7 @@ class AsyncAttachedCluster(AsyncCluster):
             await node.observe_owned(forget_lost_documents)
         """
         check_callable(observer=observer)
-        return self._process.observe_owned(warning_if_blocking("the observer of observe_owned", observer))
+        return self._process.observe_owned(with_blocking_warning("the observer of observe_owned", observer))
 
     async def observe(
         self, observer: Callable[[builtins.list[Member]], object], *, participants_only: bool = False
@@ -246,7 +246,7 @@ class AsyncAttachedCluster(AsyncCluster):
 
         check_callable(observer=observer)
         check_type(bool, participants_only=participants_only)
-        observer = warning_if_blocking("the observer of observe", observer)
+        observer = with_blocking_warning("the observer of observe", observer)
         participants = _participants_of(self._process.members)
 
         def call(members: Sequence[Member]) -> object:

@@ -46,7 +46,7 @@ class Attachment:
         self.lease = node.lease.to_seconds() if node.lease else 0.0
         self.ended = Signal()
         self.is_stream_open = False
-        self.grants = Grants(node, listener.on_grants, self.renew_soon, calls.stalls)
+        self.grants = Grants(node, listener.on_grants, self.renew_soon, calls.blocks)
         self.results = ResultSender(self._send_results, self._on_error)
         self._calls = calls
         self._connection = connection
@@ -157,7 +157,7 @@ class Attachment:
                         self._accept(response)
             except HedgerowError as error:
                 is_cut = is_outcome_unknown(error)
-                self._on_error(self._after_block(error, heard_at, "the stream has ended") if is_cut else error)
+                self._on_error(self._blocked_error(error, heard_at, "the stream has ended") if is_cut else error)
             finally:
                 if self.is_stream_open:
                     self.is_stream_open = False
@@ -197,13 +197,13 @@ class Attachment:
         if not await self._shortcut.send(request, self.lease / 4):
             await self._calls.attempt(Service.finish_deliveries, request, self.lease / 2)
 
-    def _after_block(self, error: HedgerowError, since: float, problem: str) -> HedgerowError:
+    def _blocked_error(self, error: HedgerowError, since: float, problem: str) -> HedgerowError:
         """Replaces an error whose cause is that this process was blocked."""
-        return self._calls.stalls.error_since(since, error.code, problem, minimum=self.lease / 4) or error
+        return self._calls.blocks.blocked_error(since, error.code, problem, minimum=self.lease / 4) or error
 
     def _on_error(self, error: HedgerowError) -> None:
         if error.code == "claim_lost":
-            self.end(self._after_block(error, self._renewed_at, "the attachment has ended"))
+            self.end(self._blocked_error(error, self._renewed_at, "the attachment has ended"))
         elif error.code in ENDING_CODES:
             self.end(error)
         else:

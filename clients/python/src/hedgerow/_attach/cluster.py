@@ -128,7 +128,7 @@ class AttachedCluster(Cluster):
 
     @property
     def address(self) -> str:
-        """`host:port` of the node's peer listener, as in `members`. Empty as long as `name`."""
+        """`host:port` of the node's peer listener, as in `members`. Empty before the first attachment."""
         return self._async.address
 
     @property

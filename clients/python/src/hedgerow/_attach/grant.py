@@ -3,11 +3,11 @@
 import asyncio
 from collections.abc import Callable
 
+from .._block_meter import BlockMeter
 from .._clock import now
 from .._errors import HedgerowError
 from .._fork import is_forked
 from .._signal import Signal
-from .._stalls import StallMonitor
 from .._threads import native_lock
 from .._timers import Timer
 
@@ -24,10 +24,10 @@ class Lease:
     `sent_at` is the time at which its last renewal was sent.
     """
 
-    def __init__(self, deadline: float, sent_at: float, stalls: StallMonitor) -> None:
+    def __init__(self, deadline: float, sent_at: float, blocks: BlockMeter) -> None:
         self._deadline = deadline
         self._sent_at = sent_at
-        self._stalls = stalls
+        self._blocks = blocks
         self._lock = native_lock(reentrant=True)  # a signal handler may read it
 
     def remaining(self) -> float:
@@ -49,7 +49,7 @@ class Lease:
     def expiry_error(self, loss: str) -> HedgerowError:
         """`loss` says what is lost, as in "shard 3 is lost"."""
         problem = f"{loss}: {NOT_RENEWED}"
-        return self._stalls.error_since(self._sent_at, "claim_lost", problem) or HedgerowError("claim_lost", problem)
+        return self._blocks.blocked_error(self._sent_at, "claim_lost", problem) or HedgerowError("claim_lost", problem)
 
 
 class Grant:

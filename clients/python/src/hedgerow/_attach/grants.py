@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterable, Sequence
 
 from protobuf.wkt import Duration
 
+from .._block_meter import BlockMeter
 from .._claim import logger
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
-from .._stalls import StallMonitor
 from .._timers import Timer
 from .grant import LEADERSHIP, NOT_RENEWED, Grant, Lease
 
@@ -27,7 +27,7 @@ class Grants:
         node: pb.AttachResponse,
         on_change: Callable[[Sequence[Grant], Sequence[Grant]], None],
         on_report_due: Callable[[], None],
-        stalls: StallMonitor,
+        blocks: BlockMeter,
     ) -> None:
         self.applied = 0
         """Sequence of the newest response that was applied."""
@@ -37,12 +37,12 @@ class Grants:
         self._node = node
         self._on_change = on_change
         self._on_report_due = on_report_due
-        self._stalls = stalls
+        self._blocks = blocks
         self._held: dict[int, Grant] = {}
         self._in_use: dict[Grant, None] = {}
         self._listed: dict[int, str] = {}
         """The tokens of the response `applied`, by slot."""
-        self._leader_lease = self._shards_lease = Lease(0, 0, stalls)
+        self._leader_lease = self._shards_lease = Lease(0, 0, blocks)
         self._timer: Timer | None = None
         self._is_closed = False
 
@@ -127,8 +127,8 @@ class Grants:
     def _renewed(self, lease: Lease, sent_at: float, granted: Duration | None) -> Lease:
         """Returns a new lease in place of an expired one, whose grants stay lost."""
         deadline = sent_at + (granted.to_seconds() if granted else 0)
-        self._stalls.watch(deadline)
-        return lease if lease.renew(deadline, sent_at) else Lease(deadline, sent_at, self._stalls)
+        self._blocks.watch(deadline)
+        return lease if lease.renew(deadline, sent_at) else Lease(deadline, sent_at, self._blocks)
 
 
 def _tokens_of(grants: pb.Grants | None) -> dict[int, str]:

@@ -1,8 +1,8 @@
 """Logs why an attached process cannot use its node."""
 
+from .._block_meter import BlockedError
 from .._claim import logger
 from .._errors import HedgerowError, is_transient
-from .._stalls import BlockedError
 
 
 class OutageLog:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Literal
 
-from .._callbacks import WORK_CLOSE_TIMEOUT, warning_if_blocking
+from .._callbacks import WORK_CLOSE_TIMEOUT, with_blocking_warning
 from .._calls import Calls
 from .._claim import logger
 from .._claims import worker_name
@@ -62,7 +62,7 @@ class AttachedProcess:
         self._calls = calls
         self._connection = connection
         self._handlers = handlers
-        self._on_gap = None if on_gap is None else warning_if_blocking("on_gap", on_gap)
+        self._on_gap = None if on_gap is None else with_blocking_warning("on_gap", on_gap)
         self._failures = failures
         self._earlier_failures = FailureCounts()
         """The counts at the start of the newest attachment."""
@@ -79,6 +79,9 @@ class AttachedProcess:
         """Set and replaced when work may start under new grants."""
         self._role_users = Counter(role for kind, role in _HANDLER_ROLES.items() if kind in handlers)
         self._role_warnings = dict(_MISSING_ROLES)
+        self._is_in_background = False
+        self._logged_roles: set[Role] = set()
+        """The roles that `check_supports` has logged as missing."""
         self._attachment: Attachment | None = None
         self._attaching: asyncio.Task[None] | None = None
         self._settled = asyncio.Event()
@@ -104,6 +107,7 @@ class AttachedProcess:
             if (on_gap := self._on_gap) is not None:
                 self._gap_observers.add(lambda _: on_gap())
         if timeout is None:
+            self._is_in_background = True
             self._settled.set()
             return
         await wait_for_event(self._settled, timeout)
@@ -129,14 +133,25 @@ class AttachedProcess:
         return attachment.grants.get(shard_of(key, attachment.node.shards)) if attachment.node.shards else None
 
     def check_supports(self, role: Role, what: str) -> None:
-        """Without an attachment it checks nothing. `_attach_once` then logs the error."""
-        if (attachment := self.attachment) is None:
+        """Raises if the node lacks the role. In the background that would depend on timing, so the error is logged.
+
+        Without an attachment it checks nothing. `_attach_once` then logs the error.
+        """
+        if (attachment := self.attachment) is None or (error := self._role_error(attachment.node, role, what)) is None:
             return
-        node, address = attachment.node, self._connection.address
+        if not self._is_in_background:
+            raise error
+        if role not in self._logged_roles:
+            self._logged_roles.add(role)
+            logger.warning("the node cannot give this process its work: %s", error)
+
+    def _role_error(self, node: pb.AttachResponse, role: Role, what: str) -> HedgerowError | None:
+        address = self._connection.address
         if role == "leads" and not node.leader_lock:
-            raise HedgerowError("not_supported", f"{what} needs a leader, and {address} has no store: set its --store")
+            return HedgerowError("not_supported", f"{what} needs a leader, and {address} has no store: set its --store")
         if role == "owns" and not node.shards:
-            raise HedgerowError("not_supported", f"{what} needs shards, and {address} has none: set its --shards")
+            return HedgerowError("not_supported", f"{what} needs shards, and {address} has none: set its --shards")
+        return None
 
     def warn_without(self, role: Role) -> None:
         """Warns once. Any thread may call it."""
@@ -281,11 +296,9 @@ class AttachedProcess:
         self._earlier_failures = self._failures.copy()
         self._attachment = Attachment(self._calls, self._connection, node, self)
         for kind, role in _HANDLER_ROLES.items():
-            try:
-                if self._role_users[role]:
-                    self.check_supports(role, self._handlers[kind].name if kind in self._handlers else "a task")
-            except HedgerowError as error:
-                self.on_error(error)
+            what = self._handlers[kind].name if kind in self._handlers else "a task"
+            if self._role_users[role] and (unsupported := self._role_error(node, role, what)):
+                self.on_error(unsupported)
         return self._attachment
 
     async def _detach(self, attachment: Attachment) -> None:

@@ -8,26 +8,28 @@ from ._errors import HedgerowError
 from ._timers import Timer
 
 _TICK_INTERVAL = 0.25
-_MIN_STALL = 0.05
+_MIN_BLOCK = 0.05
 """Seconds by which a tick must be late to count."""
-_MAX_STALLS = 32
-_MIN_BLOCKED = 0.5
-"""Minimum seconds of stalls that explain a failure."""
+_MAX_BLOCKS = 32
+_MIN_CAUSE = 0.5
+"""Minimum seconds of blocks that explain a failure."""
 _MAX_READ_TIME = 1
-"""Seconds within which the process reads the responses that have arrived during a stall."""
-_FIX = "move blocking work to hedgerow.to_thread, and look for calls that keep the GIL, or a suspended process"
+"""Seconds within which the process reads the responses that have arrived during a block."""
+_FIX = (
+    "look for calls that keep the GIL, or a suspended process; with asyncio, move blocking work to hedgerow.to_thread"
+)
 
 
 class BlockedError(HedgerowError):
     """A timeout or loss whose cause is that this process was blocked."""
 
 
-class StallMonitor:
-    """Ticks on a client's loop while a lease or timeout runs. A late tick is a stall. Any thread may read it."""
+class BlockMeter:
+    """Ticks on a client's loop while a lease or timeout runs. A late tick is a block. Any thread may read it."""
 
     def __init__(self) -> None:
-        self._stalls: tuple[tuple[float, float], ...] = ()
-        """Start and end of the last stalls."""
+        self._blocks: tuple[tuple[float, float], ...] = ()
+        """Start and end of the last blocks."""
         self._due_at = math.inf
         self._watched_until = 0.0
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -46,7 +48,7 @@ class StallMonitor:
             self._timer.cancel()
         self._loop, self._timer, self._due_at = None, None, math.inf
 
-    def error_since(
+    def blocked_error(
         self, start: float, code: str, problem: str, *, due_at: float = math.inf, minimum: float = 0
     ) -> BlockedError | None:
         """Returns an error if the process was blocked for a third of the time since `start`, and for `minimum` seconds.
@@ -54,27 +56,27 @@ class StallMonitor:
         `due_at` is the time at which a timer of the caller's own should have run.
         """
         time, blocked, counted_until = now(), 0.0, start
-        for begin, end in sorted([(min(self._due_at, due_at), time), *self._stalls]):
+        for begin, end in sorted([(min(self._due_at, due_at), time), *self._blocks]):
             blocked += max(0, end - max(begin, counted_until))
             counted_until = max(counted_until, end) if begin < end else counted_until
-        if blocked < max(_MIN_BLOCKED, minimum, (time - start) / 3):
+        if blocked < max(_MIN_CAUSE, minimum, (time - start) / 3):
             return None
         return BlockedError(code, f"{problem}, since this process was blocked for at least {blocked:.1f} s: {_FIX}")
 
     def timeout_error(self, sent_at: float, due_at: float, problem: str) -> BlockedError | None:
         """The same for a call that has timed out. A block explains that only if it has lasted almost until `due_at`."""
-        is_late = now() >= due_at + _MIN_STALL
-        if not is_late and not any(end >= due_at - _MAX_READ_TIME for _, end in self._stalls):
+        is_late = now() >= due_at + _MIN_BLOCK
+        if not is_late and not any(end >= due_at - _MAX_READ_TIME for _, end in self._blocks):
             return None
-        return self.error_since(sent_at, "timeout", problem, due_at=due_at)
+        return self.blocked_error(sent_at, "timeout", problem, due_at=due_at)
 
     def _schedule(self) -> None:
         self._due_at = now() + _TICK_INTERVAL
         self._timer = Timer(_TICK_INTERVAL, self._tick)
 
     def _tick(self) -> None:
-        if (time := now()) >= self._due_at + _MIN_STALL:
-            self._stalls = (*self._stalls[1 - _MAX_STALLS :], (self._due_at, time))
+        if (time := now()) >= self._due_at + _MIN_BLOCK:
+            self._blocks = (*self._blocks[1 - _MAX_BLOCKS :], (self._due_at, time))
         if time < self._watched_until:
             self._schedule()
         else:

@@ -4,7 +4,10 @@ export interface ScheduledRun {
   readonly time: Date;
   /** Number of the attempt, starting at 1. If it is greater, an earlier attempt was interrupted or has failed. */
   readonly attempt: number;
-  /** Aborts before another node may run the job, after `timeoutMs`, and `graceMs` after this node begins to stop. */
+  /**
+   * Aborts before another node may run the job, after `timeoutMs`, `graceMs` after this node begins to stop, and when the
+   * job has ended.
+   */
   readonly signal: AbortSignal;
   /** Name of the lock that the running node holds. */
   readonly name: string;

@@ -72,6 +72,8 @@ export async function callJob(
   const end = await ended;
   for (const unfollow of unfollows) unfollow();
   for (const timer of timers) timer.cancel();
+  // Ends the work that the job has left running. The result is already decided.
+  controller.abort(new HedgerowError("canceled", "the job has ended"));
   return end;
 }
 

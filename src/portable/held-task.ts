@@ -9,7 +9,7 @@ import { backoffMs, type Clock, type Runtime } from "../runtime/runtime.ts";
 const PAUSE_MS = { first: 1_000, longest: 60_000 };
 /** Number of failures in a row, under one claim, from which a task keeps failing. */
 const KEEPS_FAILING_FROM = 5;
-/** Milliseconds after which an attempt ends a row of failures, and resets the back-off. */
+/** Milliseconds after which an attempt resets the count of failures, and the back-off. */
 const STABLE_MS = 60_000;
 
 /** The back-off of a failed task. */

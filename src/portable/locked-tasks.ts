@@ -14,7 +14,7 @@ const PAUSE_MS = { first: 1_000, longest: 10_000 };
 const YIELD_EVERY_MS = 300_000;
 
 /** The state that a task carries from one hold of its lock to the next. */
-interface Turn {
+interface YieldState {
   /** Number of pauses of the task's back-off so far. */
   readonly pauses: number;
   /** Earliest time at which the task releases its lock because it keeps failing. */
@@ -54,13 +54,13 @@ export class LockedTasks {
     const { clock, random } = runtime;
     const name = `whileLocked ${lock.name}`;
     const pause = (ms: number) => sleep(clock, ms, ended).catch(() => {}); // the loop checks the signal
-    let turn: Turn = { pauses: 0, mayYieldAt: Number.NEGATIVE_INFINITY };
+    let state: YieldState = { pauses: 0, mayYieldAt: Number.NEGATIVE_INFINITY };
     for (let failures = 0; !ended.aborted;) {
       try {
-        const work = (held: Releasable) => this.#runWhileHeld(name, held, task, ended, turn);
+        const work = (held: Releasable) => this.#runWhileHeld(name, held, task, ended, state);
         const backoff = await withLock(lock, work, { signal: ended });
         if (backoff === null) continue;
-        turn = { pauses: backoff.pauses, mayYieldAt: clock.now() + YIELD_EVERY_MS };
+        state = { pauses: backoff.pauses, mayYieldAt: clock.now() + YIELD_EVERY_MS };
         failures = 0;
         await pause(backoff.pauseMs);
       } catch (error) {
@@ -68,7 +68,7 @@ export class LockedTasks {
         const fields = { task: name, ...errorFields(error) };
         if (fields.code === "claim_lost") {
           logger.warn("a task has lost its lock: waiting for it again", fields);
-          turn = { ...turn, pauses: 0 };
+          state = { ...state, pauses: 0 };
           failures = 0;
         } else {
           logger.warn("a task cannot acquire its lock: trying again", fields);
@@ -87,7 +87,7 @@ export class LockedTasks {
     held: Releasable,
     task: (held: LockTenure) => unknown,
     ended: AbortSignal,
-    { pauses, mayYieldAt }: Turn,
+    { pauses, mayYieldAt }: YieldState,
   ): Promise<TaskBackoff | null> {
     const { runtime, logger } = this.options;
     const { signal, leave } = anySignal(held.signal, ended);

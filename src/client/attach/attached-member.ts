@@ -22,9 +22,9 @@ import type { AttachmentCalls } from "./attachment-calls.ts";
 import { DeliveryRunner } from "./delivery-runner.ts";
 import { type ClientGrant, LEADERSHIP } from "./client-grant.ts";
 import { GrantedTasks, type TaskKind } from "./granted-tasks.ts";
-import { checkRole, OfferedRoles, type RoleName } from "./offered-roles.ts";
+import { OfferedRoles, roleError, type RoleName } from "./offered-roles.ts";
 import { OutageLog } from "./outage-log.ts";
-import { retryPause } from "./retry-pause.ts";
+import { REFUSAL_PAUSE_MS, retryPause } from "./retry-pause.ts";
 
 /** Default milliseconds that `start` waits for the node. */
 const WAIT_MS = 60_000;
@@ -70,6 +70,9 @@ export class AttachedMember {
   #members: readonly MemberInfo[] = [];
   /** Whether the program has its result. From then on refusals are only logged, and each new stream follows a gap. */
   #hasStarted = false;
+  #isInBackground = false;
+  /** The roles that `#checkRole` has logged as missing. */
+  readonly #loggedRoles = new Set<RoleName>();
   /** Failures of tasks since the newest attachment began. */
   #taskFailures = noFailures();
   #lastFailure: HedgerowError | null = null;
@@ -109,6 +112,7 @@ export class AttachedMember {
 
   /** Like `start`, but does not wait. The process attaches whenever its node is ready. */
   startInBackground(): void {
+    this.#isInBackground = true;
     this.#hasStarted = true;
     void this.#stayAttached();
     void sleep(this.options.runtime.clock, 0).then(this.#ready.resolve);
@@ -212,15 +216,17 @@ export class AttachedMember {
     const { signal } = this.#closing;
     for (let failures = 0; !signal.aborted; failures++) {
       const began = runtime.clock.now();
+      let isRefused = false;
       try {
         const node = await calls.attach({ process }, { timeoutMs: ATTACH_MS, signal });
         if (!signal.aborted) await this.#serve(node);
         if (runtime.clock.now() - began > ATTACH_MS) failures = 0;
       } catch (error) {
+        isRefused = !isTemporary(HedgerowError.from(error));
         this.#onFailure("attach", error);
       }
       this.#outages.awaitStream();
-      await retryPause(runtime, failures, signal);
+      await retryPause(runtime, failures, signal, isRefused ? REFUSAL_PAUSE_MS : undefined);
     }
   }
 
@@ -266,14 +272,13 @@ export class AttachedMember {
 
   #onFailure(method: keyof AttachmentCalls, thrown: unknown): void {
     const error = namingTheFlag(HedgerowError.from(thrown));
-    const isTemporary = mayRepeat(error, "none") || error.code === "claim_lost";
     this.#lastFailure = error;
     if (this.#closing.signal.aborted) {
       this.options.logger.debug("a call has failed while closing", {
         method,
         ...errorFields(error),
       });
-    } else if (this.#hasStarted || isTemporary) this.#outages.failed(method, error);
+    } else if (this.#hasStarted || isTemporary(error)) this.#outages.failed(method, error);
     else this.#opened.reject(error);
   }
 
@@ -284,9 +289,17 @@ export class AttachedMember {
     return new HedgerowError("unavailable", `attach: ${problem}: ${fix}`, { cause });
   }
 
-  /** Before the first attachment the node's roles are unknown. `#serve` then logs a missing one. */
+  /**
+   * Throws if the node lacks the role. In the background that would depend on timing, so the error is logged. Before the
+   * first attachment the node's roles are unknown, and `#serve` logs a missing one.
+   */
   #checkRole(what: string, role: RoleName): void {
-    if (this.node !== null) checkRole(what, this.node, role);
+    if (this.node === null || this.#loggedRoles.has(role)) return;
+    const error = roleError(what, this.node, role);
+    if (error === null) return;
+    if (!this.#isInBackground) throw error;
+    this.#loggedRoles.add(role);
+    this.options.logger.error("the node lacks a flag", errorFields(error));
   }
 
   #held(shard: number): ClientGrant | null {
@@ -323,6 +336,10 @@ export class AttachedMember {
 
 function noFailures(): Record<TaskKind, bigint> {
   return { leader: 0n, owner: 0n, lock: 0n };
+}
+
+function isTemporary(error: HedgerowError): boolean {
+  return mayRepeat(error, "none") || error.code === "claim_lost";
 }
 
 /** An older release knows neither the call nor its flag. */

@@ -77,9 +77,13 @@ export class OfferedRoles {
   }
 }
 
-/** Throws `not_supported` if the node lacks the role. `what` names the call. */
-export function checkRole(what: string, node: AttachResponse, role: RoleName): void {
-  if (!supports(node, role)) throw unsupportedRoleError(what, role);
+/** `not_supported` if the node lacks the role; else null. `what` names the call. */
+export function roleError(
+  what: string,
+  node: AttachResponse,
+  role: RoleName,
+): HedgerowError | null {
+  return supports(node, role) ? null : unsupportedRoleError(what, role);
 }
 
 function supports({ leaderLock, shards }: AttachResponse, role: RoleName): boolean {

@@ -69,8 +69,8 @@ export class ClientWatches {
       }
     } catch (error) {
       // A node's `stopped` would end the mirror for good.
-      const isOfNode = HedgerowError.is(error, "stopped") && !shutdown.aborted;
-      throw isOfNode ? mirrorOutageError(error) : error;
+      const isNodeStop = HedgerowError.is(error, "stopped") && !shutdown.aborted;
+      throw isNodeStop ? mirrorOutageError(error) : error;
     }
   }
 

@@ -70,7 +70,7 @@ export class NodeHttp2Connection {
 
   /**
    * Opens a stream, after a ping if the connection has been quiet. Returns null if the connection has turned out to be
-   * dead, so that another one must take the call. Throws if a new connection fails, or if `signal` has aborted meanwhile.
+   * dead. Another connection must then take the call. Throws if a new connection fails, or if `signal` has aborted meanwhile.
    */
   async openStream(
     headers: OutgoingHttpHeaders,

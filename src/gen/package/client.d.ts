@@ -3860,6 +3860,13 @@ type ProcessRoles = Message<"hedgerow.v1.ProcessRoles"> & {
      * @generated from field: bool handles_key = 5;
      */
     handlesKey: boolean;
+    /**
+     * Whether the process has a `whileLeader` task, and so can take over from a process whose task keeps failing. Needs
+     * `leads`. A process that leads without `handles_send` always counts as having one.
+     *
+     * @generated from field: bool has_leader_task = 6;
+     */
+    hasLeaderTask: boolean;
 };
 /**
  * Describes the message hedgerow.v1.ProcessRoles.

@@ -323,6 +323,28 @@ export const ATTACHED_GRANTS: readonly Case[] = [
     ],
   },
   {
+    name: "the pauses after a refused attach double from 1 s",
+    steps: [
+      { call: "attach", background: true, returns: null },
+      { request: "Attach", respond: { error: "forbidden" } },
+      { request: "Attach", afterMs: { min: 500, max: 1_000 }, respond: { error: "forbidden" } },
+      { request: "Attach", afterMs: { min: 1_000, max: 2_000 }, respond: "nothing" },
+    ],
+  },
+  {
+    name: "in the background, work that the node can never run fails no call, even after the attachment",
+    steps: [
+      NODE,
+      { whenever: "Attach", respond: { message: { ...ATTACHMENT, shards: 0, leaderLock: "" } } },
+      { call: "attach", background: true, returns: null },
+      { passMs: 1_000 },
+      { call: "whileLeader", returns: null },
+      { call: "whileOwner", key: "k", returns: null },
+      { call: "owned", key: "k", returns: null },
+      { passMs: 1_000 },
+    ],
+  },
+  {
     name: "a process that has never attached closes at once, and sends no more requests",
     steps: [
       { whenever: "Attach", respond: "connection refused" },

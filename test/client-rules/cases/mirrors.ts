@@ -61,6 +61,10 @@ export const MIRRORS: readonly Case[] = [
     ],
   },
   {
+    name: "a mirror in the background refuses a prefix above 4,096 bytes, and sends no request",
+    steps: [{ call: "mirror", key: "é".repeat(2_049), background: true }, { fails: "too_large" }],
+  },
+  {
     name: "a mirror that a node refuses with overloaded goes on trying, before and after its first copy",
     steps: [
       { whenever: "WatchPrefix", respond: { error: "overloaded" } },

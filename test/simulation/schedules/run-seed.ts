@@ -189,6 +189,7 @@ export class ScheduleSeed {
     await new Promise<void>((resolve) => {
       machine.schedule(this.#prng.chance(0.3) ? 0 : this.#prng.between(0, 20_000), resolve);
       run.signal.addEventListener("abort", () => {
+        if (call.result !== null) return;
         call.abortedAt = story.now;
         machine.schedule(this.#prng.between(0, 7_000), resolve);
       });

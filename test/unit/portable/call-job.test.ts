@@ -1,5 +1,29 @@
 import { expect, test } from "bun:test";
-import { failedResult } from "../../../src/portable/call-job.ts";
+import type { ScheduleRules } from "../../../src/api/checks/schedules.ts";
+import { callJob, failedResult } from "../../../src/portable/call-job.ts";
+import { ManualClock } from "../../kit/manual-clock.ts";
+
+test.each(["ok", "failed"] as const)(
+  "the signal of a job that ends as %s aborts, and the outcome stays",
+  async (outcome) => {
+    const { signal } = new AbortController();
+    const reasons: unknown[] = [];
+    const result = await callJob(
+      new ManualClock(),
+      {
+        definition: { timeoutMs: null, graceMs: 0 } as ScheduleRules,
+        stopping: signal,
+        job: (run) => {
+          run.signal.addEventListener("abort", () => reasons.push(run.signal.reason));
+          if (outcome === "failed") throw new Error("no paper");
+        },
+      },
+      { run: { time: 0, attempt: 1 }, held: { name: "schedule/a", token: "1", signal } },
+    );
+    expect(result?.outcome).toBe(outcome);
+    expect(reasons).toMatchObject([{ code: "canceled", message: "the job has ended" }]);
+  },
+);
 
 test("an error with a cause has its own message for the history, and both stacks for the log", () => {
   const { error, stack } = failedResult(new Error("no paper", { cause: new Error("refused") }));

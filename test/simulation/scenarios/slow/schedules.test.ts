@@ -162,7 +162,7 @@ describe("crashes and stops", () => {
     const { node, run } = story.untilCalls(1);
     story.cluster.stop(node);
     story.pass(40_000);
-    expect([run.signal.aborted, node.machine.alive]).toEqual([false, false]);
+    expect([run.signal.reason.code, node.machine.alive]).toEqual(["canceled", false]);
     expect(story.history()).toEqual(["22:14 #1 ok"]);
   });
 

@@ -148,7 +148,7 @@ test("in the background, a refusal is logged once, and the first stream calls on
   ]);
   expect(node.logged).toEqual(["the node has refused the attachment: trying again"]);
   node.errors = {};
-  await node.pass(1_000);
+  await node.pass(10_000);
   expect([node.process.attachmentId, onGap.mock.calls.length]).toEqual(["a1", 1]);
 });
 
@@ -162,6 +162,18 @@ test("in the background, work that the node can never run is logged, and the oth
   node.process.whileOwner("k", owning.task);
   await node.pass(100);
   expect([leading.signals.length, owning.signals.length]).toEqual([1, 0]);
+  expect(node.loggedFields).toEqual([
+    { code: "not_supported", error: expect.stringContaining("--shards") },
+  ]);
+});
+
+test("in the background, such work is logged once if it is added after the attachment", async () => {
+  const node = new ScriptedNode();
+  node.flags.shards = 0;
+  node.process.startInBackground();
+  await node.pass(100);
+  node.process.whileOwner("k", () => {});
+  expect(node.process.owned("k")).toBeNull();
   expect(node.loggedFields).toEqual([
     { code: "not_supported", error: expect.stringContaining("--shards") },
   ]);

@@ -40,7 +40,7 @@ export const SERVE_FLAGS = {
     },
     clientTokenFile: {
       ...values.optionalPath,
-      help: "client tokens, one per line: rw TOKEN (full access) or ro TOKEN (read only); reloaded on change; empty: no authentication",
+      help: "client tokens, one per line: rw TOKEN (full access) or ro TOKEN (read only); reloaded on change; empty, and without --client-tokens: no authentication",
     },
     clientTokens: {
       ...values.optionalSecret("ENTRY,..."),
@@ -73,17 +73,17 @@ export const SERVE_FLAGS = {
     onSend: {
       ...values.callbackUrl,
       similarOption: "onSend",
-      help: "URL that answers messages to the leader, one POST each, while this node leads; empty: built-in reply",
+      help: "URL that answers messages to the leader, one POST each, while this node leads; empty: built-in reply, unless a member has such a handler",
     },
     onBroadcast: {
       ...values.callbackUrl,
       similarOption: "onBroadcast",
-      help: "URL that answers broadcasts, one POST each; empty: built-in reply",
+      help: "URL that answers broadcasts, one POST each; empty: built-in reply, unless a member has such a handler",
     },
     onKey: {
       ...values.callbackUrl,
       similarOption: "onKey",
-      help: "URL that answers messages to the owner of a key, one POST each, while this node owns the key; empty: built-in reply",
+      help: "URL that answers messages to the owner of a key, one POST each, while this node owns the key; empty: built-in reply, unless a member has such a handler",
     },
     callbackConcurrency: {
       ...values.optionalInteger(1, 10_000),
@@ -96,11 +96,11 @@ export const SERVE_FLAGS = {
     },
     callbackKeyFile: {
       ...values.optionalPath,
-      help: "keys that sign these requests, one per line; every key signs; reloaded on change; empty: unsigned",
+      help: "keys that sign these requests, one per line; every key signs; reloaded on change; empty, and without --callback-keys: unsigned",
     },
     callbackKeys: {
       ...values.optionalSecret("LINES"),
-      help: "the lines of that file, in its place; set the variable, since other users see arguments",
+      help: "signing keys, one per line, in place of --callback-key-file; set the variable, since other users see arguments",
     },
   }),
   ...inSection("Logs", {

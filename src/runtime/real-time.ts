@@ -54,7 +54,7 @@ function hasFakeStopwatch(): boolean {
   return IS_BUN && "clock" in globalThis.setTimeout;
 }
 
-/** No tool fakes the `Date` of a new context. That costs megabytes, so the own `Date` serves until it jumps. */
+/** No tool fakes the `Date` of a new context. That costs megabytes, so the global `Date` serves until it jumps. */
 function wallMs(): number {
   if (readFreshDate !== null) return readFreshDate();
   const ms = readDate();

@@ -15,15 +15,15 @@ export function withoutJitError(cause: unknown): HedgerowError {
   const limit = ADDRESS_LIMITS.find(({ row }) => new RegExp(`^Max ${row} +\\d`, "m").test(limits));
   const fix =
     limit === undefined
-      ? "allow memory that is writable and executable, as by systemd's MemoryDenyWriteExecute=no"
-      : `remove the limit of ${limit.names}, and limit memory by a cgroup, as by MemoryMax`;
+      ? "allow memory that is writable and executable; with systemd, set MemoryDenyWriteExecute=no"
+      : `remove the limit of ${limit.names}, and limit memory by a cgroup, such as with MemoryMax`;
   return new HedgerowError("not_supported", `the runtime cannot start its JIT: ${fix}`, { cause });
 }
 
 /** The error of a process that cannot read the id of the machine's boot, on which its leases depend. */
 export function withoutBootIdError(path: string, cause: unknown): HedgerowError {
   const fix = existsSync(LIMITS_FILE)
-    ? "let the process read /proc/sys, as by systemd's ProcSubset=all"
+    ? "let the process read /proc/sys; with systemd, set ProcSubset=all"
     : "mount /proc";
   return new HedgerowError("not_supported", `cannot read ${path}: ${fix}`, { cause });
 }

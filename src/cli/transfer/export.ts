@@ -22,7 +22,7 @@ const GZIP_ENDING = /\.gz$/i;
 const OTHER_PACKED_ENDING = /\.(zip|zst|xz|bz2|tgz)$/i;
 
 export default command({
-  operands: { "[FILE]": "file to create; - or none: stdout" },
+  operands: { "[FILE]": "file to create, as gzip if its name ends in .gz; - or none: stdout" },
   flags: {
     ...typedFlags("Keys", {
       prefix: {

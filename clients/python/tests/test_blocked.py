@@ -66,6 +66,36 @@ def test_a_thread_of_to_thread_keeps_the_lock_of_its_canceled_task(
         assert events == ["ended"]
 
 
+@pytest.mark.parametrize("scope", ["block", "call"])
+def test_a_cancellation_ends_the_thread_of_a_block_and_loses_no_lock(node: Node, scope: str) -> None:
+    began, ends = threading.Event(), list[bool]()
+
+    def work(held: hedgerow.Held[asyncio.Event]) -> None:
+        began.set()
+        until(held.lost.is_set)
+        ends.append(True)
+
+    async def cancel_when_begun(task: asyncio.Task[None]) -> None:
+        await eventually(began.is_set)
+        task.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await task
+
+    async def block(cluster: hedgerow.AsyncCluster) -> None:
+        async with cluster.lock(f"canceled-{scope}", lease=LONG) as held:
+            if scope == "block":
+                await hedgerow.to_thread(work, held)
+            await cancel_when_begun(asyncio.create_task(hedgerow.to_thread(work, held)))
+            assert not await hedgerow.to_thread(held.lost.is_set)
+
+    async def main() -> None:
+        async with connect_async(node.url) as cluster:
+            await (cancel_when_begun(asyncio.create_task(block(cluster))) if scope == "block" else block(cluster))
+
+    asyncio.run(main())
+    assert ends == [True]
+
+
 def test_a_thread_that_outlasts_close_leaves_its_lock_to_expire(
     node: Node, other: hedgerow.Cluster, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

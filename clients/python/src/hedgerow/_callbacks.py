@@ -11,7 +11,7 @@ from typing import ParamSpec, TypeVar
 
 from ._claim import logger
 from ._errors import HedgerowError, closed_error
-from ._signal import Signal, interrupted_by
+from ._signal import Signal, interrupted_by, signals_set_by
 from ._timers import wait_all
 
 WORK_CLOSE_TIMEOUT = 5
@@ -32,7 +32,8 @@ async def to_thread(
     """Runs a blocking function on a thread, as `asyncio.to_thread` does. But a cancellation waits for the thread's end.
 
     So a task, job or block keeps its lock while the thread runs, and a handler its key's turn. A closing client waits
-    for 5 seconds, and then leaves the lock to expire. The function should return when `lost.is_set()`.
+    for 5 seconds, and then leaves the lock to expire. The function should return when `lost.is_set()`, which on its
+    thread is also true after a cancellation.
 
     Example:
         async def export(held: hedgerow.Held[asyncio.Event]) -> None:
@@ -40,13 +41,14 @@ async def to_thread(
     """
     if is_async(function):
         raise TypeError("function is an async function: await it, without hedgerow.to_thread")
-    start = concurrent.futures.Future[None]()
+    start, cancellation = concurrent.futures.Future[None](), threading.Event()
 
     def call() -> _Result:
         if not start.set_running_or_notify_cancel():
             raise concurrent.futures.CancelledError
         try:
-            return function(*args, **kwargs)
+            with signals_set_by(cancellation):
+                return function(*args, **kwargs)
         except StopIteration as error:  # a future cannot carry it
             raise RuntimeError("the function raised StopIteration") from error
 
@@ -57,6 +59,7 @@ async def to_thread(
         if start.cancel():
             running.cancel()
             raise
+        cancellation.set()
         while not running.done():
             with suppress(asyncio.CancelledError):
                 await asyncio.wait([running])

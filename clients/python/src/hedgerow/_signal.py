@@ -13,6 +13,24 @@ from ._timers import Timer, time_limit
 from ._waiting_threads import POLL_INTERVAL, ExpiryCheck, Waiter, waiting_threads
 
 
+class _ThreadState(threading.local):
+    cancellation: threading.Event | None = None
+    """Set when the caller of this thread's function is canceled."""
+
+
+_thread = _ThreadState()
+
+
+@contextmanager
+def signals_set_by(cancellation: threading.Event) -> Iterator[None]:
+    """After `cancellation`, each signal counts as set for the calling thread. Other threads and tasks see no change."""
+    _thread.cancellation = cancellation
+    try:
+        yield
+    finally:
+        _thread.cancellation = None
+
+
 class Signal(asyncio.Event):
     """An event with a reason. Reading it calls `poll`, so it is correct after a pause, before any timer has run."""
 
@@ -42,7 +60,7 @@ class Signal(asyncio.Event):
         return self._reason is not None
 
     def is_set(self) -> bool:
-        return self.reason is not None
+        return self.reason is not None or (_thread.cancellation is not None and _thread.cancellation.is_set())
 
     def clear(self) -> None:
         """Has no effect, since a loss is final."""

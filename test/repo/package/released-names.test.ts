@@ -77,7 +77,8 @@ describe.each(RELEASES)("$name", (release) => {
 /** Names in the `__all__` of a Python module, and its public functions and methods. */
 const pythonNamesOf = (text: string) => [
   ...(/^__all__ = \[.*?\]/ms.exec(text)?.[0].match(/"\w+"/g) ?? []),
-  ...(text.match(/\bdef [a-z]\w*/g) ?? []),
+  // The package never exported `is_async`.
+  ...(text.match(/\bdef (?!is_async\b)[a-z]\w*/g) ?? []),
 ];
 
 /** Exported types, functions and errors of a Go file, and the exported methods of its exported types. */

@@ -73,17 +73,17 @@ export const SERVE_FLAGS = {
     onSend: {
       ...values.callbackUrl,
       similarOption: "onSend",
-      help: "URL that answers messages to the leader, one POST each, while this node leads; empty: built-in reply, unless a member has such a handler",
+      help: "URL that answers messages to the leader, one POST each, while this node leads; empty: built-in reply, unless a service has such a handler",
     },
     onBroadcast: {
       ...values.callbackUrl,
       similarOption: "onBroadcast",
-      help: "URL that answers broadcasts, one POST each; empty: built-in reply, unless a member has such a handler",
+      help: "URL that answers broadcasts, one POST each; empty: built-in reply, unless a service has such a handler",
     },
     onKey: {
       ...values.callbackUrl,
       similarOption: "onKey",
-      help: "URL that answers messages to the owner of a key, one POST each, while this node owns the key; empty: built-in reply, unless a member has such a handler",
+      help: "URL that answers messages to the owner of a key, one POST each, while this node owns the key; empty: built-in reply, unless a service has such a handler",
     },
     callbackConcurrency: {
       ...values.optionalInteger(1, 10_000),

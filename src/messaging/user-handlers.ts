@@ -1,39 +1,49 @@
 import { HedgerowError } from "../errors.ts";
 import type { Gossip } from "../members/gossip.ts";
+import type { Logger } from "../observe/logger.ts";
 import { RelayError } from "./relay-error.ts";
 
-/** The bit of each handler in a member's record. */
+/** The bit of each handler of a service in a member's record. */
 const BITS = { onSend: 1, onBroadcast: 2, onKey: 4, onStream: 8, onStreamBroadcast: 16 } as const;
 
+/** The bits of the library's handlers are this much higher. */
+const LIBRARY_SHIFT = 8;
+
 export type HandlerName = keyof typeof BITS;
+/** A service has `--attach` or an `--on-…` flag. */
+type HandlerOwner = "service" | "library";
 
 /** `MemberRecord.handlers` of a member with the handlers for which `has` returns true. */
-export function handlerBits(has: (name: HandlerName) => boolean): number {
+export function handlerBits(owner: HandlerOwner, has: (name: HandlerName) => boolean): number {
   const names = Object.keys(BITS) as HandlerName[];
-  return names.filter(has).reduce((bits, name) => bits | BITS[name], 0);
+  const bits = names.filter(has).reduce((sum, name) => sum | BITS[name], 0);
+  return owner === "library" ? bits << LIBRARY_SHIFT : bits;
 }
 
 export interface UserHandlersOptions {
   /** `host:port` of this node's peer listener. */
   readonly self: string;
+  readonly logger: Logger;
   readonly gossip: Pick<Gossip, "members" | "addHandlers">;
   /** Names of this node's handlers that only give the demo's built-in reply. */
   readonly demoHandlers: readonly string[];
 }
 
 /**
- * The kinds of messages for which any member has a handler of the user's. The demo replies to no such
- * message, since its sender would take that reply for the service's.
+ * The kinds of messages for which any member has a handler of the user's. The demo replies to no message that is meant
+ * for a service, since its sender would take that reply for the service's.
  */
 export class UserHandlers {
+  readonly #warned = new Set<HandlerName>();
+
   constructor(private readonly options: UserHandlersOptions) {}
 
   /** Announces the handlers of an attached process. They count until this node stops, also while the service restarts. */
   announce(handlers: Readonly<Partial<Record<HandlerName, boolean>>>): void {
-    this.options.gossip.addHandlers(handlerBits((name) => handlers[name] === true));
+    this.options.gossip.addHandlers(handlerBits("service", (name) => handlers[name] === true));
   }
 
-  /** Returns a user's handler unchanged, and a handler of the demo that fails while a member has that handler. */
+  /** Returns a user's handler unchanged, and a handler of the demo that fails while a service has that handler. */
   guard<Arguments extends unknown[], Reply>(
     name: HandlerName,
     handler: ((...args: Arguments) => Reply) | undefined,
@@ -45,12 +55,23 @@ export class UserHandlers {
     };
   }
 
-  /** Throws a `RelayError` with `no_handler` if a member has a handler of this name. */
+  /** Throws a `RelayError` with `no_handler` if a service has a handler of this name. Warns once of one in the library. */
   #checkNoMemberHas(name: HandlerName): void {
-    const { self, gossip } = this.options;
-    if (!gossip.members().some(({ handlers = 0 }) => (handlers & BITS[name]) !== 0)) return;
-    const problem = `no service on ${self} has got the message, though the cluster has one with ${name}`;
-    const fix = "run the service beside each node";
-    throw new RelayError(new HedgerowError("no_handler", `${problem}: ${fix}`));
+    const { self, logger } = this.options;
+    if (this.#anyMemberHas("service", name)) {
+      const problem = `no service on ${self} has got the message, though the cluster has one with ${name}`;
+      const fix = "run the service beside each node";
+      throw new RelayError(new HedgerowError("no_handler", `${problem}: ${fix}`));
+    }
+    if (this.#warned.has(name) || !this.#anyMemberHas("library", name)) return;
+    this.#warned.add(name);
+    const problem =
+      "this node gives a built-in reply to messages that a program with the library also handles";
+    logger.warn(`${problem}: start it with --passive, or stop it`, { handler: name });
+  }
+
+  #anyMemberHas(owner: HandlerOwner, name: HandlerName): boolean {
+    const bit = handlerBits(owner, (each) => each === name);
+    return this.options.gossip.members().some(({ handlers = 0 }) => (handlers & bit) !== 0);
   }
 }

@@ -44,7 +44,7 @@ export interface NodeConfig extends Handlers {
   readonly state: Exclude<PeerStateName, "terminating">;
   /** Whether the node never leads, owns no keys and gets no broadcasts. Default false. */
   readonly passive?: boolean | undefined;
-  /** Names of the built-in demo handlers of `hedgerow serve`. Default: none. */
+  /** Names of the built-in demo handlers of `hedgerow serve`. Undefined in the library. */
   readonly demoHandlers?: readonly string[] | undefined;
   /** Addresses to join through, in addition to the lock row's. */
   readonly join: readonly string[];

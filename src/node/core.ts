@@ -196,6 +196,7 @@ export class Core {
     this.#observers = new Observers(clock, (error) => this.#callBackFailed("observer", error));
     const { demoHandlers = [] } = config;
     const ownHandlers = handlerBits(
+      config.demoHandlers === undefined ? "library" : "service",
       (name) => config[name] !== undefined && !demoHandlers.includes(name),
     );
     const gossip: Gossip = this.#add(
@@ -329,7 +330,7 @@ export class Core {
               leader: () => this.leader,
             }),
           );
-    const userHandlers = new UserHandlers({ self: address, gossip, demoHandlers });
+    const userHandlers = new UserHandlers({ self: address, logger, gossip, demoHandlers });
     this.userHandlers = userHandlers;
     const handlers =
       dependencies.createAttachServer === undefined ? this.#ownHandlers() : this.#relayHandlers();

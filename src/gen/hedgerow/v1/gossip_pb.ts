@@ -92,8 +92,8 @@ export type Member = Message<"hedgerow.v1.Member"> & {
 
   /**
    * The user's handlers that the member's process has or has had, as bits: 1 for messages to the leader, 2 for
-   * broadcasts, 4 for messages to keys, 8 for streams to the leader, 16 for streams to all. Nodes of older releases
-   * send none, and forward the record without them.
+   * broadcasts, 4 for messages to keys, 8 for streams to the leader, 16 for streams to all. The library's bits are
+   * 256 times these. Nodes of older releases send none, and forward the record without them.
    *
    * @generated from field: uint32 handlers = 11;
    */

@@ -105,6 +105,8 @@ const WHOLE = [0n, 1n, 2n, 100n, 2n ** 31n - 1n, 2n ** 31n, 2n ** 32n - 1n];
 const LARGE = [2n ** 48n, 2n ** 53n - 1n, 2n ** 53n, 2n ** 63n - 1n, 2n ** 63n, 2n ** 64n - 1n];
 
 function scalar(prng: Prng, type: ScalarType, real: string | bigint | number | undefined): unknown {
+  // Real values go by the field's name, which a text and a number may share.
+  const whole = /^-?\d+$/.test(`${real}`) ? real : undefined;
   switch (type) {
     case ScalarType.STRING:
       return typeof real === "string" ? real : text(prng).toWellFormed();
@@ -115,13 +117,13 @@ function scalar(prng: Prng, type: ScalarType, real: string | bigint | number | u
     case ScalarType.DOUBLE:
       return prng.pick([0, 1.5, -1, 2 ** 53, 1e308, Number.NaN, Number.POSITIVE_INFINITY]);
     case ScalarType.UINT32:
-      return Number(BigInt.asUintN(32, BigInt(real ?? prng.pick(WHOLE))));
+      return Number(BigInt.asUintN(32, BigInt(whole ?? prng.pick(WHOLE))));
     case ScalarType.INT32:
-      return Number(BigInt.asIntN(32, BigInt(real ?? prng.pick(WHOLE))));
+      return Number(BigInt.asIntN(32, BigInt(whole ?? prng.pick(WHOLE))));
     case ScalarType.UINT64:
-      return BigInt.asUintN(64, BigInt(real ?? prng.pick([...WHOLE, ...LARGE])));
+      return BigInt.asUintN(64, BigInt(whole ?? prng.pick([...WHOLE, ...LARGE])));
     case ScalarType.INT64:
-      return BigInt.asIntN(64, BigInt(real ?? prng.pick([...WHOLE, ...LARGE])));
+      return BigInt.asIntN(64, BigInt(whole ?? prng.pick([...WHOLE, ...LARGE])));
     default:
       throw new Error(`no value for a field of ${ScalarType[type]}: add one`);
   }

@@ -10,7 +10,7 @@ export function withDroppedFields(record: MemberRecord, other: MemberRecord): Me
   const { lacksProcess = other.version === record.version ? other.lacksProcess : undefined } =
     record;
   // A process only adds bits.
-  const handlers = (record.handlers ?? 0) | (other.handlers ?? 0);
+  const handlers = ((record.handlers ?? 0) | (other.handlers ?? 0)) >>> 0;
   const isComplete =
     handlers === (record.handlers ?? 0) &&
     release === record.release &&

@@ -238,8 +238,8 @@ export class MemberTable {
   /** Adds bits to this node's `handlers`. Returns whether any is new. */
   addHandlers(bits: number, now: number): boolean {
     const { handlers = 0 } = this.#self;
-    if ((handlers | bits) === handlers) return false;
-    this.#updateSelf({ handlers: handlers | bits }, now);
+    if ((handlers & bits) === bits) return false;
+    this.#updateSelf({ handlers: (handlers | bits) >>> 0 }, now);
     return true;
   }
 

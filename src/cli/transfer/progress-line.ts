@@ -1,4 +1,5 @@
 import type { CliContext } from "../context.ts";
+import { passwordMaskOf } from "../masked-output.ts";
 import { oneLine } from "../../observe/format.ts";
 
 /** Minimum milliseconds between two updates of the line. */
@@ -10,7 +11,7 @@ export class ProgressLine implements Disposable {
   #drawnAt = Number.NEGATIVE_INFINITY;
   #isShown = false;
 
-  constructor(private readonly context: Pick<CliContext, "stderr" | "runtime">) {}
+  constructor(private readonly context: CliContext) {}
 
   /** Shows a line such as `read 1,000 keys`, or `imported 1,000 of 5,000 keys`. */
   update(verb: string, count: number, total?: number): void {
@@ -28,7 +29,8 @@ export class ProgressLine implements Disposable {
   /** Writes a line that stays, to a pipe as well. */
   async remark(text: string): Promise<void> {
     this.erase();
-    await this.context.stderr.writeBytes(Buffer.from(`${oneLine(text)}\n`));
+    const line = oneLine(passwordMaskOf(this.context).hide(text));
+    await this.context.stderr.writeBytes(Buffer.from(`${line}\n`));
   }
 
   erase(): void {

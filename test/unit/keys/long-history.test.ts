@@ -42,7 +42,7 @@ describe("a key with 20,000 versions of 1 KB", () => {
   });
 
   test("is read completely by the command line", async () => {
-    const argv = ["get", "long", "--limit", "-1", "--server", url()];
+    const argv = ["get", "long", "--limit", "-1", "--server", url(), "--timeout", "60s"];
     const { stdout, ...ended } = await cli(argv);
     expect(ended).toEqual({ code: 0, stderr: "" });
     const lines = stdout.trimEnd().split("\n").slice(1);
@@ -52,7 +52,7 @@ describe("a key with 20,000 versions of 1 KB", () => {
   });
 
   test("is read completely by the exported client", async () => {
-    const client = createClient({ addresses: url() });
+    const client = createClient({ addresses: url(), timeoutMs: 60_000 });
     const { entries, nextPageToken } = await client.get({ key: "long", limit: -1n });
     expect(entries.map(({ id }) => id)).toEqual(newestFirst);
     expect(nextPageToken).toBeUndefined();

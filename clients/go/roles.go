@@ -55,12 +55,15 @@ func (n *AttachedNode) roles(settings *pb.AttachResponse) *pb.ProcessRoles {
 	}
 	leads := n.leads.users.Load() > 0 && settings.LeaderLock != ""
 	owns := n.owns.users.Load() > 0 && settings.Shards > 0
-	return &pb.ProcessRoles{
+	roles := &pb.ProcessRoles{
 		Leads: leads, Owns: owns, HandlesBroadcast: n.config.OnBroadcast != nil,
 		HandlesSend: leads && n.config.OnSend != nil, HandlesKey: owns && n.config.OnKey != nil,
-		// OnSend is one of the role's users, and each other user is a task.
-		HasLeaderTask: leads && (n.config.OnSend == nil || n.leads.users.Load() > 1),
 	}
+	// OnSend is one of the role's users, and each other user is a task.
+	if hasTask := leads && (n.config.OnSend == nil || n.leads.users.Load() > 1); hasTask {
+		roles.HasLeaderTask = &hasTask
+	}
+	return roles
 }
 
 // whileGranted runs task under each grant of a subject, until ctx ends or the process closes.

@@ -8488,7 +8488,7 @@ type ProcessRoles struct {
 	HandlesKey bool `protobuf:"varint,5,opt,name=handles_key,json=handlesKey,proto3" json:"handles_key,omitempty"`
 	// Whether the process has a `whileLeader` task, and so can take over from a process whose task keeps failing. Needs
 	// `leads`. A process that leads without `handles_send` always counts as having one.
-	HasLeaderTask bool `protobuf:"varint,6,opt,name=has_leader_task,json=hasLeaderTask,proto3" json:"has_leader_task,omitempty"`
+	HasLeaderTask *bool `protobuf:"varint,6,opt,name=has_leader_task,json=hasLeaderTask,proto3,oneof" json:"has_leader_task,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8559,8 +8559,8 @@ func (x *ProcessRoles) GetHandlesKey() bool {
 }
 
 func (x *ProcessRoles) GetHasLeaderTask() bool {
-	if x != nil {
-		return x.HasLeaderTask
+	if x != nil && x.HasLeaderTask != nil {
+		return *x.HasLeaderTask
 	}
 	return false
 }
@@ -10060,15 +10060,16 @@ const file_hedgerow_v1_hedgerow_proto_rawDesc = "" +
 	"\fshard_tokens\x18\x02 \x03(\v2$.hedgerow.v1.Grants.ShardTokensEntryR\vshardTokens\x1a>\n" +
 	"\x10ShardTokensEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd1\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xea\x01\n" +
 	"\fProcessRoles\x12\x14\n" +
 	"\x05leads\x18\x01 \x01(\bR\x05leads\x12\x12\n" +
 	"\x04owns\x18\x02 \x01(\bR\x04owns\x12!\n" +
 	"\fhandles_send\x18\x03 \x01(\bR\vhandlesSend\x12+\n" +
 	"\x11handles_broadcast\x18\x04 \x01(\bR\x10handlesBroadcast\x12\x1f\n" +
 	"\vhandles_key\x18\x05 \x01(\bR\n" +
-	"handlesKey\x12&\n" +
-	"\x0fhas_leader_task\x18\x06 \x01(\bR\rhasLeaderTask\"p\n" +
+	"handlesKey\x12+\n" +
+	"\x0fhas_leader_task\x18\x06 \x01(\bH\x00R\rhasLeaderTask\x88\x01\x01B\x12\n" +
+	"\x10_has_leader_task\"p\n" +
 	"\x16WatchAttachmentRequest\x12\x1e\n" +
 	"\n" +
 	"attachment\x18\x01 \x01(\tR\n" +
@@ -10651,6 +10652,7 @@ func file_hedgerow_v1_hedgerow_proto_init() {
 		(*BatchedResult_Error)(nil),
 		(*BatchedResult_SendAlone)(nil),
 	}
+	file_hedgerow_v1_hedgerow_proto_msgTypes[128].OneofWrappers = []any{}
 	file_hedgerow_v1_hedgerow_proto_msgTypes[133].OneofWrappers = []any{
 		(*DeliveryResult_Reply)(nil),
 		(*DeliveryResult_Failure)(nil),

@@ -40,7 +40,7 @@ export class OfferedRoles {
     return {
       ...{ leads, handlesSend: leads && onSend !== undefined },
       ...{ owns, handlesKey: owns && onKey !== undefined },
-      hasLeaderTask: leads && this.#users.leads > (onSend ? 1 : 0),
+      ...(leads && this.#users.leads > (onSend ? 1 : 0) && { hasLeaderTask: true }),
       handlesBroadcast: !this.#isWithdrawn && onBroadcast !== undefined,
     };
   }

@@ -3864,9 +3864,9 @@ type ProcessRoles = Message<"hedgerow.v1.ProcessRoles"> & {
      * Whether the process has a `whileLeader` task, and so can take over from a process whose task keeps failing. Needs
      * `leads`. A process that leads without `handles_send` always counts as having one.
      *
-     * @generated from field: bool has_leader_task = 6;
+     * @generated from field: optional bool has_leader_task = 6;
      */
-    hasLeaderTask: boolean;
+    hasLeaderTask?: boolean | undefined;
 };
 /**
  * Describes the message hedgerow.v1.ProcessRoles.

@@ -211,7 +211,7 @@ class AttachedProcess:
             handles_send=handles_send,
             handles_broadcast=pb.DeliveryKind.BROADCAST in self._handlers,
             handles_key=owns and pb.DeliveryKind.KEY in self._handlers,
-            has_leader_task=leads and self._role_users["leads"] > (1 if handles_send else 0),
+            has_leader_task=(leads and self._role_users["leads"] > (1 if handles_send else 0)) or None,
         )
 
     def task_failures(self) -> pb.TaskFailures:

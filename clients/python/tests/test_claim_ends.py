@@ -150,7 +150,10 @@ with hedgerow.connect(sys.argv[1], timeout=600) as cluster:
         monkey.get_original("time", "sleep")(21)  # as a driver in C
     print(waiter.get())
     ticker = gevent.spawn(lambda: None)
-    cluster.get("gevent")
+    for _ in range(100):  # a call whose response comes before its wait begins switches to no other greenlet
+        cluster.get("gevent")
+        if ticker.dead:
+            break
     assert ticker.dead
     began, hub = threading.Event(), gevent.get_hub()
     cluster.while_locked("gevent-task", lambda held: (print(gevent.get_hub() is hub), began.set(), held.lost.wait()))

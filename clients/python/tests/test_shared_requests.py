@@ -254,7 +254,7 @@ def test_a_call_that_times_out_in_the_queue_is_never_sent(callers: Callers, name
         put = callers.start("put", name, "v", timeout=0.1)
         time.sleep(1)
         callers.proxy.unblocked.set()
-    with raises("timeout"):
+    with raises("overloaded", "not sent"):
         put.result()
     assert callers.proxy.methods_with(name) == []
 

@@ -22,6 +22,7 @@ from ._arguments import (
     seconds_of,
     texts_of,
 )
+from ._broadcast import collect_replies
 from ._callbacks import with_blocking_warning
 from ._calls import Calls
 from ._claim import Claim
@@ -30,10 +31,10 @@ from ._connection import Connection, File, Method, Token
 from ._ephemeral_lock import EphemeralLock
 from ._errors import HedgerowError
 from ._fork import check_process
-from ._from_wire import entry_of, reply_of, run_of, schedule_of, written_of
+from ._from_wire import entry_of, run_of, schedule_of, written_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._loop_thread import enter_loop
-from ._mirror import Mirror, check_prefix_size, open_mirror
+from ._mirror import FIRST_COPY_TIMEOUT, Mirror, check_prefix_size, open_mirror
 from ._retried_task import FailureCounts
 from ._schedule import Schedule, local_time_zone
 from ._service import Response, Service
@@ -57,7 +58,6 @@ from ._types import (
 from ._updates import Update, Updates
 from ._watches import AsyncWatch, KeyWatch, PrefixWatch
 from ._while_locked import WhileLocked
-from ._wire_errors import stream_errors
 
 _Write = TypeVar("_Write", pb.PutRequest, pb.TransactRequest, pb.DeleteRequest, pb.PurgeRequest)
 
@@ -366,7 +366,7 @@ class AsyncCluster:
             await enter_loop()
             return Mirror(self._calls, prefix, self._support, in_background=True)
         # The additional second lets the watch's own error come first.
-        seconds = self._calls.timeout + 1 if timeout is None else seconds_of("timeout", timeout)
+        seconds = max(FIRST_COPY_TIMEOUT, self._calls.timeout + 1) if timeout is None else seconds_of("timeout", timeout)
         await enter_loop()
         return await open_mirror(self._calls, prefix, self._support, seconds)
 
@@ -576,7 +576,7 @@ class AsyncCluster:
             request.only_send_to = texts_of("only_send_to", only_send_to)
             if not request.only_send_to:
                 return []  # in a request it would mean all members
-        return await self._calls.call(_collect_replies, request, "at_most_once", timeout)
+        return await self._calls.call(collect_replies, request, "at_most_once", timeout)
 
     async def list_members(self, *, timeout: Seconds | None = None) -> builtins.list[Member]:
         """Returns the members that the called node knows, sorted by address.
@@ -688,10 +688,3 @@ def _key_put_of(key: str, given: str | Value) -> pb.KeyPut:
     check_type(bool, ephemeral=value.ephemeral)
     ttl = None if value.ttl is None else Duration.from_nanos(round(seconds_of("ttl", value.ttl, 1) * 1000) * 1_000_000)
     return pb.KeyPut(key=key, value=value.value, ttl=ttl, ephemeral=value.ephemeral)
-
-
-async def _collect_replies(
-    service: Service, request: pb.BroadcastRequest, /, *, headers: Mapping[str, str], timeout_ms: int | None
-) -> list[Reply]:
-    with stream_errors(service.address):
-        return [reply_of(each) async for each in service.broadcast(request, headers=headers, timeout_ms=timeout_ms)]

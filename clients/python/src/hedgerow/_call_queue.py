@@ -13,7 +13,7 @@ from ._queued_call import QueuedCall
 from ._service import Service
 from ._threads import SIGNAL_POLL
 from ._timers import Timer
-from ._wire_errors import connection_error
+from ._wire_errors import connection_error, not_sent_error
 
 LATE_AFTER = 0.02
 """Seconds after which a request no longer counts as in flight. Also the maximum time of a call in the queue."""
@@ -79,7 +79,9 @@ class CallQueue:
                 if self._is_closed:
                     raise closed_error()
                 if now() > call.give_up_at:  # the loop is blocked
-                    raise self._timeout_error()
+                    if self._queued.pop(call, False):
+                        raise not_sent_error(self._service.address)
+                    raise connection_error(self._service.address, TimeoutError())
         except BaseException:
             if not self._queued.pop(call, False):
                 with suppress(RuntimeError):  # the loop has closed, and the request with it
@@ -149,7 +151,7 @@ class CallQueue:
             if self._is_closed:
                 call.finish(closed_error())
             elif time >= call.deadline:
-                call.finish(self._timeout_error())
+                call.finish(not_sent_error(self._service.address))
             elif time < self._unsupported_until:
                 call.finish(None)
             else:
@@ -172,9 +174,6 @@ class CallQueue:
 
     def _pause_batches(self) -> None:
         self._unsupported_until = now() + _UNSUPPORTED_PAUSE
-
-    def _timeout_error(self) -> HedgerowError:
-        return connection_error(self._service.address, TimeoutError())
 
 
 def _split(calls: Iterator[QueuedCall]) -> Iterator[list[QueuedCall]]:

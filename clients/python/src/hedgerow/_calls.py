@@ -33,6 +33,12 @@ from ._service import Request, Response, Service
 from ._signal import Signal, interrupted_by
 from ._timers import sleep
 
+FIRST_PAUSE, LONGEST_PAUSE = 0.05, 1
+"""Seconds between two attempts. The first pause hides a short fault, and the longest spares a node that recovers."""
+_MIN_ATTEMPT = 1
+"""Minimum seconds for an attempt that a retry can follow. A busy node may need that long."""
+_MIN_RETRY = 0.05
+"""Minimum seconds for a retry. A shorter retry would time out, and skip a working node."""
 _DRAIN_TIMEOUT = 2
 """Seconds that `close` waits for calls in progress."""
 _MAX_EAGER_ATTEMPT = 1.75
@@ -161,12 +167,12 @@ class Calls:
 
     def attempt_timeout(self, remaining: float, wait: float = 0) -> float:
         """Seconds for an attempt that may be repeated. A paused node must not use up the remaining time."""
-        return remaining if len(self._connections) == 1 else min(remaining, max(remaining / 2, wait + 1))
+        return remaining if len(self._connections) == 1 else min(remaining, max(remaining / 2, wait + _MIN_ATTEMPT))
 
     def retry_delay(self, error: HedgerowError, earlier_failures: int) -> float:
         """Seconds before the next attempt. The first round over the addresses has no back-off."""
         backoff_step = earlier_failures + 1 - len(self._connections)
-        return max(error.retry_delay, 0 if backoff_step < 0 else backoff(backoff_step, 0.05, 1))
+        return max(error.retry_delay, 0 if backoff_step < 0 else backoff(backoff_step, FIRST_PAUSE, LONGEST_PAUSE))
 
     async def close(self) -> None:
         deadline = now() + _DRAIN_TIMEOUT
@@ -223,7 +229,7 @@ class Calls:
             except HedgerowError as error:
                 pause = self.retry_delay(error, failures)
                 # An attempt with almost no time would only replace this error by a timeout.
-                if not may_repeat(error, idempotency) or now() + pause + max(0.05, min(pause, 0.25)) >= deadline:
+                if not may_repeat(error, idempotency) or now() + pause + max(_MIN_RETRY, min(pause, 0.25)) >= deadline:
                     is_conclusive = is_outcome_unknown(error) or is_permanent_refusal(error, _conditions_of(request))
                     if had_unknown_outcome and not is_conclusive:
                         raise error_after_unknown_outcome(error) from error

@@ -15,6 +15,9 @@ from ._tasks import BackgroundGroup
 from ._timers import time_limit
 from ._types import Held
 
+_FIRST_PAUSE, _LONGEST_PAUSE = 0.2, 5
+"""Seconds before a failed `on_ephemeral_lost` is called again. They are short, since its keys are missing."""
+
 
 class EphemeralLock:
     """The first ephemeral key without a fence acquires the lock, also after a loss."""
@@ -57,4 +60,5 @@ class EphemeralLock:
         logger.warning("the leader deletes the ephemeral keys: put them again in on_ephemeral_lost: %s", ended.reason)
         await self._claims.release(claim)
         if (on_lost := self._on_lost) is not None:
-            await RetriedTask("on_ephemeral_lost", lambda _: on_lost(), stopping, pause_range=(0.2, 5)).run()
+            pause_range = _FIRST_PAUSE, _LONGEST_PAUSE
+            await RetriedTask("on_ephemeral_lost", lambda _: on_lost(), stopping, pause_range=pause_range).run()

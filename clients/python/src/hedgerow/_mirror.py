@@ -19,6 +19,10 @@ from ._timers import Timer, sleep, time_limit
 from ._types import Entry
 from ._watches import PrefixWatch
 
+FIRST_COPY_TIMEOUT = 30
+"""Default seconds for a mirror's first copy. A large prefix needs longer than a call."""
+_FIRST_PAUSE, _LONGEST_PAUSE = 0.1, 5
+"""Seconds before a failed watch starts again. Each start may cost the node a whole snapshot."""
 _MAX_PREFIX_BYTES = 4096
 
 
@@ -114,7 +118,7 @@ class Mirror(Mapping[str, Entry]):
                     return
                 failures = 0 if self._error is None else failures + 1
                 self._fail(error)
-            await sleep(backoff(failures, 0.05, 5))
+            await sleep(backoff(failures, _FIRST_PAUSE, _LONGEST_PAUSE))
 
     async def _follow(self) -> None:
         """Watches without a cursor. The first synced state replaces all entries."""

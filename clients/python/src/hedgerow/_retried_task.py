@@ -14,6 +14,8 @@ from ._tasks import pause
 TaskKind = Literal["leader", "owner", "lock"]
 FailureCounts = Counter[TaskKind]
 
+_FIRST_PAUSE, _LONGEST_PAUSE = 1, 60
+"""Seconds before a failed task runs again. A task that always fails then logs about once a minute."""
 _KEEPS_FAILING_FROM = 5
 """Number of failures in a row, under one claim, from which a task keeps failing."""
 _STABLE_AFTER = 60
@@ -34,7 +36,7 @@ class RetriedTask:
         held: Signal,
         on_failure: Callable[[], object] = lambda: None,
         pauses: int = 0,
-        pause_range: tuple[float, float] = (1, 60),
+        pause_range: tuple[float, float] = (_FIRST_PAUSE, _LONGEST_PAUSE),
     ) -> None:
         self.pauses = pauses
         self._pause_range = pause_range

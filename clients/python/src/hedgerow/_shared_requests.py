@@ -15,7 +15,7 @@ from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._loop_thread import is_eager
 from ._queued_call import QueuedCall
 from ._service import Service, encode
-from ._wire_errors import connection_error, interrupted_error
+from ._wire_errors import interrupted_error, not_sent_error
 
 _MAX_CALL_BYTES = 64 * 1024
 _TRACE_HEADERS = frozenset({"traceparent", "tracestate"})
@@ -93,7 +93,7 @@ class SharedRequests:
             raise call.outcome.copy()
         try:
             if (remaining := call.deadline - now()) <= 0:
-                raise connection_error(self._address, TimeoutError())
+                raise not_sent_error(self._address)
             return await send_alone(remaining)
         finally:
             queue.end_request(call)

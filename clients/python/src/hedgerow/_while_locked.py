@@ -14,6 +14,8 @@ from ._signal import Signal, any_signal, interrupted_by
 from ._tasks import pause
 from ._types import Held
 
+_FIRST_PAUSE, _LONGEST_PAUSE = 1, 10
+"""Seconds after a failed acquisition. That call has made its own quick retries already."""
 _YIELD_INTERVAL = 300
 """Minimum seconds between two releases by a task that keeps failing."""
 
@@ -61,7 +63,7 @@ class WhileLocked:
             except HedgerowError as error:
                 if not stopping.is_set():
                     logger.warning("%s cannot acquire the lock, and tries again: %s", self._what, error)
-                    await pause(backoff(failures, 1, 10), stopping)
+                    await pause(backoff(failures, _FIRST_PAUSE, _LONGEST_PAUSE), stopping)
                     failures += 1
         return None
 

@@ -47,7 +47,7 @@ def response_error(address: str, response: pyqwest.FullResponse) -> HedgerowErro
 
 
 def end_of_stream_error(address: str, message: bytes) -> HedgerowError:
-    """The error of the calls that have no result at a batch's last message."""
+    """The error of the calls that have no result at a stream's last message."""
     cause = "the response has no result"
     with suppress(*_FORMAT_ERRORS):  # the message has no error
         error = json.loads(message)["error"]
@@ -98,6 +98,12 @@ def connection_error(address: str, cause: BaseException) -> HedgerowError:
             fix = "pass its authority as ca_file, and use a host name of its certificate"
         return HedgerowError("unavailable", f"cannot connect to {address} ({cause}): {fix}")
     return interrupted_error(address, cause)
+
+
+def not_sent_error(address: str) -> HedgerowError:
+    """The error of a call whose time has ended in the client's queue. `timeout` would mean an unknown outcome."""
+    problem = f"the call to {address} was not sent in time, since this process was busy or blocked"
+    return HedgerowError("overloaded", f"{problem}: raise the timeout, or make fewer calls at once")
 
 
 def interrupted_error(address: str, cause: BaseException | str) -> HedgerowError:

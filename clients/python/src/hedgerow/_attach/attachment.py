@@ -5,7 +5,7 @@ from collections.abc import AsyncGenerator, Coroutine, Sequence
 from contextlib import aclosing, suppress
 from typing import Any, Protocol
 
-from .._calls import Calls
+from .._calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
 from .._clock import backoff, now
 from .._connection import Connection
 from .._errors import HedgerowError, is_outcome_unknown
@@ -162,7 +162,7 @@ class Attachment:
                 if self.is_stream_open:
                     self.is_stream_open = False
                     self._listener.on_gap()
-            await sleep(backoff(failures, 0.02, 1))
+            await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
             failures += 1
 
     async def _watch(self) -> AsyncGenerator[pb.WatchAttachmentResponse, None]:

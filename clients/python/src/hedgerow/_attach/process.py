@@ -7,7 +7,7 @@ from functools import partial
 from typing import Literal
 
 from .._callbacks import WORK_CLOSE_TIMEOUT, with_blocking_warning
-from .._calls import Calls
+from .._calls import FIRST_PAUSE, LONGEST_PAUSE, Calls
 from .._claim import logger
 from .._claims import worker_name
 from .._clock import backoff, now
@@ -35,6 +35,8 @@ Role = Literal["leads", "owns"]
 
 _ATTACH_TIMEOUT = 5
 """Seconds for one call of Attach."""
+_FIRST_REFUSAL_PAUSE, _LONGEST_REFUSAL_PAUSE = 1, 10
+"""Seconds after a refused attachment, which only a change of the program or the node can correct."""
 _DRAIN_TIMEOUT = 0.5
 """Seconds for which `close` waits for running handlers before it sets their `lost`."""
 _DETACH_TIMEOUT = 2
@@ -274,8 +276,10 @@ class AttachedProcess:
                     attachment.ended.raise_if_set()
                 except HedgerowError as error:
                     self.on_error(error)
-                    is_refusal = not is_transient(error) and error.code not in ENDING_CODES
-                    await sleep(backoff(failures, 1, 10) if is_refusal else backoff(failures, 0.05, 1))
+                    if is_transient(error) or error.code in ENDING_CODES:
+                        await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
+                    else:
+                        await sleep(backoff(failures, _FIRST_REFUSAL_PAUSE, _LONGEST_REFUSAL_PAUSE))
                 failures += 1
         finally:
             self._settled.set()  # `attach` raises an unexpected error

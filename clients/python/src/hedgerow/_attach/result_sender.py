@@ -8,6 +8,7 @@ from typing import Literal
 
 from protobuf import Oneof
 
+from .._calls import FIRST_PAUSE, LONGEST_PAUSE
 from .._clock import backoff
 from .._errors import HedgerowError
 from .._gen.hedgerow.v1 import hedgerow_pb as pb
@@ -87,7 +88,7 @@ class ResultSender:
                 if error.code == "too_large":  # a proxy would refuse each repetition, and later results would wait
                     failure = f"the reply was not sent: {error.message}"
                     batch = [(number, failure if isinstance(each, bytes) else each) for number, each in batch]
-                await sleep(backoff(failures, 0.02, 1))
+                await sleep(backoff(failures, FIRST_PAUSE, LONGEST_PAUSE))
 
 
 def _result_of(number: int, outcome: Outcome) -> pb.DeliveryResult:

@@ -13,6 +13,9 @@ import (
 // Time for which Attach waits for its node, if its context has no deadline.
 const defaultAttachTimeout = time.Minute
 
+// Timeout of one request for an attachment. A node responds from its memory, so a silent one gets the next request soon.
+const attachRequestTimeout = 5 * time.Second
+
 // Pauses after a refused attachment, which only a change of the program or the node can correct.
 const (
 	initialRefusalBackoff = time.Second
@@ -170,7 +173,7 @@ func (n *AttachedNode) stayAttached() {
 }
 
 func (n *AttachedNode) requestAttachment() (*pb.AttachResponse, *Error) {
-	settings, failure := callOnce(n.leaving, n.nodes[0], n.timeout, api.Attach, &pb.AttachRequest{Process: n.worker})
+	settings, failure := callOnce(n.leaving, n.nodes[0], attachRequestTimeout, api.Attach, &pb.AttachRequest{Process: n.worker})
 	if failure != nil {
 		isUnknown := failure.Code == ErrNotSupported || (failure.Code == ErrNotFound && failure.proxyStatus == 0)
 		if isUnknown && !strings.Contains(failure.Message, "--attach") {

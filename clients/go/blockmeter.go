@@ -101,13 +101,14 @@ func (m *blockMeter) causeOfExpiry(lease time.Duration) time.Duration {
 	return 0
 }
 
-// causeOfMissed returns the duration of the block that explains why a response has missed this deadline, or 0. It also
-// works without the timer, by how late the deadline is noticed.
-func (m *blockMeter) causeOfMissed(deadline time.Time) time.Duration {
-	if late := time.Since(deadline); late >= minBlock {
-		return max(late, m.recent())
+// causeOfMissed returns the duration of the recent blocks if they have taken a third of the wait for a response, which
+// has missed the deadline of this timeout. Else 0. It also works without the timer, by how late the deadline is noticed.
+func (m *blockMeter) causeOfMissed(deadline time.Time, timeout time.Duration) time.Duration {
+	late := time.Since(deadline)
+	if blocked := max(late, m.recent()); blocked >= max(minBlock, (timeout+late)/3) {
+		return blocked
 	}
-	return m.recent()
+	return 0
 }
 
 // blockedText has the problem and the fix for a block of this duration.

@@ -75,17 +75,18 @@ func call[Request, Response any](
 	hadUnknownOutcome := false
 	for attempt := 0; ctx.Err() == nil; attempt++ {
 		node := c.current.Load()
-		attemptCtx, cancel := context.WithTimeout(ctx, c.attemptTime(p, time.Until(deadline)))
+		timeout := c.attemptTime(p, time.Until(deadline))
+		attemptCtx, cancel := context.WithTimeout(ctx, timeout)
 		response, err = method(node.api, attemptCtx, request)
 		if err == errNotSent {
-			if hasEnded(ctx) {
+			if ctx.Err() == context.Canceled {
 				cancel()
 				break
 			}
-			err = newError(ErrOverloaded, nil, "%s: not sent in time, since other calls are in progress: allow more time", p.what)
+			err = queueTimeoutError(ctx, p.what)
 		}
 		if err != nil {
-			last = replaceOlderConflict(node.failure(attemptCtx, err), p.conditions, node.url)
+			last = replaceOlderConflict(node.attemptFailure(attemptCtx, timeout, err), p.conditions, node.url)
 		}
 		cancel()
 		if err == nil {
@@ -115,6 +116,16 @@ func call[Request, Response any](
 		return response, newError(ErrOutcomeUnknown, ctx.Err(), "%s: interrupted (%s): check whether the call took effect", p.what, asError(cause).Message)
 	}
 	return response, contextError(ctx, p.what, last)
+}
+
+// queueTimeoutError is the error of an attempt whose time has ended in the client's queue. Its code says that nothing was
+// done. After the deadline of ctx it also matches ErrTimeout and context.DeadlineExceeded, as all such errors do.
+func queueTimeoutError(ctx context.Context, what string) *Error {
+	var cause error
+	if hasEnded(ctx) {
+		cause = contextError(ctx, what, nil)
+	}
+	return newError(ErrOverloaded, cause, "%s: not sent in time, since other calls are in progress: allow more time", what)
 }
 
 // callLimit has an item for each call in progress.

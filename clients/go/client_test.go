@@ -90,6 +90,17 @@ func TestWrongTokenFailsEachKindOfCall(t *testing.T) {
 	}
 }
 
+func TestTokenMayEndWithTheLineBreakOfItsFile(t *testing.T) {
+	ctx, _ := begin(t)
+	fromFile := func(context.Context) (string, error) { return token + "\n", nil }
+	for _, config := range []hedgerow.Config{{Token: token + "\n"}, {TokenFunc: fromFile}} {
+		config.Addresses = addresses
+		client := must(hedgerow.Connect(config))
+		defer client.Close()
+		expect(t, errOf(client.Members(ctx)), nil)
+	}
+}
+
 func TestWrongAddressNamesFix(t *testing.T) {
 	ctx, _ := begin(t)
 	at := func(address string) *hedgerow.Client {

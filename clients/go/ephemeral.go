@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// Pauses before a failed OnEphemeralLost is called again. They are short, since its keys are missing.
+const initialEphemeralBackoff, maxEphemeralBackoff = 200 * time.Millisecond, 5 * time.Second
+
 // ephemeralLock is the lock that owns a client's ephemeral keys without a fence.
 type ephemeralLock struct {
 	turn   chan struct{} // guards held
@@ -54,6 +57,6 @@ func (c *Client) reportEphemeralLoss(reason error) {
 			return
 		}
 		c.logger.Warn("OnEphemeralLost has failed: calling it again", "error", err)
-		sleep(c.closing, backoff(failures, 200*time.Millisecond, 5*time.Second))
+		sleep(c.closing, backoff(failures, initialEphemeralBackoff, maxEphemeralBackoff))
 	}
 }

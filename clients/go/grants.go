@@ -15,6 +15,9 @@ import (
 // Maximum time for which work delays the confirmation that its grant has ended.
 const lostWorkTimeout = time.Second
 
+// Maximum time for which the work on gained keys waits for their observers. An observer may be waiting for that work.
+const observerTimeout = time.Second
+
 // attachedGrant is the leadership or a shard under one token.
 type attachedGrant struct {
 	set     *grantSet
@@ -26,6 +29,8 @@ type attachedGrant struct {
 	// Closes when the observers have seen the loss of the subject's previous grant. Until then the process may have stale
 	// state, so the grant is not used.
 	usable <-chan struct{}
+	// Closes when the observers have seen the gain, or have had observerTimeout for it.
+	announced <-chan struct{}
 	// Number of handlers, tasks and notifications in progress. Guarded by set.mu.
 	users int
 	// The tasks that have begun under this grant, and not yet left it. Guarded by set.mu.
@@ -45,6 +50,11 @@ func (g *attachedGrant) err() error {
 }
 
 func (g *attachedGrant) context() context.Context { return claimContext{g.ctx, g.cancel, g} }
+
+// awaitObservers waits until handlers and tasks may begin under the grant. It returns false if ctx ends first.
+func (g *attachedGrant) awaitObservers(ctx context.Context) bool {
+	return await(ctx, g.usable) && await(ctx, g.announced)
+}
 
 // lose ends the grant before its time.
 func (g *attachedGrant) lose(reason string) {
@@ -306,7 +316,7 @@ func (s *grantSet) gainLocked(subjects []grantSubject) {
 		if previous := s.ending[subject]; previous != nil {
 			s.confirmLocked(previous)
 		}
-		g := &attachedGrant{set: s, subject: subject, usable: closedChannel}
+		g := &attachedGrant{set: s, subject: subject, usable: closedChannel, announced: closedChannel}
 		g.held = Held{Name: s.settings.LeaderLock, Token: s.table.held[subject], grant: g}
 		if subject != leadership {
 			g.held.Name = s.settings.ShardLockPrefix + strconv.Itoa(int(subject))
@@ -317,11 +327,25 @@ func (s *grantSet) gainLocked(subjects []grantSubject) {
 		g.ctx, g.cancel = context.WithCancelCause(context.Background())
 		s.held[subject] = g
 	}
-	if observers, keys := s.observers, s.keysLocked(subjects); len(observers) > 0 && len(keys.subjects) > 0 {
-		s.notifications.add(func() { notifyOwned(observers, OwnedChange{Gained: keys}) })
-	}
+	s.notifyGainLocked(subjects)
 	s.gained.fire()
 	s.onChange()
+}
+
+// notifyGainLocked queues the calls of the observers. The handlers and tasks of the gained shards wait for them.
+func (s *grantSet) notifyGainLocked(subjects []grantSubject) {
+	observers, keys := s.observers, s.keysLocked(subjects)
+	if len(observers) == 0 || len(keys.subjects) == 0 {
+		return
+	}
+	notifying, done := context.WithTimeout(context.Background(), observerTimeout)
+	for subject := range keys.subjects {
+		s.held[subject].announced = notifying.Done()
+	}
+	s.notifications.add(func() {
+		defer done()
+		notifyOwned(observers, OwnedChange{Gained: keys})
+	})
 }
 
 func (s *grantSet) loseLocked(subjects []grantSubject, reason func(grantSubject) error) {

@@ -148,7 +148,7 @@ func (d *dispatcher) handle(ctx context.Context, h handling) *pb.DeliveryResult 
 	}
 	if h.grant != nil {
 		hasTurn := h.turn == nil || await(ctx, h.turn)
-		if !hasTurn || !await(ctx, h.grant.usable) || hasEnded(ctx) {
+		if !hasTurn || !h.grant.awaitObservers(ctx) || hasEnded(ctx) {
 			return refusal(delivery)
 		}
 		message.Held = h.grant.held

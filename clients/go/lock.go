@@ -12,6 +12,12 @@ import (
 	pb "hedgerow/hedgerowv1"
 )
 
+// Default lease of a lock. Its holder outlasts the fail-over of a leader, and a crashed holder is replaced soon.
+const defaultLease = 10 * time.Second
+
+// Pauses of WhileLocked after a failed acquisition. That call has made its own quick retries already.
+const initialLockBackoff, maxLockBackoff = time.Second, 10 * time.Second
+
 // Minimum time between two releases of its lock by a task that keeps failing.
 const yieldInterval = 5 * time.Minute
 
@@ -174,7 +180,7 @@ func (c *Client) WhileLocked(ctx context.Context, name string, task func(context
 			return err
 		default:
 			logger.Warn("a task cannot acquire its lock: trying again", "error", err)
-			sleep(ctx, backoff(failures, time.Second, 10*time.Second))
+			sleep(ctx, backoff(failures, initialLockBackoff, maxLockBackoff))
 			failures++
 		}
 	}
@@ -182,7 +188,7 @@ func (c *Client) WhileLocked(ctx context.Context, name string, task func(context
 
 func (c *Client) lock(ctx context.Context, name string, waits bool, options []LockOption) (Held, error) {
 	what := "lock " + strconv.Quote(name)
-	settings := lockOptions{lease: 10 * time.Second, label: c.worker}
+	settings := lockOptions{lease: defaultLease, label: c.worker}
 	for _, option := range options {
 		option(&settings)
 	}

@@ -78,15 +78,16 @@ func newNode(address string, config Config, blocks *blockMeter) (*node, error) {
 	if config.TLS != nil && parsed.Scheme != "https" {
 		return nil, usageError("Config.TLS has no effect on %s: use https", address)
 	}
-	n := &node{url: strings.TrimRight(address, "/"), transport: config.Transport, token: config.Token, tokenFunc: config.TokenFunc}
-	n.blocks = blocks
+	n := &node{url: strings.TrimRight(address, "/"), transport: config.Transport, blocks: blocks}
+	n.token, n.tokenFunc = strings.TrimSpace(config.Token), config.TokenFunc
 	n.api = pb.NewHedgerowServiceClient(n, n.url,
 		connect.WithAcceptCompression("gzip", nil, nil), connect.WithReadMaxBytes(maxResponse))
 	return n, nil
 }
 
+// checkToken accepts white space around the token, such as the line break at the end of a file.
 func checkToken(token string) error {
-	if strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
+	if strings.ContainsFunc(strings.TrimSpace(token), func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return usageError(`the token has a space, line break or other invalid character: give only the word after "rw" or "ro"`)
 	}
 	return nil
@@ -110,7 +111,7 @@ func (n *node) tokenFor(ctx context.Context) (string, error) {
 	if err = usableError(err); err != nil {
 		return "", newError(ErrUnauthenticated, err, "Config.TokenFunc failed: %v", err)
 	}
-	return token, checkToken(token)
+	return strings.TrimSpace(token), checkToken(token)
 }
 
 // Do sends a request of the generated client. It returns only a node's successful responses.
@@ -170,7 +171,7 @@ func (n *node) openWatch(request *http.Request) (*http.Response, error) {
 	silence := &silenceTimer{timeout: timeout}
 	silence.timer = time.AfterFunc(never, func() {
 		failure := newError(ErrUnavailable, nil, "%s has been silent for %v: check that the node runs", n.url, timeout)
-		cancel(n.missedDeadlineError(failure, *silence.dueAt.Load()))
+		cancel(n.missedDeadlineError(failure, *silence.dueAt.Load(), timeout))
 	})
 	silence.start()
 	defer silence.timer.Stop()
@@ -195,10 +196,10 @@ func (s *silenceTimer) start() {
 	s.timer.Reset(s.timeout)
 }
 
-// missedDeadlineError returns failure, which blames the node for a missed deadline. If this process was blocked, it first
-// replaces the message.
-func (n *node) missedDeadlineError(failure *Error, deadline time.Time) *Error {
-	if blocked := n.blocks.causeOfMissed(deadline); blocked > 0 {
+// missedDeadlineError returns failure, which blames the node for a missed deadline. If a block of this process was the
+// cause, it first replaces the message.
+func (n *node) missedDeadlineError(failure *Error, deadline time.Time, timeout time.Duration) *Error {
+	if blocked := n.blocks.causeOfMissed(deadline, timeout); blocked > 0 {
 		failure.Message, failure.isBlock = "no response of "+n.url+" was read in time, since "+blockedText(blocked), true
 	}
 	return failure
@@ -214,6 +215,15 @@ func (b watchBody) Read(p []byte) (int, error) {
 	b.silence.start()
 	defer b.silence.timer.Stop()
 	return b.ReadCloser.Read(p)
+}
+
+// attemptFailure is like failure, for an attempt with this timeout. It names a block that explains a missing response.
+func (n *node) attemptFailure(ctx context.Context, timeout time.Duration, err error) *Error {
+	failure := n.failure(ctx, err)
+	if deadline, _ := ctx.Deadline(); failure.Code == ErrTimeout && failure.cause == context.DeadlineExceeded {
+		return n.missedDeadlineError(failure, deadline, timeout)
+	}
+	return failure
 }
 
 // failure converts an error of the generated client. ctx is that of the request.
@@ -236,11 +246,7 @@ func (n *node) failure(ctx context.Context, err error) *Error {
 	var own *Error
 	isHedgerowError := errors.As(err, &own)
 	if hasEnded(ctx) && (!isHedgerowError || own.Code == ErrOutcomeUnknown) {
-		failure := newError(ErrTimeout, context.DeadlineExceeded, "%s did not respond in time: check that the node runs", n.url)
-		if deadline, hasDeadline := ctx.Deadline(); hasDeadline {
-			return n.missedDeadlineError(failure, deadline)
-		}
-		return failure
+		return newError(ErrTimeout, context.DeadlineExceeded, "%s did not respond in time: check that the node runs", n.url)
 	}
 	if isHedgerowError {
 		return own

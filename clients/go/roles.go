@@ -97,7 +97,7 @@ func runUnder(ctx context.Context, g *attachedGrant, task *heldTask) {
 	stopFollowing := context.AfterFunc(g.ctx, func() { cancel(context.Cause(g.ctx)) })
 	context.AfterFunc(ctx, func() { stopFollowing() })
 	ctx = claimContext{ctx, cancel, g}
-	if await(ctx, g.usable) {
+	if g.awaitObservers(ctx) {
 		task.repeat(ctx, g.held)
 	}
 }

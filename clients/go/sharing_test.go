@@ -348,7 +348,9 @@ func TestCallThatEndsWhileQueuedIsNeverSent(t *testing.T) {
 	}
 	short, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer cancel()
-	expectError(t, errOf(client.Put(short, t.Name(), "late")), hedgerow.ErrTimeout, "not done before the deadline: allow more time")
+	late := errOf(client.Put(short, t.Name(), "late"))
+	expectError(t, late, hedgerow.ErrTimeout, "allow more time")
+	expect(t, errors.Is(late, context.DeadlineExceeded), true)
 	until(t, "the queues are empty", func() bool { return client.QueuedCalls() == 0 })
 	client.TakeSlots(0)
 	client.Close()

@@ -6,7 +6,7 @@ import type { AttachmentLink } from "./attachment-calls.ts";
 import { retryPause } from "./retry-pause.ts";
 
 const MAX_IN_FLIGHT = 2;
-/** Maximum results of one request, and maximum bytes of its replies unless it has only one. */
+/** Maximum results of one request, and maximum bytes of its replies and failures unless it has only one. */
 const MAX_RESULTS = 256;
 const MAX_BYTES = 262_144;
 
@@ -49,6 +49,7 @@ export class ResultSender {
     let bytes = 0;
     const end = this.#waiting.findIndex(({ result }, index) => {
       if (result.case === "reply") bytes += result.value.length;
+      if (result.case === "failure") bytes += Buffer.byteLength(result.value);
       return index === MAX_RESULTS || (index > 0 && bytes > MAX_BYTES);
     });
     return this.#waiting.splice(0, end === -1 ? MAX_RESULTS : end);

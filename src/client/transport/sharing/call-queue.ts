@@ -13,7 +13,7 @@ const MAX_CALL_BYTES = 64 * 1024;
 const MAX_BATCH_CALLS = 256;
 const MAX_BATCH_BYTES = 256 * 1024;
 /** Maximum bytes that a call adds to a batch, beside its request. */
-const CALL_OVERHEAD_BYTES = 32;
+const CALL_OVERHEAD_BYTES = 40;
 /** Milliseconds without batches after the address has refused one. */
 const REFUSED_MS = 60_000;
 

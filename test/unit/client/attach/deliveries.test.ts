@@ -177,6 +177,13 @@ test("results share requests, within their limits, and at most two are in flight
   expect(node.finishes.map(({ length }) => length)).toEqual([10, 1, 256, 45, 1]);
 });
 
+test("the texts of failures count towards the size of a request with results", async () => {
+  const onKey = () => Promise.reject(new Error("€".repeat(500)));
+  const node = await ScriptedNode.granting({ onKey });
+  await node.deliver(...Array.from({ length: 200 }, (_, i) => ({ key: `k${i}` })));
+  expect(node.finishes.map(({ length }) => length)).toEqual([174, 26]);
+});
+
 test.each([
   ["outcome_unknown", "1 reply done"],
   ["too_large", expect.stringContaining("1 failure the reply is too large for a proxy")],

@@ -10,6 +10,7 @@ import {
 import type { LogAbilities } from "../store/ports.ts";
 import { FormatUpgrade } from "./format-upgrade.ts";
 import type { StoredLogOptions } from "./options.ts";
+import { isPlainPut, type Write } from "./write.ts";
 
 /** Minimum milliseconds between two reads that no call waits for. */
 const REFRESH_EVERY_MS = 5_000;
@@ -53,6 +54,11 @@ export class LogFormat {
   async current(): Promise<number> {
     if (!this.#allowsMarks) await this.#refresh({ timeoutMs: CURRENT_TIMEOUT_MS }).catch(() => {});
     return this.#allowsMarks ? MARKS_FORMAT : 1;
+  }
+
+  /** Whether the format, as far as this node knows it, allows the write. If not, `requireMarks` decides. */
+  allows(write: Write): boolean {
+    return this.#allowsMarks || isPlainPut(write);
   }
 
   /**

@@ -27,12 +27,12 @@ import {
   type Condition,
   checkWrite,
   isOversized,
-  isPlainPut,
   lacksFence,
   MAX_WRITE_KEYS,
   type Write,
   writeBytes,
 } from "./write.ts";
+import { WriteOrder, type WriteTurn } from "./write-order.ts";
 
 /** Size of the pages in which keys with a prefix are deleted. */
 const PREFIX_PAGE = { count: MAX_WRITE_KEYS, bytes: 4 * 1024 * 1024 } as const;
@@ -50,6 +50,7 @@ export class LogWriter {
   readonly #limiter: CallLimiter;
   /** Direct writes need no leader, so they do not wait behind other writes. */
   readonly #directLimiter: CallLimiter;
+  readonly #order = new WriteOrder();
   #hasWarnedOfAnyVersion = false;
 
   constructor(private readonly options: LogWriterOptions) {
@@ -130,13 +131,10 @@ export class LogWriter {
     checkWrite(write, entryLimitsOf(this.options));
     if (conditions.some(({ version }) => version === NO_APPEND_ID)) this.#warnOfAnyVersion();
     const operation = new Operation(runtime.clock, what, options, putTimeoutMs, shutdown);
-    if (!isPlainPut(write)) {
-      const limits = () => ({ timeoutMs: operation.remainingMs(), signal: options.signal });
-      await format.requireMarks(what, limits());
-      if (lacksFence(write)) {
-        const fence = await this.options.ephemeralFence(what, limits());
-        write = { ...write, fence: fenceOf({ fence }) };
-      }
+    // A write that needs nothing must not await here: a later write of its key would overtake it.
+    if (!format.allows(write) || lacksFence(write) || this.#order.isBehind(write)) {
+      using turn = this.#order.takeTurn(write);
+      write = await this.#prepare(write, operation, turn);
     }
     const isDirect = options.directWrite === true || isOversized(write);
     const bytes = writeBytes(write);
@@ -150,6 +148,29 @@ export class LogWriter {
       if (write.fence !== null && HedgerowError.is(error, "fenced")) onFenced(write.fence);
       throw error;
     }
+  }
+
+  /**
+   * Waits for a format that allows the write, for the node's lock of ephemeral keys, and for the write's turn. Returns
+   * the write with that lock as its fence, if it needs one.
+   */
+  async #prepare(write: Write, operation: Operation, turn: WriteTurn): Promise<Write> {
+    const { runtime, shutdown, format, ephemeralFence } = this.options;
+    const { what, callerSignal: signal } = operation;
+    const limits = () => ({ timeoutMs: operation.remainingMs(), signal });
+    if (!format.allows(write)) await format.requireMarks(what, limits());
+    const fence = lacksFence(write)
+      ? fenceOf({ fence: await ephemeralFence(what, limits()) })
+      : write.fence;
+    using waiting = new Operation(
+      runtime.clock,
+      what,
+      { signal },
+      operation.remainingMs(),
+      shutdown,
+    );
+    await waiting.race(turn.reached);
+    return { ...write, fence };
   }
 
   #idFor({ id, noAppend }: PutOptions): string {

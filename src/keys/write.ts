@@ -50,6 +50,11 @@ export function isPlainPut({ changes, conditions }: Write): boolean {
   );
 }
 
+/** The keys that the write changes or checks. A key may occur twice. */
+export function keysOf({ changes, conditions }: Write): string[] {
+  return [...changes, ...conditions].map(({ key }) => key);
+}
+
 /** Whether a second attempt is safe. The database recognizes the first by its id, but a `-` row has none. */
 export function isRepeatable({ id }: Write): boolean {
   return id !== NO_APPEND_ID;
@@ -104,7 +109,7 @@ function checkTransaction(write: Write): void {
   if (id === NO_APPEND_ID) throw usageError("transaction: id - is not valid: give another id");
   checkDistinct(changes, "put or delete");
   checkDistinct(conditions, "condition");
-  const keys = new Set([...changes, ...conditions].map(({ key }) => key)).size;
+  const keys = new Set(keysOf(write)).size;
   if (keys > MAX_WRITE_KEYS) throw tooLargeError(`${keys} keys`, MAX_WRITE_KEYS);
   const bytes = writeBytes(write);
   if (bytes > MAX_WRITE_BYTES) throw tooLargeError(`${bytes} bytes`, MAX_WRITE_BYTES);

@@ -11,7 +11,8 @@ import { type LeaderAccess, notLeaderError } from "../../leader/call-leader.ts";
 import { fromBatchError, toBatchError } from "../../rpc/errors.ts";
 import { type PeerRoute, type ServedCall, serve } from "../../rpc/port.ts";
 import type { LogOptions } from "../options.ts";
-import { callOf, isPlainPut, unconfirmedError, type Write } from "../write.ts";
+import { callOf, unconfirmedError, type Write } from "../write.ts";
+import { WriteOrder } from "../write-order.ts";
 import type { LogFormat } from "../log-format.ts";
 import type { Committer } from "./committer.ts";
 import type { LogClock } from "./log-clock.ts";
@@ -137,6 +138,7 @@ export function loadOfWrites(method: DescMethod, request: unknown): Load | undef
 /** The leader's end. */
 export class CommitServer {
   readonly #refused = new RefusedRequests();
+  readonly #order = new WriteOrder();
 
   constructor(private readonly options: CommitServerOptions) {}
 
@@ -181,15 +183,24 @@ export class CommitServer {
     }
   }
 
-  /** The sender may have noticed a new format of the log before this node. */
   #commit(timed: TimedWrite): Promise<number> {
+    const { committer, format } = this.options;
+    const { write } = timed;
+    const mustWait = !format.allows(write) || this.#order.isBehind(write);
+    return mustWait ? this.#commitInTurn(timed) : committer.write(write, timed);
+  }
+
+  /** The sender may have noticed a new format of the log before this node. */
+  async #commitInTurn(timed: TimedWrite): Promise<number> {
     const { committer, format, runtime } = this.options;
     const { write, deadline } = timed;
-    if (isPlainPut(write)) return committer.write(write, timed);
-    const required = format.requireMarks(callOf(write), {
-      timeoutMs: deadline - runtime.clock.now(),
-    });
-    return required.then(() => committer.write(write, timed));
+    using turn = this.#order.takeTurn(write);
+    if (!format.allows(write)) {
+      await format.requireMarks(callOf(write), { timeoutMs: deadline - runtime.clock.now() });
+    }
+    await turn.reached;
+    // Not awaited: the turn ends when the write is in the committer's queue.
+    return committer.write(write, timed);
   }
 
   #withLeaderHint(thrown: unknown): HedgerowError {

@@ -7,7 +7,7 @@ import { isPermanentRefusal } from "../../rpc/refusals.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import type { Operation } from "../../runtime/operation.ts";
 import { backoffMs, type Timer } from "../../runtime/runtime.ts";
-import { isRepeatable, unconfirmedError, type Write } from "../write.ts";
+import { isRepeatable, keysOf, unconfirmedError, type Write } from "../write.ts";
 import { CommitClient, REQUEST_LIMITS } from "./commit-calls.ts";
 import type { Committer } from "./committer.ts";
 import { LeaderProbe } from "./leader-probe.ts";
@@ -226,28 +226,41 @@ function isLeaderFailure(error: HedgerowError): boolean {
   );
 }
 
+/** The writes of one request. */
+interface Group {
+  /** Position among the requests of one turn, which are sent in this order. */
+  readonly position: number;
+  readonly writes: PendingWrite[];
+  bytes: number;
+}
+
 /**
  * Splits writes into requests. A request has either only repeatable writes or none, since the others need a longer
- * timeout. A traced write goes alone, since a request has one trace context.
+ * timeout. A traced write goes alone, since a request has one trace context. No write joins a request that leaves before
+ * an earlier write of one of its keys.
  */
 function groupsOf(writes: readonly PendingWrite[]): PendingWrite[][] {
   const groups: PendingWrite[][] = [];
-  const last = new Map<boolean, { readonly writes: PendingWrite[]; bytes: number }>();
+  const newestOfKind = new Map<boolean, Group>();
+  /** For each key, the position of the request with its last write. The first request is left out: none is before it. */
+  const positions = new Map<string, number>();
+  const mayJoin = (group: Group, { write, bytes }: PendingWrite) =>
+    group.writes.length < REQUEST_LIMITS.writes &&
+    group.bytes + bytes <= REQUEST_LIMITS.bytes &&
+    (group.position === groups.length - 1 ||
+      keysOf(write).every((key) => (positions.get(key) ?? 0) <= group.position));
   for (const open of writes) {
-    if (open.isTraced) {
-      groups.push([open]);
-      continue;
-    }
     const kind = isRepeatable(open.write);
-    let group = last.get(kind);
-    const isFull = group?.writes.length === REQUEST_LIMITS.writes;
-    if (group === undefined || isFull || group.bytes + open.bytes > REQUEST_LIMITS.bytes) {
-      group = { writes: [], bytes: 0 };
-      last.set(kind, group);
+    let group = open.isTraced ? undefined : newestOfKind.get(kind);
+    if (group === undefined || !mayJoin(group, open)) {
+      group = { position: groups.length, writes: [], bytes: 0 };
       groups.push(group.writes);
+      if (!open.isTraced) newestOfKind.set(kind, group);
     }
     group.writes.push(open);
     group.bytes += open.bytes;
+    if (group.position > 0)
+      for (const key of keysOf(open.write)) positions.set(key, group.position);
   }
   return groups;
 }

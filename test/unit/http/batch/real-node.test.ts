@@ -1,27 +1,36 @@
 import { expect, test } from "bun:test";
+import { join } from "node:path";
 import { type Client, createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
 import { HedgerowService } from "../../../../src/gen/hedgerow/v1/hedgerow_pb.ts";
-import type { Hedgerow } from "../../../../src/hedgerow.ts";
+import { Hedgerow } from "../../../../src/hedgerow.ts";
 import { permissionFor } from "../../../../src/http/access/access.ts";
 import { BATCH_METHODS } from "../../../../src/http/batch/batch-methods.ts";
 import { MAX_VALUE_BYTES } from "../../../../src/limits.ts";
 import type { HedgerowOptions } from "../../../../src/node/options/options.ts";
 import { silentLogger } from "../../../../src/observe/logger.ts";
+import { memoryNetwork } from "../../../../src/peers/memory-network.ts";
 import { pathOf } from "../../../../src/rpc/server.ts";
+import { inFolder } from "../../../kit/cli/process-kit.ts";
 import { callOf, codeOf, methods, outcomesOf, responseOf } from "../../../kit/http/batches.ts";
 import { Collector } from "../../../kit/observe/collector.ts";
+import { STALL_PROOF } from "../../../kit/started.ts";
+import { until } from "../../../kit/wait.ts";
 import { withNode } from "../../observe/tracing-kit.ts";
+
+function clientOf({ httpUrl }: Hedgerow): Client<typeof HedgerowService> {
+  const transport = createConnectTransport({ baseUrl: httpUrl ?? "", httpVersion: "1.1" });
+  return createClient(HedgerowService, transport);
+}
 
 /** Runs `use` with a node, and a client of the library's listener. */
 function withClient(
   use: (client: Client<typeof HedgerowService>, node: Hedgerow) => Promise<unknown>,
   options: HedgerowOptions = {},
 ): Promise<void> {
-  return withNode({ http: "127.0.0.1:0", logger: silentLogger, ...options }, (node) => {
-    const transport = createConnectTransport({ baseUrl: node.httpUrl ?? "", httpVersion: "1.1" });
-    return use(createClient(HedgerowService, transport), node);
-  });
+  return withNode({ http: "127.0.0.1:0", logger: silentLogger, ...options }, (node) =>
+    use(clientOf(node), node),
+  );
 }
 
 test("a batch method needs the same permission as each method that it carries", () => {
@@ -52,6 +61,28 @@ test("each write of a batch has its own conditions, limits and last valid time",
       "put=new",
       "transacted=new",
     ]);
+  }));
+
+test("a batch's writes of one key take effect in their order, at the leader and at a follower", () =>
+  inFolder(async (folder) => {
+    const store = `sqlite:${join(folder, "hedgerow.db")}`;
+    const network = memoryNetwork();
+    const options = { store, network, http: "127.0.0.1:0", logger: silentLogger, ...STALL_PROOF };
+    await using leader = await Hedgerow.start({ ...options, address: "leader:1" });
+    await until("the first node leads", () => leader.isLeader);
+    await using follower = await Hedgerow.start({ ...options, address: "follower:1" });
+    await until("the second node follows", () => follower.leader === leader.address);
+    for (const node of [leader, follower]) {
+      const key = node.address;
+      const outcomes = await outcomesOf(clientOf(node), "batchWrites", [
+        callOf(methods.put, { key, value: "first" }),
+        callOf(methods.delete, { key }),
+        callOf(methods.transact, { puts: [{ key, value: "second", ttl: { seconds: 3_600n } }] }),
+        callOf(methods.put, { key, value: "last" }),
+      ]);
+      expect(outcomes.map(codeOf)).toEqual(Array(4).fill("response"));
+      expect(await node.get(key), key).toMatchObject([{ value: "last" }]);
+    }
   }));
 
 test("a batch reads the same newest versions as single calls, and leaves large values to those", () =>

@@ -11,11 +11,13 @@ import {
   pythonDriver,
   startDriver,
 } from "./client-drivers.ts";
+import { type ClientFigure, figuresTable } from "./client-figures.ts";
+import { clientPicture } from "./client-picture.ts";
 import type { Job, WorkName } from "./contenders/client-work.ts";
 import { type NodeStore, newFile } from "./contenders/node.ts";
 import type { Member } from "./failover/cluster.ts";
 import { etcdMembers, hedgerowMembers } from "./failover/members.ts";
-import type { Benchmark, Case, Contender, Metric, Running, Target } from "./harness.ts";
+import type { Benchmark, Case, CaseResult, Contender, Metric, Running, Target } from "./harness.ts";
 import { THROUGHPUT } from "./pair.ts";
 import {
   killProcess,
@@ -130,6 +132,31 @@ function titleOf({ work, callers, watchers }: Load): string {
   return `${work}, ${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
+function caseTitle(language: Language, load: Load): string {
+  return `${language.name}, ${titleOf(load)}`;
+}
+
+/** Returns Hedgerow's rate in each measured case. A hand-over has no rate. */
+function figuresOf(results: readonly CaseResult[]): ClientFigure[] {
+  const figures: ClientFigure[] = [];
+  for (const language of LANGUAGES) {
+    for (const load of language.loads) {
+      const result = results.find(({ title }) => title === caseTitle(language, load));
+      const ours = result?.rows.find(({ name }) => name === OURS);
+      const perSecond = ours?.spread.perSecond?.median;
+      if (perSecond === undefined) continue;
+      figures.push({
+        language: language.name,
+        work: load.work === "watch" ? titleOf(load) : load.work,
+        callers: load.callers,
+        perSecond,
+        ofEtcd: result?.baseline === ETCD ? (ours?.ratio ?? null) : null,
+      });
+    }
+  }
+  return figures;
+}
+
 function targetsOf({ ofEtcd }: Language, load: Load): Target[] {
   const { work, callers } = load;
   if (MIXED_CALLS.includes(work)) return [atLeastOf(OURS, 1, UNSHARED)];
@@ -230,9 +257,9 @@ function contendersOf(language: Language, load: Load, startStore: StartStore): C
   return contenders;
 }
 
-export function clientBenchmark(startStore: StartStore): Benchmark {
+export function clientBenchmark(store: string, startStore: StartStore): Benchmark {
   const caseOf = (language: Language, load: Load): Case => ({
-    title: `${language.name}, ${titleOf(load)}`,
+    title: caseTitle(language, load),
     // The holder's pause sets the rate of hand-overs.
     metrics: [...THROUGHPUT.slice(load.work === "hand-over" ? 1 : 0), CPU, ...MEMORY],
     warmUpSeconds: language.warmUpSeconds,
@@ -245,7 +272,12 @@ export function clientBenchmark(startStore: StartStore): Benchmark {
     summary:
       "keys, locks and watches through each language's client, at a follower of three members",
     cases: LANGUAGES.flatMap((language) => language.loads.map((load) => caseOf(language, load))),
+    overview(results) {
+      const figures = figuresOf(results);
+      return figures.length === 0 ? null : figuresTable(figures);
+    },
+    picture: (results) => clientPicture(figuresOf(results), store),
   };
 }
 
-export const benchmark: Benchmark = clientBenchmark(newFile);
+export const benchmark: Benchmark = clientBenchmark("SQLite", newFile);

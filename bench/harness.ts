@@ -51,6 +51,10 @@ export interface Case {
 export interface Benchmark {
   readonly summary: string;
   readonly cases: readonly Case[];
+  /** Returns one table of all measured cases, which is printed last. Null if no case belongs in it. */
+  overview?(results: readonly CaseResult[]): string | null;
+  /** Returns the SVG that `--picture` writes. Throws if the results have nothing to draw. */
+  picture?(results: readonly CaseResult[]): string;
 }
 
 export interface Spread {

@@ -1,4 +1,4 @@
-// `bun run bench NAME... [--store sqlite|postgres|spanner] [--case TEXT]... [--with CONTENDER]... [--rounds 3] [--seconds 2] [--json]`.
+// `bun run bench NAME... [--store sqlite|postgres|spanner] [--case TEXT]... [--with CONTENDER]... [--rounds 3] [--seconds 2] [--json] [--picture FILE]`.
 // Without a name, lists all benchmarks. A case runs if its title contains each TEXT, or one of its alternatives: `put|get`.
 import { parseArgs } from "node:util";
 import { type Benchmark, type Case, type CaseResult, runCase } from "./harness.ts";
@@ -65,7 +65,7 @@ const STORES: Readonly<Record<string, Benchmarks>> = {
 
 async function list(): Promise<void> {
   console.log(
-    "bun run bench NAME... [--store sqlite|postgres|spanner] [--case TEXT]... [--with CONTENDER]... [--rounds 3] [--seconds 2] [--json]\n",
+    "bun run bench NAME... [--store sqlite|postgres|spanner] [--case TEXT]... [--with CONTENDER]... [--rounds 3] [--seconds 2] [--json] [--picture FILE]\n",
   );
   for (const [name, load] of Object.entries(BENCHMARKS)) {
     const others = ["postgres", "spanner"].filter((store) =>
@@ -129,6 +129,13 @@ function positive(text: string, flag: string): number {
   return value;
 }
 
+/** Throws unless exactly one benchmark is chosen, and that one draws a picture. */
+async function requirePicture(benchmarks: readonly [string, Benchmarks[string]][]): Promise<void> {
+  const loaded = await Promise.all(benchmarks.map(([, load]) => load()));
+  if (loaded.length === 1 && loaded[0]?.benchmark.picture !== undefined) return;
+  throw new Error("--picture: only the benchmark client draws one: run it alone");
+}
+
 async function main(): Promise<void> {
   const { values: flags, positionals: names } = parseArgs({
     allowPositionals: true,
@@ -139,10 +146,12 @@ async function main(): Promise<void> {
       rounds: { type: "string", default: "3" },
       seconds: { type: "string", default: "2" },
       json: { type: "boolean", default: false },
+      picture: { type: "string" },
     },
   });
   if (names.length === 0) return list();
   const benchmarks = chosen(names, flags.store);
+  if (flags.picture !== undefined) await requirePicture(benchmarks);
   const options = {
     rounds: Math.ceil(positive(flags.rounds, "rounds")),
     seconds: positive(flags.seconds, "seconds"),
@@ -162,6 +171,11 @@ async function main(): Promise<void> {
       print(`\n${table(result)}`);
     }
     results.push({ name, cases });
+    const overview = benchmark.overview?.(cases);
+    if (overview) print(`\n${overview}`);
+    if (flags.picture !== undefined && benchmark.picture !== undefined) {
+      await Bun.write(flags.picture, benchmark.picture(cases));
+    }
   }
   if (flags.json) {
     console.log(JSON.stringify({ machine: machine(), ...options, benchmarks: results }, null, 2));

@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
+import { temporaryFolder } from "../../kit/at-end.ts";
 
 const script = join(import.meta.dir, "../../../bench/run.ts");
 
@@ -72,4 +73,25 @@ test("an unknown optional contender is rejected, and the known ones are listed",
     code: 1,
     stderr: "--with redis: there are 57a2479a, generated",
   });
+});
+
+test("--picture is refused before the run if the benchmark draws none, or runs beside another", async () => {
+  const file = join(await temporaryFolder(), "picture.svg");
+  for (const names of [["put"], ["client", "put"]]) {
+    expect(await bench(...names, "--picture", file)).toEqual({
+      code: 1,
+      stdout: "",
+      stderr: "--picture: only the benchmark client draws one: run it alone",
+    });
+  }
+});
+
+test("without a ratio to etcd, --picture fails and keeps the previous picture", async () => {
+  const file = join(await temporaryFolder(), "picture.svg");
+  await Bun.write(file, "previous");
+  expect(await bench("client", "--case", "Go, put, 1 caller", "--picture", file)).toMatchObject({
+    code: 1,
+    stderr: "--picture: no case was measured beside etcd: run cases of Go or Node",
+  });
+  expect(await Bun.file(file).text()).toBe("previous");
 });

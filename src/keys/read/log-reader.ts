@@ -54,7 +54,7 @@ export class LogReader {
   constructor(private readonly options: StoredLogOptions) {
     this.#reads = new CallLimiter(options.runtime.clock, options.shutdown);
     this.#watchers = new Watchers(options);
-    this.#server = new FeedServer(options);
+    this.#server = new FeedServer(options, (error) => this.#watchers.reportOutage(error));
     this.#reporter = new CommitReporter(options, this.notices);
   }
 

@@ -1,5 +1,6 @@
-import { errorFields } from "../../errors.ts";
+import { errorFields, HedgerowError } from "../../errors.ts";
 import { sleep } from "../../runtime/operation.ts";
+import type { Timer } from "../../runtime/runtime.ts";
 import type { VersionHead } from "../../store/ports.ts";
 import type { StoredLogOptions } from "../options.ts";
 import { PAGE_SIZE } from "../read/page.ts";
@@ -15,6 +16,11 @@ const MAX_PAGES = 4;
 const PAUSE_PER_KEY_MS = 1;
 /** Maximum milliseconds between scans. */
 const MAX_PAUSE_MS = 10_000;
+/**
+ * Milliseconds without a successful scan after which the store counts as unreachable. Scans begin after a second without
+ * the leader, so a mirror learns within its 5 s that it may lack a write.
+ */
+const UNREACHABLE_MS = 4_000;
 
 /** The consumer of a scanner's results. */
 export interface ScanClient {
@@ -28,6 +34,8 @@ export interface ScanClient {
   names(): WatchedNames;
   /** Called with those of `names` that may have been written. */
   onNamesWritten(names: readonly string[]): void;
+  /** Called once in each outage, when no scan has succeeded for UNREACHABLE_MS. */
+  onUnreachable(error: HedgerowError): void;
 }
 
 /** Finds commits that nobody reports, with one read of the table's changes for any number of watchers. */
@@ -60,6 +68,7 @@ export class ChangeScanner {
     const since = clock.now() - lookBackMs;
     let position: number | null = null;
     let isFailing = false;
+    let unreachable: Timer | null = null;
     const poller = new NamePoller(store);
     while (!shutdown.aborted) {
       const startedAt = clock.now();
@@ -67,6 +76,9 @@ export class ChangeScanner {
       const { count } = this.client.watched();
       if (count === 0) break;
       let minPauseMs = 0;
+      unreachable ??= clock.schedule(UNREACHABLE_MS, () =>
+        this.client.onUnreachable(unreachableError()),
+      );
       try {
         const { hasTableOrder, scansForChanges } = await store.abilities(READ_LIMITS);
         if (!hasTableOrder) this.client.onWritten(null);
@@ -74,6 +86,8 @@ export class ChangeScanner {
           this.client.onNamesWritten(await poller.poll(this.client.names()));
         else position = await this.#scan(position, since);
         isFailing = false;
+        unreachable.cancel();
+        unreachable = null;
         // On a store that reads all versions of the prefix, scans take at most half of the time.
         minPauseMs = hasTableOrder ? clock.now() - startedAt : count * PAUSE_PER_KEY_MS;
       } catch (error) {
@@ -87,6 +101,7 @@ export class ChangeScanner {
       this.#pause = new AbortController();
       await sleep(clock, pauseMs, this.#pause.signal).catch(() => {}); // `scanNow` ends the pause
     }
+    unreachable?.cancel();
     this.#running = false;
   }
 
@@ -109,4 +124,9 @@ export class ChangeScanner {
     this.client.onWritten(null);
     return end;
   }
+}
+
+function unreachableError(): HedgerowError {
+  const problem = `watch: the database has not responded to this node for ${UNREACHABLE_MS / 1_000} s`;
+  return new HedgerowError("unavailable", `${problem}: check the database and the network`);
 }

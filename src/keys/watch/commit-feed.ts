@@ -58,6 +58,7 @@ export class CommitFeed {
       onWritten: (rows) => targets.markWritten(rows?.map(({ key }) => key) ?? null),
       names: () => targets.names(),
       onNamesWritten: (names) => targets.markWritten(names),
+      onUnreachable: (error) => targets.reportOutage(error),
     });
   }
 

@@ -1,4 +1,4 @@
-import { usageError } from "../../errors.ts";
+import { type HedgerowError, usageError } from "../../errors.ts";
 import type { AwaitCommitsRequest, ReportCommitsRequest } from "../../gen/hedgerow/v1/claims_pb.ts";
 import { notLeaderError } from "../../leader/call-leader.ts";
 import type { ServedCall } from "../../rpc/port.ts";
@@ -26,7 +26,11 @@ export class FeedServer {
   /** Time of the last request. */
   #polledAt = Number.NEGATIVE_INFINITY;
 
-  constructor(private readonly options: StoredLogOptions) {
+  /** `onUnreachable` is called when the scans get no response from the store. */
+  constructor(
+    private readonly options: StoredLogOptions,
+    onUnreachable: (error: HedgerowError) => void,
+  ) {
     const { runtime, directory, leadership } = options;
     this.#commits = new RecentCommits(runtime.clock);
     this.#scanner = new ChangeScanner(options, {
@@ -38,6 +42,7 @@ export class FeedServer {
         const lease = leadership.heldLease();
         if (lease !== null) this.#commits.add(lease.token, names);
       },
+      onUnreachable,
     });
     directory.onChange(() => {
       if (leadership.heldLease() === null)

@@ -56,6 +56,8 @@ interface Step {
   readonly cursor: Cursor;
   /** Only at the table's end: resolves when a change may have followed. */
   readonly changed: (() => Promise<void>) | null;
+  /** Only at the table's end: start of the read, by this node's clock. */
+  readonly completeAt?: number;
 }
 
 /** One watcher of a prefix. It reads at its own pace, and keeps one page. */
@@ -72,15 +74,17 @@ export class PrefixWatch {
 
   /** See HedgerowNode.watch. */
   async *batches(from = ""): AsyncGenerator<WatchBatch, never, undefined> {
-    const { operation, prefix } = this;
+    const { operation, prefix, target } = this;
     const { runtime } = this.options;
     let position = this.#parse(from);
     let reported = { cursor: from, synced: false };
+    let changed: Step["changed"] = null;
     for (;;) {
       const read = () => this.#readAfter(position);
       let step: Step;
       try {
-        step = await operation.race(read());
+        if (changed !== null) await target.unlessOutage(operation.race(changed()));
+        step = await target.unlessOutage(operation.race(read()));
       } catch (error) {
         if (!isOutage(error)) throw error;
         reported = { ...reported, synced: false };
@@ -88,6 +92,7 @@ export class PrefixWatch {
         step = await readDespiteOutages(runtime, operation, read);
       }
       position = step.cursor;
+      this.#completeAt = step.completeAt ?? this.#completeAt;
       const cursor = formatCursor(position, prefix);
       const synced = step.changed !== null;
       const hasChanged = cursor !== reported.cursor || synced !== reported.synced;
@@ -95,7 +100,7 @@ export class PrefixWatch {
       if (hasChanged) yield { entries: step.rows.map(entryOf), cursor, synced };
       // Yields to the event loop, since a store without I/O would block it during a long history.
       if (step.changed === null) await sleep(runtime.clock, 0, operation.signal);
-      else await operation.race(step.changed());
+      changed = step.changed;
     }
   }
 
@@ -130,11 +135,14 @@ export class PrefixWatch {
     }
     // A shared read may have ended before this watcher's position.
     const isAtEnd = !page.more && page.position >= after;
-    if (isAtEnd) this.#completeAt = readAt;
+    const rows = page.entries.filter(({ timestamp }) => timestamp > after);
+    const cursor = { at: Math.max(after, page.position), snapshot: null };
+    if (!isAtEnd) return { rows, cursor, changed: null };
     return {
-      rows: page.entries.filter(({ timestamp }) => timestamp > after),
-      cursor: { at: Math.max(after, page.position), snapshot: null },
-      changed: isAtEnd ? () => this.target.changedSince({ signals }) : null,
+      rows,
+      cursor,
+      changed: () => this.target.changedSince({ signals }),
+      completeAt: readAt,
     };
   }
 }

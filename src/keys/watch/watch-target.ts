@@ -32,6 +32,7 @@ export class WatchTarget<Position, Page> {
   #reading: { readonly after: Position; readonly result: Promise<SharedPage<Page>> } | null = null;
   #poll: Timer | null = null;
   #watchers = 0;
+  readonly #outageListeners = new Set<(error: HedgerowError) => void>();
 
   constructor(
     private readonly source: PageSource<Position, Page>,
@@ -61,6 +62,19 @@ export class WatchTarget<Position, Page> {
     this.#signals++;
     this.#nextSignal.resolve();
     this.#nextSignal = Promise.withResolvers();
+  }
+
+  /** Rejects all calls of `unlessOutage` in progress with the error. */
+  reportOutage(error: HedgerowError): void {
+    for (const reject of this.#outageListeners) reject(error);
+  }
+
+  /** Waits for a watcher's step. Throws at once if an outage is reported meanwhile. */
+  async unlessOutage<T>(step: Promise<T>): Promise<T> {
+    const { promise, resolve, reject } = Promise.withResolvers<T>();
+    this.#outageListeners.add(reject);
+    step.then(resolve, reject);
+    return await promise.finally(() => this.#outageListeners.delete(reject));
   }
 
   /** Reads the versions after a position, or joins a read that has them. */

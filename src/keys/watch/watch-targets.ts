@@ -57,6 +57,11 @@ export class WatchTargets {
     else this.markChanged({ keys, prefixes: [...this.#prefixes.matching(keys)] });
   }
 
+  /** Reports an outage of the store to the watchers of prefixes. The watch of a key reports no outage. */
+  reportOutage(error: HedgerowError): void {
+    for (const target of this.#prefixes.values()) target.reportOutage(error);
+  }
+
   /** Ends the timers of all targets. */
   stop(): void {
     for (const target of [...this.#keys.values(), ...this.#prefixes.values()]) target.stop();

@@ -1,4 +1,5 @@
 import type { LogEntry } from "../../api/keys.ts";
+import type { HedgerowError } from "../../errors.ts";
 import { onAbort } from "../../runtime/abort.ts";
 import { Operation } from "../../runtime/operation.ts";
 import { checkUserKey } from "../../store/reserved-names.ts";
@@ -61,6 +62,11 @@ export class Watchers {
   /** Called when this node itself has written the keys. */
   markWritten(keys: readonly string[]): void {
     this.#targets.markWritten(keys);
+  }
+
+  /** Called when this node cannot find out what others write. */
+  reportOutage(error: HedgerowError): void {
+    this.#targets.reportOutage(error);
   }
 
   /** An iterator that ends without an error when the signal aborts or its caller leaves, even during a wait. */

@@ -286,6 +286,26 @@ test("a mirror without its store keeps its entries and says why, and after `expi
   expect([steps, mirror.error]).toEqual([[["p/0000", "p/2499", "p/new"]], null]);
 });
 
+test.each(["follower", "leader"])(
+  "a mirror on a %s that loses its peers and its store is not synced 5 s after a write of the others",
+  (role) => {
+    const [leader, follower, writer] = start();
+    const node = role === "leader" ? leader : follower;
+    const mirror = story.value(node.core.log.reader.mirror("p/"));
+    story.pass(1_000);
+    story.cluster.partition([node], false);
+    story.cluster.storeFaults.cutOff = new Set([node.address]);
+    put(writer, "p/a");
+    story.pass(5_000);
+    expect([mirror.synced, mirror.error?.message]).toEqual([
+      false,
+      expect.stringMatching(/database/),
+    ]);
+    story.cluster.heal();
+    story.until("the mirror has the write", 20_000, () => mirror.synced && mirror.has("p/a"));
+  },
+);
+
 test("a mirror that reads more slowly than its prefix is written says so once after 5 s, and catches up", () => {
   const [leader, node] = start();
   const errors: HedgerowError[] = [];

@@ -30,7 +30,7 @@ describeTimed("in real time", () => {
           const failed = await restartPods(trial);
           // A stall explains an expiry, and the messages that fail with it. It explains no other failure.
           unlessStalled(stopwatch.read(), LEASE_MS / 2, () =>
-            expect(expiriesOf(trial, LEASE_MS)).toEqual([]),
+            expect(expiriesOf(trial, LEASE_MS), trial.report).toEqual([]),
           );
           expect(failed).toEqual([]);
 

@@ -112,6 +112,9 @@ export interface LostRecords {
   readonly to: number;
 }
 
+/** Marks the errors of every copy of the class: a program may load both npm packages, or both module formats. */
+const ERROR_BRAND = Symbol.for("hedgerow.error");
+
 /** Hedgerow's only error class. Distinguish errors by `code`, never by message. */
 export class HedgerowError extends Error {
   override readonly name = "HedgerowError";
@@ -134,6 +137,23 @@ export class HedgerowError extends Error {
     if (current !== undefined) this.current = current;
     if (key !== undefined) this.key = key;
     if (lost !== undefined) this.lost = lost;
+  }
+
+  /** @internal */
+  get [ERROR_BRAND](): true {
+    return true;
+  }
+
+  /**
+   * Lets `instanceof HedgerowError` accept the errors of other copies. Subclasses keep the usual check.
+   *
+   * @internal
+   */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // biome-ignore-start lint/complexity/noThisInStatic: `this` may be a subclass
+    if (this !== HedgerowError) return Function.prototype[Symbol.hasInstance].call(this, value);
+    // biome-ignore-end lint/complexity/noThisInStatic: `this` may be a subclass
+    return typeof value === "object" && value !== null && ERROR_BRAND in value;
   }
 
   /**

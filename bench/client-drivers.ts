@@ -69,7 +69,7 @@ export const buildEtcd = cached(async (root: string): Promise<string> => {
   return program;
 });
 
-/** The bundle lies in the source tree, so Node resolves `hedgerow/client` to that tree's src/gen/package. */
+/** The bundle lies in the source tree, so Node resolves `hedgerow/client` by that tree's package.json. */
 export function nodeProgram(file: string): BuildDriver {
   return cached(async (root) => {
     requireProgram("node", "nodejs");

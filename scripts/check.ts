@@ -39,8 +39,9 @@ async function checkGenerated(language: string, generator: Generator): Promise<O
       const generated = await run(command);
       if (!generated.ok) return generated;
     }
-    const folders = [join(fresh, generator.folder), join(root, generator.folder)];
-    const { ok, output } = await run(["diff", "-ru", "--exclude", "__pycache__", ...folders]);
+    const compare = (folder: string) =>
+      run(["diff", "-ru", "--exclude", "__pycache__", join(fresh, folder), join(root, folder)]);
+    const { ok, output } = combine(await Promise.all(generator.folders.map(compare)));
     return { ok, output: `${output}fix: bun run generate ${language}\n` };
   } finally {
     await rm(fresh, { recursive: true, force: true });

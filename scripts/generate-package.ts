@@ -1,6 +1,5 @@
-// Writes the package's files for compilers other than Bun's: `bun scripts/generate-package.ts [FOLDER]`. These are declarations,
-// the client and the test helper as JavaScript, a module that tells Node's users to install Bun, and the command. The files are
-// committed, because Bun runs no scripts of a package that it installs from a git URL.
+// Writes the built files of both npm packages: `bun scripts/generate-package.ts [FOLDER]`. They are committed, because Bun runs
+// no scripts of a package that it installs from a git URL.
 import { chmod, mkdir, rm } from "node:fs/promises";
 import { builtinModules } from "node:module";
 import { dirname, join } from "node:path";
@@ -14,7 +13,15 @@ const entries = {
   client: "src/client/index.ts",
   testing: "src/testing/index.ts",
 };
-const out = join(process.argv[2] ?? root, "src/gen/package");
+/** How the test helper imports the client. */
+const CLIENT_IMPORT = /\/client\/node\.ts$/;
+/** The client and the test helper, as JavaScript and declarations. Both packages have this folder. */
+const CLIENT_FOLDER = "clients/node/lib";
+/** The command, the library's declarations, and a module that tells Node's users to install Bun. Only in the full package. */
+const FULL_FOLDER = "lib";
+const out = process.argv[2] ?? root;
+const clientOut = join(out, CLIENT_FOLDER);
+const fullOut = join(out, FULL_FOLDER);
 const declarations = join(root, "dist/declarations");
 
 const NEEDS_BUN =
@@ -28,6 +35,17 @@ const WITHOUT_BUILTINS: BunPlugin = {
     builder.onResolve({ filter: new RegExp(`^(node:|bun:|(${names.join("|")})$)`) }, (found) => {
       throw new Error(`${found.importer} imports ${found.path}, which browsers lack`);
     });
+  },
+};
+
+/** Keeps a second copy of the client out of the test helper. clients/node/package.json maps `#client` to a bundle. */
+const WITH_EXTERNAL_CLIENT: BunPlugin = {
+  name: "with external client",
+  setup(builder) {
+    builder.onResolve({ filter: CLIENT_IMPORT }, () => ({
+      path: "#client",
+      external: true,
+    }));
   },
 };
 
@@ -57,7 +75,7 @@ const MODULE_URL_SHIM = {
 
 /** Writes the client for browsers, and for Node as an ES module and as CommonJS. */
 async function writeClient(): Promise<void> {
-  const common = { outdir: out, packages: "external", ...SHIMS } as const;
+  const common = { outdir: clientOut, packages: "external", ...SHIMS } as const;
   const forNode = {
     ...common,
     entrypoints: [join(root, "src/client/node.ts")],
@@ -76,10 +94,15 @@ async function writeClient(): Promise<void> {
   await writeCommonJsDeclarations("client");
 }
 
-/** Writes `hedgerow/testing` as an ES module and as CommonJS. */
+/** Writes the test helper as an ES module and as CommonJS. */
 async function writeTesting(): Promise<void> {
-  const entrypoints = [join(root, entries.testing)];
-  const common = { entrypoints, outdir: out, packages: "external", target: "node" } as const;
+  const common = {
+    entrypoints: [join(root, entries.testing)],
+    outdir: clientOut,
+    packages: "external" as const,
+    target: "node" as const,
+    plugins: [WITH_EXTERNAL_CLIENT],
+  };
   await Promise.all([
     Bun.build({ ...common, naming: "testing.js", format: "esm" }),
     Bun.build({ ...common, ...MODULE_URL_SHIM, naming: "testing.cjs", format: "cjs" }),
@@ -89,14 +112,17 @@ async function writeTesting(): Promise<void> {
 
 /** TypeScript before 5.8 reports this import of an ES module, but resolves it. */
 async function writeCommonJsDeclarations(entry: keyof typeof entries): Promise<void> {
-  await Bun.write(join(out, `${entry}.d.cts`), `// @ts-ignore\nexport * from "./${entry}.js";\n`);
+  await Bun.write(
+    join(clientOut, `${entry}.d.cts`),
+    `// @ts-ignore\nexport * from "./${entry}.js";\n`,
+  );
 }
 
 /** Writes a module with all exports of the library, since Node reports missing exports before it runs the module. */
 async function writeLibraryForNode(): Promise<void> {
   const names = Object.keys(await import(join(root, entries.index)));
   const text = `throw new Error(${JSON.stringify(NEEDS_BUN)});\nexport let ${names.join(", ")};\n`;
-  await Bun.write(join(out, "index.js"), text);
+  await Bun.write(join(fullOut, "index.js"), text);
 }
 
 /**
@@ -109,18 +135,18 @@ command -v node >/dev/null || { echo "hedgerow needs Bun 1.4 or later, or Node t
 bun=$(node "\${self%/*}/fetch-bun.js" </dev/null) && exec "$bun" "$self" "$@"; exit`;
 
 /** The command for Bun, and for Node, with which Yarn starts each package's command. */
-const SCRIPT_LINE = 'await import("Bun" in globalThis ? "../../main.ts" : "./run-command.js");';
+const SCRIPT_LINE = 'await import("Bun" in globalThis ? "../src/main.ts" : "./run-command.js");';
 
 /** Writes the command as one file for a shell, Bun and Node. For these two, the lines with ":" are strings and comments. */
 async function writeCommand(): Promise<void> {
-  const path = join(out, "hedgerow.js");
+  const path = join(fullOut, "hedgerow.js");
   const shell = SHELL_LINES.replace(/^/gm, '":" //; ');
   await Bun.write(path, `#!/bin/sh\n${shell}\n${SCRIPT_LINE}\n`);
   await chmod(path, 0o755);
   const bundles = { "fetch-bun.js": "main.ts", "run-command.js": "node-main.ts" };
   for (const [naming, source] of Object.entries(bundles)) {
     const entrypoints = [join(root, "src/launcher", source)];
-    await Bun.build({ entrypoints, outdir: out, naming, target: "node" });
+    await Bun.build({ entrypoints, outdir: fullOut, naming, target: "node" });
   }
 }
 
@@ -145,37 +171,47 @@ async function compileDeclarations(): Promise<void> {
   if (!success) throw new Error(`tsc: ${stdout}`);
 }
 
-/** Writes one declaration file per entry, with only the types that its exports use. */
-async function writeDeclarations(): Promise<void> {
-  await compileDeclarations();
-  const declarationOf = (path: string) => path.replace(/\.ts$/, ".d.ts");
-  const inputs = Object.entries(entries).map(([name, path]) => {
-    return [name, join(declarations, declarationOf(path))];
-  });
+/** The library's only use of Connect's declarations, which need TypeScript 5.7. */
+const CONNECT_CODES = /^(import \{ Code \} .*| *readonly connect: Code\.\w+;)\n/gm;
+
+const declarationOf = (path: string): string => path.replace(/\.ts$/, ".d.ts");
+
+/** Writes an entry's declarations as one file, with only the types that its exports use. */
+async function bundleDeclarations(entry: keyof typeof entries, folder: string): Promise<void> {
   const bundle = await rollup({
-    input: Object.fromEntries(inputs),
+    input: join(declarations, declarationOf(entries[entry])),
     external: /^[^./]/,
     treeshake: { moduleSideEffects: false },
     plugins: [
       {
         name: "declarations of TypeScript files",
-        resolveId: (path, importer) =>
-          importer === undefined ? null : join(dirname(importer), declarationOf(path)),
-        // The library uses only this declaration of Connect, whose other declarations need TypeScript 5.7.
-        transform: (code) => code.replace(/^ *readonly connect: Code\.\w+;\n/gm, ""),
+        resolveId(path, importer) {
+          if (importer === undefined) return null;
+          if (CLIENT_IMPORT.test(path)) return { id: "./client.js", external: true };
+          return join(dirname(importer), declarationOf(path));
+        },
+        transform: (code, path) =>
+          path.endsWith("/src/errors.d.ts") ? code.replace(CONNECT_CODES, "") : null,
       },
       dts(),
     ],
   });
   await bundle.write({
-    dir: out,
-    chunkFileNames: "cluster.d.ts", // the declarations that the library and the client share
+    file: join(folder, `${entry}.d.ts`),
     // Programs that compile for ES2022 lack AsyncDisposable.
     banner: '/// <reference lib="esnext.disposable" />',
   });
 }
 
-await rm(out, { recursive: true, force: true });
+/** The library and the client each get a copy of the types that both use, since the client is a package of its own. */
+async function writeDeclarations(): Promise<void> {
+  await compileDeclarations();
+  await bundleDeclarations("index", fullOut);
+  await bundleDeclarations("client", clientOut);
+  await bundleDeclarations("testing", clientOut);
+}
+
+for (const folder of [clientOut, fullOut]) await rm(folder, { recursive: true, force: true });
 await Promise.all([
   writeClient(),
   writeTesting(),

@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { root } from "./bun.ts";
 
 export interface Generator {
-  /** Folder of the generated code, relative to the repository. */
-  readonly folder: string;
+  /** Folders of the generated code, relative to the repository. */
+  readonly folders: readonly string[];
   /** Program that must be on the PATH, with the way to install it. */
   readonly needs?: { readonly program: string; readonly fix: string };
-  /** Commands that write `folder` below `output`. They run in the repository's root. */
+  /** Commands that write `folders` below `output`. They run in the repository's root. */
   commands(output: string): string[][];
 }
 
@@ -18,19 +18,19 @@ function bufCommand(template: string, output: string): string[] {
 
 export const GENERATORS: Readonly<Record<string, Generator>> = {
   typescript: {
-    folder: "src/gen",
+    folders: ["src/gen", "clients/node/lib", "lib"],
     commands: (output) => [
       bufCommand("buf.gen.yaml", output),
       [process.execPath, "scripts/generate-package.ts", output],
     ],
   },
   go: {
-    folder: "clients/go/hedgerowv1",
+    folders: ["clients/go/hedgerowv1"],
     needs: { program: "go", fix: "install Go" },
     commands: (output) => [bufCommand("clients/go/buf.gen.yaml", output)],
   },
   python: {
-    folder: "clients/python/src/hedgerow/_gen",
+    folders: ["clients/python/src/hedgerow/_gen"],
     needs: { program: "python3", fix: "install Python 3.11 or later" },
     commands: (output) => [
       [process.execPath, "scripts/python.ts"],

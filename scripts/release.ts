@@ -25,6 +25,7 @@ function findProblem(): string | null {
 
 function writeClients(): void {
   runBun(["pm", "pack", "--quiet", "--destination", out]);
+  runBun(["pm", "pack", "--quiet", "--destination", out, "--cwd", join(root, "clients/node")]);
   run(["python3", "-m", "pip", "wheel", "-q", "--no-deps", "-w", out, "./clients/python"]);
 }
 

@@ -15,7 +15,7 @@ function fail({ message }: Error): void {
 
 /** Node 20 cannot replace its process. So this one stays, and passes on signals and the exit code. */
 function runCommand(packageFolder: string): void {
-  const command = join(packageFolder, "src/gen/package/hedgerow.js");
+  const command = join(packageFolder, "lib/hedgerow.js");
   const child = spawn("/bin/sh", [command, ...process.argv.slice(2)], { stdio: "inherit" });
   for (const name of SIGNALS) process.on(name, () => child.kill(name));
   child.on("error", ({ message }) => fail(new Error(`${message}: use Linux or macOS`)));
@@ -25,8 +25,8 @@ function runCommand(packageFolder: string): void {
 }
 
 try {
-  // This file's bundle is in src/gen/package.
-  runCommand(unpackedPackage(fileURLToPath(new URL("../../../", import.meta.url))));
+  // This file's bundle is in the package's folder lib.
+  runCommand(unpackedPackage(fileURLToPath(new URL("../", import.meta.url))));
 } catch (error) {
   fail(error as Error);
 }

@@ -1,5 +1,5 @@
-// By the package's name, since a second copy of the client in this bundle would have its own error class.
-import { type ClusterClient, connect, createClient } from "hedgerow/client";
+// Import the client only by its entry, which stays outside this file's bundle.
+import { type ClusterClient, connect, createClient } from "../client/node.ts";
 import { findCommand } from "./find-command.ts";
 import { TestNodeProcess } from "./test-node-process.ts";
 
@@ -29,8 +29,8 @@ export interface TestNode extends AsyncDisposable {
 
 /**
  * Returns a node that is ready, or throws the node's error. It runs the binary that `HEDGEROW_BINARY` names, or else the
- * `hedgerow` on the `PATH`, or else this package's command. Without a call of `stop`, the node stops when this process
- * ends or dies.
+ * `hedgerow` on the `PATH`, or else the command of the full package `hedgerow`. If there is none, it throws an error that
+ * says how to get one. Without a call of `stop`, the node stops when this process ends or dies.
  *
  * @example
  * const node = await startNode();

@@ -12,7 +12,7 @@ const origin = servePages(files);
 
 testInBrowser("in a page, a client of connect passes the suite of the interface", async () => {
   const script = await bundle(join(import.meta.dir, "pages/connect.ts"));
-  expect(script).toContain("src/gen/package/client.js");
+  expect(script).toContain("clients/node/lib/client.js");
   expect(script).not.toContain("connect-node");
   files.set("/connect.js", script);
   files.set("/", '<!doctype html><script type="module" src="/connect.js"></script>');

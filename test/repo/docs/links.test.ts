@@ -5,7 +5,7 @@ import { $ } from "bun";
 import { ROOT } from "./manual.ts";
 
 /** Bundles of the checked sources, tests that read the pages of older releases, and this file's controls. */
-const UNCHECKED = /^src\/gen\/package\/|^test\/repo\/(package\/released|docs\/links)/;
+const UNCHECKED = /^(clients\/node\/)?lib\/|^test\/repo\/(package\/released|docs\/links)/;
 
 const FILES = (await $`git ls-files --cached --others --exclude-standard`.cwd(ROOT).text())
   .split("\n")

@@ -95,7 +95,7 @@ export class ProgramTest {
   /** Starts an attaching program for Node as a node of its own on Bun, with the changes that the guide lists. */
   async startAsLibrary(options: HedgerowOptions = {}): Promise<Process> {
     const source = this.block.source
-      .replace('{ attach } from "hedgerow/client"', '{ Hedgerow } from "hedgerow"')
+      .replace(/\{ attach(.*) \} from "hedgerow[-/]client"/, '{ Hedgerow$1 } from "hedgerow"')
       .replace(/attach\(".*?", \{/, `Hedgerow.start({ ...${JSON.stringify(options)},`)
       .replace(/^.*(onGap|"SIGTERM").*\n/gm, "");
     const command = await this.#commandOf({ ...this.block, language: "ts" }, source);
@@ -161,11 +161,12 @@ export function installedPython(): Promise<string> {
   return python;
 }
 
-/** A user's project: it has the package, and the command `hedgerow`. */
+/** A user's project: it has both packages, and the command `hedgerow`. */
 async function makeProject(): Promise<string> {
   const folder = await temporaryFolder();
   await Promise.all(["bin", "node_modules"].map((name) => mkdir(join(folder, name))));
   await symlink(ROOT, join(folder, "node_modules/hedgerow"));
+  await symlink(join(ROOT, "clients/node"), join(folder, "node_modules/hedgerow-client"));
   await writeFile(join(folder, "library.ts"), LIBRARY);
   const command = `#!/bin/sh\nexec ${PROGRAM.map((word) => `'${word}'`).join(" ")} "$@"\n`;
   await writeFile(join(folder, "bin/hedgerow"), command, { mode: 0o755 });

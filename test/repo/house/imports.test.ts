@@ -1,11 +1,19 @@
 import { expect, test } from "bun:test";
-import { cycles, foreignPackages, wrongDirections } from "./imports.ts";
-import { importsOf, type Source, sourcesOf } from "./sources.ts";
+import { builtFiles, cycles, foreignPackages, wrongDirections } from "./imports.ts";
+import { importsOf, pathsIn, type Source, sourceAt, sourcesOf } from "./sources.ts";
 
 const file = (path: string, ...lines: string[]): Source => ({ path, text: lines.join("\n") });
 
 test("imports in src point downward", async () => {
-  expect(wrongDirections(await sourcesOf("src"))).toEqual([]);
+  const generated = await Promise.all((await pathsIn("src/gen")).map(sourceAt));
+  expect(generated.length).toBeGreaterThan(0);
+  expect(wrongDirections([...(await sourcesOf("src")), ...generated])).toEqual([]);
+});
+
+test("src has no built file, and src/gen only the code of protobuf files", async () => {
+  expect(builtFiles(await pathsIn("src"))).toEqual([]);
+  const built = ["src/gen/package/client.ts", "src/client/a.cjs", "src/a.js", "src/a.d.ts"];
+  expect(builtFiles([...built, "src/gen/v1/a_pb.ts", "src/client/a.ts"])).toEqual(built);
 });
 
 test("files of src have no circular imports", async () => {
@@ -50,6 +58,22 @@ test("an import that points up or sideways is found", () => {
     outside.path,
     bare.path,
   ]);
+});
+
+test("an import of a built package is found, and so is generated code that imports upward", () => {
+  const specifiers = [
+    "hedgerow",
+    "hedgerow/client",
+    "hedgerow-client",
+    "#client",
+    "../../lib/a.js",
+  ];
+  const wrong = [
+    ...specifiers.map((specifier) => file("src/testing/a.ts", `import "${specifier}";`)),
+    file("src/gen/a_pb.ts", 'await import("../main.ts");'),
+  ];
+  for (const source of wrong) expect(wrongDirections([source]), source.text).toHaveLength(1);
+  expect(wrongDirections([file("src/testing/a.ts", 'import "hono";')])).toEqual([]);
 });
 
 test("an import of the server by the client or by shared code is found, also of a type", () => {

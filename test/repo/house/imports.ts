@@ -40,6 +40,9 @@ const RANKS: readonly (readonly string[])[] = [
 /** The highest part that nodes and clients share. The parts between it and `client` are the server. */
 const HIGHEST_SHARED = "rpc";
 
+/** The names of this repository's own packages. They lead to built files, which stand above all of src. */
+const OWN_PACKAGE = /^(hedgerow(-client)?($|\/)|#)/;
+
 /** Packages that only one folder may know. */
 const OWNERS: Readonly<Record<string, string>> = {
   "@google-cloud/spanner": "src/store/spanner/",
@@ -64,7 +67,7 @@ function resolved(from: string, specifier: string): string | null {
   return specifier.startsWith(".") ? posix.join(posix.dirname(from), specifier) : null;
 }
 
-/** Imports that point up or sideways, lead from the client into the server, or leave src. */
+/** Imports that point up or sideways, lead from the client into the server, or leave src, also by a package's name. */
 export function wrongDirections(sources: readonly Source[]): Finding[] {
   const findings: Finding[] = [];
   for (const source of sources) {
@@ -72,7 +75,7 @@ export function wrongDirections(sources: readonly Source[]): Finding[] {
     const report = (problem: string) => findings.push({ path: source.path, problem });
     if (rankOf(own) < 0) report(`${own} has no rank: give it one in test/repo/house/imports.ts`);
     for (const specifier of importsOf(source)) {
-      const target = resolved(source.path, specifier);
+      const target = OWN_PACKAGE.test(specifier) ? specifier : resolved(source.path, specifier);
       if (target === null || target === "package.json") continue;
       if (!target.startsWith("src/")) {
         report(`imports ${target}: use only files of src`);
@@ -86,6 +89,13 @@ export function wrongDirections(sources: readonly Source[]): Finding[] {
     }
   }
   return findings;
+}
+
+/** Built files in src: JavaScript, declarations, and anything in src/gen that is not the code of a protobuf file. */
+export function builtFiles(paths: readonly string[]): string[] {
+  return paths.filter((path) =>
+    path.startsWith("src/gen/") ? !path.endsWith("_pb.ts") : /\.([cm]?js|d\.[cm]?ts)$/.test(path),
+  );
 }
 
 /** Files that import each other in a ring, types included. */

@@ -34,6 +34,7 @@ test("a project created by `bun init` passes the type check with the library and
   try {
     await mkdir(join(folder, "node_modules/@types"), { recursive: true });
     await symlink(root, join(folder, "node_modules/hedgerow"));
+    await symlink(join(root, "clients/node"), join(folder, "node_modules/hedgerow-client"));
     await symlink(join(root, "node_modules/@types/bun"), join(folder, "node_modules/@types/bun"));
     await writeFile(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions: OPTIONS }));
     const check = async (program: string) => {

@@ -25,6 +25,11 @@ export async function sourcesOf(...folders: string[]): Promise<Source[]> {
   return sources.sort((a, b) => (a.path < b.path ? -1 : 1));
 }
 
+/** The paths of all files in a folder, from the repository's root. */
+export function pathsIn(folder: string): Promise<string[]> {
+  return Array.fromAsync(new Bun.Glob(`${folder}/**`).scan(root));
+}
+
 export async function sourceAt(path: string): Promise<Source> {
   const text = await Bun.file(join(root, path)).text();
   return { path, text: text.replace(/^#!/, "//") }; // the parser does not support a shebang

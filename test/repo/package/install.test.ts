@@ -141,7 +141,17 @@ test("the packed file has everything for the exports, and no test", async () => 
   const project = await Project.create();
   await project.run("tar", "-xf", await pack(project.folder));
   const files = await readdir(join(project.folder, "package"));
-  expect(files.sort()).toEqual(["LICENSE", "README.md", "docs", "package.json", "proto", "src"]);
+  expect(files.sort()).toEqual([
+    "LICENSE",
+    "README.md",
+    "clients",
+    "docs",
+    "lib",
+    "package.json",
+    "proto",
+    "src",
+  ]);
+  expect(await readdir(join(project.folder, "package/clients"))).toEqual(["node"]);
 });
 
 test("npm packs a git URL without installing development tools first", () => {

@@ -18,7 +18,7 @@ async function createMachine() {
   const folder = await testFolder();
   const bin = await barePath(folder, ["node"]);
   const command = join(folder, "hedgerow");
-  await symlink(join(ROOT, "src/gen/package/hedgerow.js"), command);
+  await symlink(join(ROOT, "lib/hedgerow.js"), command);
   const env = { PATH: bin, XDG_CACHE_HOME: join(folder, "cache") };
   const platform = `${process.platform}-${process.arch}`;
   return {

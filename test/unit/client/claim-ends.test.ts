@@ -297,9 +297,7 @@ test("the program of reference/clients.md ends cleanly at SIGTERM while it waits
   const root = join(import.meta.dir, "../../..");
   const [, source = ""] =
     /```js\n(.*?)```/s.exec(await Bun.file(`${root}/docs/reference/clients.md`).text()) ?? [];
-  const program = source
-    .replace("hedgerow/client", `${root}/src/gen/package/client-node.js`)
-    .replaceAll(/http:\/\/127\.0\.0\.1:909\d/g, other.httpUrl ?? "");
+  const program = source.replaceAll(/http:\/\/127\.0\.0\.1:909\d/g, other.httpUrl ?? "");
   await using _ = await other.lock("orders").acquire();
   // The signal's listener runs only when the program waits.
   const signaled = `setImmediate(() => process.kill(process.pid));\n${program}`;

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { appendFile, cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { dependencies } from "../../../../clients/node/package.json";
 import { type Hedgerow, HedgerowError, silentLogger } from "../../../../src/index.ts";
 import { atEnd, temporaryFolder } from "../../../kit/at-end.ts";
 import type { Process } from "../../../kit/cli/process-kit.ts";
@@ -18,12 +19,6 @@ const TIMEOUT_MS = 420_000;
 const START_MS = 60_000;
 /** Lease of the lock "mailer". It outlasts the test, so a free lock was released, however slow the machine is. */
 const LEASE_SECONDS = 600;
-/** What the client for Node imports. */
-const CLIENT_DEPENDENCIES = [
-  "@bufbuild/protobuf",
-  "@connectrpc/connect",
-  "@connectrpc/connect-node",
-];
 
 export const outputOf = ({ stdout, stderr }: Process): string => stdout + stderr;
 
@@ -166,8 +161,8 @@ export class Project {
 async function copyNodeClient(folder: string): Promise<void> {
   const copy = (from: string, to: string) =>
     cp(join(ROOT, from), join(folder, "node_modules", to), { recursive: true });
-  for (const path of ["package.json", "src/gen/package"]) await copy(path, `hedgerow/${path}`);
-  for (const name of CLIENT_DEPENDENCIES) await copy(`node_modules/${name}`, name);
+  await copy("clients/node", "hedgerow-client");
+  for (const name of Object.keys(dependencies)) await copy(`node_modules/${name}`, name);
   await writeFile(join(folder, "package.json"), '{ "private": true }');
 }
 

@@ -131,7 +131,7 @@ function fail({ message }) {
   process.exitCode = NOT_FOUND;
 }
 function runCommand(packageFolder) {
-  const command = join3(packageFolder, "src/gen/package/hedgerow.js");
+  const command = join3(packageFolder, "lib/hedgerow.js");
   const child = spawn("/bin/sh", [command, ...process.argv.slice(2)], { stdio: "inherit" });
   for (const name of SIGNALS)
     process.on(name, () => child.kill(name));
@@ -141,7 +141,7 @@ function runCommand(packageFolder) {
   });
 }
 try {
-  runCommand(unpackedPackage(fileURLToPath(new URL("../../../", import.meta.url))));
+  runCommand(unpackedPackage(fileURLToPath(new URL("../", import.meta.url))));
 } catch (error) {
   fail(error);
 }

@@ -7,6 +7,38 @@ function promiseWithResolvers() {
 function utf8Length(text) {
   return new TextEncoder().encode(text).length;
 }
+var __defProp = Object.defineProperty;
+var __getOwnPropNames = Object.getOwnPropertyNames;
+var __getOwnPropDesc = Object.getOwnPropertyDescriptor;
+var __hasOwnProp = Object.prototype.hasOwnProperty;
+function __accessProp(key) {
+  return this[key];
+}
+var __toCommonJS = (from) => {
+  var entry = (__moduleCache ??= new WeakMap).get(from), desc;
+  if (entry)
+    return entry;
+  entry = __defProp({}, "__esModule", { value: true });
+  if (from && typeof from === "object" || typeof from === "function") {
+    for (var key of __getOwnPropNames(from))
+      if (!__hasOwnProp.call(entry, key))
+        __defProp(entry, key, {
+          get: __accessProp.bind(from, key),
+          enumerable: !(desc = __getOwnPropDesc(from, key)) || desc.enumerable
+        });
+  }
+  __moduleCache.set(from, entry);
+  return entry;
+};
+var __moduleCache;
+var __export = (target, all) => {
+  for (var name in all)
+    __defProp(target, name, {
+      get: all[name],
+      enumerable: true,
+      configurable: true
+    });
+};
 var __dispose = disposeSymbol || /* @__PURE__ */ Symbol.for("Symbol.dispose");
 var __asyncDispose = Symbol.asyncDispose || /* @__PURE__ */ Symbol.for("Symbol.asyncDispose");
 var __using = (stack, value, async) => {
@@ -53,44 +85,256 @@ var __callDispose = (stack, error, hasError) => {
   return next();
 };
 
+// src/client/node.ts
+var exports_node = {};
+__export(exports_node, {
+  AcquireLockRequestSchema: () => AcquireLockRequestSchema,
+  AcquireLockResponseSchema: () => AcquireLockResponseSchema,
+  AcquireRunRequestSchema: () => AcquireRunRequestSchema,
+  AcquireRunResponseSchema: () => AcquireRunResponseSchema,
+  AcquireSemaphoreRequestSchema: () => AcquireSemaphoreRequestSchema,
+  AcquireSemaphoreResponseSchema: () => AcquireSemaphoreResponseSchema,
+  AttachReportSchema: () => AttachReportSchema,
+  AttachRequestSchema: () => AttachRequestSchema,
+  AttachResponseSchema: () => AttachResponseSchema,
+  BatchClaimsRequestSchema: () => BatchClaimsRequestSchema,
+  BatchClaimsResponseSchema: () => BatchClaimsResponseSchema,
+  BatchReadsRequestSchema: () => BatchReadsRequestSchema,
+  BatchReadsResponseSchema: () => BatchReadsResponseSchema,
+  BatchWritesRequestSchema: () => BatchWritesRequestSchema,
+  BatchWritesResponseSchema: () => BatchWritesResponseSchema,
+  BatchedCallSchema: () => BatchedCallSchema,
+  BatchedErrorSchema: () => BatchedErrorSchema,
+  BatchedResultSchema: () => BatchedResultSchema,
+  BroadcastRequestSchema: () => BroadcastRequestSchema,
+  BroadcastResponseSchema: () => BroadcastResponseSchema,
+  CancelWaitRequestSchema: () => CancelWaitRequestSchema,
+  CancelWaitResponseSchema: () => CancelWaitResponseSchema,
+  ClaimStatusSchema: () => ClaimStatusSchema,
+  ClaimantSchema: () => ClaimantSchema,
+  ClaimsRequestSchema: () => ClaimsRequestSchema,
+  ClaimsResponseSchema: () => ClaimsResponseSchema,
+  ClusterReportSchema: () => ClusterReportSchema,
+  DeleteRequestSchema: () => DeleteRequestSchema,
+  DeleteResponseSchema: () => DeleteResponseSchema,
+  DeleteScheduleRequestSchema: () => DeleteScheduleRequestSchema,
+  DeleteScheduleResponseSchema: () => DeleteScheduleResponseSchema,
+  DeliveryKind: () => DeliveryKind,
+  DeliveryKindSchema: () => DeliveryKindSchema,
+  DeliveryResultSchema: () => DeliveryResultSchema,
+  DeliverySchema: () => DeliverySchema,
+  DetachRequestSchema: () => DetachRequestSchema,
+  DetachResponseSchema: () => DetachResponseSchema,
+  EntrySchema: () => EntrySchema,
+  ErrorDetailSchema: () => ErrorDetailSchema,
+  FenceSchema: () => FenceSchema,
+  FinishDeliveriesRequestSchema: () => FinishDeliveriesRequestSchema,
+  FinishDeliveriesResponseSchema: () => FinishDeliveriesResponseSchema,
+  FinishRunRequestSchema: () => FinishRunRequestSchema,
+  FinishRunResponseSchema: () => FinishRunResponseSchema,
+  GetRequestSchema: () => GetRequestSchema,
+  GetResponseSchema: () => GetResponseSchema,
+  GrantsSchema: () => GrantsSchema,
+  HandlerFailureSchema: () => HandlerFailureSchema,
+  HedgerowError: () => HedgerowError,
+  HedgerowService: () => HedgerowService,
+  HoldLockRequestSchema: () => HoldLockRequestSchema,
+  HoldLockResponseSchema: () => HoldLockResponseSchema,
+  HoldSemaphoreRequestSchema: () => HoldSemaphoreRequestSchema,
+  HoldSemaphoreResponseSchema: () => HoldSemaphoreResponseSchema,
+  KeepHoldRequestSchema: () => KeepHoldRequestSchema,
+  KeepHoldResponseSchema: () => KeepHoldResponseSchema,
+  KeyConditionSchema: () => KeyConditionSchema,
+  KeyInfoSchema: () => KeyInfoSchema,
+  KeyPutSchema: () => KeyPutSchema,
+  KeysRequestSchema: () => KeysRequestSchema,
+  KeysResponseSchema: () => KeysResponseSchema,
+  ListRequestSchema: () => ListRequestSchema,
+  ListResponseSchema: () => ListResponseSchema,
+  LookUpSharderRequestSchema: () => LookUpSharderRequestSchema,
+  LookUpSharderResponseSchema: () => LookUpSharderResponseSchema,
+  LostRecordsSchema: () => LostRecordsSchema,
+  MemberStatusSchema: () => MemberStatusSchema,
+  NodeConditionSchema: () => NodeConditionSchema,
+  NodeProcessesSchema: () => NodeProcessesSchema,
+  NodeReportSchema: () => NodeReportSchema,
+  NodeRoleSchema: () => NodeRoleSchema,
+  NodeSettingsSchema: () => NodeSettingsSchema,
+  OwnerRequestSchema: () => OwnerRequestSchema,
+  OwnerResponseSchema: () => OwnerResponseSchema,
+  PauseScheduleRequestSchema: () => PauseScheduleRequestSchema,
+  PauseScheduleResponseSchema: () => PauseScheduleResponseSchema,
+  ProcessLimitsSchema: () => ProcessLimitsSchema,
+  ProcessRolesSchema: () => ProcessRolesSchema,
+  ProcessStatusSchema: () => ProcessStatusSchema,
+  PurgeRequestSchema: () => PurgeRequestSchema,
+  PurgeResponseSchema: () => PurgeResponseSchema,
+  PutRequestSchema: () => PutRequestSchema,
+  PutResponseSchema: () => PutResponseSchema,
+  ReleaseLockRequestSchema: () => ReleaseLockRequestSchema,
+  ReleaseLockResponseSchema: () => ReleaseLockResponseSchema,
+  ReleaseSemaphoreRequestSchema: () => ReleaseSemaphoreRequestSchema,
+  ReleaseSemaphoreResponseSchema: () => ReleaseSemaphoreResponseSchema,
+  RenewAttachmentRequestSchema: () => RenewAttachmentRequestSchema,
+  RenewAttachmentResponseSchema: () => RenewAttachmentResponseSchema,
+  RenewRunRequestSchema: () => RenewRunRequestSchema,
+  RenewRunResponseSchema: () => RenewRunResponseSchema,
+  ResumeScheduleRequestSchema: () => ResumeScheduleRequestSchema,
+  ResumeScheduleResponseSchema: () => ResumeScheduleResponseSchema,
+  RevokeLockRequestSchema: () => RevokeLockRequestSchema,
+  RevokeLockResponseSchema: () => RevokeLockResponseSchema,
+  RevokePermitRequestSchema: () => RevokePermitRequestSchema,
+  RevokePermitResponseSchema: () => RevokePermitResponseSchema,
+  RunScheduleRequestSchema: () => RunScheduleRequestSchema,
+  RunScheduleResponseSchema: () => RunScheduleResponseSchema,
+  RunStatusSchema: () => RunStatusSchema,
+  ScheduleRunsRequestSchema: () => ScheduleRunsRequestSchema,
+  ScheduleRunsResponseSchema: () => ScheduleRunsResponseSchema,
+  ScheduleStatusSchema: () => ScheduleStatusSchema,
+  SchedulesRequestSchema: () => SchedulesRequestSchema,
+  SchedulesResponseSchema: () => SchedulesResponseSchema,
+  SendRequestSchema: () => SendRequestSchema,
+  SendResponseSchema: () => SendResponseSchema,
+  SendToOwnerRequestSchema: () => SendToOwnerRequestSchema,
+  SendToOwnerResponseSchema: () => SendToOwnerResponseSchema,
+  ShardOwnerSchema: () => ShardOwnerSchema,
+  ShardsRequestSchema: () => ShardsRequestSchema,
+  ShardsResponseSchema: () => ShardsResponseSchema,
+  SpillCloseRequestSchema: () => SpillCloseRequestSchema,
+  SpillCloseResponseSchema: () => SpillCloseResponseSchema,
+  SpillLimitsSchema: () => SpillLimitsSchema,
+  SpillReadRequestSchema: () => SpillReadRequestSchema,
+  SpillReadResponseSchema: () => SpillReadResponseSchema,
+  SpillStatsRequestSchema: () => SpillStatsRequestSchema,
+  SpillStatsResponseSchema: () => SpillStatsResponseSchema,
+  SpillStatusSchema: () => SpillStatusSchema,
+  SpillTierSchema: () => SpillTierSchema,
+  SpillWriteRequestSchema: () => SpillWriteRequestSchema,
+  SpillWriteResponseSchema: () => SpillWriteResponseSchema,
+  StatusRequestSchema: () => StatusRequestSchema,
+  StatusResponseSchema: () => StatusResponseSchema,
+  StepDownRequestSchema: () => StepDownRequestSchema,
+  StepDownResponseSchema: () => StepDownResponseSchema,
+  StreamBroadcastOpenSchema: () => StreamBroadcastOpenSchema,
+  StreamBroadcastRequestSchema: () => StreamBroadcastRequestSchema,
+  StreamBroadcastResponseSchema: () => StreamBroadcastResponseSchema,
+  StreamFailureSchema: () => StreamFailureSchema,
+  StreamToLeaderOpenSchema: () => StreamToLeaderOpenSchema,
+  StreamToLeaderRequestSchema: () => StreamToLeaderRequestSchema,
+  StreamToLeaderResponseSchema: () => StreamToLeaderResponseSchema,
+  TaskFailuresSchema: () => TaskFailuresSchema,
+  TransactRequestSchema: () => TransactRequestSchema,
+  TransactResponseSchema: () => TransactResponseSchema,
+  WatchAttachmentRequestSchema: () => WatchAttachmentRequestSchema,
+  WatchAttachmentResponseSchema: () => WatchAttachmentResponseSchema,
+  WatchLogRequestSchema: () => WatchLogRequestSchema,
+  WatchLogResponseSchema: () => WatchLogResponseSchema,
+  WatchMembersRequestSchema: () => WatchMembersRequestSchema,
+  WatchMembersResponseSchema: () => WatchMembersResponseSchema,
+  WatchPrefixRequestSchema: () => WatchPrefixRequestSchema,
+  WatchPrefixResponseSchema: () => WatchPrefixResponseSchema,
+  attach: () => attach2,
+  connect: () => connect5,
+  createClient: () => createClient,
+  file_hedgerow_v1_hedgerow: () => file_hedgerow_v1_hedgerow,
+  jsonOf: () => jsonOf,
+  silentLogger: () => silentLogger,
+  textOf: () => textOf2
+});
+module.exports = __toCommonJS(exports_node);
+var import_node_os = require("node:os");
+
+// src/runtime/process-zone.ts
+var import_node_fs = require("node:fs");
+var import_posix = require("node:path/posix");
+var ZONEINFO = "/usr/share/zoneinfo";
+var LOCALTIME = "/etc/localtime";
+var ZONE_TABLES = ["zone1970.tab", "zone.tab"];
+var UTC_NAME = /^(Etc\/)?(UTC|UCT|GMT|Universal|Zulu)$/;
+function processZone(runtimeZone, isZone) {
+  const variable = process.env.TZ?.replace(/^:/, "");
+  if (variable === "" || variable === "UTC0")
+    return "UTC";
+  if (variable !== undefined && isZone(variable))
+    return variable;
+  const path = import_posix.resolve(ZONEINFO, variable ?? LOCALTIME);
+  const content = contentOf(path);
+  if (content === null)
+    return path === LOCALTIME ? runtimeZone : null;
+  if (content.endsWith(`
+UTC0
+`))
+    return "UTC";
+  const linked = /zoneinfo\/(?:posix\/)?(.+)/.exec(import_node_fs.realpathSync(path))?.[1];
+  const isUtcReplaced = UTC_NAME.test(linked ?? "") && !content.endsWith(`
+GMT0
+`);
+  const name = originalOf(path, content) ?? (isUtcReplaced ? undefined : linked);
+  return name !== undefined && isZone(name) ? name : null;
+}
+function originalOf(path, content) {
+  const own = import_node_fs.statSync(path);
+  for (const table of ZONE_TABLES) {
+    const rows = (contentOf(import_posix.join(ZONEINFO, table)) ?? "").matchAll(/^[^#\s]+\t\S+\t(\S+)/gm);
+    const equal = [...rows].flatMap(([, name = ""]) => {
+      const file = import_posix.join(ZONEINFO, name);
+      const stats = import_node_fs.statSync(file, { throwIfNoEntry: false });
+      if (stats?.size !== own.size || contentOf(file) !== content)
+        return [];
+      return [{ name, isCopy: import_node_fs.realpathSync(file) !== import_node_fs.realpathSync(path) }];
+    });
+    if (equal.length > 0)
+      return equal.find(({ isCopy }) => isCopy)?.name;
+  }
+  return;
+}
+function contentOf(path) {
+  try {
+    return import_node_fs.statSync(path).isFile() ? import_node_fs.readFileSync(path, "latin1") : null;
+  } catch {
+    return null;
+  }
+}
+
 // src/errors.ts
-import { Code } from "@connectrpc/connect";
+var import_connect = require("@connectrpc/connect");
 var ERROR_CODES = {
-  invalid_argument: { connect: Code.InvalidArgument, http: 400 },
-  too_large: { connect: Code.ResourceExhausted, http: 413 },
-  not_found: { connect: Code.NotFound, http: 404 },
-  conflict: { connect: Code.AlreadyExists, http: 409 },
-  no_leader: { connect: Code.Unavailable, http: 503 },
-  not_leader: { connect: Code.FailedPrecondition, http: 503 },
-  moved: { connect: Code.FailedPrecondition, http: 503 },
-  fenced: { connect: Code.Aborted, http: 503 },
-  unavailable: { connect: Code.Unavailable, http: 503 },
-  timeout: { connect: Code.DeadlineExceeded, http: 504, isOutcomeUnknown: true },
-  canceled: { connect: Code.Canceled, http: 499 },
-  outcome_unknown: { connect: Code.Unknown, http: 504, isOutcomeUnknown: true },
-  claim_lost: { connect: Code.Aborted, http: 409 },
-  already_held: { connect: Code.AlreadyExists, http: 409 },
-  taken: { connect: Code.ResourceExhausted, http: 409 },
-  not_acquired: { connect: Code.DeadlineExceeded, http: 504 },
-  other_limit: { connect: Code.FailedPrecondition, http: 409 },
-  no_space: { connect: Code.ResourceExhausted, http: 507 },
-  data_lost: { connect: Code.DataLoss, http: 500 },
-  out_of_reach: { connect: Code.Aborted, http: 503 },
-  expired: { connect: Code.OutOfRange, http: 410 },
-  not_enough_nodes: { connect: Code.Unavailable, http: 503 },
-  not_supported: { connect: Code.Unimplemented, http: 501 },
-  no_handler: { connect: Code.Unimplemented, http: 501 },
-  handler_failed: { connect: Code.Internal, http: 500 },
-  overloaded: { connect: Code.ResourceExhausted, http: 503 },
-  stopped: { connect: Code.Unavailable, http: 503 },
-  other_cluster: { connect: Code.FailedPrecondition, http: 409 },
-  wrong_cluster: { connect: Code.FailedPrecondition, http: 409 },
-  wrong_node: { connect: Code.FailedPrecondition, http: 409 },
-  store_failed: { connect: Code.Internal, http: 503 },
-  unauthenticated: { connect: Code.Unauthenticated, http: 401 },
-  forbidden: { connect: Code.PermissionDenied, http: 403 },
-  internal: { connect: Code.Internal, http: 500 }
+  invalid_argument: { connect: import_connect.Code.InvalidArgument, http: 400 },
+  too_large: { connect: import_connect.Code.ResourceExhausted, http: 413 },
+  not_found: { connect: import_connect.Code.NotFound, http: 404 },
+  conflict: { connect: import_connect.Code.AlreadyExists, http: 409 },
+  no_leader: { connect: import_connect.Code.Unavailable, http: 503 },
+  not_leader: { connect: import_connect.Code.FailedPrecondition, http: 503 },
+  moved: { connect: import_connect.Code.FailedPrecondition, http: 503 },
+  fenced: { connect: import_connect.Code.Aborted, http: 503 },
+  unavailable: { connect: import_connect.Code.Unavailable, http: 503 },
+  timeout: { connect: import_connect.Code.DeadlineExceeded, http: 504, isOutcomeUnknown: true },
+  canceled: { connect: import_connect.Code.Canceled, http: 499 },
+  outcome_unknown: { connect: import_connect.Code.Unknown, http: 504, isOutcomeUnknown: true },
+  claim_lost: { connect: import_connect.Code.Aborted, http: 409 },
+  already_held: { connect: import_connect.Code.AlreadyExists, http: 409 },
+  taken: { connect: import_connect.Code.ResourceExhausted, http: 409 },
+  not_acquired: { connect: import_connect.Code.DeadlineExceeded, http: 504 },
+  other_limit: { connect: import_connect.Code.FailedPrecondition, http: 409 },
+  no_space: { connect: import_connect.Code.ResourceExhausted, http: 507 },
+  data_lost: { connect: import_connect.Code.DataLoss, http: 500 },
+  out_of_reach: { connect: import_connect.Code.Aborted, http: 503 },
+  expired: { connect: import_connect.Code.OutOfRange, http: 410 },
+  not_enough_nodes: { connect: import_connect.Code.Unavailable, http: 503 },
+  not_supported: { connect: import_connect.Code.Unimplemented, http: 501 },
+  no_handler: { connect: import_connect.Code.Unimplemented, http: 501 },
+  handler_failed: { connect: import_connect.Code.Internal, http: 500 },
+  overloaded: { connect: import_connect.Code.ResourceExhausted, http: 503 },
+  stopped: { connect: import_connect.Code.Unavailable, http: 503 },
+  other_cluster: { connect: import_connect.Code.FailedPrecondition, http: 409 },
+  wrong_cluster: { connect: import_connect.Code.FailedPrecondition, http: 409 },
+  wrong_node: { connect: import_connect.Code.FailedPrecondition, http: 409 },
+  store_failed: { connect: import_connect.Code.Internal, http: 503 },
+  unauthenticated: { connect: import_connect.Code.Unauthenticated, http: 401 },
+  forbidden: { connect: import_connect.Code.PermissionDenied, http: 403 },
+  internal: { connect: import_connect.Code.Internal, http: 500 }
 };
+var ERROR_BRAND = Symbol.for("hedgerow.error");
 
 class HedgerowError extends Error {
   code;
@@ -109,6 +353,14 @@ class HedgerowError extends Error {
       this.key = key;
     if (lost !== undefined)
       this.lost = lost;
+  }
+  get [ERROR_BRAND]() {
+    return true;
+  }
+  static [Symbol.hasInstance](value) {
+    if (this !== HedgerowError)
+      return Function.prototype[Symbol.hasInstance].call(this, value);
+    return typeof value === "object" && value !== null && ERROR_BRAND in value;
   }
   static is(error, ...codes) {
     return isInstance(error, HedgerowError) && (codes.length === 0 || codes.includes(error.code));
@@ -153,178 +405,7 @@ function errorFields(thrown) {
   const { code, message } = HedgerowError.from(thrown);
   return { code, error: message };
 }
-// src/gen/hedgerow/v1/hedgerow_pb.ts
-import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import { file_google_protobuf_duration, file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
-var file_hedgerow_v1_hedgerow = /* @__PURE__ */ fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEirAEKDVN0YXR1c1JlcXVlc3QSEwoLYXNrX21lbWJlcnMYASABKAgSGQoMYXNrX2xvZ190aW1lGAIgASgISACIAQESGgoNYXNrX3JlYWRpbmVzcxgDIAEoCEgBiAEBEhoKDWFza19wcm9jZXNzZXMYBCABKAhIAogBAUIPCg1fYXNrX2xvZ190aW1lQhAKDl9hc2tfcmVhZGluZXNzQhAKDl9hc2tfcHJvY2Vzc2VzIogDCg5TdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIRCglpc19sZWFkZXIYAyABKAgSDQoFdG9rZW4YBCABKAkSKgoHbWVtYmVycxgFIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIrCghzZXR0aW5ncxgGIAEoCzIZLmhlZGdlcm93LnYxLk5vZGVTZXR0aW5ncxIrCgdjbHVzdGVyGAcgASgLMhouaGVkZ2Vyb3cudjEuQ2x1c3RlclJlcG9ydBISCgpsb2dfZm9ybWF0GAggASgNEhEKCWdvX2xlYWRlchgJIAEoCRIsCghsb2dfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoHcHJvYmxlbRgLIAEoCUgAiAEBEi4KBmF0dGFjaBgMIAEoCzIZLmhlZGdlcm93LnYxLkF0dGFjaFJlcG9ydEgBiAEBQgoKCF9wcm9ibGVtQgkKB19hdHRhY2giVwoMQXR0YWNoUmVwb3J0EikKBW5vZGVzGAEgAygLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIcChRzaGFyZHNfd2l0aG91dF9vd25lchgCIAEoDSK3AQoNTm9kZVByb2Nlc3NlcxIPCgdhZGRyZXNzGAEgASgJEi0KCXByb2Nlc3NlcxgCIAMoCzIaLmhlZGdlcm93LnYxLlByb2Nlc3NTdGF0dXMSDQoFZXJyb3IYAyABKAkSPgoUbGFzdF9oYW5kbGVyX2ZhaWx1cmUYBCABKAsyGy5oZWRnZXJvdy52MS5IYW5kbGVyRmFpbHVyZUgAiAEBQhcKFV9sYXN0X2hhbmRsZXJfZmFpbHVyZSJ1Cg5IYW5kbGVyRmFpbHVyZRIMCgRraW5kGAEgASgJEg8KB3Byb2Nlc3MYAiABKAkSDQoFZXJyb3IYAyABKAkSJgoDYWdlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWNvdW50GAUgASgEIj4KDVByb2Nlc3NTdGF0dXMSDAoEbmFtZRgBIAEoCRIOCgZhY3RpdmUYAiADKAkSDwoHc3RhbmRieRgDIAMoCSI3Cg1DbHVzdGVyUmVwb3J0EiYKBW5vZGVzGAEgAygLMhcuaGVkZ2Vyb3cudjEuTm9kZVJlcG9ydCKHAQoKTm9kZVJlcG9ydBIPCgdhZGRyZXNzGAEgASgJEi0KCWNvbmRpdGlvbhgCIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24SDQoFZXJyb3IYAyABKAkSEgoKcmVhY2hlZF9ieRgEIAMoCRIWCg5jbG9ja19haGVhZF9tcxgFIAEoASKlAgoNTm9kZUNvbmRpdGlvbhIPCgdyZWxlYXNlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIPCgdtZW1iZXJzGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSOgoIc2V0dGluZ3MYBSADKAsyKC5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uLlNldHRpbmdzRW50cnkSKgoGbGltaXRzGAYgASgLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc0xpbWl0cxITCgt3YWxsX21pY3JvcxgHIAEoARIjCgRyb2xlGAggASgLMhUuaGVkZ2Vyb3cudjEuTm9kZVJvbGUaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKCE5vZGVSb2xlEg8KB3Bhc3NpdmUYASABKAgSFwoPbGVhZGVyX2hhbmRsZXJzGAIgAygJIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJzCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkSDwoHcGFzc2l2ZRgGIAEoCCJEChNXYXRjaE1lbWJlcnNSZXF1ZXN0EhkKEXBhcnRpY2lwYW50c19vbmx5GAEgASgIEhIKCmhlYXJ0YmVhdHMYAiABKAgiQgoUV2F0Y2hNZW1iZXJzUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLZAQoKUHV0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSEQoJbm9fYXBwZW5kGAMgASgIEhQKDGRpcmVjdF93cml0ZRgEIAEoCBIKCgJpZBgFIAEoCRIXCgppZl92ZXJzaW9uGAYgASgJSACIAQESIQoFZmVuY2UYByABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIvCgt2YWxpZF91bnRpbBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJZCgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAki/QEKD1RyYW5zYWN0UmVxdWVzdBItCgpjb25kaXRpb25zGAEgAygLMhkuaGVkZ2Vyb3cudjEuS2V5Q29uZGl0aW9uEiEKBHB1dHMYAiADKAsyEy5oZWRnZXJvdy52MS5LZXlQdXQSDwoHZGVsZXRlcxgDIAMoCRIKCgJpZBgEIAEoCRIhCgVmZW5jZRgFIAEoCzISLmhlZGdlcm93LnYxLkZlbmNlEhQKDGRpcmVjdF93cml0ZRgGIAEoCBIRCglub19hcHBlbmQYByABKAgSLwoLdmFsaWRfdW50aWwYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIiwKDEtleUNvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJfCgZLZXlQdXQSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEiYKA3R0bBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgllcGhlbWVyYWwYBCABKAgiXgoQVHJhbnNhY3RSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkiygEKDURlbGV0ZVJlcXVlc3QSCwoDa2V5GAEgASgJEg4KBnByZWZpeBgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESIQoFZmVuY2UYBSABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIUCgxkaXJlY3Rfd3JpdGUYBiABKAgSLwoLdmFsaWRfdW50aWwYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19pZl92ZXJzaW9uInoKDkRlbGV0ZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCLJAQoMUHVyZ2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEi8KC3ZhbGlkX3VudGlsGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfaWZfdmVyc2lvbiJ5Cg1QdXJnZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCJQCgpHZXRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVsaW1pdBgCIAEoAxIXCgpwYWdlX3Rva2VuGAMgASgJSACIAQFCDQoLX3BhZ2VfdG9rZW4iZAoLR2V0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5EhwKD25leHRfcGFnZV90b2tlbhgCIAEoCUgAiAEBQhIKEF9uZXh0X3BhZ2VfdG9rZW4iywEKBUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRItCgl0aW1lc3RhbXAYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmlkGAQgASgJEg4KBmxlYWRlchgFIAEoCRIPCgd2ZXJzaW9uGAYgASgJEg8KB2RlbGV0ZWQYByABKAgSJgoDdHRsGAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCWVwaGVtZXJhbBgJIAEoCCJACgtMaXN0UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSJcCgxMaXN0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAyABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIlEKElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDBIUCgdjYWxsZXJzGAMgASgJSACIAQFCCgoIX2NhbGxlcnMiIwoTU2VuZFRvT3duZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMIkkKEEJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJIk0KEUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEg8KBWVycm9yGAMgASgJSABCCQoHb3V0Y29tZSJgChVTdHJlYW1Ub0xlYWRlclJlcXVlc3QSDgoEZGF0YRgBIAEoDEgAEi8KBG9wZW4YAiABKAsyHy5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlck9wZW5IAEIGCgRwYXJ0IoYBChJTdHJlYW1Ub0xlYWRlck9wZW4SPwoIbWV0YWRhdGEYASADKAsyLS5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlck9wZW4uTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiJgoWU3RyZWFtVG9MZWFkZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImIKFlN0cmVhbUJyb2FkY2FzdFJlcXVlc3QSDgoEZGF0YRgBIAEoDEgAEjAKBG9wZW4YAiABKAsyIC5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RPcGVuSABCBgoEcGFydCKxAQoTU3RyZWFtQnJvYWRjYXN0T3BlbhJACghtZXRhZGF0YRgBIAMoCzIuLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdE9wZW4uTWV0YWRhdGFFbnRyeRIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJxChdTdHJlYW1Ccm9hZGNhc3RSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBGRhdGEYAiABKAxIABItCgdmYWlsdXJlGAMgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtRmFpbHVyZUgAQgkKB291dGNvbWUiLgoNU3RyZWFtRmFpbHVyZRIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkiVAoPV2F0Y2hMb2dSZXF1ZXN0EgsKA2tleRgBIAEoCRIUCgdmcm9tX2lkGAIgASgJSACIAQESEgoKaGVhcnRiZWF0cxgDIAEoCEIKCghfZnJvbV9pZCI1ChBXYXRjaExvZ1Jlc3BvbnNlEiEKBWVudHJ5GAEgASgLMhIuaGVkZ2Vyb3cudjEuRW50cnkiZgoSV2F0Y2hQcmVmaXhSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSEgoKaGVhcnRiZWF0cxgDIAEoCBISCgV0aW1lZBgEIAEoCEgAiAEBQggKBl90aW1lZCLDAQoTV2F0Y2hQcmVmaXhSZXNwb25zZRIjCgdlbnRyaWVzGAEgAygLMhIuaGVkZ2Vyb3cudjEuRW50cnkSDgoGY3Vyc29yGAIgASgJEg4KBnN5bmNlZBgDIAEoCBIPCgdwYXJ0aWFsGAQgASgIEioKBm91dGFnZRgFIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmUSKgoHZWxhcHNlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiKGAQoPSG9sZExvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAQgASgJEhIKBWxhYmVsGAUgASgJSACIAQFCCAoGX2xhYmVsIksKEEhvbGRMb2NrUmVzcG9uc2USDQoFdG9rZW4YASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24ieQoUSG9sZFNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVvd25lchgDIAEoCRInCgR3YWl0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBSABKAkiUAoVSG9sZFNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIh8KD0tlZXBIb2xkUmVxdWVzdBIMCgRob2xkGAEgASgJIjwKEEtlZXBIb2xkUmVzcG9uc2USKAoFbGVhc2UYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24i1wEKEkFjcXVpcmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCGxlYXNlX21zGAIgASgNEicKBHdhaXQYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFdG9rZW4YBCABKAkSKQoGd2FpdGVkGAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhIKBWxhYmVsGAYgASgJSACIAQESFAoHd2FpdF9pZBgHIAEoCUgBiAEBQggKBl9sYWJlbEIKCghfd2FpdF9pZCJOChNBY3F1aXJlTG9ja1Jlc3BvbnNlEg0KBXRva2VuGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjEKElJlbGVhc2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIicKE1JlbGVhc2VMb2NrUmVzcG9uc2USEAoIcmVsZWFzZWQYASABKAgiyQEKF0FjcXVpcmVTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SDQoFb3duZXIYAyABKAkSJwoEd2FpdBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAUgASgJEikKBndhaXRlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgd3YWl0X2lkGAcgASgJSACIAQFCCgoIX3dhaXRfaWQiUwoYQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIlIKF1JlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb3duZXIYAiABKAkSEQoEaG9sZBgDIAEoCUgAiAEBQgcKBV9ob2xkIiwKGFJlbGVhc2VTZW1hcGhvcmVSZXNwb25zZRIQCghyZWxlYXNlZBgBIAEoCCIkChFDYW5jZWxXYWl0UmVxdWVzdBIPCgd3YWl0X2lkGAEgASgJIhQKEkNhbmNlbFdhaXRSZXNwb25zZSIrCg1DbGFpbXNSZXF1ZXN0EhEKBG5hbWUYASABKAlIAIgBAUIHCgVfbmFtZSKoAQoOQ2xhaW1zUmVzcG9uc2USLQoKbGVhc2VfbGVmdBgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhInCgVsb2NrcxgCIAMoCzIYLmhlZGdlcm93LnYxLkNsYWltU3RhdHVzEiwKCnNlbWFwaG9yZXMYAyADKAsyGC5oZWRnZXJvdy52MS5DbGFpbVN0YXR1cxIQCghsZWZ0X291dBgEIAEoDSLXAQoLQ2xhaW1TdGF0dXMSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRImCgdob2xkZXJzGAMgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDAoEaGVsZBgEIAEoDRImCgd3YWl0ZXJzGAUgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDwoHd2FpdGluZxgGIAEoDRINCgV0b2tlbhgHIAEoCRItCgpsZWFzZV9sZWZ0GAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIp0BCghDbGFpbWFudBIMCgRub2RlGAEgASgJEg0KBW93bmVyGAIgASgJEikKBndhaXRlZBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgVsYWJlbBgEIAEoCRIpCgVzaW5jZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcmV2b2tlZBgGIAEoCCIwChFSZXZva2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJImcKElJldm9rZUxvY2tSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjIKE1Jldm9rZVBlcm1pdFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVvd25lchgCIAEoCSJpChRSZXZva2VQZXJtaXRSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIiwKD1N0ZXBEb3duUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoCSJBChBTdGVwRG93blJlc3BvbnNlEg4KBmZvcm1lchgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAkiDwoNU2hhcmRzUmVxdWVzdCJJCg5TaGFyZHNSZXNwb25zZRIOCgZzaGFyZHMYASABKA0SJwoGb3duZXJzGAIgAygLMhcuaGVkZ2Vyb3cudjEuU2hhcmRPd25lciItCgpTaGFyZE93bmVyEg8KB2FkZHJlc3MYASABKAkSDgoGc2hhcmRzGAIgAygNIhIKEFNjaGVkdWxlc1JlcXVlc3QiQwoRU2NoZWR1bGVzUmVzcG9uc2USLgoJc2NoZWR1bGVzGAEgAygLMhsuaGVkZ2Vyb3cudjEuU2NoZWR1bGVTdGF0dXMimgIKDlNjaGVkdWxlU3RhdHVzEgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkSKAoEbmV4dBgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMbGFzdF9zdWNjZXNzGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIkCgRydW5zGAYgAygLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzEhUKDWxlZ2FjeV9ob2xkZXIYByABKAkSMgoJcGF1c2VkX2F0GAggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEgAiAEBQgwKCl9wYXVzZWRfYXQi2gEKCVJ1blN0YXR1cxIoCgR0aW1lGAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdhdHRlbXB0GAIgASgNEgwKBG5vZGUYAyABKAkSKQoFYmVnYW4YBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEikKBWVuZGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdvdXRjb21lGAYgASgJEg0KBWVycm9yGAcgASgJEg4KBm1hbnVhbBgIIAEoCCIjChNTY2hlZHVsZVJ1bnNSZXF1ZXN0EgwKBG5hbWUYASABKAkiPAoUU2NoZWR1bGVSdW5zUmVzcG9uc2USJAoEcnVucxgBIAMoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIiChJSdW5TY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSI6ChNSdW5TY2hlZHVsZVJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIkChRQYXVzZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIkYKFVBhdXNlU2NoZWR1bGVSZXNwb25zZRItCghzY2hlZHVsZRgBIAEoCzIbLmhlZGdlcm93LnYxLlNjaGVkdWxlU3RhdHVzIiUKFVJlc3VtZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIkcKFlJlc3VtZVNjaGVkdWxlUmVzcG9uc2USLQoIc2NoZWR1bGUYASABKAsyGy5oZWRnZXJvdy52MS5TY2hlZHVsZVN0YXR1cyIlChVEZWxldGVTY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSIYChZEZWxldGVTY2hlZHVsZVJlc3BvbnNlIqICChFBY3F1aXJlUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJEhAKCGF0dGVtcHRzGAQgASgNEg8KB3JldHJpZXMYBSABKA0SKgoHdGltZW91dBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIVCghjYXRjaF91cBgHIAEoCEgAiAEBEg4KBndvcmtlchgIIAEoCRInCgR3YWl0GAkgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhAKCGRlY2xhcmVkGAogASgIEhQKB3dhaXRfaWQYCyABKAlIAYgBAUILCglfY2F0Y2hfdXBCCgoIX3dhaXRfaWQiqAEKEkFjcXVpcmVSdW5SZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMSDAoEbG9jaxgCIAEoCRINCgV0b2tlbhgDIAEoCRIoCgVsZWFzZRgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIQCghkZWNsYXJlZBgFIAEoCBIUCgxvdmVycnVsZWRfYnkYBiABKAkiLgoPUmVuZXdSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiTwoQUmVuZXdSdW5SZXNwb25zZRIoCgVsZWFzZRgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgl0aW1lZF9vdXQYAiABKAgiTwoQRmluaXNoUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJEg8KB291dGNvbWUYAyABKAkSDQoFZXJyb3IYBCABKAkiOAoRRmluaXNoUnVuUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIlwKEVNwaWxsV3JpdGVSZXF1ZXN0EgwKBG5hbWUYASABKAkSKAoGbGltaXRzGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSDwoHcmVjb3JkcxgDIAMoDCKMAQoLU3BpbGxMaW1pdHMSGQoMbWVtb3J5X2J5dGVzGAEgASgESACIAQESFwoKZGlza19ieXRlcxgCIAEoBEgBiAEBEikKBmV4cGlyeRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkIPCg1fbWVtb3J5X2J5dGVzQg0KC19kaXNrX2J5dGVzIl8KElNwaWxsV3JpdGVSZXNwb25zZRIPCgdyZWNvcmRzGAEgASgEEicKBXN0b3JlGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMSDwoHY3JlYXRlZBgDIAEoCCLTAgoLU3BpbGxTdGF0dXMSDwoHcmVjb3JkcxgBIAEoBBINCgVieXRlcxgCIAEoBBIsCgxsb2NhbF9tZW1vcnkYAyABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISKgoKbG9jYWxfZGlzaxgEIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchItCg1yZW1vdGVfbWVtb3J5GAUgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEisKC3JlbW90ZV9kaXNrGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEgwKBG5hbWUYByABKAkSKAoGbGltaXRzGAggASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSEgoKcmVmZXJlbmNlcxgJIAEoDRIMCgRsb3N0GAogASgEEhQKDG91dF9vZl9yZWFjaBgLIAEoBCIrCglTcGlsbFRpZXISDwoHcmVjb3JkcxgBIAEoBBINCgVieXRlcxgCIAEoBCIuChBTcGlsbFJlYWRSZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEZnJvbRgCIAEoBCIzChFTcGlsbFJlYWRSZXNwb25zZRINCgVmaXJzdBgBIAEoBBIPCgdyZWNvcmRzGAIgAygMIiEKEVNwaWxsQ2xvc2VSZXF1ZXN0EgwKBG5hbWUYASABKAkiFAoSU3BpbGxDbG9zZVJlc3BvbnNlIiEKEVNwaWxsU3RhdHNSZXF1ZXN0EgwKBG5hbWUYASABKAkiPgoSU3BpbGxTdGF0c1Jlc3BvbnNlEigKBnN0b3JlcxgBIAMoCzIYLmhlZGdlcm93LnYxLlNwaWxsU3RhdHVzIjwKEUJhdGNoUmVhZHNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQQoSQmF0Y2hSZWFkc1Jlc3BvbnNlEisKB3Jlc3VsdHMYASADKAsyGi5oZWRnZXJvdy52MS5CYXRjaGVkUmVzdWx0Ij0KEkJhdGNoV3JpdGVzUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkIKE0JhdGNoV3JpdGVzUmVzcG9uc2USKwoHcmVzdWx0cxgBIAMoCzIaLmhlZGdlcm93LnYxLkJhdGNoZWRSZXN1bHQiPQoSQmF0Y2hDbGFpbXNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQgoTQmF0Y2hDbGFpbXNSZXNwb25zZRIrCgdyZXN1bHRzGAEgAygLMhouaGVkZ2Vyb3cudjEuQmF0Y2hlZFJlc3VsdCJrCgtCYXRjaGVkQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHcmVxdWVzdBgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhMKC3RyYWNlcGFyZW50GAQgASgJEhIKCnRyYWNlc3RhdGUYBSABKAkifwoNQmF0Y2hlZFJlc3VsdBINCgVpbmRleBgBIAEoDRISCghyZXNwb25zZRgCIAEoDEgAEioKBWVycm9yGAMgASgLMhkuaGVkZ2Vyb3cudjEuQmF0Y2hlZEVycm9ySAASFAoKc2VuZF9hbG9uZRgEIAEoCEgAQgkKB291dGNvbWUiWQoMQmF0Y2hlZEVycm9yEg4KBnN0YXR1cxgBIAEoDRIPCgdtZXNzYWdlGAIgASgJEigKBmRldGFpbBgDIAEoCzIYLmhlZGdlcm93LnYxLkVycm9yRGV0YWlsIiAKDUF0dGFjaFJlcXVlc3QSDwoHcHJvY2VzcxgBIAEoCSLFAQoOQXR0YWNoUmVzcG9uc2USEgoKYXR0YWNobWVudBgBIAEoCRIMCgRub2RlGAIgASgJEgwKBG5hbWUYAyABKAkSKAoFbGVhc2UYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEwoLbGVhZGVyX2xvY2sYBSABKAkSDgoGc2hhcmRzGAYgASgNEhkKEXNoYXJkX2xvY2tfcHJlZml4GAcgASgJEhkKEW1heF9tZXNzYWdlX2J5dGVzGAggASgNItABChZSZW5ld0F0dGFjaG1lbnRSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIc2VxdWVuY2UYAiABKAQSDwoHYXBwbGllZBgDIAEoBBIjCgZpbl91c2UYBCABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSKAoFcm9sZXMYBSABKAsyGS5oZWRnZXJvdy52MS5Qcm9jZXNzUm9sZXMSMAoNdGFza19mYWlsdXJlcxgGIAEoCzIZLmhlZGdlcm93LnYxLlRhc2tGYWlsdXJlcyJZCgxUYXNrRmFpbHVyZXMSDgoGbGVhZGVyGAEgASgEEg0KBW93bmVyGAIgASgEEgwKBGxvY2sYAyABKAQSHAoUbGVhZGVyX2tlZXBzX2ZhaWxpbmcYBCABKAgi3gEKF1JlbmV3QXR0YWNobWVudFJlc3BvbnNlEiEKBGhlbGQYASABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSLwoMbGVhZGVyX2xlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi8KDHNoYXJkc19sZWFzZRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgtyZW5ld19hZnRlchgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIOCgZsZWFkZXIYBSABKAkijgEKBkdyYW50cxIUCgxsZWFkZXJfdG9rZW4YASABKAkSOgoMc2hhcmRfdG9rZW5zGAIgAygLMiQuaGVkZ2Vyb3cudjEuR3JhbnRzLlNoYXJkVG9rZW5zRW50cnkaMgoQU2hhcmRUb2tlbnNFbnRyeRILCgNrZXkYASABKA0SDQoFdmFsdWUYAiABKAk6AjgBIqMBCgxQcm9jZXNzUm9sZXMSDQoFbGVhZHMYASABKAgSDAoEb3ducxgCIAEoCBIUCgxoYW5kbGVzX3NlbmQYAyABKAgSGQoRaGFuZGxlc19icm9hZGNhc3QYBCABKAgSEwoLaGFuZGxlc19rZXkYBSABKAgSHAoPaGFzX2xlYWRlcl90YXNrGAYgASgISACIAQFCEgoQX2hhc19sZWFkZXJfdGFzayJQChZXYXRjaEF0dGFjaG1lbnRSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIcmVjZWl2ZWQYAiABKAQSEAoIc2VxdWVuY2UYAyABKAQiogEKF1dhdGNoQXR0YWNobWVudFJlc3BvbnNlEikKCmRlbGl2ZXJpZXMYASADKAsyFS5oZWRnZXJvdy52MS5EZWxpdmVyeRIQCghjYW5jZWxlZBgCIAMoBBIqCgdtZW1iZXJzGAMgAygLMhkuaGVkZ2Vyb3cudjEuTWVtYmVyU3RhdHVzEhEKCXJlbmV3X25vdxgEIAEoCBILCgNnYXAYBSABKAgi9QEKCERlbGl2ZXJ5Eg4KBm51bWJlchgBIAEoBBInCgRraW5kGAIgASgOMhkuaGVkZ2Vyb3cudjEuRGVsaXZlcnlLaW5kEgwKBGRhdGEYAyABKAwSCgoCaWQYBCABKAkSDwoHYXR0ZW1wdBgFIAEoDRIMCgRmcm9tGAYgASgJEhIKCnRpbWVvdXRfbXMYByABKA0SDQoFdG9rZW4YCCABKAkSCwoDa2V5GAkgASgJEg0KBXNoYXJkGAogASgNEg8KB2NhbGxlcnMYCyABKAkSEwoLdHJhY2VwYXJlbnQYDCABKAkSEgoKdHJhY2VzdGF0ZRgNIAEoCSJbChdGaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEiwKB3Jlc3VsdHMYAiADKAsyGy5oZWRnZXJvdy52MS5EZWxpdmVyeVJlc3VsdCJhCg5EZWxpdmVyeVJlc3VsdBIOCgZudW1iZXIYASABKAQSDwoFcmVwbHkYAiABKAxIABIRCgdmYWlsdXJlGAMgASgJSAASEQoHcmVmdXNlZBgEIAEoCEgAQggKBnJlc3VsdCIaChhGaW5pc2hEZWxpdmVyaWVzUmVzcG9uc2UiNQoNRGV0YWNoUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEhAKCHJlY2VpdmVkGAIgASgEIhAKDkRldGFjaFJlc3BvbnNlIkcKFExvb2tVcFNoYXJkZXJSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVjb3VudBgCIAEoDRITCgtmb3JfcmVhZGluZxgDIAEoCCJDChVMb29rVXBTaGFyZGVyUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyK7AQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SEAoIcmVsZWFzZWQYBSABKAgSFAoHY3VycmVudBgGIAEoCUgAiAEBEiYKBGxvc3QYByABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxILCgNrZXkYCCABKAlCCgoIX2N1cnJlbnQiJwoLTG9zdFJlY29yZHMSDAoEZnJvbRgBIAEoBBIKCgJ0bxgCIAEoBCp5CgxEZWxpdmVyeUtpbmQSHQoZREVMSVZFUllfS0lORF9VTlNQRUNJRklFRBAAEhYKEkRFTElWRVJZX0tJTkRfU0VORBABEhsKF0RFTElWRVJZX0tJTkRfQlJPQURDQVNUEAISFQoRREVMSVZFUllfS0lORF9LRVkQAzKQIAoPSGVkZ2Vyb3dTZXJ2aWNlEkEKBlN0YXR1cxIaLmhlZGdlcm93LnYxLlN0YXR1c1JlcXVlc3QaGy5oZWRnZXJvdy52MS5TdGF0dXNSZXNwb25zZRI4CgNQdXQSFy5oZWRnZXJvdy52MS5QdXRSZXF1ZXN0GhguaGVkZ2Vyb3cudjEuUHV0UmVzcG9uc2USRwoIVHJhbnNhY3QSHC5oZWRnZXJvdy52MS5UcmFuc2FjdFJlcXVlc3QaHS5oZWRnZXJvdy52MS5UcmFuc2FjdFJlc3BvbnNlEkEKBkRlbGV0ZRIaLmhlZGdlcm93LnYxLkRlbGV0ZVJlcXVlc3QaGy5oZWRnZXJvdy52MS5EZWxldGVSZXNwb25zZRI+CgVQdXJnZRIZLmhlZGdlcm93LnYxLlB1cmdlUmVxdWVzdBoaLmhlZGdlcm93LnYxLlB1cmdlUmVzcG9uc2USOAoDR2V0EhcuaGVkZ2Vyb3cudjEuR2V0UmVxdWVzdBoYLmhlZGdlcm93LnYxLkdldFJlc3BvbnNlEjsKBEtleXMSGC5oZWRnZXJvdy52MS5LZXlzUmVxdWVzdBoZLmhlZGdlcm93LnYxLktleXNSZXNwb25zZRI7CgRMaXN0EhguaGVkZ2Vyb3cudjEuTGlzdFJlcXVlc3QaGS5oZWRnZXJvdy52MS5MaXN0UmVzcG9uc2USOwoEU2VuZBIYLmhlZGdlcm93LnYxLlNlbmRSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuU2VuZFJlc3BvbnNlEj4KBU93bmVyEhkuaGVkZ2Vyb3cudjEuT3duZXJSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuT3duZXJSZXNwb25zZRJQCgtTZW5kVG9Pd25lchIfLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVxdWVzdBogLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVzcG9uc2USTAoJQnJvYWRjYXN0Eh0uaGVkZ2Vyb3cudjEuQnJvYWRjYXN0UmVxdWVzdBoeLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlc3BvbnNlMAESXQoOU3RyZWFtVG9MZWFkZXISIi5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlclJlcXVlc3QaIy5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlclJlc3BvbnNlKAEwARJgCg9TdHJlYW1Ccm9hZGNhc3QSIy5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVzcG9uc2UoATABElUKDFdhdGNoTWVtYmVycxIgLmhlZGdlcm93LnYxLldhdGNoTWVtYmVyc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXNwb25zZTABEkkKCFdhdGNoTG9nEhwuaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXNwb25zZTABElIKC1dhdGNoUHJlZml4Eh8uaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXNwb25zZTABEkkKCEhvbGRMb2NrEhwuaGVkZ2Vyb3cudjEuSG9sZExvY2tSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuSG9sZExvY2tSZXNwb25zZTABElgKDUhvbGRTZW1hcGhvcmUSIS5oZWRnZXJvdy52MS5Ib2xkU2VtYXBob3JlUmVxdWVzdBoiLmhlZGdlcm93LnYxLkhvbGRTZW1hcGhvcmVSZXNwb25zZTABEkcKCEtlZXBIb2xkEhwuaGVkZ2Vyb3cudjEuS2VlcEhvbGRSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuS2VlcEhvbGRSZXNwb25zZRJQCgtBY3F1aXJlTG9jaxIfLmhlZGdlcm93LnYxLkFjcXVpcmVMb2NrUmVxdWVzdBogLmhlZGdlcm93LnYxLkFjcXVpcmVMb2NrUmVzcG9uc2USUAoLUmVsZWFzZUxvY2sSHy5oZWRnZXJvdy52MS5SZWxlYXNlTG9ja1JlcXVlc3QaIC5oZWRnZXJvdy52MS5SZWxlYXNlTG9ja1Jlc3BvbnNlEl8KEEFjcXVpcmVTZW1hcGhvcmUSJC5oZWRnZXJvdy52MS5BY3F1aXJlU2VtYXBob3JlUmVxdWVzdBolLmhlZGdlcm93LnYxLkFjcXVpcmVTZW1hcGhvcmVSZXNwb25zZRJfChBSZWxlYXNlU2VtYXBob3JlEiQuaGVkZ2Vyb3cudjEuUmVsZWFzZVNlbWFwaG9yZVJlcXVlc3QaJS5oZWRnZXJvdy52MS5SZWxlYXNlU2VtYXBob3JlUmVzcG9uc2USTQoKQ2FuY2VsV2FpdBIeLmhlZGdlcm93LnYxLkNhbmNlbFdhaXRSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQ2FuY2VsV2FpdFJlc3BvbnNlEkEKBkNsYWltcxIaLmhlZGdlcm93LnYxLkNsYWltc1JlcXVlc3QaGy5oZWRnZXJvdy52MS5DbGFpbXNSZXNwb25zZRJNCgpSZXZva2VMb2NrEh4uaGVkZ2Vyb3cudjEuUmV2b2tlTG9ja1JlcXVlc3QaHy5oZWRnZXJvdy52MS5SZXZva2VMb2NrUmVzcG9uc2USUwoMUmV2b2tlUGVybWl0EiAuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVxdWVzdBohLmhlZGdlcm93LnYxLlJldm9rZVBlcm1pdFJlc3BvbnNlEkcKCFN0ZXBEb3duEhwuaGVkZ2Vyb3cudjEuU3RlcERvd25SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuU3RlcERvd25SZXNwb25zZRJBCgZTaGFyZHMSGi5oZWRnZXJvdy52MS5TaGFyZHNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuU2hhcmRzUmVzcG9uc2USSgoJU2NoZWR1bGVzEh0uaGVkZ2Vyb3cudjEuU2NoZWR1bGVzUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNjaGVkdWxlc1Jlc3BvbnNlElMKDFNjaGVkdWxlUnVucxIgLmhlZGdlcm93LnYxLlNjaGVkdWxlUnVuc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5TY2hlZHVsZVJ1bnNSZXNwb25zZRJQCgtSdW5TY2hlZHVsZRIfLmhlZGdlcm93LnYxLlJ1blNjaGVkdWxlUmVxdWVzdBogLmhlZGdlcm93LnYxLlJ1blNjaGVkdWxlUmVzcG9uc2USVgoNUGF1c2VTY2hlZHVsZRIhLmhlZGdlcm93LnYxLlBhdXNlU2NoZWR1bGVSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuUGF1c2VTY2hlZHVsZVJlc3BvbnNlElkKDlJlc3VtZVNjaGVkdWxlEiIuaGVkZ2Vyb3cudjEuUmVzdW1lU2NoZWR1bGVSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuUmVzdW1lU2NoZWR1bGVSZXNwb25zZRJZCg5EZWxldGVTY2hlZHVsZRIiLmhlZGdlcm93LnYxLkRlbGV0ZVNjaGVkdWxlUmVxdWVzdBojLmhlZGdlcm93LnYxLkRlbGV0ZVNjaGVkdWxlUmVzcG9uc2USTQoKQWNxdWlyZVJ1bhIeLmhlZGdlcm93LnYxLkFjcXVpcmVSdW5SZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQWNxdWlyZVJ1blJlc3BvbnNlEkcKCFJlbmV3UnVuEhwuaGVkZ2Vyb3cudjEuUmVuZXdSdW5SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuUmVuZXdSdW5SZXNwb25zZRJKCglGaW5pc2hSdW4SHS5oZWRnZXJvdy52MS5GaW5pc2hSdW5SZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuRmluaXNoUnVuUmVzcG9uc2USTwoKU3BpbGxXcml0ZRIeLmhlZGdlcm93LnYxLlNwaWxsV3JpdGVSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxXcml0ZVJlc3BvbnNlKAESTAoJU3BpbGxSZWFkEh0uaGVkZ2Vyb3cudjEuU3BpbGxSZWFkUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNwaWxsUmVhZFJlc3BvbnNlMAESTQoKU3BpbGxDbG9zZRIeLmhlZGdlcm93LnYxLlNwaWxsQ2xvc2VSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxDbG9zZVJlc3BvbnNlEk0KClNwaWxsU3RhdHMSHi5oZWRnZXJvdy52MS5TcGlsbFN0YXRzUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsU3RhdHNSZXNwb25zZRJPCgpCYXRjaFJlYWRzEh4uaGVkZ2Vyb3cudjEuQmF0Y2hSZWFkc1JlcXVlc3QaHy5oZWRnZXJvdy52MS5CYXRjaFJlYWRzUmVzcG9uc2UwARJSCgtCYXRjaFdyaXRlcxIfLmhlZGdlcm93LnYxLkJhdGNoV3JpdGVzUmVxdWVzdBogLmhlZGdlcm93LnYxLkJhdGNoV3JpdGVzUmVzcG9uc2UwARJSCgtCYXRjaENsYWltcxIfLmhlZGdlcm93LnYxLkJhdGNoQ2xhaW1zUmVxdWVzdBogLmhlZGdlcm93LnYxLkJhdGNoQ2xhaW1zUmVzcG9uc2UwARJBCgZBdHRhY2gSGi5oZWRnZXJvdy52MS5BdHRhY2hSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQXR0YWNoUmVzcG9uc2USXAoPUmVuZXdBdHRhY2htZW50EiMuaGVkZ2Vyb3cudjEuUmVuZXdBdHRhY2htZW50UmVxdWVzdBokLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlc3BvbnNlEl4KD1dhdGNoQXR0YWNobWVudBIjLmhlZGdlcm93LnYxLldhdGNoQXR0YWNobWVudFJlcXVlc3QaJC5oZWRnZXJvdy52MS5XYXRjaEF0dGFjaG1lbnRSZXNwb25zZTABEl8KEEZpbmlzaERlbGl2ZXJpZXMSJC5oZWRnZXJvdy52MS5GaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBolLmhlZGdlcm93LnYxLkZpbmlzaERlbGl2ZXJpZXNSZXNwb25zZRJBCgZEZXRhY2gSGi5oZWRnZXJvdy52MS5EZXRhY2hSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuRGV0YWNoUmVzcG9uc2USVgoNTG9va1VwU2hhcmRlchIhLmhlZGdlcm93LnYxLkxvb2tVcFNoYXJkZXJSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTG9va1VwU2hhcmRlclJlc3BvbnNlYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
-var StatusRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 0);
-var StatusResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 1);
-var AttachReportSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 2);
-var NodeProcessesSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 3);
-var HandlerFailureSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 4);
-var ProcessStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 5);
-var ClusterReportSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 6);
-var NodeReportSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 7);
-var NodeConditionSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 8);
-var NodeRoleSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 9);
-var ProcessLimitsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 10);
-var NodeSettingsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 11);
-var MemberStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 12);
-var WatchMembersRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 13);
-var WatchMembersResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 14);
-var PutRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 15);
-var FenceSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 16);
-var PutResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 17);
-var TransactRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 18);
-var KeyConditionSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 19);
-var KeyPutSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 20);
-var TransactResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 21);
-var DeleteRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 22);
-var DeleteResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 23);
-var PurgeRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 24);
-var PurgeResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 25);
-var GetRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 26);
-var GetResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 27);
-var EntrySchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 28);
-var ListRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 29);
-var ListResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 30);
-var KeysRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 31);
-var KeysResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 32);
-var KeyInfoSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 33);
-var SendRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 34);
-var SendResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 35);
-var OwnerRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 36);
-var OwnerResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 37);
-var SendToOwnerRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 38);
-var SendToOwnerResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 39);
-var BroadcastRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 40);
-var BroadcastResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 41);
-var StreamToLeaderRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 42);
-var StreamToLeaderOpenSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 43);
-var StreamToLeaderResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 44);
-var StreamBroadcastRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 45);
-var StreamBroadcastOpenSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 46);
-var StreamBroadcastResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 47);
-var StreamFailureSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 48);
-var WatchLogRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 49);
-var WatchLogResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 50);
-var WatchPrefixRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 51);
-var WatchPrefixResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 52);
-var HoldLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 53);
-var HoldLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 54);
-var HoldSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 55);
-var HoldSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 56);
-var KeepHoldRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 57);
-var KeepHoldResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 58);
-var AcquireLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 59);
-var AcquireLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 60);
-var ReleaseLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 61);
-var ReleaseLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 62);
-var AcquireSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 63);
-var AcquireSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 64);
-var ReleaseSemaphoreRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 65);
-var ReleaseSemaphoreResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 66);
-var CancelWaitRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 67);
-var CancelWaitResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 68);
-var ClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 69);
-var ClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 70);
-var ClaimStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 71);
-var ClaimantSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 72);
-var RevokeLockRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 73);
-var RevokeLockResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 74);
-var RevokePermitRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 75);
-var RevokePermitResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 76);
-var StepDownRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 77);
-var StepDownResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 78);
-var ShardsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 79);
-var ShardsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 80);
-var ShardOwnerSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 81);
-var SchedulesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 82);
-var SchedulesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 83);
-var ScheduleStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 84);
-var RunStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 85);
-var ScheduleRunsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 86);
-var ScheduleRunsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 87);
-var RunScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 88);
-var RunScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 89);
-var PauseScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 90);
-var PauseScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 91);
-var ResumeScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 92);
-var ResumeScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 93);
-var DeleteScheduleRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 94);
-var DeleteScheduleResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 95);
-var AcquireRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 96);
-var AcquireRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 97);
-var RenewRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 98);
-var RenewRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 99);
-var FinishRunRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 100);
-var FinishRunResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 101);
-var SpillWriteRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 102);
-var SpillLimitsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 103);
-var SpillWriteResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 104);
-var SpillStatusSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 105);
-var SpillTierSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 106);
-var SpillReadRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 107);
-var SpillReadResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 108);
-var SpillCloseRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 109);
-var SpillCloseResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 110);
-var SpillStatsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 111);
-var SpillStatsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 112);
-var BatchReadsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 113);
-var BatchReadsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 114);
-var BatchWritesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 115);
-var BatchWritesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 116);
-var BatchClaimsRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 117);
-var BatchClaimsResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 118);
-var BatchedCallSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 119);
-var BatchedResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 120);
-var BatchedErrorSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 121);
-var AttachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 122);
-var AttachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 123);
-var RenewAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 124);
-var TaskFailuresSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 125);
-var RenewAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 126);
-var GrantsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 127);
-var ProcessRolesSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 128);
-var WatchAttachmentRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 129);
-var WatchAttachmentResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 130);
-var DeliverySchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 131);
-var FinishDeliveriesRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 132);
-var DeliveryResultSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 133);
-var FinishDeliveriesResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 134);
-var DetachRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 135);
-var DetachResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 136);
-var LookUpSharderRequestSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 137);
-var LookUpSharderResponseSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 138);
-var ErrorDetailSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 139);
-var LostRecordsSchema = /* @__PURE__ */ messageDesc(file_hedgerow_v1_hedgerow, 140);
-var DeliveryKind;
-((DeliveryKind) => {
-  DeliveryKind[DeliveryKind["UNSPECIFIED"] = 0] = "UNSPECIFIED";
-  DeliveryKind[DeliveryKind["SEND"] = 1] = "SEND";
-  DeliveryKind[DeliveryKind["BROADCAST"] = 2] = "BROADCAST";
-  DeliveryKind[DeliveryKind["KEY"] = 3] = "KEY";
-})(DeliveryKind ||= {});
-var DeliveryKindSchema = /* @__PURE__ */ enumDesc(file_hedgerow_v1_hedgerow, 0);
-var HedgerowService = /* @__PURE__ */ serviceDesc(file_hedgerow_v1_hedgerow, 0);
-// src/observe/logger.ts
-var silentLogger = {
-  debug() {},
-  info() {},
-  warn() {},
-  error() {}
-};
-function guardedLogger(logger, fallback) {
-  const logAt = (level) => (...line) => {
-    try {
-      logger[level](...line);
-    } catch (error) {
-      const [message, fields] = line;
-      fallback[level](message, { ...fields, loggerError: messageOf(error) });
-    }
-  };
-  return { debug: logAt("debug"), info: logAt("info"), warn: logAt("warn"), error: logAt("error") };
-}
+
 // src/runtime/value-kinds.ts
 function isObject(given) {
   return typeof given === "object" && given !== null && !Array.isArray(given);
@@ -373,6 +454,7 @@ var KINDS = {
   id: TEXT,
   if: ["an array of { key, version }", isObjectArray],
   ifVersion: TEXT,
+  initial: YES_NO,
   input: [
     "an iterable of strings and Uint8Arrays, such as an array or an async generator",
     (given) => typeof given === "object" && given !== null && !isBytes(given) && ((Symbol.asyncIterator in given) || (Symbol.iterator in given))
@@ -446,7 +528,8 @@ var OPTIONS_OF = {
   spill: ["memoryBytes", "diskBytes", "expiryMs"],
   schedule: ["timeZone", "attempts", "retries", "timeoutMs", "catchUp", "graceMs"],
   metrics: ["openMetrics"],
-  observe: ["participantsOnly"]
+  observe: ["participantsOnly", "initial"],
+  observeOwned: ["initial"]
 };
 var WATCH = ["fromId", "signal"];
 var PREFIX_WATCH = ["prefix", "cursor", "signal"];
@@ -516,6 +599,41 @@ function isObjectArray(given) {
   return Array.isArray(given) && given.every(isObject);
 }
 
+// src/portable/handler-node.ts
+function addNode(context, node) {
+  return Object.defineProperty(context, "node", { value: node });
+}
+
+// src/runtime/signals.ts
+var NUMBERS = { SIGTERM: 15, SIGINT: 2, SIGHUP: 1 };
+var STOP_SIGNALS = Object.keys(NUMBERS);
+var SAME_SIGNAL_MS = 500;
+function hasSignals() {
+  return typeof globalThis.process?.kill === "function";
+}
+function isIgnored(signal) {
+  const { process: process2 } = globalThis;
+  if (process2.platform !== "linux" || !("Bun" in globalThis))
+    return false;
+  const status = process2.getBuiltinModule("node:fs").readFileSync("/proc/self/status", "utf8");
+  const mask = /^SigIgn:\s*([0-9a-f]+)$/m.exec(status)?.[1];
+  const bit = BigInt(NUMBERS[signal] - 1);
+  return mask !== undefined && (BigInt(`0x${mask}`) >> bit & 1n) === 1n;
+}
+function endBySignal(signal) {
+  const { process: process2 } = globalThis;
+  if (process2.pid === 1 || "Deno" in globalThis)
+    process2.exit(128 + NUMBERS[signal]);
+  process2.kill(process2.pid, signal);
+}
+function signalExitListeners() {
+  const emitters = [
+    Reflect.get(globalThis, Symbol.for("signal-exit emitter")),
+    Reflect.get(globalThis.process, "__signal_exit_emitter__")
+  ];
+  return emitters.reduce((sum, emitter) => sum + (emitter?.count ?? 0), 0);
+}
+
 // src/client/connect-options.ts
 var isText2 = (given) => typeof given === "string";
 var isFunction = (given) => typeof given === "function";
@@ -542,6 +660,7 @@ var OPTIONS = {
     (given) => ["debug", "info", "warn", "error"].every((name) => isFunction(Object(given)[name]))
   ],
   onEphemeralLost: CALLBACK_RULE,
+  closeOnSignal: BOOLEAN_RULE,
   interceptors: ["an array of functions", (given) => isArrayOf(isFunction, given)],
   fetch: CALLBACK_RULE,
   shareRequests: BOOLEAN_RULE
@@ -563,7 +682,9 @@ function connectOptionsOf(first, second = {}) {
 }
 function checkClientKinds(what, options, addresses, ownRules) {
   checkAll(what, "", { ...ownRules, ...OPTIONS }, options);
-  const { tls, fetch: fetch2 } = options;
+  const { tls, fetch: fetch2, closeOnSignal } = options;
+  if (closeOnSignal === true && !hasSignals())
+    throw usageError(`${what}: closeOnSignal works only on Node, Bun and Deno: drop it, and call close`);
   if (tls === undefined)
     return;
   checkAll(what, "tls.", TLS_OPTIONS, tls);
@@ -625,7 +746,7 @@ function attachOptionsOf(address, options = {}) {
 }
 
 // src/client/cluster/client-keys.ts
-import { durationFromMs } from "@bufbuild/protobuf/wkt";
+var import_wkt2 = require("@bufbuild/protobuf/wkt");
 
 // src/limits.ts
 var MAX_NAME_BYTES = 1024;
@@ -733,7 +854,7 @@ function checkEntryId(id) {
 }
 
 // src/client/cluster/from-wire.ts
-import { durationMs } from "@bufbuild/protobuf/wkt";
+var import_wkt = require("@bufbuild/protobuf/wkt");
 
 // src/rpc/timestamp.ts
 function timestampOf(micros) {
@@ -775,7 +896,7 @@ function entryFromWire(entry) {
   return {
     ...plain,
     ...deleted && { deleted },
-    ...ttl && { ttlMs: durationMs(ttl) },
+    ...ttl && { ttlMs: import_wkt.durationMs(ttl) },
     ...ephemeral && { ephemeral }
   };
 }
@@ -846,7 +967,7 @@ class ClientKeys {
   }
   async transact(transaction, options = {}, what = "transaction") {
     const puts = (transaction.put ?? []).map(({ key, value, ttl, ephemeral = false }) => {
-      const duration = ttl === undefined ? undefined : durationFromMs(requireTtl(what, ttl));
+      const duration = ttl === undefined ? undefined : import_wkt2.durationFromMs(requireTtl(what, ttl));
       return { key, value, ttl: duration, ephemeral };
     });
     const request = {
@@ -931,9 +1052,7 @@ function isLoopbackUrl(url) {
 }
 
 // src/client/transport/http-client.ts
-import {
-  universalClientResponseFromFetch
-} from "@connectrpc/connect/protocol";
+var import_protocol = require("@connectrpc/connect/protocol");
 var IS_DENO = "Deno" in globalThis;
 var REPEATS_WHOLE_BODIES = IS_DENO;
 function abortable(response, signal) {
@@ -971,7 +1090,7 @@ function fetchClient(fetch2) {
     } else if (body !== undefined) {
       init.body = await bytesOf(body);
     }
-    const response = universalClientResponseFromFetch(abortable(await fetch2(url, init), signal));
+    const response = import_protocol.universalClientResponseFromFetch(abortable(await fetch2(url, init), signal));
     return { ...response, header: decodedHeader(response.header) };
   };
 }
@@ -1475,6 +1594,29 @@ class EphemeralLock {
       }
     }
   }
+}
+
+// src/portable/key-scans.ts
+var ALL_VERSIONS = -1;
+function scan(cluster, prefix, options) {
+  checkArguments("scan", { prefix }, options, OPTIONS_OF.call);
+  return itemsOfPages((pageToken) => cluster.list({ ...options, prefix, pageToken }), (page) => page.entries);
+}
+function scanKeys(cluster, prefix, options) {
+  checkArguments("scanKeys", { prefix }, options, OPTIONS_OF.call);
+  return itemsOfPages((pageToken) => cluster.keys({ ...options, prefix, pageToken }), (page) => page.keys.map(({ key }) => key));
+}
+function scanHistory(cluster, key, options) {
+  checkArguments("history", { key }, options, OPTIONS_OF.call);
+  return itemsOfPages((pageToken) => cluster.getPage(key, { ...options, limit: ALL_VERSIONS, pageToken }), (page) => page.entries);
+}
+async function* itemsOfPages(readPage, itemsOf) {
+  let pageToken;
+  do {
+    const page = await readPage(pageToken);
+    yield* itemsOf(page);
+    pageToken = page.nextPageToken ?? undefined;
+  } while (pageToken !== undefined);
 }
 
 // src/concurrency/waiting-list.ts
@@ -2048,6 +2190,25 @@ var stderrLogger = {
   error: (message, fields = {}) => console.error(`hedgerow: ${withFields(message, fields)}`)
 };
 
+// src/observe/logger.ts
+var silentLogger = {
+  debug() {},
+  info() {},
+  warn() {},
+  error() {}
+};
+function guardedLogger(logger, fallback) {
+  const logAt = (level) => (...line) => {
+    try {
+      logger[level](...line);
+    } catch (error) {
+      const [message, fields] = line;
+      fallback[level](message, { ...fields, loggerError: messageOf(error) });
+    }
+  };
+  return { debug: logAt("debug"), info: logAt("info"), warn: logAt("warn"), error: logAt("error") };
+}
+
 // src/observe/rate-limited-warner.ts
 var SILENCE_MS = 1e4;
 
@@ -2073,9 +2234,9 @@ class RateLimitedWarner {
   }
 }
 
-// src/portable/with-lock.ts
-async function withLock(lock, work, call) {
-  const held = await lock.acquire(call);
+// src/portable/with-claim.ts
+async function withClaim(acquisition, work) {
+  const held = await acquisition;
   try {
     const { signal } = held;
     signal.throwIfAborted();
@@ -2085,6 +2246,12 @@ async function withLock(lock, work, call) {
   } finally {
     await held.release();
   }
+}
+function withPermitOf(acquire, newOwner) {
+  return async (work, options) => {
+    checkArguments("withPermit", { work }, options, OPTIONS_OF.acquirePermit);
+    return await withClaim(acquire({ ...options, owner: options?.owner ?? newOwner() }), work);
+  };
 }
 
 // src/runtime/real-time.ts
@@ -2354,7 +2521,7 @@ class LockedTasks {
     for (let failures = 0;!ended.aborted; ) {
       try {
         const work = (held) => this.#runWhileHeld(name, held, task, ended, state);
-        const backoff = await withLock(lock, work, { signal: ended });
+        const backoff = await withClaim(lock.acquire({ signal: ended }), work);
         if (backoff === null)
           continue;
         state = { pauses: backoff.pauses, mayYieldAt: clock.now() + YIELD_EVERY_MS };
@@ -2396,11 +2563,163 @@ class LockedTasks {
 }
 
 // src/client/transport/calls.ts
-import {
-  create as create4,
-  isMessage as isMessage2
-} from "@bufbuild/protobuf";
-import { durationMs as durationMs3 } from "@bufbuild/protobuf/wkt";
+var import_protobuf5 = require("@bufbuild/protobuf");
+var import_wkt5 = require("@bufbuild/protobuf/wkt");
+
+// src/gen/hedgerow/v1/hedgerow_pb.ts
+var import_codegenv2 = require("@bufbuild/protobuf/codegenv2");
+var import_wkt3 = require("@bufbuild/protobuf/wkt");
+var file_hedgerow_v1_hedgerow = /* @__PURE__ */ import_codegenv2.fileDesc("ChpoZWRnZXJvdy92MS9oZWRnZXJvdy5wcm90bxILaGVkZ2Vyb3cudjEirAEKDVN0YXR1c1JlcXVlc3QSEwoLYXNrX21lbWJlcnMYASABKAgSGQoMYXNrX2xvZ190aW1lGAIgASgISACIAQESGgoNYXNrX3JlYWRpbmVzcxgDIAEoCEgBiAEBEhoKDWFza19wcm9jZXNzZXMYBCABKAhIAogBAUIPCg1fYXNrX2xvZ190aW1lQhAKDl9hc2tfcmVhZGluZXNzQhAKDl9hc2tfcHJvY2Vzc2VzIogDCg5TdGF0dXNSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIRCglpc19sZWFkZXIYAyABKAgSDQoFdG9rZW4YBCABKAkSKgoHbWVtYmVycxgFIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cxIrCghzZXR0aW5ncxgGIAEoCzIZLmhlZGdlcm93LnYxLk5vZGVTZXR0aW5ncxIrCgdjbHVzdGVyGAcgASgLMhouaGVkZ2Vyb3cudjEuQ2x1c3RlclJlcG9ydBISCgpsb2dfZm9ybWF0GAggASgNEhEKCWdvX2xlYWRlchgJIAEoCRIsCghsb2dfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoHcHJvYmxlbRgLIAEoCUgAiAEBEi4KBmF0dGFjaBgMIAEoCzIZLmhlZGdlcm93LnYxLkF0dGFjaFJlcG9ydEgBiAEBQgoKCF9wcm9ibGVtQgkKB19hdHRhY2giVwoMQXR0YWNoUmVwb3J0EikKBW5vZGVzGAEgAygLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIcChRzaGFyZHNfd2l0aG91dF9vd25lchgCIAEoDSK3AQoNTm9kZVByb2Nlc3NlcxIPCgdhZGRyZXNzGAEgASgJEi0KCXByb2Nlc3NlcxgCIAMoCzIaLmhlZGdlcm93LnYxLlByb2Nlc3NTdGF0dXMSDQoFZXJyb3IYAyABKAkSPgoUbGFzdF9oYW5kbGVyX2ZhaWx1cmUYBCABKAsyGy5oZWRnZXJvdy52MS5IYW5kbGVyRmFpbHVyZUgAiAEBQhcKFV9sYXN0X2hhbmRsZXJfZmFpbHVyZSJ1Cg5IYW5kbGVyRmFpbHVyZRIMCgRraW5kGAEgASgJEg8KB3Byb2Nlc3MYAiABKAkSDQoFZXJyb3IYAyABKAkSJgoDYWdlGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg0KBWNvdW50GAUgASgEIj4KDVByb2Nlc3NTdGF0dXMSDAoEbmFtZRgBIAEoCRIOCgZhY3RpdmUYAiADKAkSDwoHc3RhbmRieRgDIAMoCSI3Cg1DbHVzdGVyUmVwb3J0EiYKBW5vZGVzGAEgAygLMhcuaGVkZ2Vyb3cudjEuTm9kZVJlcG9ydCKHAQoKTm9kZVJlcG9ydBIPCgdhZGRyZXNzGAEgASgJEi0KCWNvbmRpdGlvbhgCIAEoCzIaLmhlZGdlcm93LnYxLk5vZGVDb25kaXRpb24SDQoFZXJyb3IYAyABKAkSEgoKcmVhY2hlZF9ieRgEIAMoCRIWCg5jbG9ja19haGVhZF9tcxgFIAEoASKlAgoNTm9kZUNvbmRpdGlvbhIPCgdyZWxlYXNlGAEgASgJEg4KBmxlYWRlchgCIAEoCRIPCgdtZW1iZXJzGAMgAygJEg8KB3Byb2JsZW0YBCABKAkSOgoIc2V0dGluZ3MYBSADKAsyKC5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uLlNldHRpbmdzRW50cnkSKgoGbGltaXRzGAYgASgLMhouaGVkZ2Vyb3cudjEuUHJvY2Vzc0xpbWl0cxITCgt3YWxsX21pY3JvcxgHIAEoARIjCgRyb2xlGAggASgLMhUuaGVkZ2Vyb3cudjEuTm9kZVJvbGUaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIjQKCE5vZGVSb2xlEg8KB3Bhc3NpdmUYASABKAgSFwoPbGVhZGVyX2hhbmRsZXJzGAIgAygJIpQBCg1Qcm9jZXNzTGltaXRzEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgBIAEoBBIUCgxtZW1vcnlfYnl0ZXMYAiABKAQSEgoKcHJvY2Vzc29ycxgDIAEoARIRCgl0aHJvdHRsZWQYBCABKAESFgoObWF4X29wZW5fZmlsZXMYBSABKA0SEgoKb3Blbl9maWxlcxgGIAEoDSKBAQoMTm9kZVNldHRpbmdzEg0KBXN0b3JlGAEgASgJEhIKCmxvY2tfdGFibGUYAiABKAkSEQoJbG9ja19uYW1lGAMgASgJEhEKCWxvZ190YWJsZRgEIAEoCRIoCgVsZWFzZRgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJzCgxNZW1iZXJTdGF0dXMSDwoHYWRkcmVzcxgBIAEoCRINCgVzdGF0ZRgCIAEoCRITCgtpbmNhcm5hdGlvbhgDIAEoBBIMCgRuYW1lGAQgASgJEg8KB3JlbGVhc2UYBSABKAkSDwoHcGFzc2l2ZRgGIAEoCCJEChNXYXRjaE1lbWJlcnNSZXF1ZXN0EhkKEXBhcnRpY2lwYW50c19vbmx5GAEgASgIEhIKCmhlYXJ0YmVhdHMYAiABKAgiQgoUV2F0Y2hNZW1iZXJzUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyLZAQoKUHV0UmVxdWVzdBILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAkSEQoJbm9fYXBwZW5kGAMgASgIEhQKDGRpcmVjdF93cml0ZRgEIAEoCBIKCgJpZBgFIAEoCRIXCgppZl92ZXJzaW9uGAYgASgJSACIAQESIQoFZmVuY2UYByABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIvCgt2YWxpZF91bnRpbBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX2lmX3ZlcnNpb24iJAoFRmVuY2USDAoEbmFtZRgBIAEoCRINCgV0b2tlbhgCIAEoCSJZCgtQdXRSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAki/QEKD1RyYW5zYWN0UmVxdWVzdBItCgpjb25kaXRpb25zGAEgAygLMhkuaGVkZ2Vyb3cudjEuS2V5Q29uZGl0aW9uEiEKBHB1dHMYAiADKAsyEy5oZWRnZXJvdy52MS5LZXlQdXQSDwoHZGVsZXRlcxgDIAMoCRIKCgJpZBgEIAEoCRIhCgVmZW5jZRgFIAEoCzISLmhlZGdlcm93LnYxLkZlbmNlEhQKDGRpcmVjdF93cml0ZRgGIAEoCBIRCglub19hcHBlbmQYByABKAgSLwoLdmFsaWRfdW50aWwYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIiwKDEtleUNvbmRpdGlvbhILCgNrZXkYASABKAkSDwoHdmVyc2lvbhgCIAEoCSJfCgZLZXlQdXQSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEiYKA3R0bBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgllcGhlbWVyYWwYBCABKAgiXgoQVHJhbnNhY3RSZXNwb25zZRIKCgJpZBgBIAEoCRItCgl0aW1lc3RhbXAYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB3ZlcnNpb24YAyABKAkiygEKDURlbGV0ZVJlcXVlc3QSCwoDa2V5GAEgASgJEg4KBnByZWZpeBgCIAEoCRIKCgJpZBgDIAEoCRIXCgppZl92ZXJzaW9uGAQgASgJSACIAQESIQoFZmVuY2UYBSABKAsyEi5oZWRnZXJvdy52MS5GZW5jZRIUCgxkaXJlY3Rfd3JpdGUYBiABKAgSLwoLdmFsaWRfdW50aWwYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC19pZl92ZXJzaW9uInoKDkRlbGV0ZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCLJAQoMUHVyZ2VSZXF1ZXN0EgsKA2tleRgBIAEoCRIOCgZwcmVmaXgYAiABKAkSCgoCaWQYAyABKAkSFwoKaWZfdmVyc2lvbhgEIAEoCUgAiAEBEiEKBWZlbmNlGAUgASgLMhIuaGVkZ2Vyb3cudjEuRmVuY2USFAoMZGlyZWN0X3dyaXRlGAYgASgIEi8KC3ZhbGlkX3VudGlsGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEINCgtfaWZfdmVyc2lvbiJ5Cg1QdXJnZVJlc3BvbnNlEgoKAmlkGAEgASgJEi0KCXRpbWVzdGFtcBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHdmVyc2lvbhgDIAEoCRISCgVjb3VudBgEIAEoDUgAiAEBQggKBl9jb3VudCJQCgpHZXRSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVsaW1pdBgCIAEoAxIXCgpwYWdlX3Rva2VuGAMgASgJSACIAQFCDQoLX3BhZ2VfdG9rZW4iZAoLR2V0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5EhwKD25leHRfcGFnZV90b2tlbhgCIAEoCUgAiAEBQhIKEF9uZXh0X3BhZ2VfdG9rZW4iywEKBUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCRItCgl0aW1lc3RhbXAYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmlkGAQgASgJEg4KBmxlYWRlchgFIAEoCRIPCgd2ZXJzaW9uGAYgASgJEg8KB2RlbGV0ZWQYByABKAgSJgoDdHRsGAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhEKCWVwaGVtZXJhbBgJIAEoCCJACgtMaXN0UmVxdWVzdBIOCgZwcmVmaXgYASABKAkSDQoFbGltaXQYAiABKA0SEgoKcGFnZV90b2tlbhgDIAEoCSJcCgxMaXN0UmVzcG9uc2USIwoHZW50cmllcxgBIAMoCzISLmhlZGdlcm93LnYxLkVudHJ5Eg4KBmN1cnNvchgCIAEoCRIXCg9uZXh0X3BhZ2VfdG9rZW4YAyABKAkiQAoLS2V5c1JlcXVlc3QSDgoGcHJlZml4GAEgASgJEg0KBWxpbWl0GAIgASgNEhIKCnBhZ2VfdG9rZW4YAyABKAkiSwoMS2V5c1Jlc3BvbnNlEiIKBGtleXMYASADKAsyFC5oZWRnZXJvdy52MS5LZXlJbmZvEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJuCgdLZXlJbmZvEgsKA2tleRgBIAEoCRIqCgZvbGRlc3QYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEioKBm5ld2VzdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiGwoLU2VuZFJlcXVlc3QSDAoEZGF0YRgBIAEoDCIcCgxTZW5kUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIbCgxPd25lclJlcXVlc3QSCwoDa2V5GAEgASgJInAKDU93bmVyUmVzcG9uc2USDQoFb3duZXIYASABKAkSDQoFc2hhcmQYAiABKA0SDgoGc2hhcmRzGAMgASgNEgwKBGxvY2sYBCABKAkSDQoFdG9rZW4YBSABKAkSFAoMbWFnbGV2X293bmVyGAYgASgJIlEKElNlbmRUb093bmVyUmVxdWVzdBILCgNrZXkYASABKAkSDAoEZGF0YRgCIAEoDBIUCgdjYWxsZXJzGAMgASgJSACIAQFCCgoIX2NhbGxlcnMiIwoTU2VuZFRvT3duZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMIkkKEEJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJIk0KEUJyb2FkY2FzdFJlc3BvbnNlEgwKBG5vZGUYASABKAkSDgoEZGF0YRgCIAEoDEgAEg8KBWVycm9yGAMgASgJSABCCQoHb3V0Y29tZSJgChVTdHJlYW1Ub0xlYWRlclJlcXVlc3QSDgoEZGF0YRgBIAEoDEgAEi8KBG9wZW4YAiABKAsyHy5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlck9wZW5IAEIGCgRwYXJ0IoYBChJTdHJlYW1Ub0xlYWRlck9wZW4SPwoIbWV0YWRhdGEYASADKAsyLS5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlck9wZW4uTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiJgoWU3RyZWFtVG9MZWFkZXJSZXNwb25zZRIMCgRkYXRhGAEgASgMImIKFlN0cmVhbUJyb2FkY2FzdFJlcXVlc3QSDgoEZGF0YRgBIAEoDEgAEjAKBG9wZW4YAiABKAsyIC5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RPcGVuSABCBgoEcGFydCKxAQoTU3RyZWFtQnJvYWRjYXN0T3BlbhJACghtZXRhZGF0YRgBIAMoCzIuLmhlZGdlcm93LnYxLlN0cmVhbUJyb2FkY2FzdE9wZW4uTWV0YWRhdGFFbnRyeRIRCglza2lwX3NlbGYYAiABKAgSFAoMb25seV9zZW5kX3RvGAMgAygJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJxChdTdHJlYW1Ccm9hZGNhc3RSZXNwb25zZRIMCgRub2RlGAEgASgJEg4KBGRhdGEYAiABKAxIABItCgdmYWlsdXJlGAMgASgLMhouaGVkZ2Vyb3cudjEuU3RyZWFtRmFpbHVyZUgAQgkKB291dGNvbWUiLgoNU3RyZWFtRmFpbHVyZRIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkiVAoPV2F0Y2hMb2dSZXF1ZXN0EgsKA2tleRgBIAEoCRIUCgdmcm9tX2lkGAIgASgJSACIAQESEgoKaGVhcnRiZWF0cxgDIAEoCEIKCghfZnJvbV9pZCI1ChBXYXRjaExvZ1Jlc3BvbnNlEiEKBWVudHJ5GAEgASgLMhIuaGVkZ2Vyb3cudjEuRW50cnkiZgoSV2F0Y2hQcmVmaXhSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSEgoKaGVhcnRiZWF0cxgDIAEoCBISCgV0aW1lZBgEIAEoCEgAiAEBQggKBl90aW1lZCLDAQoTV2F0Y2hQcmVmaXhSZXNwb25zZRIjCgdlbnRyaWVzGAEgAygLMhIuaGVkZ2Vyb3cudjEuRW50cnkSDgoGY3Vyc29yGAIgASgJEg4KBnN5bmNlZBgDIAEoCBIPCgdwYXJ0aWFsGAQgASgIEioKBm91dGFnZRgFIAEoCzIaLmhlZGdlcm93LnYxLlN0cmVhbUZhaWx1cmUSKgoHZWxhcHNlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiKGAQoPSG9sZExvY2tSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIbGVhc2VfbXMYAiABKA0SJwoEd2FpdBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAQgASgJEhIKBWxhYmVsGAUgASgJSACIAQFCCAoGX2xhYmVsIksKEEhvbGRMb2NrUmVzcG9uc2USDQoFdG9rZW4YASABKAkSKAoFbGVhc2UYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24ieQoUSG9sZFNlbWFwaG9yZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVvd25lchgDIAEoCRInCgR3YWl0GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEgwKBGhvbGQYBSABKAkiUAoVSG9sZFNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIh8KD0tlZXBIb2xkUmVxdWVzdBIMCgRob2xkGAEgASgJIjwKEEtlZXBIb2xkUmVzcG9uc2USKAoFbGVhc2UYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24i1wEKEkFjcXVpcmVMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEhAKCGxlYXNlX21zGAIgASgNEicKBHdhaXQYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFdG9rZW4YBCABKAkSKQoGd2FpdGVkGAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhIKBWxhYmVsGAYgASgJSACIAQESFAoHd2FpdF9pZBgHIAEoCUgBiAEBQggKBl9sYWJlbEIKCghfd2FpdF9pZCJOChNBY3F1aXJlTG9ja1Jlc3BvbnNlEg0KBXRva2VuGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjEKElJlbGVhc2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJIicKE1JlbGVhc2VMb2NrUmVzcG9uc2USEAoIcmVsZWFzZWQYASABKAgiyQEKF0FjcXVpcmVTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFbGltaXQYAiABKA0SDQoFb3duZXIYAyABKAkSJwoEd2FpdBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIMCgRob2xkGAUgASgJEikKBndhaXRlZBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgd3YWl0X2lkGAcgASgJSACIAQFCCgoIX3dhaXRfaWQiUwoYQWNxdWlyZVNlbWFwaG9yZVJlc3BvbnNlEg0KBW93bmVyGAEgASgJEigKBWxlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIlIKF1JlbGVhc2VTZW1hcGhvcmVSZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFb3duZXIYAiABKAkSEQoEaG9sZBgDIAEoCUgAiAEBQgcKBV9ob2xkIiwKGFJlbGVhc2VTZW1hcGhvcmVSZXNwb25zZRIQCghyZWxlYXNlZBgBIAEoCCIkChFDYW5jZWxXYWl0UmVxdWVzdBIPCgd3YWl0X2lkGAEgASgJIhQKEkNhbmNlbFdhaXRSZXNwb25zZSIrCg1DbGFpbXNSZXF1ZXN0EhEKBG5hbWUYASABKAlIAIgBAUIHCgVfbmFtZSKoAQoOQ2xhaW1zUmVzcG9uc2USLQoKbGVhc2VfbGVmdBgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhInCgVsb2NrcxgCIAMoCzIYLmhlZGdlcm93LnYxLkNsYWltU3RhdHVzEiwKCnNlbWFwaG9yZXMYAyADKAsyGC5oZWRnZXJvdy52MS5DbGFpbVN0YXR1cxIQCghsZWZ0X291dBgEIAEoDSLXAQoLQ2xhaW1TdGF0dXMSDAoEbmFtZRgBIAEoCRINCgVsaW1pdBgCIAEoDRImCgdob2xkZXJzGAMgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDAoEaGVsZBgEIAEoDRImCgd3YWl0ZXJzGAUgAygLMhUuaGVkZ2Vyb3cudjEuQ2xhaW1hbnQSDwoHd2FpdGluZxgGIAEoDRINCgV0b2tlbhgHIAEoCRItCgpsZWFzZV9sZWZ0GAggASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIp0BCghDbGFpbWFudBIMCgRub2RlGAEgASgJEg0KBW93bmVyGAIgASgJEikKBndhaXRlZBgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhINCgVsYWJlbBgEIAEoCRIpCgVzaW5jZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHcmV2b2tlZBgGIAEoCCIwChFSZXZva2VMb2NrUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJImcKElJldm9rZUxvY2tSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIjIKE1Jldm9rZVBlcm1pdFJlcXVlc3QSDAoEbmFtZRgBIAEoCRINCgVvd25lchgCIAEoCSJpChRSZXZva2VQZXJtaXRSZXNwb25zZRIlCgZob2xkZXIYASABKAsyFS5oZWRnZXJvdy52MS5DbGFpbWFudBIqCgdmcmVlX2luGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIiwKD1N0ZXBEb3duUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoCSJBChBTdGVwRG93blJlc3BvbnNlEg4KBmZvcm1lchgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAkiDwoNU2hhcmRzUmVxdWVzdCJJCg5TaGFyZHNSZXNwb25zZRIOCgZzaGFyZHMYASABKA0SJwoGb3duZXJzGAIgAygLMhcuaGVkZ2Vyb3cudjEuU2hhcmRPd25lciItCgpTaGFyZE93bmVyEg8KB2FkZHJlc3MYASABKAkSDgoGc2hhcmRzGAIgAygNIhIKEFNjaGVkdWxlc1JlcXVlc3QiQwoRU2NoZWR1bGVzUmVzcG9uc2USLgoJc2NoZWR1bGVzGAEgAygLMhsuaGVkZ2Vyb3cudjEuU2NoZWR1bGVTdGF0dXMimgIKDlNjaGVkdWxlU3RhdHVzEgwKBG5hbWUYASABKAkSDAoEY3JvbhgCIAEoCRIRCgl0aW1lX3pvbmUYAyABKAkSKAoEbmV4dBgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMbGFzdF9zdWNjZXNzGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIkCgRydW5zGAYgAygLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzEhUKDWxlZ2FjeV9ob2xkZXIYByABKAkSMgoJcGF1c2VkX2F0GAggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEgAiAEBQgwKCl9wYXVzZWRfYXQi2gEKCVJ1blN0YXR1cxIoCgR0aW1lGAEgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdhdHRlbXB0GAIgASgNEgwKBG5vZGUYAyABKAkSKQoFYmVnYW4YBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEikKBWVuZGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdvdXRjb21lGAYgASgJEg0KBWVycm9yGAcgASgJEg4KBm1hbnVhbBgIIAEoCCIjChNTY2hlZHVsZVJ1bnNSZXF1ZXN0EgwKBG5hbWUYASABKAkiPAoUU2NoZWR1bGVSdW5zUmVzcG9uc2USJAoEcnVucxgBIAMoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIiChJSdW5TY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSI6ChNSdW5TY2hlZHVsZVJlc3BvbnNlEiMKA3J1bhgBIAEoCzIWLmhlZGdlcm93LnYxLlJ1blN0YXR1cyIkChRQYXVzZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIkYKFVBhdXNlU2NoZWR1bGVSZXNwb25zZRItCghzY2hlZHVsZRgBIAEoCzIbLmhlZGdlcm93LnYxLlNjaGVkdWxlU3RhdHVzIiUKFVJlc3VtZVNjaGVkdWxlUmVxdWVzdBIMCgRuYW1lGAEgASgJIkcKFlJlc3VtZVNjaGVkdWxlUmVzcG9uc2USLQoIc2NoZWR1bGUYASABKAsyGy5oZWRnZXJvdy52MS5TY2hlZHVsZVN0YXR1cyIlChVEZWxldGVTY2hlZHVsZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSIYChZEZWxldGVTY2hlZHVsZVJlc3BvbnNlIqICChFBY3F1aXJlUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEgwKBGNyb24YAiABKAkSEQoJdGltZV96b25lGAMgASgJEhAKCGF0dGVtcHRzGAQgASgNEg8KB3JldHJpZXMYBSABKA0SKgoHdGltZW91dBgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIVCghjYXRjaF91cBgHIAEoCEgAiAEBEg4KBndvcmtlchgIIAEoCRInCgR3YWl0GAkgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhAKCGRlY2xhcmVkGAogASgIEhQKB3dhaXRfaWQYCyABKAlIAYgBAUILCglfY2F0Y2hfdXBCCgoIX3dhaXRfaWQiqAEKEkFjcXVpcmVSdW5SZXNwb25zZRIjCgNydW4YASABKAsyFi5oZWRnZXJvdy52MS5SdW5TdGF0dXMSDAoEbG9jaxgCIAEoCRINCgV0b2tlbhgDIAEoCRIoCgVsZWFzZRgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIQCghkZWNsYXJlZBgFIAEoCBIUCgxvdmVycnVsZWRfYnkYBiABKAkiLgoPUmVuZXdSdW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSDQoFdG9rZW4YAiABKAkiTwoQUmVuZXdSdW5SZXNwb25zZRIoCgVsZWFzZRgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIRCgl0aW1lZF9vdXQYAiABKAgiTwoQRmluaXNoUnVuUmVxdWVzdBIMCgRuYW1lGAEgASgJEg0KBXRva2VuGAIgASgJEg8KB291dGNvbWUYAyABKAkSDQoFZXJyb3IYBCABKAkiOAoRRmluaXNoUnVuUmVzcG9uc2USIwoDcnVuGAEgASgLMhYuaGVkZ2Vyb3cudjEuUnVuU3RhdHVzIlwKEVNwaWxsV3JpdGVSZXF1ZXN0EgwKBG5hbWUYASABKAkSKAoGbGltaXRzGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSDwoHcmVjb3JkcxgDIAMoDCKMAQoLU3BpbGxMaW1pdHMSGQoMbWVtb3J5X2J5dGVzGAEgASgESACIAQESFwoKZGlza19ieXRlcxgCIAEoBEgBiAEBEikKBmV4cGlyeRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkIPCg1fbWVtb3J5X2J5dGVzQg0KC19kaXNrX2J5dGVzIl8KElNwaWxsV3JpdGVSZXNwb25zZRIPCgdyZWNvcmRzGAEgASgEEicKBXN0b3JlGAIgASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxTdGF0dXMSDwoHY3JlYXRlZBgDIAEoCCLTAgoLU3BpbGxTdGF0dXMSDwoHcmVjb3JkcxgBIAEoBBINCgVieXRlcxgCIAEoBBIsCgxsb2NhbF9tZW1vcnkYAyABKAsyFi5oZWRnZXJvdy52MS5TcGlsbFRpZXISKgoKbG9jYWxfZGlzaxgEIAEoCzIWLmhlZGdlcm93LnYxLlNwaWxsVGllchItCg1yZW1vdGVfbWVtb3J5GAUgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEisKC3JlbW90ZV9kaXNrGAYgASgLMhYuaGVkZ2Vyb3cudjEuU3BpbGxUaWVyEgwKBG5hbWUYByABKAkSKAoGbGltaXRzGAggASgLMhguaGVkZ2Vyb3cudjEuU3BpbGxMaW1pdHMSEgoKcmVmZXJlbmNlcxgJIAEoDRIMCgRsb3N0GAogASgEEhQKDG91dF9vZl9yZWFjaBgLIAEoBCIrCglTcGlsbFRpZXISDwoHcmVjb3JkcxgBIAEoBBINCgVieXRlcxgCIAEoBCIuChBTcGlsbFJlYWRSZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEZnJvbRgCIAEoBCIzChFTcGlsbFJlYWRSZXNwb25zZRINCgVmaXJzdBgBIAEoBBIPCgdyZWNvcmRzGAIgAygMIiEKEVNwaWxsQ2xvc2VSZXF1ZXN0EgwKBG5hbWUYASABKAkiFAoSU3BpbGxDbG9zZVJlc3BvbnNlIiEKEVNwaWxsU3RhdHNSZXF1ZXN0EgwKBG5hbWUYASABKAkiPgoSU3BpbGxTdGF0c1Jlc3BvbnNlEigKBnN0b3JlcxgBIAMoCzIYLmhlZGdlcm93LnYxLlNwaWxsU3RhdHVzIjwKEUJhdGNoUmVhZHNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQQoSQmF0Y2hSZWFkc1Jlc3BvbnNlEisKB3Jlc3VsdHMYASADKAsyGi5oZWRnZXJvdy52MS5CYXRjaGVkUmVzdWx0Ij0KEkJhdGNoV3JpdGVzUmVxdWVzdBInCgVjYWxscxgBIAMoCzIYLmhlZGdlcm93LnYxLkJhdGNoZWRDYWxsIkIKE0JhdGNoV3JpdGVzUmVzcG9uc2USKwoHcmVzdWx0cxgBIAMoCzIaLmhlZGdlcm93LnYxLkJhdGNoZWRSZXN1bHQiPQoSQmF0Y2hDbGFpbXNSZXF1ZXN0EicKBWNhbGxzGAEgAygLMhguaGVkZ2Vyb3cudjEuQmF0Y2hlZENhbGwiQgoTQmF0Y2hDbGFpbXNSZXNwb25zZRIrCgdyZXN1bHRzGAEgAygLMhouaGVkZ2Vyb3cudjEuQmF0Y2hlZFJlc3VsdCJrCgtCYXRjaGVkQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHcmVxdWVzdBgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhMKC3RyYWNlcGFyZW50GAQgASgJEhIKCnRyYWNlc3RhdGUYBSABKAkifwoNQmF0Y2hlZFJlc3VsdBINCgVpbmRleBgBIAEoDRISCghyZXNwb25zZRgCIAEoDEgAEioKBWVycm9yGAMgASgLMhkuaGVkZ2Vyb3cudjEuQmF0Y2hlZEVycm9ySAASFAoKc2VuZF9hbG9uZRgEIAEoCEgAQgkKB291dGNvbWUiWQoMQmF0Y2hlZEVycm9yEg4KBnN0YXR1cxgBIAEoDRIPCgdtZXNzYWdlGAIgASgJEigKBmRldGFpbBgDIAEoCzIYLmhlZGdlcm93LnYxLkVycm9yRGV0YWlsIiAKDUF0dGFjaFJlcXVlc3QSDwoHcHJvY2VzcxgBIAEoCSLFAQoOQXR0YWNoUmVzcG9uc2USEgoKYXR0YWNobWVudBgBIAEoCRIMCgRub2RlGAIgASgJEgwKBG5hbWUYAyABKAkSKAoFbGVhc2UYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEwoLbGVhZGVyX2xvY2sYBSABKAkSDgoGc2hhcmRzGAYgASgNEhkKEXNoYXJkX2xvY2tfcHJlZml4GAcgASgJEhkKEW1heF9tZXNzYWdlX2J5dGVzGAggASgNItABChZSZW5ld0F0dGFjaG1lbnRSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIc2VxdWVuY2UYAiABKAQSDwoHYXBwbGllZBgDIAEoBBIjCgZpbl91c2UYBCABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSKAoFcm9sZXMYBSABKAsyGS5oZWRnZXJvdy52MS5Qcm9jZXNzUm9sZXMSMAoNdGFza19mYWlsdXJlcxgGIAEoCzIZLmhlZGdlcm93LnYxLlRhc2tGYWlsdXJlcyJZCgxUYXNrRmFpbHVyZXMSDgoGbGVhZGVyGAEgASgEEg0KBW93bmVyGAIgASgEEgwKBGxvY2sYAyABKAQSHAoUbGVhZGVyX2tlZXBzX2ZhaWxpbmcYBCABKAgi3gEKF1JlbmV3QXR0YWNobWVudFJlc3BvbnNlEiEKBGhlbGQYASABKAsyEy5oZWRnZXJvdy52MS5HcmFudHMSLwoMbGVhZGVyX2xlYXNlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi8KDHNoYXJkc19sZWFzZRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgtyZW5ld19hZnRlchgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIOCgZsZWFkZXIYBSABKAkijgEKBkdyYW50cxIUCgxsZWFkZXJfdG9rZW4YASABKAkSOgoMc2hhcmRfdG9rZW5zGAIgAygLMiQuaGVkZ2Vyb3cudjEuR3JhbnRzLlNoYXJkVG9rZW5zRW50cnkaMgoQU2hhcmRUb2tlbnNFbnRyeRILCgNrZXkYASABKA0SDQoFdmFsdWUYAiABKAk6AjgBIqMBCgxQcm9jZXNzUm9sZXMSDQoFbGVhZHMYASABKAgSDAoEb3ducxgCIAEoCBIUCgxoYW5kbGVzX3NlbmQYAyABKAgSGQoRaGFuZGxlc19icm9hZGNhc3QYBCABKAgSEwoLaGFuZGxlc19rZXkYBSABKAgSHAoPaGFzX2xlYWRlcl90YXNrGAYgASgISACIAQFCEgoQX2hhc19sZWFkZXJfdGFzayJQChZXYXRjaEF0dGFjaG1lbnRSZXF1ZXN0EhIKCmF0dGFjaG1lbnQYASABKAkSEAoIcmVjZWl2ZWQYAiABKAQSEAoIc2VxdWVuY2UYAyABKAQiogEKF1dhdGNoQXR0YWNobWVudFJlc3BvbnNlEikKCmRlbGl2ZXJpZXMYASADKAsyFS5oZWRnZXJvdy52MS5EZWxpdmVyeRIQCghjYW5jZWxlZBgCIAMoBBIqCgdtZW1iZXJzGAMgAygLMhkuaGVkZ2Vyb3cudjEuTWVtYmVyU3RhdHVzEhEKCXJlbmV3X25vdxgEIAEoCBILCgNnYXAYBSABKAgi9QEKCERlbGl2ZXJ5Eg4KBm51bWJlchgBIAEoBBInCgRraW5kGAIgASgOMhkuaGVkZ2Vyb3cudjEuRGVsaXZlcnlLaW5kEgwKBGRhdGEYAyABKAwSCgoCaWQYBCABKAkSDwoHYXR0ZW1wdBgFIAEoDRIMCgRmcm9tGAYgASgJEhIKCnRpbWVvdXRfbXMYByABKA0SDQoFdG9rZW4YCCABKAkSCwoDa2V5GAkgASgJEg0KBXNoYXJkGAogASgNEg8KB2NhbGxlcnMYCyABKAkSEwoLdHJhY2VwYXJlbnQYDCABKAkSEgoKdHJhY2VzdGF0ZRgNIAEoCSJbChdGaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEiwKB3Jlc3VsdHMYAiADKAsyGy5oZWRnZXJvdy52MS5EZWxpdmVyeVJlc3VsdCJhCg5EZWxpdmVyeVJlc3VsdBIOCgZudW1iZXIYASABKAQSDwoFcmVwbHkYAiABKAxIABIRCgdmYWlsdXJlGAMgASgJSAASEQoHcmVmdXNlZBgEIAEoCEgAQggKBnJlc3VsdCIaChhGaW5pc2hEZWxpdmVyaWVzUmVzcG9uc2UiNQoNRGV0YWNoUmVxdWVzdBISCgphdHRhY2htZW50GAEgASgJEhAKCHJlY2VpdmVkGAIgASgEIhAKDkRldGFjaFJlc3BvbnNlIkcKFExvb2tVcFNoYXJkZXJSZXF1ZXN0EgsKA2tleRgBIAEoCRINCgVjb3VudBgCIAEoDRITCgtmb3JfcmVhZGluZxgDIAEoCCJDChVMb29rVXBTaGFyZGVyUmVzcG9uc2USKgoHbWVtYmVycxgBIAMoCzIZLmhlZGdlcm93LnYxLk1lbWJlclN0YXR1cyK7AQoLRXJyb3JEZXRhaWwSDAoEY29kZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSDQoFdG9rZW4YAyABKAQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SEAoIcmVsZWFzZWQYBSABKAgSFAoHY3VycmVudBgGIAEoCUgAiAEBEiYKBGxvc3QYByABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3JkcxILCgNrZXkYCCABKAlCCgoIX2N1cnJlbnQiJwoLTG9zdFJlY29yZHMSDAoEZnJvbRgBIAEoBBIKCgJ0bxgCIAEoBCp5CgxEZWxpdmVyeUtpbmQSHQoZREVMSVZFUllfS0lORF9VTlNQRUNJRklFRBAAEhYKEkRFTElWRVJZX0tJTkRfU0VORBABEhsKF0RFTElWRVJZX0tJTkRfQlJPQURDQVNUEAISFQoRREVMSVZFUllfS0lORF9LRVkQAzKQIAoPSGVkZ2Vyb3dTZXJ2aWNlEkEKBlN0YXR1cxIaLmhlZGdlcm93LnYxLlN0YXR1c1JlcXVlc3QaGy5oZWRnZXJvdy52MS5TdGF0dXNSZXNwb25zZRI4CgNQdXQSFy5oZWRnZXJvdy52MS5QdXRSZXF1ZXN0GhguaGVkZ2Vyb3cudjEuUHV0UmVzcG9uc2USRwoIVHJhbnNhY3QSHC5oZWRnZXJvdy52MS5UcmFuc2FjdFJlcXVlc3QaHS5oZWRnZXJvdy52MS5UcmFuc2FjdFJlc3BvbnNlEkEKBkRlbGV0ZRIaLmhlZGdlcm93LnYxLkRlbGV0ZVJlcXVlc3QaGy5oZWRnZXJvdy52MS5EZWxldGVSZXNwb25zZRI+CgVQdXJnZRIZLmhlZGdlcm93LnYxLlB1cmdlUmVxdWVzdBoaLmhlZGdlcm93LnYxLlB1cmdlUmVzcG9uc2USOAoDR2V0EhcuaGVkZ2Vyb3cudjEuR2V0UmVxdWVzdBoYLmhlZGdlcm93LnYxLkdldFJlc3BvbnNlEjsKBEtleXMSGC5oZWRnZXJvdy52MS5LZXlzUmVxdWVzdBoZLmhlZGdlcm93LnYxLktleXNSZXNwb25zZRI7CgRMaXN0EhguaGVkZ2Vyb3cudjEuTGlzdFJlcXVlc3QaGS5oZWRnZXJvdy52MS5MaXN0UmVzcG9uc2USOwoEU2VuZBIYLmhlZGdlcm93LnYxLlNlbmRSZXF1ZXN0GhkuaGVkZ2Vyb3cudjEuU2VuZFJlc3BvbnNlEj4KBU93bmVyEhkuaGVkZ2Vyb3cudjEuT3duZXJSZXF1ZXN0GhouaGVkZ2Vyb3cudjEuT3duZXJSZXNwb25zZRJQCgtTZW5kVG9Pd25lchIfLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVxdWVzdBogLmhlZGdlcm93LnYxLlNlbmRUb093bmVyUmVzcG9uc2USTAoJQnJvYWRjYXN0Eh0uaGVkZ2Vyb3cudjEuQnJvYWRjYXN0UmVxdWVzdBoeLmhlZGdlcm93LnYxLkJyb2FkY2FzdFJlc3BvbnNlMAESXQoOU3RyZWFtVG9MZWFkZXISIi5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlclJlcXVlc3QaIy5oZWRnZXJvdy52MS5TdHJlYW1Ub0xlYWRlclJlc3BvbnNlKAEwARJgCg9TdHJlYW1Ccm9hZGNhc3QSIy5oZWRnZXJvdy52MS5TdHJlYW1Ccm9hZGNhc3RSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuU3RyZWFtQnJvYWRjYXN0UmVzcG9uc2UoATABElUKDFdhdGNoTWVtYmVycxIgLmhlZGdlcm93LnYxLldhdGNoTWVtYmVyc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5XYXRjaE1lbWJlcnNSZXNwb25zZTABEkkKCFdhdGNoTG9nEhwuaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuV2F0Y2hMb2dSZXNwb25zZTABElIKC1dhdGNoUHJlZml4Eh8uaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXF1ZXN0GiAuaGVkZ2Vyb3cudjEuV2F0Y2hQcmVmaXhSZXNwb25zZTABEkkKCEhvbGRMb2NrEhwuaGVkZ2Vyb3cudjEuSG9sZExvY2tSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuSG9sZExvY2tSZXNwb25zZTABElgKDUhvbGRTZW1hcGhvcmUSIS5oZWRnZXJvdy52MS5Ib2xkU2VtYXBob3JlUmVxdWVzdBoiLmhlZGdlcm93LnYxLkhvbGRTZW1hcGhvcmVSZXNwb25zZTABEkcKCEtlZXBIb2xkEhwuaGVkZ2Vyb3cudjEuS2VlcEhvbGRSZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuS2VlcEhvbGRSZXNwb25zZRJQCgtBY3F1aXJlTG9jaxIfLmhlZGdlcm93LnYxLkFjcXVpcmVMb2NrUmVxdWVzdBogLmhlZGdlcm93LnYxLkFjcXVpcmVMb2NrUmVzcG9uc2USUAoLUmVsZWFzZUxvY2sSHy5oZWRnZXJvdy52MS5SZWxlYXNlTG9ja1JlcXVlc3QaIC5oZWRnZXJvdy52MS5SZWxlYXNlTG9ja1Jlc3BvbnNlEl8KEEFjcXVpcmVTZW1hcGhvcmUSJC5oZWRnZXJvdy52MS5BY3F1aXJlU2VtYXBob3JlUmVxdWVzdBolLmhlZGdlcm93LnYxLkFjcXVpcmVTZW1hcGhvcmVSZXNwb25zZRJfChBSZWxlYXNlU2VtYXBob3JlEiQuaGVkZ2Vyb3cudjEuUmVsZWFzZVNlbWFwaG9yZVJlcXVlc3QaJS5oZWRnZXJvdy52MS5SZWxlYXNlU2VtYXBob3JlUmVzcG9uc2USTQoKQ2FuY2VsV2FpdBIeLmhlZGdlcm93LnYxLkNhbmNlbFdhaXRSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQ2FuY2VsV2FpdFJlc3BvbnNlEkEKBkNsYWltcxIaLmhlZGdlcm93LnYxLkNsYWltc1JlcXVlc3QaGy5oZWRnZXJvdy52MS5DbGFpbXNSZXNwb25zZRJNCgpSZXZva2VMb2NrEh4uaGVkZ2Vyb3cudjEuUmV2b2tlTG9ja1JlcXVlc3QaHy5oZWRnZXJvdy52MS5SZXZva2VMb2NrUmVzcG9uc2USUwoMUmV2b2tlUGVybWl0EiAuaGVkZ2Vyb3cudjEuUmV2b2tlUGVybWl0UmVxdWVzdBohLmhlZGdlcm93LnYxLlJldm9rZVBlcm1pdFJlc3BvbnNlEkcKCFN0ZXBEb3duEhwuaGVkZ2Vyb3cudjEuU3RlcERvd25SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuU3RlcERvd25SZXNwb25zZRJBCgZTaGFyZHMSGi5oZWRnZXJvdy52MS5TaGFyZHNSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuU2hhcmRzUmVzcG9uc2USSgoJU2NoZWR1bGVzEh0uaGVkZ2Vyb3cudjEuU2NoZWR1bGVzUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNjaGVkdWxlc1Jlc3BvbnNlElMKDFNjaGVkdWxlUnVucxIgLmhlZGdlcm93LnYxLlNjaGVkdWxlUnVuc1JlcXVlc3QaIS5oZWRnZXJvdy52MS5TY2hlZHVsZVJ1bnNSZXNwb25zZRJQCgtSdW5TY2hlZHVsZRIfLmhlZGdlcm93LnYxLlJ1blNjaGVkdWxlUmVxdWVzdBogLmhlZGdlcm93LnYxLlJ1blNjaGVkdWxlUmVzcG9uc2USVgoNUGF1c2VTY2hlZHVsZRIhLmhlZGdlcm93LnYxLlBhdXNlU2NoZWR1bGVSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuUGF1c2VTY2hlZHVsZVJlc3BvbnNlElkKDlJlc3VtZVNjaGVkdWxlEiIuaGVkZ2Vyb3cudjEuUmVzdW1lU2NoZWR1bGVSZXF1ZXN0GiMuaGVkZ2Vyb3cudjEuUmVzdW1lU2NoZWR1bGVSZXNwb25zZRJZCg5EZWxldGVTY2hlZHVsZRIiLmhlZGdlcm93LnYxLkRlbGV0ZVNjaGVkdWxlUmVxdWVzdBojLmhlZGdlcm93LnYxLkRlbGV0ZVNjaGVkdWxlUmVzcG9uc2USTQoKQWNxdWlyZVJ1bhIeLmhlZGdlcm93LnYxLkFjcXVpcmVSdW5SZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuQWNxdWlyZVJ1blJlc3BvbnNlEkcKCFJlbmV3UnVuEhwuaGVkZ2Vyb3cudjEuUmVuZXdSdW5SZXF1ZXN0Gh0uaGVkZ2Vyb3cudjEuUmVuZXdSdW5SZXNwb25zZRJKCglGaW5pc2hSdW4SHS5oZWRnZXJvdy52MS5GaW5pc2hSdW5SZXF1ZXN0Gh4uaGVkZ2Vyb3cudjEuRmluaXNoUnVuUmVzcG9uc2USTwoKU3BpbGxXcml0ZRIeLmhlZGdlcm93LnYxLlNwaWxsV3JpdGVSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxXcml0ZVJlc3BvbnNlKAESTAoJU3BpbGxSZWFkEh0uaGVkZ2Vyb3cudjEuU3BpbGxSZWFkUmVxdWVzdBoeLmhlZGdlcm93LnYxLlNwaWxsUmVhZFJlc3BvbnNlMAESTQoKU3BpbGxDbG9zZRIeLmhlZGdlcm93LnYxLlNwaWxsQ2xvc2VSZXF1ZXN0Gh8uaGVkZ2Vyb3cudjEuU3BpbGxDbG9zZVJlc3BvbnNlEk0KClNwaWxsU3RhdHMSHi5oZWRnZXJvdy52MS5TcGlsbFN0YXRzUmVxdWVzdBofLmhlZGdlcm93LnYxLlNwaWxsU3RhdHNSZXNwb25zZRJPCgpCYXRjaFJlYWRzEh4uaGVkZ2Vyb3cudjEuQmF0Y2hSZWFkc1JlcXVlc3QaHy5oZWRnZXJvdy52MS5CYXRjaFJlYWRzUmVzcG9uc2UwARJSCgtCYXRjaFdyaXRlcxIfLmhlZGdlcm93LnYxLkJhdGNoV3JpdGVzUmVxdWVzdBogLmhlZGdlcm93LnYxLkJhdGNoV3JpdGVzUmVzcG9uc2UwARJSCgtCYXRjaENsYWltcxIfLmhlZGdlcm93LnYxLkJhdGNoQ2xhaW1zUmVxdWVzdBogLmhlZGdlcm93LnYxLkJhdGNoQ2xhaW1zUmVzcG9uc2UwARJBCgZBdHRhY2gSGi5oZWRnZXJvdy52MS5BdHRhY2hSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuQXR0YWNoUmVzcG9uc2USXAoPUmVuZXdBdHRhY2htZW50EiMuaGVkZ2Vyb3cudjEuUmVuZXdBdHRhY2htZW50UmVxdWVzdBokLmhlZGdlcm93LnYxLlJlbmV3QXR0YWNobWVudFJlc3BvbnNlEl4KD1dhdGNoQXR0YWNobWVudBIjLmhlZGdlcm93LnYxLldhdGNoQXR0YWNobWVudFJlcXVlc3QaJC5oZWRnZXJvdy52MS5XYXRjaEF0dGFjaG1lbnRSZXNwb25zZTABEl8KEEZpbmlzaERlbGl2ZXJpZXMSJC5oZWRnZXJvdy52MS5GaW5pc2hEZWxpdmVyaWVzUmVxdWVzdBolLmhlZGdlcm93LnYxLkZpbmlzaERlbGl2ZXJpZXNSZXNwb25zZRJBCgZEZXRhY2gSGi5oZWRnZXJvdy52MS5EZXRhY2hSZXF1ZXN0GhsuaGVkZ2Vyb3cudjEuRGV0YWNoUmVzcG9uc2USVgoNTG9va1VwU2hhcmRlchIhLmhlZGdlcm93LnYxLkxvb2tVcFNoYXJkZXJSZXF1ZXN0GiIuaGVkZ2Vyb3cudjEuTG9va1VwU2hhcmRlclJlc3BvbnNlYgZwcm90bzM", [import_wkt3.file_google_protobuf_duration, import_wkt3.file_google_protobuf_timestamp]);
+var StatusRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 0);
+var StatusResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 1);
+var AttachReportSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 2);
+var NodeProcessesSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 3);
+var HandlerFailureSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 4);
+var ProcessStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 5);
+var ClusterReportSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 6);
+var NodeReportSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 7);
+var NodeConditionSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 8);
+var NodeRoleSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 9);
+var ProcessLimitsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 10);
+var NodeSettingsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 11);
+var MemberStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 12);
+var WatchMembersRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 13);
+var WatchMembersResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 14);
+var PutRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 15);
+var FenceSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 16);
+var PutResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 17);
+var TransactRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 18);
+var KeyConditionSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 19);
+var KeyPutSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 20);
+var TransactResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 21);
+var DeleteRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 22);
+var DeleteResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 23);
+var PurgeRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 24);
+var PurgeResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 25);
+var GetRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 26);
+var GetResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 27);
+var EntrySchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 28);
+var ListRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 29);
+var ListResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 30);
+var KeysRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 31);
+var KeysResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 32);
+var KeyInfoSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 33);
+var SendRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 34);
+var SendResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 35);
+var OwnerRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 36);
+var OwnerResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 37);
+var SendToOwnerRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 38);
+var SendToOwnerResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 39);
+var BroadcastRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 40);
+var BroadcastResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 41);
+var StreamToLeaderRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 42);
+var StreamToLeaderOpenSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 43);
+var StreamToLeaderResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 44);
+var StreamBroadcastRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 45);
+var StreamBroadcastOpenSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 46);
+var StreamBroadcastResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 47);
+var StreamFailureSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 48);
+var WatchLogRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 49);
+var WatchLogResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 50);
+var WatchPrefixRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 51);
+var WatchPrefixResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 52);
+var HoldLockRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 53);
+var HoldLockResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 54);
+var HoldSemaphoreRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 55);
+var HoldSemaphoreResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 56);
+var KeepHoldRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 57);
+var KeepHoldResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 58);
+var AcquireLockRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 59);
+var AcquireLockResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 60);
+var ReleaseLockRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 61);
+var ReleaseLockResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 62);
+var AcquireSemaphoreRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 63);
+var AcquireSemaphoreResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 64);
+var ReleaseSemaphoreRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 65);
+var ReleaseSemaphoreResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 66);
+var CancelWaitRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 67);
+var CancelWaitResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 68);
+var ClaimsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 69);
+var ClaimsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 70);
+var ClaimStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 71);
+var ClaimantSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 72);
+var RevokeLockRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 73);
+var RevokeLockResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 74);
+var RevokePermitRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 75);
+var RevokePermitResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 76);
+var StepDownRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 77);
+var StepDownResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 78);
+var ShardsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 79);
+var ShardsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 80);
+var ShardOwnerSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 81);
+var SchedulesRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 82);
+var SchedulesResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 83);
+var ScheduleStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 84);
+var RunStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 85);
+var ScheduleRunsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 86);
+var ScheduleRunsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 87);
+var RunScheduleRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 88);
+var RunScheduleResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 89);
+var PauseScheduleRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 90);
+var PauseScheduleResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 91);
+var ResumeScheduleRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 92);
+var ResumeScheduleResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 93);
+var DeleteScheduleRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 94);
+var DeleteScheduleResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 95);
+var AcquireRunRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 96);
+var AcquireRunResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 97);
+var RenewRunRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 98);
+var RenewRunResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 99);
+var FinishRunRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 100);
+var FinishRunResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 101);
+var SpillWriteRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 102);
+var SpillLimitsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 103);
+var SpillWriteResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 104);
+var SpillStatusSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 105);
+var SpillTierSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 106);
+var SpillReadRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 107);
+var SpillReadResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 108);
+var SpillCloseRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 109);
+var SpillCloseResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 110);
+var SpillStatsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 111);
+var SpillStatsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 112);
+var BatchReadsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 113);
+var BatchReadsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 114);
+var BatchWritesRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 115);
+var BatchWritesResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 116);
+var BatchClaimsRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 117);
+var BatchClaimsResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 118);
+var BatchedCallSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 119);
+var BatchedResultSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 120);
+var BatchedErrorSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 121);
+var AttachRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 122);
+var AttachResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 123);
+var RenewAttachmentRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 124);
+var TaskFailuresSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 125);
+var RenewAttachmentResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 126);
+var GrantsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 127);
+var ProcessRolesSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 128);
+var WatchAttachmentRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 129);
+var WatchAttachmentResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 130);
+var DeliverySchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 131);
+var FinishDeliveriesRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 132);
+var DeliveryResultSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 133);
+var FinishDeliveriesResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 134);
+var DetachRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 135);
+var DetachResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 136);
+var LookUpSharderRequestSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 137);
+var LookUpSharderResponseSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 138);
+var ErrorDetailSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 139);
+var LostRecordsSchema = /* @__PURE__ */ import_codegenv2.messageDesc(file_hedgerow_v1_hedgerow, 140);
+var DeliveryKind;
+((DeliveryKind) => {
+  DeliveryKind[DeliveryKind["UNSPECIFIED"] = 0] = "UNSPECIFIED";
+  DeliveryKind[DeliveryKind["SEND"] = 1] = "SEND";
+  DeliveryKind[DeliveryKind["BROADCAST"] = 2] = "BROADCAST";
+  DeliveryKind[DeliveryKind["KEY"] = 3] = "KEY";
+})(DeliveryKind ||= {});
+var DeliveryKindSchema = /* @__PURE__ */ import_codegenv2.enumDesc(file_hedgerow_v1_hedgerow, 0);
+var HedgerowService = /* @__PURE__ */ import_codegenv2.serviceDesc(file_hedgerow_v1_hedgerow, 0);
 
 // src/rpc/acknowledgement.ts
 var FIELDS = {
@@ -2764,30 +3083,22 @@ function inCurrentContext(work) {
 }
 
 // src/client/transport/connection.ts
-import { Code as Code4, ConnectError as ConnectError3 } from "@connectrpc/connect";
-import {
-  createMethodSerializationLookup,
-  encodeEnvelope,
-  readAllBytes
-} from "@connectrpc/connect/protocol";
-import { createTransport } from "@connectrpc/connect/protocol-connect";
+var import_connect4 = require("@connectrpc/connect");
+var import_protocol2 = require("@connectrpc/connect/protocol");
+var import_protocol_connect3 = require("@connectrpc/connect/protocol-connect");
 
 // src/rpc/errors.ts
-import { create as create2 } from "@bufbuild/protobuf";
-import { Code as Code2, ConnectError } from "@connectrpc/connect";
-import {
-  codeToHttpStatus,
-  errorFromJsonBytes,
-  errorToJson
-} from "@connectrpc/connect/protocol-connect";
+var import_protobuf2 = require("@bufbuild/protobuf");
+var import_connect2 = require("@connectrpc/connect");
+var import_protocol_connect = require("@connectrpc/connect/protocol-connect");
 
 // src/gen/hedgerow/v1/peer_pb.ts
-import { fileDesc as fileDesc2, messageDesc as messageDesc2, serviceDesc as serviceDesc2 } from "@bufbuild/protobuf/codegenv2";
-var file_hedgerow_v1_peer = /* @__PURE__ */ fileDesc2("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUitgEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCI+CgpMZWFkZXJIaW50Eg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSEAoIcmVsZWFzZWQYAyABKAgiiAEKDUFwcGVuZFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARISCgpmZW5jZV9uYW1lGAUgASgJEhMKC2ZlbmNlX3Rva2VuGAYgASgEQg0KC19pZl92ZXJzaW9uIiMKDkFwcGVuZFJlc3BvbnNlEhEKCXRpbWVzdGFtcBgBIAEoASJiCg5EZWxpdmVyUmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iHwoPRGVsaXZlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiawoXRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIigKGERlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRIMCgRkYXRhGAEgASgMIjoKD0Fubm91bmNlUmVxdWVzdBInCgZsZWFkZXIYASABKAsyFy5oZWRnZXJvdy52MS5MZWFkZXJIaW50IhIKEEFubm91bmNlUmVzcG9uc2UiMAoTUmVzaWduTGVhZGVyUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoBCJFChRSZXNpZ25MZWFkZXJSZXNwb25zZRIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEg0KBXN0YXlzGAMgASgIIjoKFlByZWZlclN1Y2Nlc3NvclJlcXVlc3QSDQoFdG9rZW4YASABKAQSEQoJc3VjY2Vzc29yGAIgASgJIhkKF1ByZWZlclN1Y2Nlc3NvclJlc3BvbnNlIhAKDkV4YW1pbmVSZXF1ZXN0IkAKD0V4YW1pbmVSZXNwb25zZRItCgljb25kaXRpb24YASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uIhYKFExpc3RQcm9jZXNzZXNSZXF1ZXN0IloKFUxpc3RQcm9jZXNzZXNSZXNwb25zZRIoCgRub2RlGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIXCg9oYXNfbGVhZGVyX3Rhc2sYAiABKAgiOAoMQ2FycnlSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIjkKDUNhcnJ5UmVzcG9uc2USKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUiXgoLTGlua1JlcXVlc3QSKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUSJQoFY2FsbHMYAiADKAsyFi5oZWRnZXJvdy52MS5DYWxsRnJhbWUiXwoMTGlua1Jlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIoMCCglDYWxsRnJhbWUSCgoCaWQYASABKA0SDgoGbWV0aG9kGAIgASgNEhIKCnRpbWVvdXRfbXMYAyABKA0SDwoHbWVzc2FnZRgEIAEoDBImCgVlcnJvchgFIAEoCzIXLmhlZGdlcm93LnYxLkJhdGNoRXJyb3ISDAoEbmFtZRgGIAEoCRIOCgZjYW5jZWwYByABKAgSDwoHbGVhdmluZxgIIAEoCBIQCghmaW5pc2hlZBgJIAEoCBITCgt0b3RhbF9ieXRlcxgKIAEoDRIOCgZjcmVkaXQYCyABKA0SEwoLdHJhY2VwYXJlbnQYDCABKAkSEgoKdHJhY2VzdGF0ZRgNIAEoCSKaAQoLU3RyZWFtRnJhbWUSDgoGc3RyZWFtGAEgASgNEhAKCG1lc3NhZ2VzGAIgAygMEg4KBmNyZWRpdBgDIAEoDRIlCgRvcGVuGAQgASgLMhcuaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbhINCgV0YWtlbhgFIAEoCBIjCgNlbmQYBiABKAsyFi5oZWRnZXJvdy52MS5TdHJlYW1FbmQiVAoKU3RyZWFtT3BlbhIMCgRraW5kGAEgASgJEg8KB29wZW5pbmcYAiABKAwSEwoLdHJhY2VwYXJlbnQYAyABKAkSEgoKdHJhY2VzdGF0ZRgEIAEoCSIzCglTdHJlYW1FbmQSJgoFZXJyb3IYASABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yIooBCg1TdHJlYW1PcGVuaW5nEjoKCG1ldGFkYXRhGAEgAygLMiguaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbmluZy5NZXRhZGF0YUVudHJ5EgwKBGZyb20YAiABKAkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBMtYGCgtQZWVyU2VydmljZRI+CgVCYXRjaBIZLmhlZGdlcm93LnYxLkJhdGNoUmVxdWVzdBoaLmhlZGdlcm93LnYxLkJhdGNoUmVzcG9uc2USQQoGQXBwZW5kEhouaGVkZ2Vyb3cudjEuQXBwZW5kUmVxdWVzdBobLmhlZGdlcm93LnYxLkFwcGVuZFJlc3BvbnNlEkQKB0RlbGl2ZXISGy5oZWRnZXJvdy52MS5EZWxpdmVyUmVxdWVzdBocLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXNwb25zZRJfChBEZWxpdmVyQnJvYWRjYXN0EiQuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QaJS5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USRwoIQW5ub3VuY2USHC5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlcXVlc3QaHS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlc3BvbnNlElMKDFJlc2lnbkxlYWRlchIgLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlcXVlc3QaIS5oZWRnZXJvdy52MS5SZXNpZ25MZWFkZXJSZXNwb25zZRJcCg9QcmVmZXJTdWNjZXNzb3ISIy5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuUHJlZmVyU3VjY2Vzc29yUmVzcG9uc2USRAoHRXhhbWluZRIbLmhlZGdlcm93LnYxLkV4YW1pbmVSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRXhhbWluZVJlc3BvbnNlElYKDUxpc3RQcm9jZXNzZXMSIS5oZWRnZXJvdy52MS5MaXN0UHJvY2Vzc2VzUmVxdWVzdBoiLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXNwb25zZRJCCgVDYXJyeRIZLmhlZGdlcm93LnYxLkNhcnJ5UmVxdWVzdBoaLmhlZGdlcm93LnYxLkNhcnJ5UmVzcG9uc2UoATABEj8KBExpbmsSGC5oZWRnZXJvdy52MS5MaW5rUmVxdWVzdBoZLmhlZGdlcm93LnYxLkxpbmtSZXNwb25zZSgBMAFiBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
-var LeaderHintSchema = /* @__PURE__ */ messageDesc2(file_hedgerow_v1_peer, 5);
+var import_codegenv22 = require("@bufbuild/protobuf/codegenv2");
+var file_hedgerow_v1_peer = /* @__PURE__ */ import_codegenv22.fileDesc("ChZoZWRnZXJvdy92MS9wZWVyLnByb3RvEgtoZWRnZXJvdy52MSI1CgxCYXRjaFJlcXVlc3QSJQoFY2FsbHMYASADKAsyFi5oZWRnZXJvdy52MS5CYXRjaENhbGwikgEKCUJhdGNoQ2FsbBIOCgZtZXRob2QYASABKAkSDwoHbWVzc2FnZRgCIAEoDBISCgp0aW1lb3V0X21zGAMgASgNEhgKC3RyYWNlcGFyZW50GAQgASgJSACIAQESFwoKdHJhY2VzdGF0ZRgFIAEoCUgBiAEBQg4KDF90cmFjZXBhcmVudEINCgtfdHJhY2VzdGF0ZSI5Cg1CYXRjaFJlc3BvbnNlEigKB3JlcGxpZXMYASADKAsyFy5oZWRnZXJvdy52MS5CYXRjaFJlcGx5IlQKCkJhdGNoUmVwbHkSEQoHbWVzc2FnZRgBIAEoDEgAEigKBWVycm9yGAIgASgLMhcuaGVkZ2Vyb3cudjEuQmF0Y2hFcnJvckgAQgkKB291dGNvbWUitgEKCkJhdGNoRXJyb3ISDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEicKBmxlYWRlchgDIAEoCzIXLmhlZGdlcm93LnYxLkxlYWRlckhpbnQSFgoOcmV0cnlfZGVsYXlfbXMYBCABKA0SFAoHY3VycmVudBgFIAEoCUgAiAEBEiYKBGxvc3QYBiABKAsyGC5oZWRnZXJvdy52MS5Mb3N0UmVjb3Jkc0IKCghfY3VycmVudCI+CgpMZWFkZXJIaW50Eg8KB2FkZHJlc3MYASABKAkSDQoFdG9rZW4YAiABKAQSEAoIcmVsZWFzZWQYAyABKAgiiAEKDUFwcGVuZFJlcXVlc3QSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEgoKAmlkGAMgASgJEhcKCmlmX3ZlcnNpb24YBCABKAlIAIgBARISCgpmZW5jZV9uYW1lGAUgASgJEhMKC2ZlbmNlX3Rva2VuGAYgASgEQg0KC19pZl92ZXJzaW9uIiMKDkFwcGVuZFJlc3BvbnNlEhEKCXRpbWVzdGFtcBgBIAEoASJiCg5EZWxpdmVyUmVxdWVzdBIMCgRkYXRhGAEgASgMEgoKAmlkGAIgASgJEg8KB2F0dGVtcHQYAyABKA0SDAoEZnJvbRgEIAEoCRIXCg9tYXhfcmVwbHlfYnl0ZXMYBSABKA0iHwoPRGVsaXZlclJlc3BvbnNlEgwKBGRhdGEYASABKAwiawoXRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QSDAoEZGF0YRgBIAEoDBIKCgJpZBgCIAEoCRIPCgdhdHRlbXB0GAMgASgNEgwKBGZyb20YBCABKAkSFwoPbWF4X3JlcGx5X2J5dGVzGAUgASgNIigKGERlbGl2ZXJCcm9hZGNhc3RSZXNwb25zZRIMCgRkYXRhGAEgASgMIjoKD0Fubm91bmNlUmVxdWVzdBInCgZsZWFkZXIYASABKAsyFy5oZWRnZXJvdy52MS5MZWFkZXJIaW50IhIKEEFubm91bmNlUmVzcG9uc2UiMAoTUmVzaWduTGVhZGVyUmVxdWVzdBIKCgJ0bxgBIAEoCRINCgV0b2tlbhgCIAEoBCJFChRSZXNpZ25MZWFkZXJSZXNwb25zZRIPCgdhZGRyZXNzGAEgASgJEg0KBXRva2VuGAIgASgEEg0KBXN0YXlzGAMgASgIIjoKFlByZWZlclN1Y2Nlc3NvclJlcXVlc3QSDQoFdG9rZW4YASABKAQSEQoJc3VjY2Vzc29yGAIgASgJIhkKF1ByZWZlclN1Y2Nlc3NvclJlc3BvbnNlIhAKDkV4YW1pbmVSZXF1ZXN0IkAKD0V4YW1pbmVSZXNwb25zZRItCgljb25kaXRpb24YASABKAsyGi5oZWRnZXJvdy52MS5Ob2RlQ29uZGl0aW9uIhYKFExpc3RQcm9jZXNzZXNSZXF1ZXN0IloKFUxpc3RQcm9jZXNzZXNSZXNwb25zZRIoCgRub2RlGAEgASgLMhouaGVkZ2Vyb3cudjEuTm9kZVByb2Nlc3NlcxIXCg9oYXNfbGVhZGVyX3Rhc2sYAiABKAgiOAoMQ2FycnlSZXF1ZXN0EigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lIjkKDUNhcnJ5UmVzcG9uc2USKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUiXgoLTGlua1JlcXVlc3QSKAoGZnJhbWVzGAEgAygLMhguaGVkZ2Vyb3cudjEuU3RyZWFtRnJhbWUSJQoFY2FsbHMYAiADKAsyFi5oZWRnZXJvdy52MS5DYWxsRnJhbWUiXwoMTGlua1Jlc3BvbnNlEigKBmZyYW1lcxgBIAMoCzIYLmhlZGdlcm93LnYxLlN0cmVhbUZyYW1lEiUKBWNhbGxzGAIgAygLMhYuaGVkZ2Vyb3cudjEuQ2FsbEZyYW1lIoMCCglDYWxsRnJhbWUSCgoCaWQYASABKA0SDgoGbWV0aG9kGAIgASgNEhIKCnRpbWVvdXRfbXMYAyABKA0SDwoHbWVzc2FnZRgEIAEoDBImCgVlcnJvchgFIAEoCzIXLmhlZGdlcm93LnYxLkJhdGNoRXJyb3ISDAoEbmFtZRgGIAEoCRIOCgZjYW5jZWwYByABKAgSDwoHbGVhdmluZxgIIAEoCBIQCghmaW5pc2hlZBgJIAEoCBITCgt0b3RhbF9ieXRlcxgKIAEoDRIOCgZjcmVkaXQYCyABKA0SEwoLdHJhY2VwYXJlbnQYDCABKAkSEgoKdHJhY2VzdGF0ZRgNIAEoCSKaAQoLU3RyZWFtRnJhbWUSDgoGc3RyZWFtGAEgASgNEhAKCG1lc3NhZ2VzGAIgAygMEg4KBmNyZWRpdBgDIAEoDRIlCgRvcGVuGAQgASgLMhcuaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbhINCgV0YWtlbhgFIAEoCBIjCgNlbmQYBiABKAsyFi5oZWRnZXJvdy52MS5TdHJlYW1FbmQiVAoKU3RyZWFtT3BlbhIMCgRraW5kGAEgASgJEg8KB29wZW5pbmcYAiABKAwSEwoLdHJhY2VwYXJlbnQYAyABKAkSEgoKdHJhY2VzdGF0ZRgEIAEoCSIzCglTdHJlYW1FbmQSJgoFZXJyb3IYASABKAsyFy5oZWRnZXJvdy52MS5CYXRjaEVycm9yIooBCg1TdHJlYW1PcGVuaW5nEjoKCG1ldGFkYXRhGAEgAygLMiguaGVkZ2Vyb3cudjEuU3RyZWFtT3BlbmluZy5NZXRhZGF0YUVudHJ5EgwKBGZyb20YAiABKAkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBMtYGCgtQZWVyU2VydmljZRI+CgVCYXRjaBIZLmhlZGdlcm93LnYxLkJhdGNoUmVxdWVzdBoaLmhlZGdlcm93LnYxLkJhdGNoUmVzcG9uc2USQQoGQXBwZW5kEhouaGVkZ2Vyb3cudjEuQXBwZW5kUmVxdWVzdBobLmhlZGdlcm93LnYxLkFwcGVuZFJlc3BvbnNlEkQKB0RlbGl2ZXISGy5oZWRnZXJvdy52MS5EZWxpdmVyUmVxdWVzdBocLmhlZGdlcm93LnYxLkRlbGl2ZXJSZXNwb25zZRJfChBEZWxpdmVyQnJvYWRjYXN0EiQuaGVkZ2Vyb3cudjEuRGVsaXZlckJyb2FkY2FzdFJlcXVlc3QaJS5oZWRnZXJvdy52MS5EZWxpdmVyQnJvYWRjYXN0UmVzcG9uc2USRwoIQW5ub3VuY2USHC5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlcXVlc3QaHS5oZWRnZXJvdy52MS5Bbm5vdW5jZVJlc3BvbnNlElMKDFJlc2lnbkxlYWRlchIgLmhlZGdlcm93LnYxLlJlc2lnbkxlYWRlclJlcXVlc3QaIS5oZWRnZXJvdy52MS5SZXNpZ25MZWFkZXJSZXNwb25zZRJcCg9QcmVmZXJTdWNjZXNzb3ISIy5oZWRnZXJvdy52MS5QcmVmZXJTdWNjZXNzb3JSZXF1ZXN0GiQuaGVkZ2Vyb3cudjEuUHJlZmVyU3VjY2Vzc29yUmVzcG9uc2USRAoHRXhhbWluZRIbLmhlZGdlcm93LnYxLkV4YW1pbmVSZXF1ZXN0GhwuaGVkZ2Vyb3cudjEuRXhhbWluZVJlc3BvbnNlElYKDUxpc3RQcm9jZXNzZXMSIS5oZWRnZXJvdy52MS5MaXN0UHJvY2Vzc2VzUmVxdWVzdBoiLmhlZGdlcm93LnYxLkxpc3RQcm9jZXNzZXNSZXNwb25zZRJCCgVDYXJyeRIZLmhlZGdlcm93LnYxLkNhcnJ5UmVxdWVzdBoaLmhlZGdlcm93LnYxLkNhcnJ5UmVzcG9uc2UoATABEj8KBExpbmsSGC5oZWRnZXJvdy52MS5MaW5rUmVxdWVzdBoZLmhlZGdlcm93LnYxLkxpbmtSZXNwb25zZSgBMAFiBnByb3RvMw", [file_hedgerow_v1_hedgerow]);
+var LeaderHintSchema = /* @__PURE__ */ import_codegenv22.messageDesc(file_hedgerow_v1_peer, 5);
 
 // src/rpc/leader-hint.ts
-import { create } from "@bufbuild/protobuf";
+var import_protobuf = require("@bufbuild/protobuf");
 function hintFromWire(hint) {
   if (hint === undefined)
     return null;
@@ -2838,22 +3149,22 @@ function retryAfterMs(status, headers) {
 
 // src/rpc/errors.ts
 var FOREIGN_CODES = {
-  [Code2.Canceled]: "canceled",
-  [Code2.Unknown]: "outcome_unknown",
-  [Code2.InvalidArgument]: "invalid_argument",
-  [Code2.DeadlineExceeded]: "timeout",
-  [Code2.NotFound]: "not_found",
-  [Code2.AlreadyExists]: "conflict",
-  [Code2.PermissionDenied]: "forbidden",
-  [Code2.ResourceExhausted]: "too_large",
-  [Code2.FailedPrecondition]: "invalid_argument",
-  [Code2.Aborted]: "outcome_unknown",
-  [Code2.OutOfRange]: "invalid_argument",
-  [Code2.Unimplemented]: "not_supported",
-  [Code2.Internal]: "internal",
-  [Code2.Unavailable]: "unavailable",
-  [Code2.DataLoss]: "internal",
-  [Code2.Unauthenticated]: "unauthenticated"
+  [import_connect2.Code.Canceled]: "canceled",
+  [import_connect2.Code.Unknown]: "outcome_unknown",
+  [import_connect2.Code.InvalidArgument]: "invalid_argument",
+  [import_connect2.Code.DeadlineExceeded]: "timeout",
+  [import_connect2.Code.NotFound]: "not_found",
+  [import_connect2.Code.AlreadyExists]: "conflict",
+  [import_connect2.Code.PermissionDenied]: "forbidden",
+  [import_connect2.Code.ResourceExhausted]: "too_large",
+  [import_connect2.Code.FailedPrecondition]: "invalid_argument",
+  [import_connect2.Code.Aborted]: "outcome_unknown",
+  [import_connect2.Code.OutOfRange]: "invalid_argument",
+  [import_connect2.Code.Unimplemented]: "not_supported",
+  [import_connect2.Code.Internal]: "internal",
+  [import_connect2.Code.Unavailable]: "unavailable",
+  [import_connect2.Code.DataLoss]: "internal",
+  [import_connect2.Code.Unauthenticated]: "unauthenticated"
 };
 var NEVER_SENT = new Set([
   "ECONNREFUSED",
@@ -2892,7 +3203,7 @@ function errorDetailOf(error) {
   };
 }
 function toConnectError(error) {
-  return new ConnectError(error.message, ERROR_CODES[error.code].connect, undefined, [{ desc: ErrorDetailSchema, value: errorDetailOf(error) }], error.cause);
+  return new import_connect2.ConnectError(error.message, ERROR_CODES[error.code].connect, undefined, [{ desc: ErrorDetailSchema, value: errorDetailOf(error) }], error.cause);
 }
 function fromConnectError(error) {
   return detailOf(error) ?? new HedgerowError(FOREIGN_CODES[error.code] ?? "internal", error.rawMessage, { cause: error });
@@ -2901,7 +3212,7 @@ function detailOf(error) {
   for (const detail of error.findDetails(ErrorDetailSchema)) {
     if (!isErrorCode(detail.code))
       continue;
-    const hint = create2(LeaderHintSchema, {
+    const hint = import_protobuf2.create(LeaderHintSchema, {
       address: detail.leader,
       token: detail.token,
       released: detail.released
@@ -2922,9 +3233,9 @@ function errorFromResponse(status, headers, body, url = null) {
   return reported ?? proxyError(status, headers, body, url, error ?? undefined);
 }
 function connectErrorOf(headers, body) {
-  const none = new ConnectError("no error of Connect");
+  const none = new import_connect2.ConnectError("no error of Connect");
   try {
-    return errorFromJsonBytes(body, headers, none);
+    return import_protocol_connect.errorFromJsonBytes(body, headers, none);
   } catch (error) {
     if (error !== none)
       throw error;
@@ -2964,7 +3275,7 @@ function codeOf(thrown) {
   return typeof thrown.code === "string" ? thrown.code : undefined;
 }
 function lostToWire({ from, to }) {
-  return create2(LostRecordsSchema, { from: BigInt(from), to: BigInt(to) });
+  return import_protobuf2.create(LostRecordsSchema, { from: BigInt(from), to: BigInt(to) });
 }
 function lostFromWire({ from, to }) {
   return { from: Number(from), to: Number(to) };
@@ -2977,8 +3288,8 @@ function retryDelayFromWire(ms) {
 }
 
 // src/client/transport/response-decoder.ts
-import { Code as Code3, ConnectError as ConnectError2 } from "@connectrpc/connect";
-import { endStreamFlag, endStreamFromJson } from "@connectrpc/connect/protocol-connect";
+var import_connect3 = require("@connectrpc/connect");
+var import_protocol_connect2 = require("@connectrpc/connect/protocol-connect");
 var HEADER_BYTES = 5;
 
 class ResponseDecoder {
@@ -3007,7 +3318,7 @@ class ResponseDecoder {
       }
       this.#flags = null;
       this.#wanted = HEADER_BYTES;
-      if (flags === endStreamFlag)
+      if (flags === import_protocol_connect2.endStreamFlag)
         this.#readEnd(whole);
       else
         yield this.codec.parse(whole);
@@ -3015,7 +3326,7 @@ class ResponseDecoder {
   }
   end() {
     if (!this.#hasEnded || this.#filled > 0)
-      throw new ConnectError2("protocol error: missing EndStreamResponse", Code3.InvalidArgument);
+      throw new import_connect3.ConnectError("protocol error: missing EndStreamResponse", import_connect3.Code.InvalidArgument);
   }
   #collect(piece) {
     const part = this.#part ?? new Uint8Array(this.#wanted);
@@ -3030,16 +3341,16 @@ class ResponseDecoder {
     let length = 0;
     for (let i = 1;i < HEADER_BYTES; i++)
       length = length * 256 + header[i];
-    if (this.#hasEnded || flags !== 0 && flags !== endStreamFlag)
-      throw new ConnectError2("protocol error: unexpected message", Code3.Internal);
+    if (this.#hasEnded || flags !== 0 && flags !== import_protocol_connect2.endStreamFlag)
+      throw new import_connect3.ConnectError("protocol error: unexpected message", import_connect3.Code.Internal);
     if (length > this.maxBytes)
-      throw new ConnectError2(`a message exceeds ${this.maxBytes} bytes`, Code3.ResourceExhausted);
+      throw new import_connect3.ConnectError(`a message exceeds ${this.maxBytes} bytes`, import_connect3.Code.ResourceExhausted);
     this.#flags = flags;
     this.#wanted = length;
   }
   #readEnd(data) {
     const isEmpty = data.length === 2 && data[0] === 123 && data[1] === 125;
-    const error = isEmpty ? undefined : endStreamFromJson(data).error;
+    const error = isEmpty ? undefined : import_protocol_connect2.endStreamFromJson(data).error;
     if (error !== undefined)
       throw error;
     this.#hasEnded = true;
@@ -3050,7 +3361,7 @@ class ResponseDecoder {
 var MAX_BYTES2 = 64 * 1024 * 1024 + 64 * 1024;
 var LIMITS = { readMaxBytes: MAX_BYTES2, writeMaxBytes: MAX_BYTES2 };
 function connectionTo(options) {
-  const transportWith = (isStreamed) => createTransport({
+  const transportWith = (isStreamed) => import_protocol_connect3.createTransport({
     baseUrl: options.url,
     httpClient: (request) => sendRequest(options, request, isStreamed),
     useBinaryFormat: true,
@@ -3071,7 +3382,7 @@ var codecs = new WeakMap;
 function codecOf(method) {
   let codec = codecs.get(method);
   if (codec === undefined) {
-    const lookup = createMethodSerializationLookup(method, undefined, undefined, LIMITS);
+    const lookup = import_protocol2.createMethodSerializationLookup(method, undefined, undefined, LIMITS);
     codec = { request: lookup.getI(true), response: lookup.getO(true) };
     codecs.set(method, codec);
   }
@@ -3083,7 +3394,7 @@ async function plainCall(options, method, request, attempt) {
   header.set("connect-timeout-ms", `${Math.max(1, Math.ceil(attempt.remainingMs()))}`);
   try {
     const response = await post(options, method, header, request, attempt.signal);
-    const bytes = await readAllBytes(response.body, MAX_BYTES2);
+    const bytes = await import_protocol2.readAllBytes(response.body, MAX_BYTES2);
     return { header: response.header, message: codecOf(method).response.parse(bytes) };
   } catch (error) {
     const { ended } = attempt;
@@ -3094,7 +3405,7 @@ async function plainCall(options, method, request, attempt) {
 async function plainStream(options, method, request, signal, header = new Headers) {
   const codec = codecOf(method);
   header.set("content-type", "application/connect+proto");
-  const body = encodeEnvelope(0, codec.request.serialize(request));
+  const body = import_protocol2.encodeEnvelope(0, codec.request.serialize(request));
   const response = await post(options, method, header, body, signal);
   return { header: response.header, message: messagesOf(response.body, codec) };
 }
@@ -3105,7 +3416,7 @@ async function* messagesOf(body, codec) {
       for (const message of reader.read(chunk))
         yield message;
   } catch (error) {
-    throw ConnectError3.from(error);
+    throw import_connect4.ConnectError.from(error);
   }
   reader.end();
 }
@@ -3138,8 +3449,8 @@ var UNKNOWN_METHOD = /^nothing is served at \S*\/(\w*)/;
 function failureOf(thrown) {
   if (thrown instanceof HedgerowError)
     return thrown;
-  const error = ConnectError3.from(thrown);
-  const ended = error.code === Code4.Canceled || error.code === Code4.DeadlineExceeded;
+  const error = import_connect4.ConnectError.from(thrown);
+  const ended = error.code === import_connect4.Code.Canceled || error.code === import_connect4.Code.DeadlineExceeded;
   if (error.isWireError || ended || error.details.length > 0) {
     const reported = fromConnectError(error);
     if (error.cause instanceof FetchFailure)
@@ -3215,7 +3526,7 @@ function reasonOf(thrown) {
 }
 
 // src/client/transport/older-releases.ts
-import { isMessage } from "@bufbuild/protobuf";
+var import_protobuf3 = require("@bufbuild/protobuf");
 
 // src/portable/version-text.ts
 function versionOf({ id, timestamp }) {
@@ -3228,11 +3539,11 @@ function fillVersions(response) {
     each.version ||= versionOf({ id: each.id, timestamp: microsOf(each.timestamp) });
 }
 function versionsIn(response) {
-  if (isMessage(response, PutResponseSchema))
+  if (import_protobuf3.isMessage(response, PutResponseSchema))
     return [response];
-  if (isMessage(response, GetResponseSchema))
+  if (import_protobuf3.isMessage(response, GetResponseSchema))
     return response.entries;
-  return isMessage(response, WatchLogResponseSchema) && response.entry ? [response.entry] : [];
+  return import_protobuf3.isMessage(response, WatchLogResponseSchema) && response.entry ? [response.entry] : [];
 }
 function attemptError(error, request, url) {
   const { ifVersion } = request ?? {};
@@ -3329,7 +3640,7 @@ async function wholeHistory(request, send) {
 }
 
 // src/client/transport/retry-rules.ts
-import { Code as Code5, ConnectError as ConnectError4 } from "@connectrpc/connect";
+var import_connect5 = require("@connectrpc/connect");
 var IDEMPOTENCY = {
   status: "none",
   put: "by id",
@@ -3417,9 +3728,9 @@ function mayRepeat(error, idempotency) {
   }
 }
 function isUnreadable({ cause }) {
-  if (!(cause instanceof ConnectError4) || cause.isWireError)
+  if (!(cause instanceof import_connect5.ConnectError) || cause.isWireError)
     return false;
-  return cause.code === Code5.Internal && cause.details.length === 0;
+  return cause.code === import_connect5.Code.Internal && cause.details.length === 0;
 }
 function isOutcomeUnknownToClient(error) {
   return isOutcomeUnknown(error) || error.code === "stopped";
@@ -3479,8 +3790,8 @@ function batchMethodOf(method, request, { acquisition }) {
 }
 
 // src/client/transport/sharing/shared-attempt.ts
-import { durationFromMs as durationFromMs2, durationMs as durationMs2 } from "@bufbuild/protobuf/wkt";
-import { ConnectError as ConnectError5 } from "@connectrpc/connect";
+var import_wkt4 = require("@bufbuild/protobuf/wkt");
+var import_connect6 = require("@connectrpc/connect");
 class NotSent {
   reason;
   constructor(reason) {
@@ -3561,8 +3872,8 @@ class SharedAttempt {
       return request;
     const codec = codecOf(method).request;
     const message = codec.parse(request);
-    message.wait = durationFromMs2(Math.max(1, durationMs2(message.wait) - elapsedMs));
-    message.waited = durationFromMs2(durationMs2(message.waited) + elapsedMs);
+    message.wait = import_wkt4.durationFromMs(Math.max(1, import_wkt4.durationMs(message.wait) - elapsedMs));
+    message.waited = import_wkt4.durationFromMs(import_wkt4.durationMs(message.waited) + elapsedMs);
     return codec.serialize(message);
   }
   #respond(bytes, header) {
@@ -3599,15 +3910,15 @@ function withAuthorization(connection, authorization) {
 }
 function errorOf({ status, message, detail }) {
   const details = detail === undefined ? [] : [{ desc: ErrorDetailSchema, value: detail }];
-  return fromConnectError(new ConnectError5(message, status, undefined, details));
+  return fromConnectError(new import_connect6.ConnectError(message, status, undefined, details));
 }
 function canceledError({ what }) {
   return new HedgerowError("canceled", `${what}: canceled by the caller`);
 }
 
 // src/client/transport/sharing/sent-batch.ts
-import { create as create3 } from "@bufbuild/protobuf";
-import { Code as Code6, ConnectError as ConnectError6 } from "@connectrpc/connect";
+var import_protobuf4 = require("@bufbuild/protobuf");
+var import_connect7 = require("@connectrpc/connect");
 var REFUSALS = [
   "not_supported",
   "not_found",
@@ -3615,7 +3926,7 @@ var REFUSALS = [
   "too_large",
   "invalid_argument"
 ];
-var GATEWAY_REFUSALS = new Set([Code6.Unimplemented, Code6.PermissionDenied]);
+var GATEWAY_REFUSALS = new Set([import_connect7.Code.Unimplemented, import_connect7.Code.PermissionDenied]);
 
 class SentBatch {
   options;
@@ -3660,7 +3971,7 @@ class SentBatch {
       return response;
     };
     const calls = this.calls.map((call, index) => call.joinBatch(() => this.#leave(index)));
-    const { header, message: responses } = await plainStream({ ...withAuthorization(connection, authorization), http }, method, create3(method.input, { calls }), this.#operation.signal);
+    const { header, message: responses } = await plainStream({ ...withAuthorization(connection, authorization), http }, method, import_protobuf4.create(method.input, { calls }), this.#operation.signal);
     this.#isStream = true;
     for await (const response of responses) {
       for (const result of response.results) {
@@ -3683,9 +3994,9 @@ class SentBatch {
     if (this.#open.size === 0)
       return;
     const error = failureOf(thrown);
-    const hasDetail = thrown instanceof ConnectError6 && thrown.details.length > 0;
+    const hasDetail = thrown instanceof import_connect7.ConnectError && thrown.details.length > 0;
     const mayHaveStarted = this.#status === 200 && (this.#hasResults || !hasDetail);
-    const isRefusal = hasDetail ? HedgerowError.is(error, ...REFUSALS) : thrown instanceof ConnectError6 && GATEWAY_REFUSALS.has(thrown.code);
+    const isRefusal = hasDetail ? HedgerowError.is(error, ...REFUSALS) : thrown instanceof import_connect7.ConnectError && GATEWAY_REFUSALS.has(thrown.code);
     const isRefused = this.#isStream ? isRefusal && !this.#hasResults : isRefusingStatus(this.#status);
     const failure = mayHaveStarted ? unknownOutcomeError(error) : error;
     const isPage = !this.#isStream && (this.#status === 200 || this.#status === 500);
@@ -3720,7 +4031,7 @@ var LATE_MS = 20;
 var MAX_CALL_BYTES2 = 64 * 1024;
 var MAX_BATCH_CALLS = 256;
 var MAX_BATCH_BYTES = 256 * 1024;
-var CALL_OVERHEAD_BYTES = 32;
+var CALL_OVERHEAD_BYTES = 40;
 var REFUSED_MS = 60000;
 
 class CallQueue {
@@ -3900,11 +4211,11 @@ class Calls {
     return new Calls({ ...this.options, ...changed }, this.runtime, this.shutdown, addresses, this.logTime, this.shared);
   }
   unary(method, given, options) {
-    const request = this.#withId(method, create4(method.input, given));
+    const request = this.#withId(method, import_protobuf5.create(method.input, given));
     return this.#call(method, options, (send) => send(request), !isFromHandler(request));
   }
   get(given, options) {
-    const request = create4(GetRequestSchema, given);
+    const request = import_protobuf5.create(GetRequestSchema, given);
     return this.#call(HedgerowService.method.get, options, (send) => needsPages(request) ? wholeHistory(request, send) : send(request));
   }
   async #call(method, options, make, isLimited = true) {
@@ -3964,7 +4275,7 @@ class Calls {
       const input = fromArray([request]);
       return await connectionTo(connection).stream(method, signal, undefined, headers, input);
     }
-    const message = create4(method.input, request);
+    const message = import_protobuf5.create(method.input, request);
     const response = await plainStream(connection, method, message, signal, headers);
     return response;
   }
@@ -3990,7 +4301,7 @@ class Calls {
   }
   async #fetchValidUntil({ headers }, operation) {
     const { status } = HedgerowService.method;
-    const request = create4(status.input, { askLogTime: true });
+    const request = import_protobuf5.create(status.input, { askLogTime: true });
     try {
       const { logTime } = await this.#send(status, request, headers ? { headers } : {}, operation);
       this.logTime.update(microsOf(logTime));
@@ -4128,7 +4439,7 @@ class Calls {
   async #locate(operation) {
     const timeoutMs = wireMs(Math.min(LOCATE_TIMEOUT_MS, operation.remainingMs()));
     const { status } = HedgerowService.method;
-    const request = create4(status.input);
+    const request = import_protobuf5.create(status.input);
     const requests = [...this.#connections].map(async ([url, connection]) => {
       const { message } = await this.#connectCall(connection, status, request, timeoutMs, {}, operation);
       const { node, members } = message;
@@ -4147,11 +4458,11 @@ class Calls {
   }
 }
 function isFromHandler(request) {
-  return isMessage2(request, SendToOwnerRequestSchema) && Boolean(request.callers);
+  return import_protobuf5.isMessage(request, SendToOwnerRequestSchema) && Boolean(request.callers);
 }
 function waitMsOf(request) {
-  const isClaim = isMessage2(request, AcquireLockRequestSchema) || isMessage2(request, AcquireSemaphoreRequestSchema);
-  return isClaim && request.wait !== undefined ? durationMs3(request.wait) : 0;
+  const isClaim = import_protobuf5.isMessage(request, AcquireLockRequestSchema) || import_protobuf5.isMessage(request, AcquireSemaphoreRequestSchema);
+  return isClaim && request.wait !== undefined ? import_wkt5.durationMs(request.wait) : 0;
 }
 function wireMs(ms) {
   return Math.min(Math.max(1, Math.ceil(ms)), 2 ** 31 - 1);
@@ -4274,7 +4585,7 @@ function checkLockLease(leaseMs) {
 }
 
 // src/client/cluster/claims/claim-calls.ts
-import { durationFromMs as durationFromMs3 } from "@bufbuild/protobuf/wkt";
+var import_wkt6 = require("@bufbuild/protobuf/wkt");
 function lockCalls(lock) {
   return {
     async acquire(client, { wait, waited, waitId }, call) {
@@ -4289,12 +4600,11 @@ function lockCalls(lock) {
     }
   };
 }
-function permitCalls(permit) {
+function permitCalls(permit, releases) {
   const { name } = permit;
   return {
     async acquire(client, request, call) {
-      const isOlder = permit.owner !== "" && (await client.status({}, call)).settings === undefined;
-      if (isOlder)
+      if (permit.owner !== "" && await releases.isOldestRelease(client, call))
         throw new HedgerowError("not_supported", "the node does not know holds");
       const { owner, lease } = await client.acquireSemaphore({ ...permit, ...request }, call);
       return { id: owner, lease };
@@ -4314,7 +4624,7 @@ function grantIdOf(response) {
 var RESPONSE_MS = 5000;
 var MAX_DURATION_MS = 24 * 86400000;
 function durationOf(ms) {
-  return durationFromMs3(Math.round(Math.min(ms, MAX_DURATION_MS)));
+  return import_wkt6.durationFromMs(Math.round(Math.min(ms, MAX_DURATION_MS)));
 }
 
 // src/client/cluster/claims/cancelable-wait.ts
@@ -4343,7 +4653,7 @@ class CancelableWait {
 }
 
 // src/client/cluster/claims/client-claim.ts
-import { durationMs as durationMs5 } from "@bufbuild/protobuf/wkt";
+var import_wkt8 = require("@bufbuild/protobuf/wkt");
 
 // src/portable/held-claim.ts
 class HeldClaim {
@@ -4428,7 +4738,7 @@ class HeldClaim {
 }
 
 // src/client/cluster/claims/lease-renewer.ts
-import { durationMs as durationMs4 } from "@bufbuild/protobuf/wkt";
+var import_wkt7 = require("@bufbuild/protobuf/wkt");
 var MIN_INTERVAL_MS = 10;
 var MAX_UNCONFIRMED_INTERVAL_MS = 500;
 var MAX_UNCONFIRMED_RENEWALS = 8;
@@ -4519,7 +4829,7 @@ class LeaseRenewer {
     });
     if (lease === undefined)
       return null;
-    this.#forMs = durationMs4(lease);
+    this.#forMs = import_wkt7.durationMs(lease);
     return { sentAt, deadline: sentAt + this.#forMs };
   }
   #pause(ms) {
@@ -4553,7 +4863,7 @@ class ClientClaim extends HeldClaim {
     this.#renewer = new LeaseRenewer({
       clock: options.clock,
       renew: (timeoutMs) => this.#renew(timeoutMs),
-      forMs: grant.lease === undefined ? 0 : durationMs5(grant.lease),
+      forMs: grant.lease === undefined ? 0 : import_wkt8.durationMs(grant.lease),
       sentAt: grant.sentAt,
       signal: this.#renewalsEnd.signal
     });
@@ -4809,6 +5119,28 @@ function canceledError2(what) {
   return new HedgerowError("canceled", `${what}: canceled by the caller`);
 }
 
+// src/client/cluster/claims/older-release-check.ts
+var TRUST_MS = 1e4;
+
+class OlderReleaseCheck {
+  clock;
+  #trustsUntil = Number.NEGATIVE_INFINITY;
+  constructor(clock) {
+    this.clock = clock;
+  }
+  async isOldestRelease(client, call) {
+    const sentAt = this.clock.now();
+    if (sentAt < this.#trustsUntil)
+      return false;
+    const { settings, members } = await client.status({}, call);
+    if (settings === undefined)
+      return true;
+    if (members.every(({ release }) => release !== ""))
+      this.#trustsUntil = sentAt + TRUST_MS;
+    return false;
+  }
+}
+
 // src/client/cluster/claims/client-claims.ts
 var DEADLINE_GRACE_MS = 250;
 var MIN_RESPONSE_MS = 1000;
@@ -4819,8 +5151,12 @@ class ClientClaims {
   #acquisitions = new Set;
   #queues = new KeyedMutex("locks and permits");
   #stopped = new AbortController;
+  #owner;
+  #releases;
   constructor(options) {
     this.options = options;
+    this.#owner = options.newOwner();
+    this.#releases = new OlderReleaseCheck(options.runtime.clock);
   }
   lock(name, options = {}) {
     const { leaseMs = DEFAULT_LOCK_LEASE_MS, label = this.options.label } = options;
@@ -4840,11 +5176,13 @@ class ClientClaims {
     const what = `semaphore ${JSON.stringify(name)}`;
     const take = (how) => async (call) => {
       checkArguments(how, {}, call, OPTIONS_OF.acquirePermit);
-      const calls = permitCalls({ name, limit, owner: call?.owner ?? this.options.owner });
+      const calls = permitCalls({ name, limit, owner: call?.owner ?? this.#owner }, this.#releases);
       const claim = await this.#acquire(how, { what, queue: `${what} ${limit}`, calls }, null, call);
       return Object.assign(claim, { semaphore: name, owner: claim.id });
     };
-    return { name, limit, acquire: take("acquire"), tryAcquire: take("tryAcquire") };
+    const acquire = take("acquire");
+    const withPermit = withPermitOf(acquire, this.options.newOwner);
+    return { name, limit, withPermit, acquire, tryAcquire: take("tryAcquire") };
   }
   invalidate({ name, token }) {
     for (const [claim, lock] of this.#held)
@@ -4965,8 +5303,117 @@ function waitTimeoutError(what, { timeoutMs }, reason, cause) {
   return new HedgerowError("timeout", `${problem}: try again, or raise timeoutMs`, { cause });
 }
 
+// src/runtime/signal-listener.ts
+var STOP_LIMIT_MS = 8000;
+var ERRORS_MS = 100;
+var UNCAUGHT = ["uncaughtException", "unhandledRejection"];
+var ALL_LISTENERS = Symbol.for("hedgerow.signal-listeners");
+function allListeners() {
+  const shared = globalThis;
+  shared[ALL_LISTENERS] ??= { functions: new WeakSet, stopping: new Set };
+  return shared[ALL_LISTENERS];
+}
+function programListens(signal) {
+  const { functions } = allListeners();
+  const others = globalThis.process.listeners(signal).filter((each) => !functions.has(each));
+  return others.length > signalExitListeners();
+}
+
+class SignalListener {
+  clock;
+  signals;
+  onSignal;
+  #signaledAt = null;
+  constructor(clock, signals, onSignal) {
+    this.clock = clock;
+    this.signals = signals;
+    this.onSignal = onSignal;
+    allListeners().functions.add(onSignal);
+  }
+  listen(order) {
+    const { process: process2 } = globalThis;
+    for (const signal of this.signals.filter((each) => !isIgnored(each))) {
+      const listener = this.onSignal;
+      if (order === "first")
+        process2.prependListener(signal, listener);
+      else
+        process2.on(signal, listener);
+    }
+  }
+  unlisten() {
+    for (const signal of this.signals)
+      globalThis.process.off(signal, this.onSignal);
+  }
+  stopAndEnd(signal, stop, extraMs) {
+    const now = this.clock.now();
+    if (this.#signaledAt === null) {
+      this.#signaledAt = now;
+      allListeners().stopping.add(this);
+      this.clock.schedule(STOP_LIMIT_MS + extraMs, () => this.#end(signal));
+      stop().then(() => this.#end(signal));
+    } else if (now - this.#signaledAt >= SAME_SIGNAL_MS) {
+      this.#end(signal);
+    }
+  }
+  #end(signal) {
+    const { stopping } = allListeners();
+    this.unlisten();
+    stopping.delete(this);
+    if (stopping.size === 0)
+      endBySignal(signal);
+  }
+}
+async function stopDespiteErrors(clock, stops) {
+  const { process: process2 } = globalThis;
+  for (const event of UNCAUGHT)
+    process2.on(event, printUnlessInterrupted);
+  await Promise.allSettled(stops.map((stop) => stop()));
+  clock.schedule(ERRORS_MS, () => {
+    for (const event of UNCAUGHT)
+      process2.off(event, printUnlessInterrupted);
+  });
+}
+function printUnlessInterrupted(error) {
+  const reason = isError(error) && error.name === "AbortError" ? error.cause : error;
+  if (!(isError(reason) && reason.name === "HedgerowError"))
+    console.error(error);
+}
+
+// src/client/close-on-signal.ts
+class SignaledClients {
+  #clients = new Set;
+  #clock = webRuntime().clock;
+  #listener = new SignalListener(this.#clock, ["SIGTERM", "SIGINT"], (signal) => this.#onSignal(signal));
+  add(client) {
+    if (this.#clients.size === 0)
+      this.#listener.listen("first");
+    this.#clients.add(client);
+  }
+  delete(client) {
+    this.#clients.delete(client);
+    if (this.#clients.size === 0)
+      this.#listener.unlisten();
+  }
+  #onSignal(signal) {
+    const clients = [...this.#clients];
+    const closes = clients.map(({ close }) => close);
+    const closeAll = () => stopDespiteErrors(this.#clock, closes);
+    const graceMs = Math.max(0, ...clients.map((client) => client.graceMs()));
+    if (programListens(signal))
+      closeAll();
+    else
+      this.#listener.stopAndEnd(signal, closeAll, graceMs);
+  }
+}
+var signaledClients = null;
+function closeAtSignals(client, closed) {
+  signaledClients ??= new SignaledClients;
+  signaledClients.add(client);
+  onAbort(closed, () => signaledClients?.delete(client));
+}
+
 // src/client/client.ts
-import { makeAnyClient } from "@connectrpc/connect";
+var import_connect8 = require("@connectrpc/connect");
 
 // src/client/transport/resumed-stream.ts
 var REOPEN_PAUSE_MS = 50;
@@ -5017,9 +5464,9 @@ async function* reopenedWhenRefused(clock, open) {
 }
 
 // src/client/transport/watch-log.ts
-import { create as create5 } from "@bufbuild/protobuf";
+var import_protobuf6 = require("@bufbuild/protobuf");
 async function* watchLog(calls, clock, given, { timeoutMs = Infinity, ...options }) {
-  const { key, fromId } = create5(WatchLogRequestSchema, given);
+  const { key, fromId } = import_protobuf6.create(WatchLogRequestSchema, given);
   const deadline = clock.now() + timeoutMs;
   const readNewest = async () => {
     const { signal, headers } = options;
@@ -5091,9 +5538,9 @@ function compare(a, b) {
 }
 
 // src/client/transport/watch-prefix.ts
-import { create as create6 } from "@bufbuild/protobuf";
+var import_protobuf7 = require("@bufbuild/protobuf");
 async function* watchPrefix(calls, clock, given, { timeoutMs = Infinity, ...options }) {
-  const { prefix, cursor, heartbeats, timed } = create6(WatchPrefixRequestSchema, given);
+  const { prefix, cursor, heartbeats, timed } = import_protobuf7.create(WatchPrefixRequestSchema, given);
   let last = null;
   let collected = [];
   let outages = 0;
@@ -5129,7 +5576,7 @@ function isSameState(a, b) {
 }
 
 // src/client/transport/request-checker.ts
-import { ScalarType } from "@bufbuild/protobuf";
+var import_protobuf8 = require("@bufbuild/protobuf");
 var { method: METHODS2 } = HedgerowService;
 var LENIENT = new Set([
   METHODS2.status,
@@ -5229,7 +5676,7 @@ function findInField(field, given, path, faults) {
 }
 function findInValue(field, given, path, faults) {
   if (field.message === undefined) {
-    const [fix, is, isConverted] = SCALARS[field.scalar ?? ScalarType.INT32] ?? WHOLE_NUMBER;
+    const [fix, is, isConverted] = SCALARS[field.scalar ?? import_protobuf8.ScalarType.INT32] ?? WHOLE_NUMBER;
     if (!is(given))
       faults.push(wrongType(path, given, fix, isConverted(given)));
   } else {
@@ -5241,19 +5688,19 @@ var isWhole = (given) => typeof given === "bigint" || Number.isSafeInteger(given
 var WHOLE_NUMBER = ["a whole number", Number.isSafeInteger, isDigits];
 var LONG_NUMBER = ["a bigint", isWhole, isDigits];
 var SCALARS = {
-  [ScalarType.STRING]: [
+  [import_protobuf8.ScalarType.STRING]: [
     "a string",
     (given) => typeof given === "string" && !LONE_SURROGATE.test(given),
     (given) => Object(given).toString !== Object.prototype.toString
   ],
-  [ScalarType.BYTES]: [
+  [import_protobuf8.ScalarType.BYTES]: [
     "a Uint8Array, such as new TextEncoder().encode(text)",
     (given) => ArrayBuffer.isView(given) && Reflect.get(given, "BYTES_PER_ELEMENT") === 1,
     Array.isArray
   ],
-  [ScalarType.BOOL]: ["true or false", (given) => typeof given === "boolean", () => true],
-  [ScalarType.INT64]: LONG_NUMBER,
-  [ScalarType.UINT64]: LONG_NUMBER
+  [import_protobuf8.ScalarType.BOOL]: ["true or false", (given) => typeof given === "boolean", () => true],
+  [import_protobuf8.ScalarType.INT64]: LONG_NUMBER,
+  [import_protobuf8.ScalarType.UINT64]: LONG_NUMBER
 };
 var LONE_SURROGATE = /\p{Surrogate}/u;
 function wrongType(path, given, fix, isTolerable = false) {
@@ -5278,7 +5725,7 @@ function createClient(options) {
 }
 function clientOf(calls, clock, checker) {
   const functions = (method) => BATCH_METHODS.includes(method) ? null : checked(checker, method, functionOf(calls, clock, method));
-  return makeAnyClient(HedgerowService, functions);
+  return import_connect8.makeAnyClient(HedgerowService, functions);
 }
 function functionOf(calls, clock, method) {
   return (request, options) => {
@@ -5583,7 +6030,7 @@ function numberOf(text) {
 }
 
 // src/client/cluster/schedule-loop.ts
-import { durationFromMs as durationFromMs4 } from "@bufbuild/protobuf/wkt";
+var import_wkt9 = require("@bufbuild/protobuf/wkt");
 var POLL_TIMEOUT_MS = 25000;
 var CALL_TIMEOUT_MS = 1e4;
 var RETRY_MS3 = 1000;
@@ -5627,7 +6074,7 @@ class ScheduleLoop {
     try {
       const { clock, random, client, holding, signal, rules, cron, timeZone, worker, onOverruled } = this.options;
       const { name, attempts, retries, catchUp } = rules;
-      const timeout = rules.timeoutMs === null ? undefined : durationFromMs4(rules.timeoutMs);
+      const timeout = rules.timeoutMs === null ? undefined : import_wkt9.durationFromMs(rules.timeoutMs);
       const schedule = { name, cron, timeZone, attempts, retries, timeout, catchUp };
       const waitId = random.id();
       const request = { ...schedule, ...waiting, worker, waitId, declared: this.#declared };
@@ -5692,6 +6139,9 @@ class ClientSchedules {
   constructor(options) {
     this.options = options;
   }
+  get graceMs() {
+    return Math.max(0, ...Array.from(this.#loops.values(), ({ graceMs }) => graceMs));
+  }
   add(name, cron, job, options = {}) {
     const { clock, logger, warner } = this.options;
     const rules = scheduleRules(name, options);
@@ -5733,7 +6183,7 @@ class ClientSchedules {
     const declaring = loop.declare().catch((error) => end.signal.aborted || onRetry(error));
     this.#declaring = Promise.all([this.#declaring, declaring]).then(() => {});
     const running = declaring.then(() => loop.run()).finally(() => this.#loops.delete(end));
-    this.#loops.set(end, running);
+    this.#loops.set(end, { running, graceMs: rules.graceMs });
     return () => end.abort(new HedgerowError("canceled", "the program has ended the schedule"));
   }
   declared() {
@@ -5742,7 +6192,7 @@ class ClientSchedules {
   async stop(reason) {
     for (const end of this.#loops.keys())
       end.abort(reason);
-    await Promise.all(this.#loops.values());
+    await Promise.all(Array.from(this.#loops.values(), ({ running }) => running));
   }
   #defaultZone(schedule) {
     const { processZone, logger } = this.options;
@@ -5767,7 +6217,7 @@ function runtimeZone() {
 }
 
 // src/client/cluster/stream-freshness.ts
-import { durationMs as durationMs6 } from "@bufbuild/protobuf/wkt";
+var import_wkt10 = require("@bufbuild/protobuf/wkt");
 var UNTIMED_MS = 11000;
 var MAX_CLOCK_RATE = 1.01;
 
@@ -5784,7 +6234,7 @@ class StreamFreshness {
     const now = this.clock.now();
     if (elapsed === undefined)
       return now + UNTIMED_MS;
-    const elapsedMs = durationMs6(elapsed);
+    const elapsedMs = import_wkt10.durationMs(elapsed);
     const last = this.#last ?? { elapsedMs, sentAt: now };
     const sentAt = Math.min(now, last.sentAt + (elapsedMs - last.elapsedMs) * MAX_CLOCK_RATE);
     this.#last = { elapsedMs, sentAt };
@@ -5891,7 +6341,7 @@ class RemoteCluster {
   #shutdown = new AbortController;
   #closing = null;
   #takesCalls = true;
-  constructor({ tls, logger: givenLogger, onEphemeralLost, ...options }, platform) {
+  constructor({ tls, logger: givenLogger, onEphemeralLost, closeOnSignal, ...options }, platform) {
     const logger = givenLogger ? guardedLogger(givenLogger, stderrLogger) : stderrLogger;
     const runtime = this.#runtime;
     const { clock } = runtime;
@@ -5912,7 +6362,7 @@ class RemoteCluster {
       ...{ runtime, logger, warner, holding, trying: client, timeoutMs: checked.timeoutMs },
       acquiring: clientWith({ retries: checked.urls.length - 1 }),
       lastNode: () => clientWith({ graceMs: 0, urls: [calls.currentUrl] }),
-      owner: `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
+      newOwner: () => `${platform.worker.replace(/\s/g, "") || "client"}/${runtime.random.id()}`,
       label: platform.worker,
       onRetry(error) {
         if (error.code === "stopped")
@@ -5952,6 +6402,8 @@ class RemoteCluster {
       worker: platform.worker,
       processZone: platform.processZone
     });
+    if (closeOnSignal === true)
+      closeAtSignals({ close: this.close, graceMs: () => this.#schedules.graceMs }, shutdown);
   }
   put = (key, value, options) => this.call(() => {
     checkArguments("put", { key, value }, options, OPTIONS_OF.put);
@@ -5968,6 +6420,13 @@ class RemoteCluster {
     checkArguments("get", { key }, options, OPTIONS_OF.get);
     return this.#keys.get(key, options);
   });
+  getEntry = (key, options) => this.call(async () => {
+    checkArguments("getEntry", { key }, options, OPTIONS_OF.call);
+    return (await this.#keys.get(key, options))[0];
+  });
+  scan = (prefix, options) => scan(this, prefix, options);
+  scanKeys = (prefix, options) => scanKeys(this, prefix, options);
+  history = (key, options) => scanHistory(this, key, options);
   getPage = (key, options) => this.call(() => {
     checkArguments("getPage", { key }, options, OPTIONS_OF.getPage);
     return this.#keys.getPage(key, options);
@@ -6031,7 +6490,7 @@ class RemoteCluster {
   withLock = async (name, work, options) => {
     checkArguments("withLock", { name, work }, options, OPTIONS_OF.withLock);
     const { timeoutMs, signal, ...terms } = options ?? {};
-    return await withLock(this.#claims.lock(name, terms), work, { timeoutMs, signal });
+    return await withClaim(this.#claims.lock(name, terms).acquire({ timeoutMs, signal }), work);
   };
   whileLocked = (name, task, options) => {
     this.checkOpen();
@@ -6240,10 +6699,15 @@ class MemberObservers {
   get busy() {
     return [...this.#registrations].some(({ busy }) => busy);
   }
-  observe(callback, participantsOnly) {
-    const participants = this.#participants();
+  observe(callback, participantsOnly, present) {
+    const participants = present === undefined ? this.#participants() : null;
     const registration = { callback, participantsOnly, participants, busy: false, behind: false };
     this.#registrations.add(registration);
+    if (present !== undefined && present.length > 0) {
+      this.#members = present;
+      if (!this.#due)
+        Promise.resolve().then(() => this.#call(registration));
+    }
     return () => this.#registrations.delete(registration);
   }
   notify(members) {
@@ -6301,17 +6765,37 @@ class OwnedObservers {
     this.logger = logger;
     this.shardOf = shardOf;
   }
-  observe(observer) {
-    this.#observers.add(observer);
-    return () => void this.#observers.delete(observer);
-  }
-  notify(gained, lost) {
-    const change = { gained: this.#keySet(gained), lost: this.#keySet(lost) };
-    for (const observer of this.#observers) {
-      (async () => observer(change))().catch((error) => {
-        this.logger.error("callback failed", { name: "observeOwned", ...thrownFields(error) });
+  observe(observer, held) {
+    let isRemoved = false;
+    if (held === undefined)
+      this.#observers.add(observer);
+    else {
+      Promise.resolve().then(() => {
+        const gained = held();
+        if (isRemoved)
+          return;
+        this.#observers.add(observer);
+        if (gained.length > 0)
+          this.#call(observer, this.#changeOf(gained, []));
       });
     }
+    return () => {
+      isRemoved = true;
+      this.#observers.delete(observer);
+    };
+  }
+  notify(gained, lost) {
+    const change = this.#changeOf(gained, lost);
+    for (const observer of this.#observers)
+      this.#call(observer, change);
+  }
+  #call(observer, change) {
+    (async () => observer(change))().catch((error) => {
+      this.logger.error("callback failed", { name: "observeOwned", ...thrownFields(error) });
+    });
+  }
+  #changeOf(gained, lost) {
+    return { gained: this.#keySet(gained), lost: this.#keySet(lost) };
   }
   #keySet(changed) {
     const shards = new Set(changed.map(({ shard }) => shard));
@@ -6320,7 +6804,7 @@ class OwnedObservers {
 }
 
 // src/client/attach/grant-table.ts
-import { durationMs as durationMs7 } from "@bufbuild/protobuf/wkt";
+var import_wkt11 = require("@bufbuild/protobuf/wkt");
 
 // src/client/attach/client-grant.ts
 var LEADERSHIP = -1;
@@ -6395,6 +6879,10 @@ class GrantTable {
   held(shard) {
     this.#loseExpired();
     return this.#held.get(shard) ?? null;
+  }
+  heldShards() {
+    this.#loseExpired();
+    return [...this.#held.values()].filter(({ shard }) => shard !== LEADERSHIP);
   }
   report() {
     this.#loseExpired();
@@ -6504,7 +6992,7 @@ function tokensOf(grants) {
   return grants?.leaderToken ? tokens.set(LEADERSHIP, grants.leaderToken) : tokens;
 }
 function leaseMsOf(duration) {
-  return duration === undefined ? 0 : durationMs7(duration);
+  return duration === undefined ? 0 : import_wkt11.durationMs(duration);
 }
 
 // src/client/attach/attachment-renewer.ts
@@ -6625,6 +7113,8 @@ class ResultSender {
     const end = this.#waiting.findIndex(({ result }, index) => {
       if (result.case === "reply")
         bytes += result.value.length;
+      if (result.case === "failure")
+        bytes += utf8Length(result.value);
       return index === MAX_RESULTS || index > 0 && bytes > MAX_BYTES3;
     });
     return this.#waiting.splice(0, end === -1 ? MAX_RESULTS : end);
@@ -6916,8 +7406,10 @@ class DeliveryRunner {
       return onBroadcast && (() => onBroadcast(data, context()));
     if (grant === null)
       return;
-    if (kind === 1 /* SEND */)
-      return onSend && (() => onSend(data, context()));
+    if (kind === 1 /* SEND */) {
+      const fence = { name: grant.name, token: grant.token };
+      return onSend && (() => onSend(data, Object.assign(context(), fence)));
+    }
     if (kind !== 3 /* KEY */ || onKey === undefined)
       return;
     return () => onKey(data, Object.assign(grant.ownedKey(key, signal), facts()));
@@ -7228,7 +7720,7 @@ class AttachedMember {
     let __stack = [];
     try {
       const { clock } = this.options.runtime;
-      const waiting = __using(__stack, new Operation(clock, "attach", wait, WAIT_MS), 0);
+      const waiting = __using(__stack, new Operation(clock, "attach", wait, WAIT_MS, this.#closing.signal), 0);
       this.#stayAttached();
       try {
         await waiting.race(this.#opened.promise);
@@ -7280,15 +7772,17 @@ class AttachedMember {
     this.#checkRole("whileOwner", "owns");
     return this.#roles.add("owns", this.#tasks.whileOwner(key, task));
   }
-  observeOwned(observer) {
+  observeOwned(observer, { initial = false } = {}) {
     this.#checkRole("observeOwned", "owns");
-    return this.#roles.add("owns", this.#ownedObservers.observe(observer));
+    const held = initial ? () => this.#attachment?.grants.heldShards() ?? [] : undefined;
+    return this.#roles.add("owns", this.#ownedObservers.observe(observer, held));
   }
   members() {
     return [...this.#members];
   }
-  observe(observer, { participantsOnly = false } = {}) {
-    return this.#memberObservers.observe(observer, participantsOnly);
+  observe(observer, { participantsOnly = false, initial = false } = {}) {
+    const present = initial ? this.members() : undefined;
+    return this.#memberObservers.observe(observer, participantsOnly, present);
   }
   invalidate(fence) {
     this.#attachment?.grants.invalidate(fence);
@@ -7454,14 +7948,14 @@ function namingTheFlag(error) {
 }
 
 // src/client/attach/attachment-calls.ts
-import { create as create7 } from "@bufbuild/protobuf";
+var import_protobuf9 = require("@bufbuild/protobuf");
 function attachmentCallsOf(repeating, shortcut) {
   const calls = repeating.with({ retries: 0, graceMs: 0 });
   const { attach, renewAttachment, finishDeliveries, detach, watchAttachment } = HedgerowService.method;
   return {
     attach: (request, options) => calls.unary(attach, request, options),
     renewAttachment: (request, options) => calls.unary(renewAttachment, request, options),
-    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? create7(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
+    finishDeliveries: async (request, options) => await shortcut?.(request, options) ? import_protobuf9.create(finishDeliveries.output) : await calls.unary(finishDeliveries, request, options),
     detach: (request, options) => calls.unary(detach, request, options),
     watchAttachment: (request, options) => calls.stream(watchAttachment, [request], options)
   };
@@ -7491,7 +7985,10 @@ class AttachedCluster extends RemoteCluster {
     const isObserved = client.fetch !== undefined || interceptors.length > 0;
     const shortcut = isObserved ? null : platform.openResultShortcut?.(calls.currentUrl, headers);
     this.attached = new AttachedMember({
-      ...{ runtime, logger, handlers, process: platform.worker || "client" },
+      runtime,
+      logger,
+      handlers: handlersWithNode(handlers, this),
+      process: platform.worker || "client",
       calls: attachmentCallsOf(calls, shortcut ?? null)
     });
   }
@@ -7521,9 +8018,9 @@ class AttachedCluster extends RemoteCluster {
     checkArguments("owned", { key });
     return this.attached.owned(key);
   };
-  observeOwned = (observer) => {
-    checkArguments("observeOwned", { observer });
-    return this.attached.observeOwned(observer);
+  observeOwned = (observer, options) => {
+    checkArguments("observeOwned", { observer }, options, OPTIONS_OF.observeOwned);
+    return this.attached.observeOwned(observer, options);
   };
   members = () => this.attached.members();
   observe = (observer, options) => {
@@ -7555,174 +8052,616 @@ class AttachedCluster extends RemoteCluster {
     })
   };
 }
+function handlersWithNode(handlers, node) {
+  const { onSend, onBroadcast, onKey, onGap } = handlers;
+  return {
+    onSend: onSend && ((data, context) => onSend(data, addNode(context, node))),
+    onBroadcast: onBroadcast && ((data, context) => onBroadcast(data, addNode(context, node))),
+    onKey: onKey && ((data, context) => onKey(data, addNode(context, node))),
+    onGap
+  };
+}
 
-// src/client/connect.ts
-var WEB_PLATFORM = {
-  worker: "",
-  processZone: (runtimeZone) => runtimeZone,
-  openHttp(_, tls) {
-    if (tls === undefined)
-      return null;
-    throw usageError("connect: tls works only on Node and Bun: give a fetch that trusts the node");
+// src/client/attach/result-shortcut.ts
+var import_node_net = require("node:net");
+var import_protobuf10 = require("@bufbuild/protobuf");
+var PATH = "/hedgerow.v1.HedgerowService/FinishDeliveries";
+var SUCCESS = [
+  `\r
+content-type: application/proto\r
+`,
+  `\r
+content-length: 0\r
+`,
+  `\r
+\r
+`
+];
+var openResultShortcut = (address, headers) => {
+  const url = new URL(address + PATH);
+  if (url.protocol !== "http:" || !isLoopbackUrl(url))
+    return null;
+  const target = { host: url.hostname.replace(/^\[|\]$/g, ""), port: Number(url.port || 80) };
+  const start = `POST ${url.pathname} HTTP/1.1\r
+host: ${url.host}\r
+content-type: application/proto\r
+`;
+  const idle = [];
+  return async (given, { timeoutMs, signal }) => {
+    const request = import_protobuf10.create(FinishDeliveriesRequestSchema, given);
+    const body = import_protobuf10.toBinary(FinishDeliveriesRequestSchema, request);
+    let head = `${start}hedgerow-attachment: ${request.attachment}\r
+`;
+    for (const [name, value] of await headers())
+      head += `${name}: ${value}\r
+`;
+    head += `connect-protocol-version: 1\r
+content-length: ${body.length}\r
+\r
+`;
+    if (signal.aborted)
+      return false;
+    while (idle.at(-1)?.isClosed)
+      idle.pop();
+    const socket = idle.pop() ?? new ResultSocket(import_node_net.connect(target), timeoutMs, signal);
+    const isSuccess = await socket.post(Buffer.concat([Buffer.from(head, "latin1"), body]));
+    if (isSuccess)
+      idle.push(socket);
+    return isSuccess;
+  };
+};
+
+class ResultSocket {
+  socket;
+  #settle = null;
+  constructor(socket, idleMs, signal) {
+    this.socket = socket;
+    const close = () => void socket.destroy();
+    const unfollow = onAbort(signal, close);
+    socket.setNoDelay().setTimeout(idleMs, close).unref();
+    socket.on("error", close);
+    socket.on("data", (chunk) => this.#read(chunk.toString("latin1").toLowerCase()));
+    socket.on("close", () => {
+      unfollow();
+      this.#settle?.(false);
+    });
   }
-};
-function connect(addresses, options) {
-  return new RemoteCluster(connectOptionsOf(addresses, options), WEB_PLATFORM);
+  get isClosed() {
+    return !this.socket.writable;
+  }
+  post(request) {
+    return new Promise((resolve) => {
+      this.#settle = resolve;
+      this.socket.write(request);
+    });
+  }
+  #read(response) {
+    const isSuccess = response.startsWith("http/1.1 200 ") && SUCCESS.every((part) => response.includes(part));
+    const isLast = response.includes(`\r
+connection: close\r
+`);
+    if (!isSuccess || isLast || this.#settle === null)
+      this.socket.destroy();
+    this.#settle?.(isSuccess);
+    this.#settle = null;
+  }
 }
 
-// src/client/attach.ts
-function attach(address, options) {
-  return AttachedCluster.open(address, options, WEB_PLATFORM);
+// src/client/transport/node-http.ts
+var import_node_http = require("node:http");
+var import_node_http23 = require("node:http2");
+var import_node_https = require("node:https");
+var import_connect9 = require("@connectrpc/connect");
+var import_connect_node = require("@connectrpc/connect-node");
+
+// src/client/transport/node-http2-connection.ts
+var import_node_http2 = require("node:http2");
+var MAX_CALLS = 100;
+var QUIET_MS = 5000;
+var RESPONSE_MS2 = 5000;
+var IDLE_MS = 15 * 60000;
+var MAX_SESSION_MEMORY = 1000;
+
+class NodeHttp2Connection {
+  clock;
+  origin;
+  onEnd;
+  #session;
+  #calls = 0;
+  #hasConnected = false;
+  #isDraining = false;
+  #error = null;
+  #aliveAt = 0;
+  #check = null;
+  #timer = null;
+  constructor(clock, origin, tls, onEnd) {
+    this.clock = clock;
+    this.origin = origin;
+    this.onEnd = onEnd;
+    const session = import_node_http2.connect(origin, { ...tls, maxSessionMemory: MAX_SESSION_MEMORY });
+    this.#session = session;
+    session.on("error", (error) => this.destroy(error));
+    session.on("close", () => this.destroy(new Error("the server has closed it")));
+    session.on("connect", () => {
+      this.#hasConnected = true;
+      this.noteAlive();
+    });
+    session.on("goaway", () => {
+      this.#isDraining = true;
+      this.noteAlive();
+      this.#closeIfUnused();
+    });
+    session.on("timeout", () => this.#closeIfUnused()).setTimeout(IDLE_MS);
+    this.#beginCheck();
+  }
+  get takesCalls() {
+    return this.#calls < MAX_CALLS && this.#isOpen;
+  }
+  async openStream(headers, signal) {
+    const isNew = !this.#hasConnected;
+    this.#addCall();
+    let stream = null;
+    try {
+      if (this.#check === null && this.#quietMs >= QUIET_MS)
+        this.#ping();
+      if (this.#check !== null)
+        await this.#check.promise;
+      if (signal?.aborted)
+        throw signal.reason;
+      if (!this.#hasConnected)
+        throw this.#error;
+      if (!this.#isOpen && isNew)
+        throw closedAtOnceError(this.origin);
+      if (!this.#isOpen)
+        return null;
+      stream = this.#session.request(headers);
+      stream.on("error", () => {});
+      stream.on("response", () => this.noteAlive());
+      return stream.on("close", () => this.#removeCall());
+    } finally {
+      if (stream === null)
+        this.#removeCall();
+    }
+  }
+  noteAlive() {
+    this.#aliveAt = this.clock.now();
+    if (this.#check === null)
+      return;
+    this.#endCheck();
+    this.#schedulePing();
+  }
+  destroy(error) {
+    if (this.#error !== null)
+      return;
+    this.#error = error;
+    this.#endCheck();
+    if (!this.#session.destroyed) {
+      this.#session.unref();
+      this.#session.destroy(error, import_node_http2.constants.NGHTTP2_CANCEL);
+    }
+    this.onEnd();
+  }
+  get #isOpen() {
+    const { closed, destroyed } = this.#session;
+    return !(this.#isDraining || closed || destroyed);
+  }
+  get #quietMs() {
+    return this.clock.now() - this.#aliveAt;
+  }
+  #addCall() {
+    if (++this.#calls > 1)
+      return;
+    this.#session.ref();
+    this.#schedulePing();
+  }
+  #removeCall() {
+    if (--this.#calls > 0 || this.#error !== null)
+      return;
+    this.#session.unref();
+    this.#endCheck();
+    if (this.#isDraining)
+      this.#closeIfUnused();
+  }
+  #closeIfUnused() {
+    if (this.#calls === 0)
+      this.destroy(new Error("it has no calls"));
+  }
+  #schedulePing() {
+    if (this.#check !== null || this.#calls === 0)
+      return;
+    this.#setTimer(QUIET_MS - this.#quietMs, () => {
+      if (this.#quietMs >= QUIET_MS)
+        this.#ping();
+      else
+        this.#schedulePing();
+    });
+  }
+  #ping() {
+    if (!this.#isOpen)
+      return;
+    this.#beginCheck();
+    this.#session.ping((error) => {
+      if (!error)
+        this.noteAlive();
+    });
+  }
+  #beginCheck() {
+    const check = promiseWithResolvers();
+    this.#check = check;
+    const fail = () => {
+      if (this.#check !== check)
+        return;
+      const silence = `no response to a ping within ${RESPONSE_MS2 / 1000} s`;
+      this.destroy(this.#hasConnected ? new Error(silence) : silentServerError(this.origin));
+    };
+    this.#setTimer(RESPONSE_MS2, () => afterTurn(fail));
+  }
+  #endCheck() {
+    this.#check?.resolve();
+    this.#check = null;
+    this.#timer?.cancel();
+  }
+  #setTimer(ms, run) {
+    this.#timer?.cancel();
+    this.#timer = this.clock.schedule(ms, run);
+  }
 }
-export {
-  AcquireLockRequestSchema,
-  AcquireLockResponseSchema,
-  AcquireRunRequestSchema,
-  AcquireRunResponseSchema,
-  AcquireSemaphoreRequestSchema,
-  AcquireSemaphoreResponseSchema,
-  AttachReportSchema,
-  AttachRequestSchema,
-  AttachResponseSchema,
-  BatchClaimsRequestSchema,
-  BatchClaimsResponseSchema,
-  BatchReadsRequestSchema,
-  BatchReadsResponseSchema,
-  BatchWritesRequestSchema,
-  BatchWritesResponseSchema,
-  BatchedCallSchema,
-  BatchedErrorSchema,
-  BatchedResultSchema,
-  BroadcastRequestSchema,
-  BroadcastResponseSchema,
-  CancelWaitRequestSchema,
-  CancelWaitResponseSchema,
-  ClaimStatusSchema,
-  ClaimantSchema,
-  ClaimsRequestSchema,
-  ClaimsResponseSchema,
-  ClusterReportSchema,
-  DeleteRequestSchema,
-  DeleteResponseSchema,
-  DeleteScheduleRequestSchema,
-  DeleteScheduleResponseSchema,
-  DeliveryKind,
-  DeliveryKindSchema,
-  DeliveryResultSchema,
-  DeliverySchema,
-  DetachRequestSchema,
-  DetachResponseSchema,
-  EntrySchema,
-  ErrorDetailSchema,
-  FenceSchema,
-  FinishDeliveriesRequestSchema,
-  FinishDeliveriesResponseSchema,
-  FinishRunRequestSchema,
-  FinishRunResponseSchema,
-  GetRequestSchema,
-  GetResponseSchema,
-  GrantsSchema,
-  HandlerFailureSchema,
-  HedgerowError,
-  HedgerowService,
-  HoldLockRequestSchema,
-  HoldLockResponseSchema,
-  HoldSemaphoreRequestSchema,
-  HoldSemaphoreResponseSchema,
-  KeepHoldRequestSchema,
-  KeepHoldResponseSchema,
-  KeyConditionSchema,
-  KeyInfoSchema,
-  KeyPutSchema,
-  KeysRequestSchema,
-  KeysResponseSchema,
-  ListRequestSchema,
-  ListResponseSchema,
-  LookUpSharderRequestSchema,
-  LookUpSharderResponseSchema,
-  LostRecordsSchema,
-  MemberStatusSchema,
-  NodeConditionSchema,
-  NodeProcessesSchema,
-  NodeReportSchema,
-  NodeRoleSchema,
-  NodeSettingsSchema,
-  OwnerRequestSchema,
-  OwnerResponseSchema,
-  PauseScheduleRequestSchema,
-  PauseScheduleResponseSchema,
-  ProcessLimitsSchema,
-  ProcessRolesSchema,
-  ProcessStatusSchema,
-  PurgeRequestSchema,
-  PurgeResponseSchema,
-  PutRequestSchema,
-  PutResponseSchema,
-  ReleaseLockRequestSchema,
-  ReleaseLockResponseSchema,
-  ReleaseSemaphoreRequestSchema,
-  ReleaseSemaphoreResponseSchema,
-  RenewAttachmentRequestSchema,
-  RenewAttachmentResponseSchema,
-  RenewRunRequestSchema,
-  RenewRunResponseSchema,
-  ResumeScheduleRequestSchema,
-  ResumeScheduleResponseSchema,
-  RevokeLockRequestSchema,
-  RevokeLockResponseSchema,
-  RevokePermitRequestSchema,
-  RevokePermitResponseSchema,
-  RunScheduleRequestSchema,
-  RunScheduleResponseSchema,
-  RunStatusSchema,
-  ScheduleRunsRequestSchema,
-  ScheduleRunsResponseSchema,
-  ScheduleStatusSchema,
-  SchedulesRequestSchema,
-  SchedulesResponseSchema,
-  SendRequestSchema,
-  SendResponseSchema,
-  SendToOwnerRequestSchema,
-  SendToOwnerResponseSchema,
-  ShardOwnerSchema,
-  ShardsRequestSchema,
-  ShardsResponseSchema,
-  SpillCloseRequestSchema,
-  SpillCloseResponseSchema,
-  SpillLimitsSchema,
-  SpillReadRequestSchema,
-  SpillReadResponseSchema,
-  SpillStatsRequestSchema,
-  SpillStatsResponseSchema,
-  SpillStatusSchema,
-  SpillTierSchema,
-  SpillWriteRequestSchema,
-  SpillWriteResponseSchema,
-  StatusRequestSchema,
-  StatusResponseSchema,
-  StepDownRequestSchema,
-  StepDownResponseSchema,
-  StreamBroadcastOpenSchema,
-  StreamBroadcastRequestSchema,
-  StreamBroadcastResponseSchema,
-  StreamFailureSchema,
-  StreamToLeaderOpenSchema,
-  StreamToLeaderRequestSchema,
-  StreamToLeaderResponseSchema,
-  TaskFailuresSchema,
-  TransactRequestSchema,
-  TransactResponseSchema,
-  WatchAttachmentRequestSchema,
-  WatchAttachmentResponseSchema,
-  WatchLogRequestSchema,
-  WatchLogResponseSchema,
-  WatchMembersRequestSchema,
-  WatchMembersResponseSchema,
-  WatchPrefixRequestSchema,
-  WatchPrefixResponseSchema,
-  attach,
-  connect,
-  createClient,
-  file_hedgerow_v1_hedgerow,
-  silentLogger
+function silentServerError(origin) {
+  const problem = `${origin} does not respond to a connection`;
+  return new HedgerowError("unavailable", `${problem}: check the address and the network`);
+}
+function closedAtOnceError(origin) {
+  const problem = `${origin} has closed a new connection`;
+  return new HedgerowError("unavailable", `${problem}: check the node, or the proxy there`);
+}
+
+// src/client/transport/node-http2-request.ts
+var import_node_http22 = require("node:http2");
+class NodeHttp2Request {
+  stream;
+  options;
+  #response = promiseWithResolvers();
+  #chunks = [];
+  #reader = null;
+  #unfollow;
+  #hasResponse = false;
+  #missing = Number.NaN;
+  #end = null;
+  constructor(stream, options) {
+    this.stream = stream;
+    this.options = options;
+  }
+  send(body) {
+    const { stream } = this;
+    const { signal } = this.options;
+    stream.on("error", (error) => this.#break(error));
+    stream.on("response", (headers) => this.#begin(headers));
+    stream.on("data", (chunk) => this.#push(chunk));
+    stream.on("end", () => this.#complete());
+    stream.on("close", () => {
+      if (this.#end === null)
+        this.#break(closedError2(stream));
+    });
+    this.#unfollow = signal && onAbort(signal, () => this.#abort());
+    if (signal?.aborted)
+      this.#abort();
+    else
+      stream.end(body);
+    return this.#response.promise;
+  }
+  [Symbol.asyncIterator]() {
+    return this;
+  }
+  next() {
+    const value = this.#chunks.shift();
+    if (value !== undefined) {
+      if (this.#chunks.length === 0)
+        this.stream.resume();
+      return Promise.resolve({ done: false, value });
+    }
+    if (this.#end === "complete")
+      return Promise.resolve({ done: true, value: undefined });
+    if (this.#end !== null)
+      return Promise.reject(this.#end.error);
+    this.#reader = promiseWithResolvers();
+    return this.#reader.promise;
+  }
+  throw(error) {
+    this.#fail(error);
+    return Promise.reject(error);
+  }
+  #begin(headers) {
+    const header = new Headers;
+    for (const [name, values] of Object.entries(headers)) {
+      if (name.startsWith(":") || values === undefined)
+        continue;
+      if (Array.isArray(values))
+        for (const value of values)
+          header.append(name, value);
+      else
+        header.append(name, values);
+    }
+    this.#hasResponse = true;
+    this.#missing = Number(headers["content-length"]);
+    const status = Number(headers[":status"]);
+    this.#response.resolve({ status, header, body: this, trailer: new Headers });
+  }
+  #push(chunk) {
+    if (this.#end !== null)
+      return;
+    this.options.onChunk();
+    this.#missing -= chunk.length;
+    this.#chunks.push(chunk);
+    if (this.#reader === null)
+      this.stream.pause();
+    else
+      this.#wakeReader();
+  }
+  #complete() {
+    const isWhole = this.#missing === 0 || Number.isNaN(this.#missing) && !this.stream.rstCode;
+    if (this.#hasResponse && isWhole)
+      this.#finish("complete");
+    else
+      this.#break(closedError2(this.stream));
+  }
+  #abort() {
+    this.#chunks.length = 0;
+    this.#fail(this.options.signal?.reason);
+  }
+  #break(reason) {
+    if (this.#end === null)
+      this.#fail(this.#hasResponse ? this.options.bodyError(reason) : reason);
+  }
+  #fail(error) {
+    this.#response.reject(error);
+    this.#finish({ error });
+    if (!this.stream.closed)
+      this.stream.close(import_node_http22.constants.NGHTTP2_CANCEL);
+    this.stream.resume();
+  }
+  #finish(end) {
+    this.#end ??= end;
+    this.#unfollow?.();
+    this.#wakeReader();
+  }
+  #wakeReader() {
+    const reader = this.#reader;
+    this.#reader = null;
+    reader?.resolve(this.next());
+  }
+}
+function closedError2({ rstCode }) {
+  return new Error(rstCode ? `the stream was reset with HTTP/2 code ${rstCode}` : "the response is incomplete");
+}
+
+// src/client/transport/node-http.ts
+class NodeHttp {
+  clock;
+  tls;
+  #servers = new Map;
+  constructor(clock, tls = {}) {
+    this.clock = clock;
+    this.tls = tls;
+  }
+  send = (request, isStreamed) => {
+    const origin = request.url.slice(0, request.url.indexOf("/", "https://".length));
+    let server = this.#servers.get(origin);
+    if (server === undefined) {
+      server = new ServerConnections(this.clock, new URL(origin).origin, this.tls);
+      this.#servers.set(origin, server);
+    }
+    return server.send(request, isStreamed);
+  };
+  close() {
+    for (const server of this.#servers.values())
+      server.close();
+  }
+}
+
+class ServerConnections {
+  clock;
+  origin;
+  tls;
+  #connections = new Set;
+  #agent;
+  #http1;
+  #closed = new AbortController;
+  #hasHttp2 = null;
+  #probing = null;
+  constructor(clock, origin, tls) {
+    this.clock = clock;
+    this.origin = origin;
+    this.tls = tls;
+    const Agent = origin.startsWith("https:") ? import_node_https.Agent : import_node_http.Agent;
+    this.#agent = new Agent({ ...tls, keepAlive: true });
+    this.#http1 = import_connect_node.createNodeHttpClient({ httpVersion: "1.1", nodeOptions: { agent: this.#agent } });
+  }
+  async send(request, isStreamed) {
+    const hasHttp2 = this.#hasHttp2 ?? await this.#findProtocol(request.signal);
+    try {
+      if (hasHttp2 && !isStreamed)
+        return await this.#sendWhole(request);
+      const response = await (hasHttp2 ? this.#sendStreamed(request) : this.#http1(request));
+      return { ...response, body: this.#wholeBody(response, request.signal) };
+    } catch (error) {
+      this.#hasHttp2 = null;
+      throw request.signal?.aborted ? error : reasonOf2(error);
+    }
+  }
+  close() {
+    this.#closed.abort();
+    for (const connection of this.#connections)
+      connection.destroy(closedClientError());
+    this.#agent.destroy();
+  }
+  async #sendWhole(request) {
+    const { url, method, header, body, signal } = request;
+    const bytes = await joined(body);
+    const { pathname, search } = new URL(url);
+    const opening = this.#openStream(method, pathname + search, headersOf(header), signal);
+    const { stream, connection } = await unlessAborted(opening, signal);
+    return await new NodeHttp2Request(stream, {
+      signal,
+      onChunk: () => connection.noteAlive(),
+      bodyError: (reason) => this.#bodyError(reason)
+    }).send(bytes);
+  }
+  #sendStreamed(request) {
+    let opened;
+    const sessions = {
+      authority: this.origin,
+      request: async (method, path, headers) => {
+        opened = await this.#openStream(method, path, headers, request.signal);
+        return opened.stream;
+      },
+      notifyResponseByteRead: () => opened?.connection.noteAlive()
+    };
+    return import_connect_node.createNodeHttpClient({ httpVersion: "2", sessionProvider: () => sessions })(request);
+  }
+  async #openStream(method, path, headers, signal) {
+    for (;; ) {
+      const connection = this.#freeConnection();
+      const all = { ...headers, ":method": method, ":path": path };
+      const stream = await connection.openStream(all, signal);
+      if (stream !== null)
+        return { stream, connection };
+    }
+  }
+  #freeConnection() {
+    for (const connection of this.#connections)
+      if (connection.takesCalls)
+        return connection;
+    if (this.#closed.signal.aborted)
+      throw closedClientError();
+    const onEnd = () => void this.#connections.delete(added);
+    const added = new NodeHttp2Connection(this.clock, this.origin, this.tls, onEnd);
+    this.#connections.add(added);
+    return added;
+  }
+  #bodyError(reason) {
+    return toConnectError(errorFromFetch(reasonOf2(reason), this.origin));
+  }
+  async #findProtocol(signal) {
+    let __stack = [];
+    try {
+      this.#probing ??= this.#speaksHttp2().then((speaks) => this.#hasHttp2 = speaks).finally(() => this.#probing = null);
+      const waiting = __using(__stack, new Operation(this.clock, "connect", { signal }, Infinity), 0);
+      return await waiting.race(this.#probing).catch((error) => {
+        throw signal?.aborted ? signal.reason : error;
+      });
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async #speaksHttp2() {
+    let __stack = [];
+    try {
+      const probe = __using(__stack, new Operation(this.clock, "connect", {}, RESPONSE_MS2, this.#closed.signal), 0);
+      const session = import_node_http23.connect(this.origin, this.tls);
+      const speaks = new Promise((resolve, reject) => {
+        session.once("remoteSettings", () => resolve(true));
+        session.once("close", () => resolve(false));
+        session.on("error", (error) => {
+          if (errorFromFetch(error, this.origin).code === "unavailable")
+            reject(error);
+          else
+            resolve(false);
+        });
+      });
+      try {
+        return await probe.race(speaks);
+      } catch (error) {
+        throw HedgerowError.is(error, "timeout") ? silentServerError(this.origin) : error;
+      } finally {
+        session.destroy();
+      }
+    } catch (_catch) {
+      var _err = _catch, _hasErr = 1;
+    } finally {
+      __callDispose(__stack, _err, _hasErr);
+    }
+  }
+  async* #wholeBody({ header, body }, signal) {
+    let missing = Number(header.get("content-length"));
+    try {
+      for await (const chunk of body) {
+        missing -= chunk.length;
+        yield chunk;
+      }
+      if (missing > 0)
+        throw new Error("the response is incomplete");
+    } catch (error) {
+      throw signal?.aborted ? error : this.#bodyError(error);
+    }
+  }
+}
+function closedClientError() {
+  return new Error("the client is closed");
+}
+async function joined(body) {
+  const chunks = [];
+  for await (const chunk of body ?? [])
+    chunks.push(chunk);
+  return chunks.length === 1 ? chunks[0] : Buffer.concat(chunks);
+}
+function headersOf(header) {
+  const headers = {};
+  header.forEach((value, name) => {
+    headers[name] = value;
+  });
+  return headers;
+}
+function unlessAborted(opening, signal) {
+  if (signal === undefined)
+    return opening;
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason);
+    const unfollow = onAbort(signal, abort);
+    if (signal.aborted)
+      abort();
+    const open = (opened) => {
+      if (signal.aborted)
+        opened.stream.close(import_node_http23.constants.NGHTTP2_CANCEL);
+      else
+        resolve(opened);
+    };
+    opening.then(open, reject).finally(unfollow);
+  });
+}
+function reasonOf2(thrown) {
+  if (!(thrown instanceof import_connect9.ConnectError))
+    return thrown;
+  return isError(thrown.cause) ? thrown.cause : new Error(thrown.rawMessage);
+}
+
+// src/portable/message-data.ts
+var utf82 = new TextDecoder("utf-8", { ignoreBOM: true });
+function textOf2(data) {
+  checkArguments("textOf", { data });
+  return decode(data);
+}
+function jsonOf(data) {
+  checkArguments("jsonOf", { data });
+  try {
+    return JSON.parse(decode(data));
+  } catch (cause) {
+    const message = "jsonOf: the data are not JSON: send JSON, or read them with textOf";
+    throw new HedgerowError("invalid_argument", message, { cause });
+  }
+}
+function decode(data) {
+  return typeof data === "string" ? data : utf82.decode(data);
+}
+// src/client/node.ts
+var NODE = {
+  worker: `${import_node_os.hostname()}/${process.pid}`,
+  processZone,
+  openHttp: (clock, tls) => new NodeHttp(clock, tls),
+  openResultShortcut
 };
+var connect5 = (addresses, options) => new RemoteCluster(connectOptionsOf(addresses, options), NODE);
+var attach2 = (address, options) => AttachedCluster.open(address, options, NODE);
+// Annotate the CommonJS export names for ESM import in node:
+0 && (module.exports = { AcquireLockRequestSchema: null, AcquireLockResponseSchema: null, AcquireRunRequestSchema: null, AcquireRunResponseSchema: null, AcquireSemaphoreRequestSchema: null, AcquireSemaphoreResponseSchema: null, AttachReportSchema: null, AttachRequestSchema: null, AttachResponseSchema: null, BatchClaimsRequestSchema: null, BatchClaimsResponseSchema: null, BatchReadsRequestSchema: null, BatchReadsResponseSchema: null, BatchWritesRequestSchema: null, BatchWritesResponseSchema: null, BatchedCallSchema: null, BatchedErrorSchema: null, BatchedResultSchema: null, BroadcastRequestSchema: null, BroadcastResponseSchema: null, CancelWaitRequestSchema: null, CancelWaitResponseSchema: null, ClaimStatusSchema: null, ClaimantSchema: null, ClaimsRequestSchema: null, ClaimsResponseSchema: null, ClusterReportSchema: null, DeleteRequestSchema: null, DeleteResponseSchema: null, DeleteScheduleRequestSchema: null, DeleteScheduleResponseSchema: null, DeliveryKind: null, DeliveryKindSchema: null, DeliveryResultSchema: null, DeliverySchema: null, DetachRequestSchema: null, DetachResponseSchema: null, EntrySchema: null, ErrorDetailSchema: null, FenceSchema: null, FinishDeliveriesRequestSchema: null, FinishDeliveriesResponseSchema: null, FinishRunRequestSchema: null, FinishRunResponseSchema: null, GetRequestSchema: null, GetResponseSchema: null, GrantsSchema: null, HandlerFailureSchema: null, HedgerowError: null, HedgerowService: null, HoldLockRequestSchema: null, HoldLockResponseSchema: null, HoldSemaphoreRequestSchema: null, HoldSemaphoreResponseSchema: null, KeepHoldRequestSchema: null, KeepHoldResponseSchema: null, KeyConditionSchema: null, KeyInfoSchema: null, KeyPutSchema: null, KeysRequestSchema: null, KeysResponseSchema: null, ListRequestSchema: null, ListResponseSchema: null, LookUpSharderRequestSchema: null, LookUpSharderResponseSchema: null, LostRecordsSchema: null, MemberStatusSchema: null, NodeConditionSchema: null, NodeProcessesSchema: null, NodeReportSchema: null, NodeRoleSchema: null, NodeSettingsSchema: null, OwnerRequestSchema: null, OwnerResponseSchema: null, PauseScheduleRequestSchema: null, PauseScheduleResponseSchema: null, ProcessLimitsSchema: null, ProcessRolesSchema: null, ProcessStatusSchema: null, PurgeRequestSchema: null, PurgeResponseSchema: null, PutRequestSchema: null, PutResponseSchema: null, ReleaseLockRequestSchema: null, ReleaseLockResponseSchema: null, ReleaseSemaphoreRequestSchema: null, ReleaseSemaphoreResponseSchema: null, RenewAttachmentRequestSchema: null, RenewAttachmentResponseSchema: null, RenewRunRequestSchema: null, RenewRunResponseSchema: null, ResumeScheduleRequestSchema: null, ResumeScheduleResponseSchema: null, RevokeLockRequestSchema: null, RevokeLockResponseSchema: null, RevokePermitRequestSchema: null, RevokePermitResponseSchema: null, RunScheduleRequestSchema: null, RunScheduleResponseSchema: null, RunStatusSchema: null, ScheduleRunsRequestSchema: null, ScheduleRunsResponseSchema: null, ScheduleStatusSchema: null, SchedulesRequestSchema: null, SchedulesResponseSchema: null, SendRequestSchema: null, SendResponseSchema: null, SendToOwnerRequestSchema: null, SendToOwnerResponseSchema: null, ShardOwnerSchema: null, ShardsRequestSchema: null, ShardsResponseSchema: null, SpillCloseRequestSchema: null, SpillCloseResponseSchema: null, SpillLimitsSchema: null, SpillReadRequestSchema: null, SpillReadResponseSchema: null, SpillStatsRequestSchema: null, SpillStatsResponseSchema: null, SpillStatusSchema: null, SpillTierSchema: null, SpillWriteRequestSchema: null, SpillWriteResponseSchema: null, StatusRequestSchema: null, StatusResponseSchema: null, StepDownRequestSchema: null, StepDownResponseSchema: null, StreamBroadcastOpenSchema: null, StreamBroadcastRequestSchema: null, StreamBroadcastResponseSchema: null, StreamFailureSchema: null, StreamToLeaderOpenSchema: null, StreamToLeaderRequestSchema: null, StreamToLeaderResponseSchema: null, TaskFailuresSchema: null, TransactRequestSchema: null, TransactResponseSchema: null, WatchAttachmentRequestSchema: null, WatchAttachmentResponseSchema: null, WatchLogRequestSchema: null, WatchLogResponseSchema: null, WatchMembersRequestSchema: null, WatchMembersResponseSchema: null, WatchPrefixRequestSchema: null, WatchPrefixResponseSchema: null, attach: null, connect: null, createClient: null, file_hedgerow_v1_hedgerow: null, jsonOf: null, silentLogger: null, textOf: null });

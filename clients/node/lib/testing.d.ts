@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" />
-import { ClusterClient } from 'hedgerow/client';
+import { ClusterClient } from './client.js';
 
 interface TestNodeOptions {
     /** Whether a service can attach to the node, lead, and own the keys of 251 shards. Default false. */
@@ -23,8 +23,8 @@ interface TestNode extends AsyncDisposable {
 }
 /**
  * Returns a node that is ready, or throws the node's error. It runs the binary that `HEDGEROW_BINARY` names, or else the
- * `hedgerow` on the `PATH`, or else this package's command. Without a call of `stop`, the node stops when this process
- * ends or dies.
+ * `hedgerow` on the `PATH`, or else the command of the full package `hedgerow`. If there is none, it throws an error that
+ * says how to get one. Without a call of `stop`, the node stops when this process ends or dies.
  *
  * @example
  * const node = await startNode();

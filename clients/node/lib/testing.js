@@ -1,84 +1,68 @@
-var moduleUrl = require("node:url").pathToFileURL(__filename).href;
-var __defProp = Object.defineProperty;
-var __getOwnPropNames = Object.getOwnPropertyNames;
-var __getOwnPropDesc = Object.getOwnPropertyDescriptor;
-var __hasOwnProp = Object.prototype.hasOwnProperty;
-function __accessProp(key) {
-  return this[key];
-}
-var __toCommonJS = (from) => {
-  var entry = (__moduleCache ??= new WeakMap).get(from), desc;
-  if (entry)
-    return entry;
-  entry = __defProp({}, "__esModule", { value: true });
-  if (from && typeof from === "object" || typeof from === "function") {
-    for (var key of __getOwnPropNames(from))
-      if (!__hasOwnProp.call(entry, key))
-        __defProp(entry, key, {
-          get: __accessProp.bind(from, key),
-          enumerable: !(desc = __getOwnPropDesc(from, key)) || desc.enumerable
-        });
-  }
-  __moduleCache.set(from, entry);
-  return entry;
-};
-var __moduleCache;
-var __export = (target, all) => {
-  for (var name in all)
-    __defProp(target, name, {
-      get: all[name],
-      enumerable: true,
-      configurable: true
-    });
-};
-
-// src/testing/index.ts
-var exports_index = {};
-__export(exports_index, {
-  startNode: () => startNode
-});
-module.exports = __toCommonJS(exports_index);
-
 // src/testing/start-node.ts
-var import_client = require("hedgerow/client");
+import { connect, createClient } from "#client";
 
 // src/testing/find-command.ts
-var import_node_fs = require("node:fs");
-var import_node_path = require("node:path");
-var import_node_url = require("node:url");
+import { accessSync, constants, readFileSync, statSync } from "node:fs";
+import { createRequire } from "node:module";
+import { delimiter, dirname, join, sep } from "node:path";
+import { fileURLToPath } from "node:url";
+var IS_PNP = "pnp" in process.versions;
 function findCommand(env) {
   const { HEDGEROW_BINARY: given, PATH = "", BERRY_BIN_FOLDER: yarnFolder } = env;
-  const onPath = (name) => PATH.split(import_node_path.delimiter).filter((folder) => folder !== "").map((folder) => import_node_path.join(folder, name)).filter(isProgram);
+  const onPath = (name) => PATH.split(delimiter).filter((folder) => folder !== "").map((folder) => join(folder, name)).filter(isProgram);
   if (given) {
-    const [path] = given.includes(import_node_path.sep) ? [given].filter(isProgram) : onPath(given);
+    const [path] = given.includes(sep) ? [given].filter(isProgram) : onPath(given);
     if (path !== undefined)
       return [path];
     const fix = "give the absolute path of the hedgerow binary";
     throw new Error(`HEDGEROW_BINARY=${given} is not a program: ${fix}`);
   }
   const hasBun = onPath("bun").length > 0;
-  const isOwn = (path) => path.includes(import_node_path.join("node_modules", ".bin")) || import_node_path.dirname(path) === yarnFolder;
-  const path = onPath("hedgerow").find((each) => hasBun || !isOwn(each));
+  const isOfPackage = (path) => path.includes(join("node_modules", ".bin")) || dirname(path) === yarnFolder;
+  const path = onPath("hedgerow").find((each) => hasBun || !isOfPackage(each));
   if (path !== undefined)
     return [path];
-  return "pnp" in process.versions ? [process.execPath, packageCommand()] : [packageCommand()];
+  const script = findPackageCommand();
+  if (script !== undefined)
+    return IS_PNP ? [process.execPath, script] : [script];
+  throw new Error("the command hedgerow is missing: install hedgerow-VERSION.tgz of a release as a development dependency, " + "put the binary on the PATH, or set HEDGEROW_BINARY to its path");
 }
-function packageCommand() {
-  const ownFile = /\/(testing|gen\/package)\/[^/]+$/;
-  return import_node_url.fileURLToPath(moduleUrl.replace(ownFile, "/gen/package/hedgerow.js"));
+function findPackageCommand() {
+  return [dirname(fileURLToPath(import.meta.url)), process.cwd(), ...pnpFolders()].flatMap(withParents).flatMap((folder) => [folder, join(folder, "node_modules/hedgerow")]).map(commandOfPackage).find((command) => command !== undefined);
+}
+function pnpFolders() {
+  if (!IS_PNP)
+    return [];
+  try {
+    return [dirname(createRequire(join(process.cwd(), "package.json")).resolve("hedgerow"))];
+  } catch {
+    return [];
+  }
+}
+function withParents(folder) {
+  const parent = dirname(folder);
+  return parent === folder ? [folder] : [folder, ...withParents(parent)];
+}
+function commandOfPackage(folder) {
+  try {
+    const { name, bin } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+    return name === "hedgerow" && bin?.hedgerow ? join(folder, bin.hedgerow) : undefined;
+  } catch {
+    return;
+  }
 }
 function isProgram(path) {
   try {
-    import_node_fs.accessSync(path, import_node_fs.constants.X_OK);
-    return import_node_fs.statSync(path).isFile();
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
   } catch {
     return false;
   }
 }
 
 // src/testing/test-node-process.ts
-var import_node_child_process = require("node:child_process");
-var import_node_readline = require("node:readline");
+import { spawn } from "node:child_process";
+import { createInterface } from "node:readline";
 var MAX_LOG = 4000;
 
 class TestNodeProcess {
@@ -86,7 +70,7 @@ class TestNodeProcess {
   #ended;
   #log = "";
   constructor([program, ...words], env) {
-    const child = import_node_child_process.spawn(program, words, { env, detached: true });
+    const child = spawn(program, words, { env, detached: true });
     this.#child = child;
     child.stderr.setEncoding("utf8").on("data", (text) => {
       this.#log = (this.#log + text).slice(-MAX_LOG);
@@ -98,7 +82,7 @@ class TestNodeProcess {
     });
   }
   async ready() {
-    const lines = import_node_readline.createInterface(this.#child.stdout);
+    const lines = createInterface(this.#child.stdout);
     const printed = new Promise((resolve) => lines.once("line", resolve));
     const line = await Promise.race([printed, this.#ended.then(() => "")]);
     if (line.startsWith("http")) {
@@ -133,13 +117,13 @@ async function startNode(options = {}) {
   const env = process.env;
   const child = new TestNodeProcess([...findCommand(env), "test-node", ...flags], env);
   const address = await child.ready();
-  const client = import_client.connect(address);
+  const client = connect(address);
   const stop = () => client.close().finally(() => child.stop());
   return {
     address,
     client,
     async revokeLock(name) {
-      await import_client.createClient({ addresses: address }).revokeLock({ name });
+      await createClient({ addresses: address }).revokeLock({ name });
     },
     stop,
     [Symbol.asyncDispose]: stop
@@ -153,5 +137,6 @@ function flagsOf({ attach = false, flags = [], ...others }) {
     throw new TypeError('startNode: flags is not an array: give one such as ["--keep-versions", "1"]');
   return [...attach ? ATTACH_FLAGS : [], ...flags];
 }
-// Annotate the CommonJS export names for ESM import in node:
-0 && (module.exports = { startNode: null });
+export {
+  startNode
+};

@@ -99,8 +99,8 @@ func TestProcessFollowsTheMembersAndAsksTheSharder(t *testing.T) {
 	ctx, node := t.Context(), attach(t, urls[0], hedgerow.AttachConfig{})
 	expect(t, node.Name(), "first")
 	all, participants := make(chan string, 100), make(chan string, 100)
-	record := func(into chan string) func([]*pb.MemberStatus) {
-		return func(members []*pb.MemberStatus) {
+	record := func(into chan string) func([]*hedgerow.MemberStatus) {
+		return func(members []*hedgerow.MemberStatus) {
 			var names []string
 			for _, member := range members {
 				names = append(names, member.Name+" "+member.State)
@@ -338,7 +338,7 @@ func TestNoGoroutineOutlastsClose(t *testing.T) {
 			return nil, nil
 		}
 		node = attach(t, proxy.node(), hedgerow.AttachConfig{OnKey: wait, OnBroadcast: wait})
-		expect(t, node.Observe(ctx, func([]*pb.MemberStatus) {}), nil)
+		expect(t, node.Observe(ctx, func([]*hedgerow.MemberStatus) {}), nil)
 		expect(t, node.ObserveOwned(ctx, func(hedgerow.OwnedChange) {}), nil)
 		for _, call := range []func(){
 			func() { node.WhileLeader(ctx, func(context.Context, hedgerow.Held) error { return nil }) },

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"hedgerow"
-	pb "hedgerow/hedgerowv1"
 )
 
 func TestMirrorInBackgroundStartsInAnOutageAndCatchesUpAfterARefusal(t *testing.T) {
@@ -53,7 +52,7 @@ func TestProcessInBackgroundTakesUpItsWorkAfterAnOutageAndARefusal(t *testing.T)
 	go node.WhileLeader(ctx, task("leads"))
 	go node.WhileOwner(ctx, "a", task("owns"))
 	expect(t, node.ObserveOwned(ctx, func(hedgerow.OwnedChange) { events <- "gains" }), nil)
-	expect(t, node.Observe(ctx, func([]*pb.MemberStatus) { events <- "members" }), nil)
+	expect(t, node.Observe(ctx, func([]*hedgerow.MemberStatus) { events <- "members" }), nil)
 
 	until(t, "the outage is logged", func() bool { return log.count("does not respond") > 0 })
 	proxy.set("Attach", respondWith(http.StatusForbidden))

@@ -15,7 +15,7 @@ import (
 // Members returns the members that the node knows, sorted by address. Do not change them. Unlike [Client.Members] it
 // needs no I/O, and fails only after Close: during an outage it returns the last list, which is empty before the first
 // attachment.
-func (n *AttachedNode) Members(context.Context) ([]*pb.MemberStatus, error) {
+func (n *AttachedNode) Members(context.Context) ([]*MemberStatus, error) {
 	if isClosed(n.detached) {
 		return nil, closedError()
 	}
@@ -30,14 +30,14 @@ func ParticipantsOnly() ObserveOption { return func(o *membersObserver) { o.part
 
 // Observe calls observer with all members, and again when a member joins, leaves or changes its state, until ctx ends.
 // It returns at once. Observers run in the background, one call at a time, and get only the latest list.
-func (n *AttachedNode) Observe(ctx context.Context, observer func([]*pb.MemberStatus), options ...ObserveOption) error {
+func (n *AttachedNode) Observe(ctx context.Context, observer func([]*MemberStatus), options ...ObserveOption) error {
 	if observer == nil {
 		return usageError("Observe: observer is nil: give a function")
 	}
 	if n.leaving.Err() != nil {
 		return closedError()
 	}
-	o := &membersObserver{ctx: ctx, notify: func(members []*pb.MemberStatus) {
+	o := &membersObserver{ctx: ctx, notify: func(members []*MemberStatus) {
 		notifyInGoroutine(n.logger, "an observer of members", func() { observer(members) })
 	}}
 	for _, option := range options {
@@ -56,7 +56,7 @@ func ForReading() LookupOption { return func(r *pb.LookUpSharderRequest) { r.For
 // Lookup asks the node's sharder (--sharder) for count distinct owners of a key, in order of preference. It fails with
 // [ErrNotEnoughNodes] if there are fewer. It needs no store and gives no lock: nodes that know different members name
 // different owners.
-func (n *AttachedNode) Lookup(ctx context.Context, key string, count int, options ...LookupOption) ([]*pb.MemberStatus, error) {
+func (n *AttachedNode) Lookup(ctx context.Context, key string, count int, options ...LookupOption) ([]*MemberStatus, error) {
 	if count < 1 || count > math.MaxInt32 {
 		return nil, usageError("Lookup: count is %d: give 1 to %d", count, math.MaxInt32)
 	}
@@ -70,7 +70,7 @@ func (n *AttachedNode) Lookup(ctx context.Context, key string, count int, option
 
 // membership is one list of members. It never changes.
 type membership struct {
-	all []*pb.MemberStatus
+	all []*MemberStatus
 	// The participants' names by address.
 	participants map[string]string
 }
@@ -86,7 +86,7 @@ type memberList struct {
 
 type membersObserver struct {
 	ctx              context.Context
-	notify           func([]*pb.MemberStatus)
+	notify           func([]*MemberStatus)
 	participantsOnly bool
 	// The list of the last call, or nil. Only notifications use it.
 	seen *membership
@@ -98,14 +98,14 @@ func (l *memberList) current() membership {
 	return l.latest
 }
 
-func (l *memberList) update(members []*pb.MemberStatus) {
+func (l *memberList) update(members []*MemberStatus) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	participants := map[string]string{}
 	for _, member := range members {
 		// The state "suspect" hides the member's own, which has not changed.
 		_, wasParticipant := l.latest.participants[member.Address]
-		if member.State == "participant" || (member.State == "suspect" && wasParticipant) {
+		if member.State == StateParticipant || (member.State == StateSuspect && wasParticipant) {
 			participants[member.Address] = member.Name
 		}
 	}
@@ -142,5 +142,5 @@ func (o *membersObserver) hasSeen(latest membership) bool {
 	case o.participantsOnly:
 		return maps.Equal(o.seen.participants, latest.participants)
 	}
-	return slices.EqualFunc(o.seen.all, latest.all, func(a, b *pb.MemberStatus) bool { return proto.Equal(a, b) })
+	return slices.EqualFunc(o.seen.all, latest.all, func(a, b *MemberStatus) bool { return proto.Equal(a, b) })
 }

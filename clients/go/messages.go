@@ -77,7 +77,7 @@ func collectReplies(node api, ctx context.Context, request *pb.BroadcastRequest)
 }
 
 // Members returns the members that the called node knows, sorted by address.
-func (c *Client) Members(ctx context.Context) ([]*pb.MemberStatus, error) {
+func (c *Client) Members(ctx context.Context) ([]*MemberStatus, error) {
 	response, err := call(ctx, c, policy{what: "Members"}, api.Status, &pb.StatusRequest{})
 	return response.GetMembers(), err
 }

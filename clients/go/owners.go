@@ -93,7 +93,7 @@ func (n *AttachedNode) ObserveOwned(ctx context.Context, observer func(OwnedChan
 
 // OwnerOf asks the node for the member that should own a key. It returns nil if the node knows none. Use
 // [AttachedNode.Owned] to test for this process.
-func (n *AttachedNode) OwnerOf(ctx context.Context, key string) (*pb.MemberStatus, error) {
+func (n *AttachedNode) OwnerOf(ctx context.Context, key string) (*MemberStatus, error) {
 	response, err := call(ctx, n.Client, policy{what: "OwnerOf"}, api.Owner, &pb.OwnerRequest{Key: key})
 	if response.GetOwner() == "" {
 		return nil, err
@@ -103,7 +103,7 @@ func (n *AttachedNode) OwnerOf(ctx context.Context, key string) (*pb.MemberStatu
 			return member, nil
 		}
 	}
-	return &pb.MemberStatus{Address: response.Owner, Name: response.Owner}, nil // the stream has not yet brought it
+	return &MemberStatus{Address: response.Owner, Name: response.Owner}, nil // the stream has not yet brought it
 }
 
 // owningError is nil if a process of the node can own keys.

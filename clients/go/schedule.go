@@ -183,7 +183,7 @@ func (s *schedule) attempt(ctx context.Context, granted *pb.AcquireRunResponse, 
 		},
 		release: func(context.Context) error { return nil }, // FinishRun releases the lock
 	})
-	outcome := "interrupted"
+	outcome := OutcomeInterrupted
 	if err == nil {
 		defer claim.release()
 		run.Held = Held{Name: granted.Lock, Token: token, claim: claim}
@@ -196,7 +196,7 @@ func (s *schedule) attempt(ctx context.Context, granted *pb.AcquireRunResponse, 
 			return
 		}
 		// The caller's context may end with the loss of another claim.
-		if outcome == "interrupted" && errors.Is(err, ErrClaimLost) && err != context.Cause(ctx) {
+		if outcome == OutcomeInterrupted && errors.Is(err, ErrClaimLost) && err != context.Cause(ctx) {
 			return
 		}
 		text := err.Error()
@@ -232,48 +232,48 @@ func (s *schedule) callJob(ctx context.Context, run Run) (outcome string, err er
 		case <-returned:
 		case <-time.After(jobStopTimeout):
 			if context.Cause(jobCtx) != error(timedOut) {
-				return "interrupted", errJobRunning
+				return OutcomeInterrupted, errJobRunning
 			}
 		}
 	}
 	switch {
 	case jobCtx.Err() == nil && err == nil:
-		return "ok", nil
+		return OutcomeOK, nil
 	case jobCtx.Err() == nil:
-		return "failed", err
+		return OutcomeFailed, err
 	case context.Cause(jobCtx) == error(timedOut):
-		return "timed_out", timedOut
+		return OutcomeTimedOut, timedOut
 	}
-	return "interrupted", context.Cause(jobCtx)
+	return OutcomeInterrupted, context.Cause(jobCtx)
 }
 
 // Schedules lists the cluster's schedules, each with its next time and its last 10 runs.
-func (c *Client) Schedules(ctx context.Context) ([]*pb.ScheduleStatus, error) {
+func (c *Client) Schedules(ctx context.Context) ([]*ScheduleStatus, error) {
 	response, err := call(ctx, c, policy{what: "Schedules"}, api.Schedules, &pb.SchedulesRequest{})
 	return response.GetSchedules(), err
 }
 
 // Runs returns the last 100 runs of a schedule, newest first.
-func (c *Client) Runs(ctx context.Context, name string) ([]*pb.RunStatus, error) {
+func (c *Client) Runs(ctx context.Context, name string) ([]*RunStatus, error) {
 	response, err := call(ctx, c, policy{what: "Runs"}, api.ScheduleRuns, &pb.ScheduleRunsRequest{Name: name})
 	return response.GetRuns(), err
 }
 
 // RunSchedule runs a schedule's job once, now, in a process that declares it. It returns when the run has started.
-func (c *Client) RunSchedule(ctx context.Context, name string) (*pb.RunStatus, error) {
+func (c *Client) RunSchedule(ctx context.Context, name string) (*RunStatus, error) {
 	response, err := call(ctx, c, policy{what: "RunSchedule", atMostOnce: true}, api.RunSchedule, &pb.RunScheduleRequest{Name: name})
 	return response.GetRun(), err
 }
 
 // PauseSchedule makes the whole cluster skip a schedule's times until ResumeSchedule. A running attempt continues, but
 // is not retried. It fails with ErrNotSupported while a member has a release before 0.5.0.
-func (c *Client) PauseSchedule(ctx context.Context, name string) (*pb.ScheduleStatus, error) {
+func (c *Client) PauseSchedule(ctx context.Context, name string) (*ScheduleStatus, error) {
 	response, err := call(ctx, c, policy{what: "PauseSchedule", writes: true}, api.PauseSchedule, &pb.PauseScheduleRequest{Name: name})
 	return response.GetSchedule(), err
 }
 
 // ResumeSchedule ends a schedule's pause, if it has one. The job runs again at its next time: no time is caught up.
-func (c *Client) ResumeSchedule(ctx context.Context, name string) (*pb.ScheduleStatus, error) {
+func (c *Client) ResumeSchedule(ctx context.Context, name string) (*ScheduleStatus, error) {
 	response, err := call(ctx, c, policy{what: "ResumeSchedule", writes: true}, api.ResumeSchedule, &pb.ResumeScheduleRequest{Name: name})
 	return response.GetSchedule(), err
 }

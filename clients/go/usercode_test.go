@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"hedgerow"
-	pb "hedgerow/hedgerowv1"
 )
 
 // nilPointerError is not nil, and each of its methods panics.
@@ -66,7 +65,7 @@ func TestObserversThatExitGetTheirNextCalls(t *testing.T) {
 	exit := func(calls *atomic.Int32) { calls.Add(1); runtime.Goexit() }
 	node := attach(t, proxy.URL, hedgerow.AttachConfig{OnGap: func(context.Context, *hedgerow.AttachedNode) { exit(&gaps) }})
 	for range 2 {
-		expect(t, node.Observe(ctx, func([]*pb.MemberStatus) { exit(&members) }), nil)
+		expect(t, node.Observe(ctx, func([]*hedgerow.MemberStatus) { exit(&members) }), nil)
 		expect(t, node.ObserveOwned(ctx, func(hedgerow.OwnedChange) { exit(&owners) }), nil)
 	}
 	must(node.Mirror(ctx, "a", hedgerow.OnChange(func([]hedgerow.Change) { exit(&changes) })))

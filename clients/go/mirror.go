@@ -2,6 +2,8 @@ package hedgerow
 
 import (
 	"context"
+	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -15,14 +17,20 @@ const maxPrefixBytes = 4096
 // Timeout of a mirror's first copy, if the context has no deadline.
 const firstCopyTimeout = 30 * time.Second
 
+// Pauses before a mirror starts another watch. The watch has ended only after its own quick retries, or with a refusal.
+const initialMirrorBackoff, maxMirrorBackoff = 100 * time.Millisecond, 5 * time.Second
+
 // Mirror is a live copy of the keys with a prefix. Its entries always form a consistent snapshot. It is safe for
 // concurrent use.
 type Mirror struct {
 	onChange     func([]Change)
+	onError      func(error)
 	inBackground bool
 	stop         context.CancelFunc
 	ctx          context.Context
-	logError     func(error)
+	logger       *slog.Logger
+	// Runs onError.
+	reports serialQueue
 	// Fires at freshUntil.
 	lagTimer *time.Timer
 
@@ -31,6 +39,8 @@ type Mirror struct {
 	err     *Error
 	// Time at which the entries are too old, unless another batch is synced.
 	freshUntil time.Time
+	// The codes that onError has got since the mirror was last in sync.
+	reported []Code
 }
 
 // Change is the update of one key of a [Mirror]. Entry is nil if the key was deleted, and Previous if it is new.
@@ -45,6 +55,13 @@ type MirrorOption func(*Mirror)
 // OnChange calls f after each update of the mirror, and for the first copy only with [InBackground]. The next update waits
 // until f returns, so the mirror falls behind while f blocks.
 func OnChange(f func([]Change)) MirrorOption { return func(m *Mirror) { m.onChange = f } }
+
+// OnError calls f when the mirror loses sync, with the error of [Mirror.Err]: once for each code until it is in sync
+// again. The code is [ErrStopped] when the client closes, and [Mirror.Close] causes no call. Errors before the first copy
+// reach f only with [InBackground].
+//
+// The mirror does not wait for f. Calls do not overlap each other, but may overlap a call of [OnChange].
+func OnError(f func(error)) MirrorOption { return func(m *Mirror) { m.onError = f } }
 
 // InBackground makes [Client.Mirror] return at once, so a program can start during an outage. Until its first copy the
 // mirror is empty, and [Mirror.Err] says why. A refusal, such as that of a wrong token, is logged and tried again.
@@ -63,9 +80,7 @@ func (c *Client) Mirror(ctx context.Context, prefix string, options ...MirrorOpt
 	}
 	ctx, cancel := withDefaultTimeout(ctx, firstCopyTimeout)
 	defer cancel()
-	m := &Mirror{logError: func(err error) {
-		c.logger.Warn("a mirror is out of date: trying again", "prefix", prefix, "error", err)
-	}}
+	m := &Mirror{logger: c.logger.With("prefix", prefix), reports: serialQueue{gate: &gate{}}}
 	m.lagTimer = time.AfterFunc(never, m.checkLag)
 	for _, option := range options {
 		option(m)
@@ -73,22 +88,25 @@ func (c *Client) Mirror(ctx context.Context, prefix string, options ...MirrorOpt
 	m.ctx, m.stop = untilStopped(context.WithoutCancel(ctx), c.closed)
 	opened := make(chan error, 1)
 	go m.follow(c, prefix, opened)
-	if m.inBackground {
-		return m, nil
+	if !m.inBackground {
+		if err := m.awaitFirstCopy(ctx, opened); err != nil {
+			m.Close()
+			return nil, err
+		}
 	}
-	var err error
+	context.AfterFunc(m.ctx, m.reportClosedClient)
+	return m, nil
+}
+
+func (m *Mirror) awaitFirstCopy(ctx context.Context, opened <-chan error) error {
 	select {
-	case err = <-opened:
+	case err := <-opened:
+		return err
 	case <-ctx.Done():
 		m.mu.RLock()
-		err = contextError(ctx, "Mirror", m.err)
-		m.mu.RUnlock()
+		defer m.mu.RUnlock()
+		return contextError(ctx, "Mirror", m.err)
 	}
-	if err != nil {
-		m.Close()
-		return nil, err
-	}
-	return m, nil
 }
 
 // Get returns the entry of a key. The key includes the prefix.
@@ -137,11 +155,36 @@ func (m *Mirror) checkLag() {
 	isStale := m.hasJustGoneStale() && m.ctx.Err() == nil
 	if isStale {
 		m.err = lagError()
+		m.report(m.err)
 	}
 	m.mu.Unlock()
 	if isStale {
 		m.logError(lagError())
 	}
+}
+
+func (m *Mirror) logError(failure *Error) {
+	m.logger.Warn("a mirror is out of date: trying again", "error", failure)
+}
+
+// report queues a call of onError, unless this outage has had one with the same code. It requires m.mu.
+func (m *Mirror) report(failure *Error) {
+	if m.onError == nil || slices.Contains(m.reported, failure.Code) {
+		return
+	}
+	m.reported = append(m.reported, failure.Code)
+	m.reports.add(func() { notifyInGoroutine(m.logger, "OnError", func() { m.onError(failure) }) })
+}
+
+// reportClosedClient is called when the mirror has ended. It reports nothing if the program has closed the mirror itself.
+func (m *Mirror) reportClosedClient() {
+	if !errors.Is(context.Cause(m.ctx), ErrStopped) {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.reported = nil // a stopping node may have caused the same code
+	m.report(closedError())
 }
 
 func lagError() *Error {
@@ -176,6 +219,9 @@ func (m *Mirror) follow(c *Client, prefix string, opened chan<- error) {
 		m.mu.Lock()
 		isFirstFailure := m.err == nil
 		m.err = failure
+		if isOpen {
+			m.report(failure)
+		}
 		m.mu.Unlock()
 		// checkLag has logged an outage that began with a lag, and the watch logs a limit.
 		shouldLog := outage.admit(failure) && (isFirstFailure || failure.needsCorrection())
@@ -213,7 +259,7 @@ func (m *Mirror) follow(c *Client, prefix string, opened chan<- error) {
 			return
 		}
 		fail(failure)
-		sleep(m.ctx, backoff(failures, 100*time.Millisecond, 5*time.Second))
+		sleep(m.ctx, backoff(failures, initialMirrorBackoff, maxMirrorBackoff))
 	}
 }
 
@@ -265,7 +311,7 @@ func (m *Mirror) apply(pending map[string]Entry, isSnapshot bool, freshUntil tim
 	}
 	// The margin keeps a mirror near the limit from flapping.
 	if m.err == nil || time.Until(freshUntil) >= maxLag/2 {
-		m.err = nil
+		m.err, m.reported = nil, nil
 		m.setFreshUntil(freshUntil)
 	}
 	slices.SortFunc(changes, func(a, b Change) int { return strings.Compare(a.Key, b.Key) })

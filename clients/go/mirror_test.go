@@ -1,0 +1,105 @@
+//go:build go1.25
+
+package hedgerow_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"testing"
+	"time"
+
+	"hedgerow"
+	pb "hedgerow/hedgerowv1"
+)
+
+// errorRecorder has the codes that a mirror's OnError has got.
+type errorRecorder struct {
+	mu    sync.Mutex
+	codes []hedgerow.Code
+}
+
+func (r *errorRecorder) add(err error) {
+	var failure *hedgerow.Error
+	errors.As(err, &failure)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.codes = append(r.codes, failure.Code)
+}
+
+// take returns the codes since its last call.
+func (r *errorRecorder) take() (codes []hedgerow.Code) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	codes, r.codes = r.codes, nil
+	return codes
+}
+
+// serveSynced lets watches of prefixes succeed. The returned function breaks their streams.
+func serveSynced(node *scriptedNode) (breakStreams func()) {
+	open, breakStreams := context.WithCancel(context.Background())
+	node.set("WatchPrefix", func(request context.Context, body []byte) (*http.Response, error) {
+		request, cancel := context.WithCancel(request)
+		context.AfterFunc(open, cancel)
+		return stream(&pb.WatchPrefixResponse{Synced: true})(request, body)
+	})
+	return breakStreams
+}
+
+func TestOnErrorGetsEachCodeOnceInEachOutageAndTheCloseOfTheClient(t *testing.T) {
+	simulate(t, func(t *testing.T, node *scriptedNode) {
+		client, breakStreams := node.connect(), serveSynced(node)
+		defer client.Close()
+		var open, closed errorRecorder
+		mirror := must(client.Mirror(t.Context(), "a/", hedgerow.OnError(open.add)))
+		must(client.Mirror(t.Context(), "a/", hedgerow.OnError(closed.add))).Close()
+		for range 2 {
+			pass(time.Minute)
+			expect(t, []any{mirror.Err(), open.take()}, "[<nil> []]")
+			node.set("WatchPrefix", refuse(hedgerow.ErrUnavailable, "restarting"))
+			breakStreams()
+			pass(time.Minute)
+			node.set("WatchPrefix", refuse(hedgerow.ErrForbidden, "wrong token"))
+			pass(time.Minute)
+			expect(t, open.take(), "[unavailable forbidden]")
+			breakStreams = serveSynced(node)
+		}
+		client.Close()
+		pass(time.Minute)
+		expect(t, []any{open.take(), closed.take()}, "[[stopped] []]")
+	})
+}
+
+func TestOnErrorGetsErrorsBeforeTheFirstCopyOnlyInTheBackground(t *testing.T) {
+	simulate(t, func(t *testing.T, node *scriptedNode) {
+		client := node.connect()
+		defer client.Close()
+		node.set("WatchPrefix", refuse(hedgerow.ErrUnavailable, "starting"))
+		var waiting, background errorRecorder
+		expectError(t, errOf(client.Mirror(t.Context(), "a/", hedgerow.OnError(waiting.add))), hedgerow.ErrUnavailable, "starting")
+		must(client.Mirror(t.Context(), "a/", hedgerow.InBackground(), hedgerow.OnError(background.add)))
+		pass(time.Minute)
+		expect(t, []any{waiting.take(), background.take()}, "[[] [unavailable]]")
+	})
+}
+
+func TestOnErrorGetsALagAndDoesNotDelayTheMirror(t *testing.T) {
+	simulate(t, func(t *testing.T, node *scriptedNode) {
+		client := node.connect()
+		defer client.Close()
+		node.set("WatchPrefix", stream(&pb.WatchPrefixResponse{Synced: true, Entries: []*pb.Entry{{Key: "a/1", Id: "1"}}}))
+		var recorder errorRecorder
+		endOnChange, endOnError := make(chan struct{}), make(chan struct{})
+		defer close(endOnError)
+		mirror := must(client.Mirror(t.Context(), "a/", hedgerow.InBackground(),
+			hedgerow.OnChange(func([]hedgerow.Change) { <-endOnChange }),
+			hedgerow.OnError(func(err error) { recorder.add(err); <-endOnError })))
+		pass(time.Minute)
+		expectError(t, mirror.Err(), hedgerow.ErrUnavailable, "old")
+		expect(t, recorder.take(), "[unavailable]")
+		close(endOnChange)
+		pass(time.Minute)
+		expect(t, mirror.Err(), nil)
+	})
+}

@@ -1,6 +1,6 @@
-import { connect } from "hedgerow/client";
+import { connect } from "hedgerow-client";
 
 const cluster = connect("http://127.0.0.1:9090");
 // One process at a time. The database refuses the put if another process has the lock by now.
 await cluster.withLock("orders", (fence) => cluster.put("orders", "42", { fence }));
-console.log((await cluster.get("orders"))[0]?.value);
+console.log((await cluster.getEntry("orders"))?.value);

@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
-import { attach, connect, HedgerowError } from "hedgerow/client";
-import { startNode } from "hedgerow/testing";
+import { attach, connect, HedgerowError } from "hedgerow-client";
+import { startNode } from "hedgerow-client/testing";
 
 let node;
 beforeAll(async () => {

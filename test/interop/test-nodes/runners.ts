@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { $ } from "bun";
 import { installPythonClient } from "../../kit/python.ts";
-import { pack } from "../../repo/package/package-kit.ts";
+import { pack, packClient } from "../../repo/package/package-kit.ts";
 import { GO_CLIENT } from "../go-kit.ts";
 
 /** The newest versions that run on Node 20. */
@@ -20,11 +20,11 @@ export interface Runner {
   prepare(folder: string, source: string): Promise<string[]>;
 }
 
-/** Installs the packed package beside Vitest and Jest. Subfolders of `project` can then use them. */
+/** Installs both packed packages beside Vitest and Jest. Subfolders of `project` can then use them. */
 export async function installNpmPackages(project: string): Promise<void> {
   await Bun.write(join(project, "package.json"), "{}");
-  const file = await pack(project);
-  await $`${process.execPath} add --prefer-offline ${file} ${NPM_PACKAGES}`.cwd(project).quiet();
+  const files = [await pack(project), await packClient(project)];
+  await $`${process.execPath} add --prefer-offline ${files} ${NPM_PACKAGES}`.cwd(project).quiet();
 }
 
 function javaScript(file: string, command: string[], edit = (source: string) => source): Runner {

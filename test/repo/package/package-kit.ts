@@ -1,7 +1,6 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { name, version } from "../../../package.json";
 import { atEnd } from "../../kit/at-end.ts";
 
 const ROOT = join(import.meta.dir, "../../..");
@@ -10,11 +9,24 @@ const COMMAND_MS = 300_000;
 /** Limit of a test that runs such commands. */
 export const TIMEOUT_MS = 2 * COMMAND_MS;
 
-/** Packs the package into a folder. Returns the path of the file. */
-export async function pack(folder: string): Promise<string> {
+/** The most that an installation of hedgerow-client may have, with itself. docs/start.md promises this. */
+export const CLIENT_LIMITS = { packages: 5, bytes: 10e6 } as const;
+
+/** Packs the full package into a folder. Returns the path of the file. */
+export function pack(folder: string): Promise<string> {
+  return packFolder(ROOT, folder);
+}
+
+/** Packs hedgerow-client into a folder. Returns the path of the file. */
+export function packClient(folder: string): Promise<string> {
+  return packFolder(join(ROOT, "clients/node"), folder);
+}
+
+async function packFolder(source: string, folder: string): Promise<string> {
   const command = [process.execPath, "pm", "pack", "--quiet", "--destination", folder];
-  const { success, stderr } = Bun.spawnSync(command, { cwd: ROOT });
+  const { success, stderr } = Bun.spawnSync(command, { cwd: source });
   if (!success) throw new Error(`bun pm pack: ${stderr}`);
+  const { name, version } = await Bun.file(join(source, "package.json")).json();
   return join(folder, `${name}-${version}.tgz`);
 }
 

@@ -8,6 +8,7 @@ export const PAGES: readonly string[] = [
   "README.md",
   ...[...new Bun.Glob("docs/**/*.md").scanSync(ROOT)].sort(),
   "clients/go/README.md",
+  "clients/node/README.md",
   "clients/python/README.md",
 ];
 

@@ -1,6 +1,6 @@
 // Runs a program of the manual in each of its languages, against a real node.
 import { expect, test } from "bun:test";
-import { mkdir, symlink, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type Hedgerow, type HedgerowOptions, silentLogger } from "../../../src/index.ts";
 import { atEnd, temporaryFolder } from "../../kit/at-end.ts";
@@ -161,12 +161,21 @@ export function installedPython(): Promise<string> {
   return python;
 }
 
-/** A user's project: it has both packages, and the command `hedgerow`. */
-async function makeProject(): Promise<string> {
+/** An empty folder in which programs find the clone's packages, or else those installed in the folder TEST_PROJECT. */
+async function folderWithPackages(): Promise<string> {
+  const installed = process.env.TEST_PROJECT;
+  if (installed !== undefined) return await mkdtemp(join(installed, "program-"));
   const folder = await temporaryFolder();
-  await Promise.all(["bin", "node_modules"].map((name) => mkdir(join(folder, name))));
+  await mkdir(join(folder, "node_modules"));
   await symlink(ROOT, join(folder, "node_modules/hedgerow"));
   await symlink(join(ROOT, "clients/node"), join(folder, "node_modules/hedgerow-client"));
+  return folder;
+}
+
+/** A user's project: it has the packages, and the command `hedgerow`. */
+async function makeProject(): Promise<string> {
+  const folder = await folderWithPackages();
+  await mkdir(join(folder, "bin"));
   await writeFile(join(folder, "library.ts"), LIBRARY);
   const command = `#!/bin/sh\nexec ${PROGRAM.map((word) => `'${word}'`).join(" ")} "$@"\n`;
   await writeFile(join(folder, "bin/hedgerow"), command, { mode: 0o755 });

@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -36,7 +37,12 @@ def test_handlers_get_their_context_and_can_use_the_node(server: Node) -> None:
         assert 0 < owned.timeout <= LONG
         return owned.node.put(owned.key, data.decode(), fence=owned).id
 
-    def on_send(data: bytes, message: hedgerow.Message) -> str:
+    def on_send(data: bytes, message: hedgerow.LeaderMessage) -> str:
+        assert isinstance(message, hedgerow.Message)
+        assert isinstance(message, hedgerow.Term)
+        message.node.put("by-leader", data.decode(), fence=message)
+        with raises("fenced"):
+            message.node.put("by-leader", "stale", fence=replace(message, token=str(int(message.token) - 1)))
         return f"{data.decode()} {message.node.is_leader}"
 
     with attach(server.url, on_key=on_key, on_send=on_send, on_broadcast=lambda *_: None) as node:
@@ -222,6 +228,20 @@ def test_handlers_of_a_gained_key_wait_for_the_observer(server: Node) -> None:
             first.close()
             second.send_to_owner("k", "x")
     assert events == ["observer", "handler"]
+
+
+def test_only_observers_with_initial_begin_with_the_present_state(server: Node) -> None:
+    changes, members, later = list[hedgerow.OwnedChange](), list[list[hedgerow.Member]](), list[object]()
+    with attach(server.url, on_key=echo) as node:
+        until(lambda: all(map(node.owned, KEYS)))
+        node.observe_owned(later.append)
+        node.observe(later.append)
+        node.observe_owned(changes.append, initial=True)
+        node.observe(members.append, participants_only=True, initial=True)
+        until(lambda: changes and members)
+        assert all(key in changes[0].gained for key in KEYS)
+        assert not changes[0].lost
+        assert (members, later) == ([node.members()], [])
 
 
 def test_errors_and_bad_replies_reach_the_sender_in_one_line(tmp_path: Path) -> None:

@@ -166,7 +166,7 @@ def test_a_blocked_holder_names_the_block_as_the_cause_of_its_loss(
         async with connect_async(node.url) as cluster, cluster.lock("suspended", lease=LONG):
             suspend(2 * LONG)
 
-    with raises("claim_lost", BLOCKED):
+    with pytest.raises(hedgerow.ClaimLostError, match=BLOCKED):
         asyncio.run(main())
     assert f"lock 'suspended' is lost: not renewed in time, {BLOCKED}" in caplog.text
 

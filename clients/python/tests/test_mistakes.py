@@ -8,6 +8,7 @@ import sys
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC
 from pathlib import Path
 from typing import Any
 
@@ -73,6 +74,9 @@ def test_a_wrong_option_raises_at_connect(addresses: Any, options: Any, error: t
         (lambda c: c.watch("k", until=5), TypeError, "`lost` of a lock"),
         (lambda c: c.mirror("k", background=True, timeout=5), ValueError, "remove one"),
         (lambda _: hedgerow.attach(URL, background=True, attach_timeout=5), ValueError, "remove one"),
+        (lambda c: c.mirror("k", on_change=coroutine), TypeError, "connect_async"),
+        (lambda c: c.mirror("k", on_error="log"), TypeError, "the function itself"),
+        (lambda c: c.schedule("s", "@daily", print, time_zone=UTC), TypeError, "or its ZoneInfo"),
         (lambda c: c.while_locked("l", None), TypeError, "without calling it"),
         (lambda c: c.while_locked("l", coroutine), TypeError, "connect_async"),
         (lambda c: c.schedule("s", "@daily", generator), TypeError, "without yield"),

@@ -6,11 +6,14 @@ import signal
 import subprocess
 import sys
 import sysconfig
+import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from nodes import BINARY, ROOT, connect, free_port, program
+
+import hedgerow
 
 PROGRAM = (ROOT / "clients/python/README.md").read_text().split("```python\n")[1].split("```")[0]
 
@@ -21,6 +24,11 @@ def run(*command: str | Path) -> None:
 
 def test_the_program_is_that_of_the_manual() -> None:
     assert PROGRAM in (ROOT / "docs/reference/clients.md").read_text()
+
+
+def test_the_version_is_that_of_the_wheel() -> None:
+    project = tomllib.loads((ROOT / "clients/python/pyproject.toml").read_text())["project"]
+    assert hedgerow.__version__ == project["version"]
 
 
 @pytest.fixture
@@ -64,6 +72,6 @@ def test_installed_outside_the_checkout_the_program_runs_against_dev(source: str
         cluster.run_schedule("report")
         assert child.readline().startswith("report of ")
         child.signal(signal.SIGINT)
-        assert child.end()[0] == -signal.SIGINT
+        assert child.end() == (0, "")
         with cluster.lock("mailer", timeout=0):
             pass

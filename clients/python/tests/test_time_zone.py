@@ -1,7 +1,10 @@
-"""The default zone of a schedule. It equals that of the Go client."""
+"""The zone of a schedule. The default equals that of the Go client."""
+
+from zoneinfo import ZoneInfo
 
 import pytest
 
+from hedgerow import Cluster
 from hedgerow._schedule import local_time_zone
 
 
@@ -20,3 +23,8 @@ from hedgerow._schedule import local_time_zone
 def test_tz_gives_an_iana_name_or_utc(monkeypatch: pytest.MonkeyPatch, variable: str, zone: str) -> None:
     monkeypatch.setenv("TZ", variable)
     assert local_time_zone() == zone
+
+
+def test_a_zone_info_gives_its_name(cluster: Cluster) -> None:
+    cluster.schedule("zone-info", "0 0 1 1 *", print, time_zone=ZoneInfo("Asia/Tokyo"))
+    assert [each.time_zone for each in cluster.schedules() if each.name == "zone-info"] == ["Asia/Tokyo"]

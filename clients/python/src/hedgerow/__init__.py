@@ -3,7 +3,44 @@
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from ._errors import HedgerowError
+from ._errors import (
+    AlreadyHeldError,
+    CanceledError,
+    ClaimLostError,
+    ConflictError,
+    DataLostError,
+    ErrorCode,
+    ExpiredError,
+    FencedError,
+    ForbiddenError,
+    HandlerFailedError,
+    HedgerowError,
+    InternalError,
+    InvalidArgumentError,
+    MovedError,
+    NoHandlerError,
+    NoLeaderError,
+    NoSpaceError,
+    NotAcquiredError,
+    NotEnoughNodesError,
+    NotFoundError,
+    NotLeaderError,
+    NotSupportedError,
+    OtherClusterError,
+    OtherLimitError,
+    OutcomeUnknownError,
+    OutOfReachError,
+    OverloadedError,
+    StoppedError,
+    StoreFailedError,
+    TakenError,
+    TimedOutError,
+    TooLargeError,
+    UnauthenticatedError,
+    UnavailableError,
+    WrongClusterError,
+    WrongNodeError,
+)
 from ._signature import verify_callback
 from ._types import (
     Batch,
@@ -11,6 +48,7 @@ from ._types import (
     Fence,
     Held,
     Member,
+    MirrorChange,
     Permit,
     Reply,
     Run,
@@ -25,7 +63,7 @@ if TYPE_CHECKING:
     from ._async_cluster import AsyncCluster, connect_async
     from ._attach.async_cluster import AsyncAttachedCluster, attach_async
     from ._attach.cluster import AttachedCluster, attach
-    from ._attach.types import KeyMessage, KeySet, Message, Owned, OwnedChange, Term
+    from ._attach.types import KeyMessage, KeySet, LeaderMessage, Message, Owned, OwnedChange, Term
     from ._callbacks import to_thread
     from ._cluster import Cluster, Watch, connect
     from ._mirror import Mirror
@@ -42,6 +80,7 @@ else:
         "Cluster": "._cluster",
         "KeyMessage": "._attach.types",
         "KeySet": "._attach.types",
+        "LeaderMessage": "._attach.types",
         "Message": "._attach.types",
         "Mirror": "._mirror",
         "Owned": "._attach.types",
@@ -61,26 +100,56 @@ else:
         return getattr(import_module(_MODULES[name], __name__), name)
 
     def __dir__() -> list[str]:
-        return __all__
+        return [*__all__, "__version__"]
 
+
+__version__ = "0.6.0"
 
 __all__ = [
+    "AlreadyHeldError",
     "AsyncAttachedCluster",
     "AsyncCluster",
     "AsyncWatch",
     "AttachedCluster",
     "Background",
     "Batch",
+    "CanceledError",
+    "ClaimLostError",
     "Cluster",
+    "ConflictError",
+    "DataLostError",
     "Entry",
+    "ErrorCode",
+    "ExpiredError",
     "Fence",
+    "FencedError",
+    "ForbiddenError",
+    "HandlerFailedError",
     "HedgerowError",
     "Held",
+    "InternalError",
+    "InvalidArgumentError",
     "KeyMessage",
     "KeySet",
+    "LeaderMessage",
     "Member",
     "Message",
     "Mirror",
+    "MirrorChange",
+    "MovedError",
+    "NoHandlerError",
+    "NoLeaderError",
+    "NoSpaceError",
+    "NotAcquiredError",
+    "NotEnoughNodesError",
+    "NotFoundError",
+    "NotLeaderError",
+    "NotSupportedError",
+    "OtherClusterError",
+    "OtherLimitError",
+    "OutOfReachError",
+    "OutcomeUnknownError",
+    "OverloadedError",
     "Owned",
     "OwnedChange",
     "Permit",
@@ -88,11 +157,20 @@ __all__ = [
     "Run",
     "RunInfo",
     "ScheduleInfo",
+    "StoppedError",
+    "StoreFailedError",
+    "TakenError",
     "Term",
+    "TimedOutError",
+    "TooLargeError",
+    "UnauthenticatedError",
+    "UnavailableError",
     "Updated",
     "Value",
     "Watch",
     "Written",
+    "WrongClusterError",
+    "WrongNodeError",
     "attach",
     "attach_async",
     "connect",

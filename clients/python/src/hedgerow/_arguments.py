@@ -40,6 +40,10 @@ def check_callable(**arguments: object) -> None:
             raise TypeError(f"{name} is a generator function, so its body would not run: pass one without yield")
 
 
+def check_optional_callable(**arguments: object) -> None:
+    check_callable(**{name: value for name, value in arguments.items() if value is not None})
+
+
 def check_background(background: bool, **waits: Seconds | None) -> None:
     check_type(bool, background=background)
     for name, wait in waits.items():

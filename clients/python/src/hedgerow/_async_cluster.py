@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from contextlib import asynccontextmanager
 from functools import cache
 from typing import Self, TypeVar
+from zoneinfo import ZoneInfo
 
 from protobuf.wkt import Duration
 
@@ -17,6 +18,7 @@ from ._arguments import (
     check_background,
     check_callable,
     check_count,
+    check_optional_callable,
     check_text,
     check_type,
     seconds_of,
@@ -27,6 +29,7 @@ from ._callbacks import with_blocking_warning
 from ._calls import Calls
 from ._claim import Claim
 from ._claims import DEFAULT_LEASE, Claims, lease_ms_of, worker_name
+from ._close_on_signal import ClosingClient, add_client, remove_client
 from ._connection import Connection, File, Method, Token
 from ._ephemeral_lock import EphemeralLock
 from ._errors import HedgerowError
@@ -35,8 +38,9 @@ from ._from_wire import entry_of, run_of, schedule_of, written_of
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
 from ._loop_thread import enter_loop
 from ._mirror import FIRST_COPY_TIMEOUT, Mirror, check_prefix_size, open_mirror
+from ._mirror_callbacks import MirrorCallbacks
 from ._retried_task import FailureCounts
-from ._schedule import Schedule, local_time_zone
+from ._schedule import Schedule, zone_name_of
 from ._service import Response, Service
 from ._single_use import async_single_use
 from ._tasks import Background, BackgroundGroup
@@ -46,6 +50,7 @@ from ._types import (
     Fence,
     Held,
     Member,
+    MirrorChange,
     Permit,
     Reply,
     Run,
@@ -79,8 +84,11 @@ def connect_async(
     key_file: File | None = None,
     on_ephemeral_lost: Callable[[], object] | None = None,
     share_requests: bool = True,
+    close_on_signal: bool = False,
 ) -> "AsyncCluster":
-    """Returns a client for one event loop. The options are those of `connect`.
+    """Returns a client for one event loop. The options and errors are those of `connect`.
+
+    With `close_on_signal`, call it in a coroutine of the client's loop.
 
     Example:
         async with hedgerow.connect_async("http://127.0.0.1:9090") as cluster:
@@ -89,11 +97,13 @@ def connect_async(
     urls = [addresses] if isinstance(addresses, str) else texts_of("addresses", addresses)
     if not urls:
         raise ValueError('addresses is empty: pass a URL such as "http://127.0.0.1:9090"')
-    if on_ephemeral_lost is not None:
-        check_callable(on_ephemeral_lost=on_ephemeral_lost)
-    check_type(bool, share_requests=share_requests)
+    check_optional_callable(on_ephemeral_lost=on_ephemeral_lost)
+    check_type(bool, share_requests=share_requests, close_on_signal=close_on_signal)
     connections = [Connection(url, token, ca_file, cert_file, key_file, share_requests) for url in urls]
-    return AsyncCluster(Calls(connections, timeout), on_ephemeral_lost)
+    cluster = AsyncCluster(Calls(connections, timeout), on_ephemeral_lost)
+    if close_on_signal:
+        cluster._close_on_signal()
+    return cluster
 
 
 class AsyncCluster:
@@ -117,6 +127,9 @@ class AsyncCluster:
         """Mirrors and the report of lost ephemeral keys. They stop last, since tasks and jobs may need them."""
         self._ephemeral_lock = EphemeralLock(self._claims, self._support, on_ephemeral_lost)
         self._closing: asyncio.Task[None] | None = None
+        self._longest_grace = 0.0
+        self._signalled: ClosingClient | None = None
+        """Set with `close_on_signal`."""
 
     async def __aenter__(self) -> Self:
         return self
@@ -349,26 +362,33 @@ class AsyncCluster:
         check_type(str, prefix=prefix, cursor=cursor)
         return AsyncWatch(PrefixWatch(self._calls, prefix, cursor).batches, self._calls, until)
 
-    async def mirror(self, prefix: str, *, timeout: Seconds | None = None, background: bool = False) -> Mirror:
+    async def mirror(
+        self,
+        prefix: str,
+        *,
+        on_change: Callable[[builtins.list[MirrorChange]], object] | None = None,
+        on_error: Callable[[HedgerowError], object] | None = None,
+        timeout: Seconds | None = None,
+        background: bool = False,
+    ) -> Mirror:
         """Returns a live copy of the keys with a prefix, once the first copy is complete.
 
-        Example:
-            flags = cluster.mirror("flags/")
+        The options and errors are those of `Cluster.mirror`. The callbacks may be async, and closing cancels
+        `on_change`.
 
-        Args:
-            background: Returns at once, and catches up through any outage. Until its first copy the mirror is empty and
-                not `synced`, and its `error` says why. A refusal is logged, and the mirror tries again.
+        Example:
+            flags = await cluster.mirror("flags/", on_change=reload_flags)
         """
         check_type(str, prefix=prefix)
+        check_optional_callable(on_change=on_change, on_error=on_error)
         check_background(background, timeout=timeout)
+        callbacks = MirrorCallbacks(prefix, on_change, on_error)
         if background:
             check_prefix_size(prefix)  # no node checks it before the return
-            await enter_loop()
-            return Mirror(self._calls, prefix, self._support, in_background=True)
-        # The additional second lets the watch's own error come first.
-        seconds = max(FIRST_COPY_TIMEOUT, self._calls.timeout + 1) if timeout is None else seconds_of("timeout", timeout)
-        await enter_loop()
-        return await open_mirror(self._calls, prefix, self._support, seconds)
+            return Mirror(self._calls, prefix, self._support, callbacks, in_background=True)
+        if timeout is None:
+            timeout = max(FIRST_COPY_TIMEOUT, self._calls.timeout + 1)  # the second lets the watch's error come first
+        return await open_mirror(self._calls, prefix, self._support, callbacks, seconds_of("timeout", timeout))
 
     @async_single_use
     async def lock(
@@ -431,7 +451,7 @@ class AsyncCluster:
         cron: str,
         job: Callable[[Run[asyncio.Event]], object],
         *,
-        time_zone: str | None = None,
+        time_zone: str | ZoneInfo | None = None,
         timeout: Seconds | None = None,
         retries: int = 0,
         attempts: int = 3,
@@ -445,7 +465,7 @@ class AsyncCluster:
         Example:
             await cluster.schedule("report", "30 2 * * *", write_report, time_zone="Europe/Berlin")
         """
-        time_zone = local_time_zone() if time_zone is None else time_zone
+        time_zone = zone_name_of(time_zone)
         check_text(name=name, cron=cron, time_zone=time_zone)
         check_callable(job=job)
         check_count(0, retries=retries)
@@ -462,7 +482,9 @@ class AsyncCluster:
             worker=worker_name(),
         )
         job = with_blocking_warning(f"the job of schedule {name!r}", job)
-        schedule = Schedule(self._calls, request, job, seconds_of("grace", grace, 0))
+        grace = seconds_of("grace", grace, 0)
+        self._longest_grace = max(self._longest_grace, grace)
+        schedule = Schedule(self._calls, request, job, grace)
         background = self._schedules.start(schedule.run)
         # A program with many schedules waits only once in an outage.
         is_outage = self._last_schedule is not None and self._last_schedule.awaits_node
@@ -618,6 +640,29 @@ class AsyncCluster:
         await asyncio.gather(self._tasks.close(_TASK_STOP_TIMEOUT), self._support.close(_TASK_STOP_TIMEOUT))
         await self._claims.close()
         await self._calls.close()
+        if self._signalled is not None:
+            remove_client(self._signalled)
+
+    def _close_on_signal(self) -> None:
+        async def close() -> None:
+            try:
+                await self.close()
+            except asyncio.CancelledError:  # the main coroutine has ended first, and `asyncio.run` cancels all tasks
+                await self._close()
+                raise
+
+        def start_close() -> None:
+            if loop.is_running():
+                asyncio.run_coroutine_threadsafe(close(), loop)
+            else:
+                remove_client(client)
+
+        try:
+            loop = asyncio.get_running_loop()
+        except RuntimeError:
+            raise RuntimeError("close_on_signal needs the client's loop: create the client in a coroutine") from None
+        self._signalled = client = ClosingClient(start_close, lambda: self._longest_grace)
+        add_client(client)
 
     @asynccontextmanager
     async def _holding(self, claim: Claim) -> AsyncIterator[Claim]:

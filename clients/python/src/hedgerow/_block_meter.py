@@ -20,8 +20,9 @@ _FIX = (
 )
 
 
-class BlockedError(HedgerowError):
-    """A timeout or loss whose cause is that this process was blocked."""
+def is_caused_by_block(error: HedgerowError) -> bool:
+    """Whether the cause of a timeout or loss is that this process was blocked."""
+    return error._is_caused_by_block
 
 
 class BlockMeter:
@@ -50,7 +51,7 @@ class BlockMeter:
 
     def blocked_error(
         self, start: float, code: str, problem: str, *, due_at: float = math.inf, minimum: float = 0
-    ) -> BlockedError | None:
+    ) -> HedgerowError | None:
         """Returns an error if the process was blocked for a third of the time since `start`, and for `minimum` seconds.
 
         `due_at` is the time at which a timer of the caller's own should have run.
@@ -61,9 +62,11 @@ class BlockMeter:
             counted_until = max(counted_until, end) if begin < end else counted_until
         if blocked < max(_MIN_CAUSE, minimum, (time - start) / 3):
             return None
-        return BlockedError(code, f"{problem}, since this process was blocked for at least {blocked:.1f} s: {_FIX}")
+        error = HedgerowError(code, f"{problem}, since this process was blocked for at least {blocked:.1f} s: {_FIX}")
+        error._is_caused_by_block = True
+        return error
 
-    def timeout_error(self, sent_at: float, due_at: float, problem: str) -> BlockedError | None:
+    def timeout_error(self, sent_at: float, due_at: float, problem: str) -> HedgerowError | None:
         """The same for a call that has timed out. A block explains that only if it has lasted almost until `due_at`."""
         is_late = now() >= due_at + _MIN_BLOCK
         if not is_late and not any(end >= due_at - _MAX_READ_TIME for _, end in self._blocks):

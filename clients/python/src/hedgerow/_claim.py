@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from protobuf.wkt import Duration
 
-from ._block_meter import BlockedError, BlockMeter
+from ._block_meter import BlockMeter, is_caused_by_block
 from ._clock import now
 from ._errors import HedgerowError
 from ._signal import Signal, interrupted_by
@@ -53,7 +53,8 @@ class Claim:
         self._confirmed = asyncio.Event()
         self._deadline_lock = native_lock()  # an expiry that a thread has seen must not be revived
         self._renewals: set[asyncio.Task[None]] = set()
-        self._releasing: asyncio.Future[None] | None = None
+        self._releasing: asyncio.Task[None] | None = None
+        self._is_left_to_expire = False
         self._retry_at = sent_at
         if now() < sent_at + self._lease / 8:
             self._confirmed.set()
@@ -70,7 +71,7 @@ class Claim:
         self.lost.raise_if_set()
 
     def lose(self, reason: str) -> None:
-        if not self._is_lost and self._confirmed.is_set() and isinstance(expiry := self._expiry(), BlockedError):
+        if not self._is_lost and self._confirmed.is_set() and (expiry := self._expiry()) and is_caused_by_block(expiry):
             logger.warning("%s", expiry.message)
         self._is_lost, self.has_work = True, False
         self._timer.cancel()
@@ -84,13 +85,19 @@ class Claim:
         """Ends the renewals of a claim whose work still runs. No release follows."""
         logger.warning("%s is left to expire, since its work has not ended: return when `lost` is set", self._what)
         self.lose(reason)
-        self._releasing = asyncio.get_running_loop().create_future()
-        self._releasing.set_result(None)
+        self._is_left_to_expire = True
+
+    @property
+    def is_release_canceled(self) -> bool:
+        """Whether the release was cut off. The end of `asyncio.run` does that, since it cancels all tasks."""
+        return self._releasing is not None and self._releasing.cancelling() > 0
 
     async def release(self) -> None:
         """Idempotent. The release continues if its caller is canceled."""
-        if self._releasing is None:
-            was_held = not self._is_lost and self._expiry() is None
+        if self._is_left_to_expire:
+            return
+        if self._releasing is None or self.is_release_canceled:
+            was_held = (not self._is_lost or self.is_release_canceled) and self._expiry() is None
             self.lose("it was released")
             self._releasing = asyncio.create_task(self._release(was_held))
         await asyncio.shield(self._releasing)

@@ -142,10 +142,12 @@ class Claims:
         try:
             await claim.release()
         except asyncio.CancelledError:
-            self._clean_up(claim.release())
+            if not claim.is_release_canceled:
+                self._clean_up(claim.release())
             raise
         finally:
-            self._held.pop(claim, None)
+            if not claim.is_release_canceled:  # otherwise `close` releases it again
+                self._held.pop(claim, None)
 
     def invalidate(self, fence: Fence) -> None:
         """Called when the database rejected a write with this fence."""

@@ -7,24 +7,28 @@ import threading
 from collections.abc import Callable, Coroutine, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from functools import partial, wraps
-from typing import Any, Concatenate, Generic, ParamSpec, Self, cast
+from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, cast
+from zoneinfo import ZoneInfo
 
-from ._arguments import Seconds
+from ._arguments import Seconds, check_type
 from ._async_cluster import AsyncCluster, connect_async
 from ._claims import DEFAULT_LEASE
+from ._close_on_signal import ClosingClient, add_client, remove_client
 from ._connection import File, Token
 from ._errors import HedgerowError
 from ._fork import is_forked
 from ._loop_thread import LoopThread, Result, call_in_thread, check_blocking
+from ._mirror import Mirror
 from ._signal import Signal
 from ._single_use import single_use
 from ._tasks import Background
 from ._threads import Latch, keep_hub_running, work_starter
-from ._types import Batch, Entry, Fence, Held, Permit, Run, Updated
+from ._types import Batch, Entry, Fence, Held, MirrorChange, Permit, Run, Updated
 from ._updates import Update
 from ._watches import AsyncWatch, Item
 
 _Arguments = ParamSpec("_Arguments")
+_Argument = TypeVar("_Argument")
 
 
 def connect(
@@ -37,8 +41,11 @@ def connect(
     key_file: File | None = None,
     on_ephemeral_lost: Callable[[], object] | None = None,
     share_requests: bool = True,
+    close_on_signal: bool = False,
 ) -> "Cluster":
     """Returns a client that all threads of the process can share. The first call makes the connection.
+
+    A wrong argument raises `TypeError` or `ValueError`, here and in each call.
 
     Example:
         with hedgerow.connect("http://127.0.0.1:9090") as cluster:
@@ -53,7 +60,13 @@ def connect(
         on_ephemeral_lost: Called when the client's ephemeral keys are lost: put them again.
         share_requests: Whether concurrent reads, writes, acquisitions and releases share HTTP requests. Each call keeps
             its own timeout and result. With False, a proxy sees each call as its own method.
+        close_on_signal: Closes the client at SIGTERM and Ctrl-C, and prints no stack trace for the calls that this
+            interrupts. A program that still runs a second after the close gets `SystemExit`. A second signal, or 8
+            seconds and the jobs' `grace`, end the process by force. An earlier handler of the program is called too,
+            and must end the process itself. A later handler replaces the option. Raises `RuntimeError` on another
+            thread than the main thread.
     """
+    check_type(bool, close_on_signal=close_on_signal)
     if on_ephemeral_lost is not None:
         check_blocking(on_ephemeral_lost=on_ephemeral_lost)
         on_ephemeral_lost = partial(call_in_thread, work_starter(), on_ephemeral_lost)
@@ -67,7 +80,8 @@ def connect(
             key_file=key_file,
             on_ephemeral_lost=on_ephemeral_lost,
             share_requests=share_requests,
-        )
+        ),
+        close_on_signal,
     )
 
 
@@ -121,13 +135,18 @@ class Cluster:
     thread makes that. Each task and job gets a thread. Times are seconds or a timedelta.
     """
 
-    def __init__(self, cluster: AsyncCluster) -> None:
+    def __init__(self, cluster: AsyncCluster, close_on_signal: bool = False) -> None:
         self._async = cluster
         self._loop = LoopThread()
         self._closed = Latch()
         self._workers: builtins.list[int] = []
         """Thread ids of the blocks, tasks and jobs in progress."""
         self._release_hub: Callable[[], object] | None = None
+        self._signalled: ClosingClient | None = None
+        """Set with `close_on_signal`."""
+        if close_on_signal:
+            self._signalled = ClosingClient(lambda: work_starter()(self._close), lambda: cluster._longest_grace)
+            add_client(self._signalled)
         atexit.register(self._close)
 
     def __enter__(self) -> Self:
@@ -144,7 +163,6 @@ class Cluster:
     history = _blocking(AsyncCluster.history)
     list = _blocking(AsyncCluster.list)
     keys = _blocking(AsyncCluster.keys)
-    mirror = _blocking(AsyncCluster.mirror)
     schedules = _blocking(AsyncCluster.schedules)
     runs = _blocking(AsyncCluster.runs)
     run_schedule = _blocking(AsyncCluster.run_schedule)
@@ -208,6 +226,41 @@ class Cluster:
                 print(batch.entries)
         """
         return Watch(self._loop, self._async.watch_prefix(prefix, cursor=cursor, until=cast(Any, until)))
+
+    def mirror(
+        self,
+        prefix: str,
+        *,
+        on_change: Callable[[builtins.list[MirrorChange]], object] | None = None,
+        on_error: Callable[[HedgerowError], object] | None = None,
+        timeout: Seconds | None = None,
+        background: bool = False,
+    ) -> Mirror:
+        """Returns a live copy of the keys with a prefix, once the first copy is complete.
+
+        Raises `timeout` if that takes too long, `unavailable` without a node, and a node's refusal. The callbacks run
+        on threads, each one call at a time, and perhaps before the program has stored the mirror in its variable.
+
+        Example:
+            flags = cluster.mirror("flags/", on_change=lambda changes: print([each.key for each in changes]))
+
+        Args:
+            on_change: Called after each update of the copy, but for the first copy only with `background`. The mirror
+                does not wait for it: a busy callback gets each key's further changes as one.
+            on_error: Called when the mirror loses sync, once for each code of an outage. It gets `handler_failed` for
+                an exception of `on_change`, and `stopped` when the client closes.
+            timeout: Maximum wait for the first copy. Default: 30 seconds, or more if the client's timeout is longer.
+            background: Returns at once, and catches up through any outage. Until its first copy the mirror is empty and
+                not `synced`, and its `error` says why. A refusal is logged, and the mirror tries again.
+        """
+        opening = self._async.mirror(
+            prefix,
+            on_change=None if on_change is None else self._on_thread("on_change", on_change),
+            on_error=None if on_error is None else self._on_thread("on_error", on_error),
+            timeout=timeout,
+            background=background,
+        )
+        return self._loop.run(opening)
 
     @single_use
     def lock(
@@ -278,7 +331,7 @@ class Cluster:
         cron: str,
         job: Callable[[Run[threading.Event]], object],
         *,
-        time_zone: str | None = None,
+        time_zone: str | ZoneInfo | None = None,
         timeout: Seconds | None = None,
         retries: int = 0,
         attempts: int = 3,
@@ -295,7 +348,7 @@ class Cluster:
             cluster.schedule("report", "30 2 * * *", write_report, time_zone="Europe/Berlin")
 
         Args:
-            time_zone: IANA name of the expression's zone. Default: the zone of the process.
+            time_zone: The expression's zone, as IANA name or `ZoneInfo`. Default: the zone of the process.
             timeout: Maximum time of an attempt.
             retries: How often a job that raises or times out is repeated, after 1 s, 2 s, 4 s, up to a minute.
             attempts: Number of crashed attempts after which a run is given up.
@@ -328,8 +381,8 @@ class Cluster:
         """Waits until the client is closed, or for Ctrl-C. Tasks and schedules do not keep a process alive.
 
         Example:
-            signal.signal(signal.SIGTERM, lambda *_: cluster.close())
-            cluster.wait_closed()
+            with hedgerow.connect("http://127.0.0.1:9090", close_on_signal=True) as cluster:
+                cluster.wait_closed()
         """
         self._closed.wait()
 
@@ -349,6 +402,18 @@ class Cluster:
             work_starter()(self._close)
         else:
             self._close()
+
+    def _on_thread(
+        self, name: str, function: Callable[[_Argument], object]
+    ) -> Callable[[_Argument], Coroutine[Any, Any, None]]:
+        """Checks a program's blocking function. Returns an async function that runs it on a thread."""
+        check_blocking(**{name: function})
+        start, function = self._new_work_starter(), self._marking_worker()(function)
+
+        async def call(argument: _Argument) -> None:
+            await call_in_thread(start, partial(function, argument))
+
+        return call
 
     def _new_work_starter(self) -> Callable[[Callable[[], None]], object]:
         self._release_hub = self._release_hub or keep_hub_running()
@@ -371,5 +436,7 @@ class Cluster:
         self._loop.stop()
         if self._release_hub is not None:
             self._release_hub()
+        if self._signalled is not None:
+            remove_client(self._signalled)
         self._closed.set()
         atexit.unregister(self._close)

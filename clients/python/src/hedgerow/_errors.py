@@ -1,7 +1,45 @@
-"""The error of all calls, and the rules for repeating a call."""
+"""The error of all calls, with a subclass for each code."""
 
 from collections.abc import Mapping
-from typing import Literal, Self
+from typing import Any, Literal, Self, cast
+
+ErrorCode = Literal[
+    "invalid_argument",
+    "too_large",
+    "not_found",
+    "conflict",
+    "no_leader",
+    "not_leader",
+    "moved",
+    "fenced",
+    "unavailable",
+    "timeout",
+    "canceled",
+    "outcome_unknown",
+    "claim_lost",
+    "already_held",
+    "taken",
+    "not_acquired",
+    "other_limit",
+    "no_space",
+    "data_lost",
+    "out_of_reach",
+    "expired",
+    "not_enough_nodes",
+    "not_supported",
+    "no_handler",
+    "handler_failed",
+    "overloaded",
+    "stopped",
+    "other_cluster",
+    "wrong_cluster",
+    "wrong_node",
+    "store_failed",
+    "unauthenticated",
+    "forbidden",
+    "internal",
+]
+"""The codes of docs/reference/errors.md. At run time a newer node may send another code."""
 
 Idempotency = Literal["read", "idempotent", "at_most_once"]
 """Whether a call is safe to repeat. An `at_most_once` call is repeated only after an attempt that had no effect."""
@@ -11,13 +49,31 @@ _OUTCOME_UNKNOWN_CODES = frozenset({"timeout", "outcome_unknown", "stopped"})
 
 
 class HedgerowError(Exception):
-    """A failed call. Decide by `code`: docs/reference/errors.md lists the codes."""
+    """A failed call. Catch the subclass of its code, or compare `code`. A newer node's unknown code has no subclass.
+
+    As with `OSError`, the constructor chooses the subclass: `HedgerowError("conflict", "text")` is a `ConflictError`.
+
+    Example:
+        try:
+            cluster.put("greeting", "hello", if_version="")
+        except hedgerow.ConflictError as error:
+            print("the key has the version", error.current)
+    """
+
+    _is_caused_by_block = False
+    """Whether the cause of this timeout or loss is that this process was blocked."""
+
+    def __new__(cls, *arguments: Any, **options: Any) -> Self:
+        if cls is not HedgerowError:
+            return super().__new__(cls, *arguments)
+        code = arguments[0] if arguments else options.get("code", "")
+        return cast(Self, super().__new__(_SUBCLASSES.get(code, cls), *arguments))
 
     def __init__(
         self, code: str, message: str, current: str | None = None, key: str | None = None, retry_delay: float = 0
     ) -> None:
         super().__init__(code, message)
-        self.code = code
+        self.code: ErrorCode = cast(ErrorCode, code)
         self.message = message
         self.current = current
         """For `conflict`: the key's newest version, or "" if the key is absent."""
@@ -31,7 +87,183 @@ class HedgerowError(Exception):
 
     def copy(self) -> Self:
         """Returns the error without its traceback, for raising it in several places."""
-        return type(self)(self.code, self.message, self.current, self.key, self.retry_delay)
+        copied = type(self)(self.code, self.message, self.current, self.key, self.retry_delay)
+        copied._is_caused_by_block = self._is_caused_by_block
+        return copied
+
+
+class InvalidArgumentError(HedgerowError):
+    """`invalid_argument`: the node has refused an argument. Nothing was done."""
+
+
+class TooLargeError(HedgerowError):
+    """`too_large`: a key, value or message exceeds its limit. If the reply is too large, the call was done."""
+
+
+class NotFoundError(HedgerowError):
+    """`not_found`: there is no such schedule, holder or route. Nothing was done."""
+
+
+class ConflictError(HedgerowError):
+    """`conflict`: the key `key` has the version `current`, or the write's id is taken. Nothing was done."""
+
+
+class NoLeaderError(HedgerowError):
+    """`no_leader`: no node leads. Nothing was done."""
+
+
+class NotLeaderError(HedgerowError):
+    """`not_leader`: another node leads. Nothing was done."""
+
+
+class MovedError(HedgerowError):
+    """`moved`: another node owns the key now. Nothing was done."""
+
+
+class FencedError(HedgerowError):
+    """`fenced`: the lock of the write's fence has another token now. Nothing was written."""
+
+
+class UnavailableError(HedgerowError):
+    """`unavailable`: a node or its database cannot be reached. Nothing was done."""
+
+
+class TimedOutError(HedgerowError):
+    """`timeout`: the timeout has passed. A write or message may have taken effect."""
+
+
+class CanceledError(HedgerowError):
+    """`canceled`: the caller has ended the call or the work. A write or message may have taken effect."""
+
+
+class OutcomeUnknownError(HedgerowError):
+    """`outcome_unknown`: an attempt got no response, and may still take effect."""
+
+
+class ClaimLostError(HedgerowError):
+    """`claim_lost`: the lock, permit, scheduled run or attachment has ended. Its work must stop."""
+
+
+class AlreadyHeldError(HedgerowError):
+    """`already_held`: the owner has a permit of this semaphore, or waits for one."""
+
+
+class TakenError(HedgerowError):
+    """`taken`: the lock is held, no permit is free, or the schedule is busy."""
+
+
+class NotAcquiredError(HedgerowError):
+    """`not_acquired`: a node has ended a wait for a lock or permit. This client reports that as `timeout`."""
+
+
+class OtherLimitError(HedgerowError):
+    """`other_limit`: the spill store, or a semaphore of the oldest release, has another limit."""
+
+
+class NoSpaceError(HedgerowError):
+    """`no_space`: no node has space for a record of a spill store."""
+
+
+class DataLostError(HedgerowError):
+    """`data_lost`: the node with records of a spill store is gone."""
+
+
+class OutOfReachError(HedgerowError):
+    """`out_of_reach`: the node with records of a spill store does not respond."""
+
+
+class ExpiredError(HedgerowError):
+    """`expired`: the next versions of a watch or list may be gone, or a write has arrived too late. Start again."""
+
+
+class NotEnoughNodesError(HedgerowError):
+    """`not_enough_nodes`: the cluster has fewer members than the call needs."""
+
+
+class NotSupportedError(HedgerowError):
+    """`not_supported`: an option of the node is off, or the node is too old. Nothing was done."""
+
+
+class NoHandlerError(HedgerowError):
+    """`no_handler`: no process handles such messages, or runs the schedule."""
+
+
+class HandlerFailedError(HedgerowError):
+    """`handler_failed`: a handler of a message, or a mirror's `on_change`, has raised an error."""
+
+
+class OverloadedError(HedgerowError):
+    """`overloaded`: too many calls or streams are waiting. Nothing was done."""
+
+
+class StoppedError(HedgerowError):
+    """`stopped`: the client is closed, or the node is stopping. A write or message may have taken effect."""
+
+
+class OtherClusterError(HedgerowError):
+    """`other_cluster`: the other node belongs to another cluster. Nothing was done."""
+
+
+class WrongClusterError(HedgerowError):
+    """`wrong_cluster`: the node's settings differ from its cluster's. Nothing was done."""
+
+
+class WrongNodeError(HedgerowError):
+    """`wrong_node`: the process is attached to another node, as behind a load balancer. Nothing was done."""
+
+
+class StoreFailedError(HedgerowError):
+    """`store_failed`: the database has returned an error. Nothing was done."""
+
+
+class UnauthenticatedError(HedgerowError):
+    """`unauthenticated`: the token is missing or unknown, or a callback's signature is wrong. Nothing was done."""
+
+
+class ForbiddenError(HedgerowError):
+    """`forbidden`: the token is read-only, or the node does not allow this host. Nothing was done."""
+
+
+class InternalError(HedgerowError):
+    """`internal`: Hedgerow has a defect: see the node's log. The call may have taken effect."""
+
+
+_SUBCLASSES: dict[ErrorCode, type[HedgerowError]] = {
+    "invalid_argument": InvalidArgumentError,
+    "too_large": TooLargeError,
+    "not_found": NotFoundError,
+    "conflict": ConflictError,
+    "no_leader": NoLeaderError,
+    "not_leader": NotLeaderError,
+    "moved": MovedError,
+    "fenced": FencedError,
+    "unavailable": UnavailableError,
+    "timeout": TimedOutError,
+    "canceled": CanceledError,
+    "outcome_unknown": OutcomeUnknownError,
+    "claim_lost": ClaimLostError,
+    "already_held": AlreadyHeldError,
+    "taken": TakenError,
+    "not_acquired": NotAcquiredError,
+    "other_limit": OtherLimitError,
+    "no_space": NoSpaceError,
+    "data_lost": DataLostError,
+    "out_of_reach": OutOfReachError,
+    "expired": ExpiredError,
+    "not_enough_nodes": NotEnoughNodesError,
+    "not_supported": NotSupportedError,
+    "no_handler": NoHandlerError,
+    "handler_failed": HandlerFailedError,
+    "overloaded": OverloadedError,
+    "stopped": StoppedError,
+    "other_cluster": OtherClusterError,
+    "wrong_cluster": WrongClusterError,
+    "wrong_node": WrongNodeError,
+    "store_failed": StoreFailedError,
+    "unauthenticated": UnauthenticatedError,
+    "forbidden": ForbiddenError,
+    "internal": InternalError,
+}
 
 
 def is_outcome_unknown(error: HedgerowError) -> bool:

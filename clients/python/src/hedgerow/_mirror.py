@@ -13,10 +13,11 @@ from ._clock import backoff, now
 from ._errors import HedgerowError
 from ._fork import check_process
 from ._freshness import MAX_LAG
+from ._mirror_callbacks import MirrorCallbacks
 from ._signal import Signal, interrupted_by
 from ._tasks import BackgroundGroup
 from ._timers import Timer, sleep, time_limit
-from ._types import Entry
+from ._types import Entry, MirrorChange
 from ._watches import PrefixWatch
 
 FIRST_COPY_TIMEOUT = 30
@@ -29,7 +30,18 @@ _MAX_PREFIX_BYTES = 4096
 class Mirror(Mapping[str, Entry]):
     """A read-only mapping from whole keys to their newest versions. Any thread may read it, without a request."""
 
-    def __init__(self, calls: Calls, prefix: str, group: BackgroundGroup, *, in_background: bool = False) -> None:
+    def __init__(
+        self,
+        calls: Calls,
+        prefix: str,
+        group: BackgroundGroup,
+        callbacks: MirrorCallbacks,
+        *,
+        in_background: bool = False,
+    ) -> None:
+        self._callbacks = callbacks
+        self._reported_codes: set[str] = set()
+        """The codes that `on_error` has got since the copy was last synced."""
         self._has_copy = False
         self._in_background = in_background
         self._error: HedgerowError | None = None
@@ -95,8 +107,14 @@ class Mirror(Mapping[str, Entry]):
             return self._entries.copy()
 
     def close(self) -> None:
-        """Stops the updates. Closing the client does the same."""
+        """Stops the updates and the callbacks. Closing the client does the same, but first calls `on_error`."""
+        self._callbacks.mute()
         self._background.stop()
+
+    @property
+    def _is_open(self) -> bool:
+        """Whether the program gets this mirror. Before that, `open_mirror` reports the first copy or the error."""
+        return self._has_copy or self._in_background
 
     async def _run(self, stopping: Signal) -> None:
         with suppress(HedgerowError):
@@ -106,6 +124,9 @@ class Mirror(Mapping[str, Entry]):
         self._set_fresh_until(math.inf)
         if stopping.reason and not self._opened.done():
             self._opened.set_exception(stopping.reason)
+        elif stopping.reason and self._is_open:
+            self._callbacks.report(stopping.reason.copy())
+        await self._callbacks.close()
 
     async def _follow_forever(self) -> None:
         failures = 0
@@ -142,6 +163,8 @@ class Mirror(Mapping[str, Entry]):
                     self._set_fresh_until(now() + MAX_LAG)
 
     def _apply(self, changes: Mapping[str, Entry], *, replace: bool) -> None:
+        if self._is_open and self._callbacks.wants_changes:
+            self._callbacks.notify(_differences(self._entries, changes, replace=replace))  # it calls in a later turn
         with self._lock:
             if replace:
                 self._entries.clear()
@@ -156,6 +179,7 @@ class Mirror(Mapping[str, Entry]):
         if self._error is None or fresh_until - now() >= MAX_LAG / 2:
             self._set_fresh_until(fresh_until)
             self._error = None
+            self._reported_codes.clear()
         self._has_copy = True
         if not self._opened.done():
             self._opened.set_result(None)
@@ -181,11 +205,28 @@ class Mirror(Mapping[str, Entry]):
             logger.warning("the mirror of %r %s, and tries again: %s", self._prefix, state, error)
         self._error = error
         self._set_fresh_until(math.inf)
+        if self._is_open and error.code not in self._reported_codes:
+            self._reported_codes.add(error.code)
+            self._callbacks.report(error)
 
 
-async def open_mirror(calls: Calls, prefix: str, group: BackgroundGroup, timeout: float) -> Mirror:
+def _differences(
+    entries: Mapping[str, Entry], versions: Mapping[str, Entry], *, replace: bool
+) -> Iterator[MirrorChange]:
+    """Yields what the versions change in the entries. With `replace` they are a snapshot, which omits deleted keys."""
+    if replace:
+        yield from (MirrorChange(key, None, previous) for key, previous in entries.items() if key not in versions)
+    for key, version in versions.items():
+        entry, previous = None if version.deleted else version, entries.get(key)
+        if entry != previous:
+            yield MirrorChange(key, entry, previous)
+
+
+async def open_mirror(
+    calls: Calls, prefix: str, group: BackgroundGroup, callbacks: MirrorCallbacks, timeout: float
+) -> Mirror:
     """Returns the mirror when it is synced."""
-    mirror = Mirror(calls, prefix, group)
+    mirror = Mirror(calls, prefix, group, callbacks)
     try:
         async with time_limit(timeout):
             await mirror._opened

@@ -6,6 +6,7 @@ import uuid
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from functools import partial
+from zoneinfo import ZoneInfo
 
 from protobuf.wkt import Duration
 
@@ -29,6 +30,17 @@ _REQUEST_TIMEOUT = 25
 _JOB_STOP_TIMEOUT = 5
 """Seconds after which an attempt ends although its job ignores the signal."""
 _WARNING_INTERVAL = 30
+
+
+def zone_name_of(time_zone: str | ZoneInfo | None) -> str:
+    """The IANA name of a schedule's zone. The default is the zone of the process."""
+    if time_zone is None:
+        return local_time_zone()
+    name = time_zone.key if isinstance(time_zone, ZoneInfo) else time_zone
+    if not isinstance(name, str):  # as a fixed offset, or a ZoneInfo from a file
+        fix = 'pass a name such as "Europe/Berlin" or "UTC", or its ZoneInfo'
+        raise TypeError(f"time_zone is {type(time_zone).__name__}, without an IANA name: {fix}")
+    return name
 
 
 def local_time_zone() -> str:

@@ -61,6 +61,12 @@ def keep_hub_running() -> Callable[[], object]:
     return cast(Callable[[], object], watcher.stop)
 
 
+def hide_in_greenlets(errors: tuple[type[BaseException], ...]) -> None:
+    """Keeps gevent from printing these errors when they end a greenlet."""
+    if (gevent := _gevent()) is not None:
+        gevent.get_hub().NOT_ERROR += errors
+
+
 class Latch:
     """An event that any native thread may set, once. A wait blocks only its thread or greenlet."""
 

@@ -123,6 +123,17 @@ class Batch:
 
 
 @dataclass(frozen=True, slots=True)
+class MirrorChange:
+    """One key's change in a mirror, for its `on_change`."""
+
+    key: str
+    entry: Entry | None
+    """The new entry, or None if the key was deleted."""
+    previous: Entry | None
+    """The previous entry, or None if the key is new."""
+
+
+@dataclass(frozen=True, slots=True)
 class Reply:
     """One member's response to a broadcast."""
 

@@ -22,7 +22,7 @@ from .handler_call import Handler, current_callers
 from .process import AttachedProcess
 from .runners import HandlerRunner, TaskRunner
 from .sigterm import handling_sigterm
-from .types import KeyMessage, Message, Owned, OwnedChange, Term
+from .types import KeyMessage, LeaderMessage, Message, Owned, OwnedChange, Term
 
 HandlerReply = bytes | str | None
 
@@ -33,7 +33,7 @@ _KINDS = {"on_send": pb.DeliveryKind.SEND, "on_broadcast": pb.DeliveryKind.BROAD
 def attach_async(
     address: str,
     *,
-    on_send: Callable[[bytes, Message[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
+    on_send: Callable[[bytes, LeaderMessage[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
     on_broadcast: Callable[[bytes, Message[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
     on_key: Callable[[bytes, KeyMessage[asyncio.Event]], Awaitable[HandlerReply]] | None = None,
     on_gap: Callable[[], object] | None = None,
@@ -46,6 +46,7 @@ def attach_async(
     key_file: File | None = None,
     on_ephemeral_lost: Callable[[], object] | None = None,
     share_requests: bool = True,
+    close_on_signal: bool = False,
 ) -> "AsyncAttachedCluster":
     """Returns a client for one event loop, which attaches at `async with` or `await`. It has the options of `attach`.
 
@@ -61,9 +62,13 @@ def attach_async(
     for name, handler in handlers.items():
         if not is_async(handler):
             raise TypeError(f"{name} is a plain function, which blocks the loop: use async def, or hedgerow.attach()")
+    check_type(bool, close_on_signal=close_on_signal)
     connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
     wait = attach_wait_of(attach_timeout, background)
-    return AsyncAttachedCluster(connection, timeout, wait, handlers, on_gap, on_ephemeral_lost, TaskRunner())
+    node = AsyncAttachedCluster(connection, timeout, wait, handlers, on_gap, on_ephemeral_lost, TaskRunner())
+    if close_on_signal:
+        node._close_on_signal()
+    return node
 
 
 def attach_wait_of(attach_timeout: Seconds | None, background: bool) -> float | None:
@@ -221,40 +226,47 @@ class AsyncAttachedCluster(AsyncCluster):
         task = with_blocking_warning(what := f"the task of key {key!r}", task)
         return self._process.start_task(what, key, call)
 
-    async def observe_owned(self, observer: Callable[[OwnedChange], object]) -> Background:
+    async def observe_owned(self, observer: Callable[[OwnedChange], object], *, initial: bool = False) -> Background:
         """Calls `observer` when this process gains or loses keys, in order and one change at a time.
 
-        It gets only later changes, and a process with `on_key` may own keys already. Handlers and tasks of gained keys
-        wait for the observer, for up to a second.
+        Handlers and tasks of gained keys wait for the observer, for up to a second. A process with `on_key` may own
+        keys already. With `initial`, a first call has those keys as gained. Raises `not_supported` at a node without
+        shards.
 
         Example:
             await node.observe_owned(forget_lost_documents)
         """
         check_callable(observer=observer)
-        return self._process.observe_owned(with_blocking_warning("the observer of observe_owned", observer))
+        check_type(bool, initial=initial)
+        observer = with_blocking_warning("the observer of observe_owned", observer)
+        return self._process.observe_owned(observer, initial=initial)
 
     async def observe(
-        self, observer: Callable[[builtins.list[Member]], object], *, participants_only: bool = False
+        self,
+        observer: Callable[[builtins.list[Member]], object],
+        *,
+        participants_only: bool = False,
+        initial: bool = False,
     ) -> Background:
         """Calls `observer` with all members when one joins, leaves or changes its state. A busy one gets the latest.
 
-        With `participants_only`, only a change of the set of participants counts.
+        With `participants_only`, only a change of the set of participants counts. With `initial`, a first call has the
+        present members, as soon as the process knows any.
 
         Example:
-            await node.observe(lambda members: print(len(members), "members"))
+            await node.observe(lambda members: print(len(members), "members"), initial=True)
         """
-
         check_callable(observer=observer)
-        check_type(bool, participants_only=participants_only)
+        check_type(bool, participants_only=participants_only, initial=initial)
         observer = with_blocking_warning("the observer of observe", observer)
-        participants = _participants_of(self._process.members)
+        participants = None if initial else _participants_of(self._process.members)
 
         def call(members: Sequence[Member]) -> object:
             nonlocal participants
             previous, participants = participants, _participants_of(members)
             return None if participants_only and participants == previous else observer(list(members))
 
-        return self._process.observe_members(call)
+        return self._process.observe_members(call, initial=initial)
 
     async def owner_of(self, key: str, *, timeout: Seconds | None = None) -> Member | None:
         """Asks the node for the member that should own a key. Returns None if it knows none.

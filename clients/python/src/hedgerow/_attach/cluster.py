@@ -9,7 +9,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from .._arguments import Seconds, check_callable, check_count
+from .._arguments import Seconds, check_callable, check_count, check_type
 from .._cluster import Cluster, _blocking, _for_threads
 from .._connection import Connection, File, Token
 from .._fork import is_forked
@@ -23,7 +23,7 @@ from .fences import refusing_none_fence
 from .runners import ThreadRunner
 from .sigterm import handling_sigterm
 from .thread_pool import ThreadPool
-from .types import KeyMessage, Message, Owned, OwnedChange, Term
+from .types import KeyMessage, LeaderMessage, Message, Owned, OwnedChange, Term
 
 _HANDLER_START_DELAY = 0.05
 """Seconds from the return of `attach` to the first handler, in which the program stores the client in its variable."""
@@ -32,7 +32,7 @@ _HANDLER_START_DELAY = 0.05
 def attach(
     address: str,
     *,
-    on_send: Callable[[bytes, Message[threading.Event]], HandlerReply] | None = None,
+    on_send: Callable[[bytes, LeaderMessage[threading.Event]], HandlerReply] | None = None,
     on_broadcast: Callable[[bytes, Message[threading.Event]], HandlerReply] | None = None,
     on_key: Callable[[bytes, KeyMessage[threading.Event]], HandlerReply] | None = None,
     on_gap: Callable[[], object] | None = None,
@@ -46,6 +46,7 @@ def attach(
     key_file: File | None = None,
     on_ephemeral_lost: Callable[[], object] | None = None,
     share_requests: bool = True,
+    close_on_signal: bool = False,
 ) -> "AttachedCluster":
     """Attaches this process to a node with `--attach`, and returns a client that leads and owns keys in its place.
 
@@ -59,7 +60,7 @@ def attach(
 
     Args:
         address: URL of the HTTP listener of the one node beside this process.
-        on_send: Handles the messages to the leader.
+        on_send: Handles the messages to the leader. Its context is also the leader's fence.
         on_broadcast: Handles the broadcasts. Each attached process gets them.
         on_key: Handles the messages to the keys that this process owns, one of a key at a time.
         on_gap: Called when the process may have missed a broadcast: drop your cache.
@@ -72,9 +73,12 @@ def attach(
     handlers = given(on_send=on_send, on_broadcast=on_broadcast, on_key=on_key)
     _check_blocking(**handlers, **given(on_gap=on_gap, on_ephemeral_lost=on_ephemeral_lost))
     check_count(1, max_handler_threads=max_handler_threads)
+    check_type(bool, close_on_signal=close_on_signal)
     connection = connection_to(address, token, ca_file, cert_file, key_file, share_requests)
     wait = attach_wait_of(attach_timeout, background)
-    node = AttachedCluster(connection, timeout, wait, max_handler_threads, handlers, on_gap, on_ephemeral_lost)
+    node = AttachedCluster(
+        connection, timeout, wait, max_handler_threads, handlers, on_gap, on_ephemeral_lost, close_on_signal
+    )
     node._attach()
     return node
 
@@ -103,6 +107,7 @@ class AttachedCluster(Cluster):
         handlers: dict[str, Callable[[bytes, Any], object]],
         on_gap: Callable[[], object] | None,
         on_ephemeral_lost: Callable[[], object] | None,
+        close_on_signal: bool,
     ) -> None:
         self._runner = ThreadRunner(max_handler_threads)
         self._pool = ThreadPool()
@@ -117,7 +122,8 @@ class AttachedCluster(Cluster):
                 on_ephemeral_lost and partial(self._call_in_thread, on_ephemeral_lost),
                 self._runner,
                 self,
-            )
+            ),
+            close_on_signal,
         )
         self._start_work = self._new_work_starter() if has_greenlets() else self._pool.submit
 
@@ -193,31 +199,37 @@ class AttachedCluster(Cluster):
         _check_blocking(task=task)
         return self._loop.run(self._async.while_owner(key, partial(self._call_in_thread, call)))
 
-    def observe_owned(self, observer: Callable[[OwnedChange], object]) -> Background:
+    def observe_owned(self, observer: Callable[[OwnedChange], object], *, initial: bool = False) -> Background:
         """Calls `observer` on a thread when this process gains or loses keys, in order and one change at a time.
 
-        It gets only later changes, and a process with `on_key` may own keys already. Handlers and tasks of gained keys
-        wait for the observer, for up to a second.
+        Handlers and tasks of gained keys wait for the observer, for up to a second. A process with `on_key` may own
+        keys already. With `initial`, a first call has those keys as gained. Raises `not_supported` at a node without
+        shards.
 
         Example:
             node.observe_owned(lambda change: [cache.pop(key) for key in list(cache) if key in change.lost])
         """
         _check_blocking(observer=observer)
-        return self._loop.run(self._async.observe_owned(partial(self._call_in_thread, observer)))
+        return self._loop.run(self._async.observe_owned(partial(self._call_in_thread, observer), initial=initial))
 
     def observe(
-        self, observer: Callable[[builtins.list[Member]], object], *, participants_only: bool = False
+        self,
+        observer: Callable[[builtins.list[Member]], object],
+        *,
+        participants_only: bool = False,
+        initial: bool = False,
     ) -> Background:
         """Calls `observer` with all members when one joins, leaves or changes its state. A busy one gets the latest.
 
-        With `participants_only`, only a change of the set of participants counts.
+        With `participants_only`, only a change of the set of participants counts. With `initial`, a first call has the
+        present members, as soon as the process knows any.
 
         Example:
-            node.observe(lambda members: print(len(members), "members"))
+            node.observe(lambda members: print(len(members), "members"), initial=True)
         """
         _check_blocking(observer=observer)
         call = partial(self._call_in_thread, observer)
-        return self._loop.run(self._async.observe(call, participants_only=participants_only))
+        return self._loop.run(self._async.observe(call, participants_only=participants_only, initial=initial))
 
     put = refusing_none_fence(Cluster.put)
     update = refusing_none_fence(Cluster.update)

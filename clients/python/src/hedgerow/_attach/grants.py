@@ -51,6 +51,10 @@ class Grants:
         grant = self._held.get(slot)
         return None if grant is None or grant.lost.is_set() else grant
 
+    def held(self) -> list[Grant]:
+        """Compares the clock."""
+        return [grant for grant in self._held.values() if not grant.lost.is_set()]
+
     def in_use(self) -> pb.Grants:
         tokens = {grant.slot: grant.token for grant in self._in_use}  # the newest grant of a slot wins
         return pb.Grants(leader_token=tokens.pop(LEADERSHIP, ""), shard_tokens=tokens)

@@ -20,7 +20,7 @@ from .attachment import Attachment
 from .grant import Grant
 from .result_sender import Outcome
 from .runners import NoThreadError
-from .types import KeyMessage, Message
+from .types import KeyMessage, LeaderMessage, Message
 
 _MAX_FAILURE_LENGTH = 500
 
@@ -94,10 +94,12 @@ class HandlerCall:
             context.attach(propagate.extract({"traceparent": delivery.traceparent, "tracestate": delivery.tracestate}))
         fields = (delivery.id, delivery.attempt, delivery.from_, timeout, self.node)
         message: Message[Any]
-        if grant is not None and delivery.kind == pb.DeliveryKind.KEY:
+        if grant is None:
+            message = Message(lost, *fields)
+        elif delivery.kind == pb.DeliveryKind.KEY:
             message = KeyMessage(grant.name, grant.token, lost, delivery.key, *fields)
         else:
-            message = Message(lost, *fields)
+            message = LeaderMessage(grant.name, grant.token, lost, *fields)
         self.has_started = True
         return self._handler.function(delivery.data, message)
 

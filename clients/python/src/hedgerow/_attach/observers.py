@@ -18,6 +18,12 @@ class _Observer(Generic[Value]):
         self.pending: deque[tuple[Value, asyncio.Future[None]]] = deque()
         self.woken = asyncio.Event()
 
+    def push(self, value: Value) -> asyncio.Future[None]:
+        handled: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self.pending.append((value, handled))
+        self.woken.set()
+        return handled
+
     def skip_pending(self) -> None:
         while self.pending:
             self.pending.popleft()[1].set_result(None)
@@ -32,22 +38,21 @@ class Observers(Generic[Value]):
         self._latest_only = latest_only
         self._observers: list[_Observer[Value]] = []
 
-    def add(self, function: Callable[[Value], object]) -> Background:
+    def add(self, function: Callable[[Value], object], first: Value | None = None) -> Background:
+        """Only the new observer gets `first`, before all later values."""
         observer = _Observer[Value]()
         background = self._group.start(partial(self._run, observer, function))
         self._observers.append(observer)
+        if first is not None:
+            observer.push(first)
         return background
 
     def notify(self, value: Value) -> list[asyncio.Future[None]]:
         """Returns a future for each observer, which is done when the observer has handled or skipped the value."""
-        futures = []
-        for observer in self._observers:
-            if self._latest_only:
+        if self._latest_only:
+            for observer in self._observers:
                 observer.skip_pending()
-            futures.append(handled := asyncio.get_running_loop().create_future())
-            observer.pending.append((value, handled))
-            observer.woken.set()
-        return futures
+        return [observer.push(value) for observer in self._observers]
 
     async def _run(self, observer: _Observer[Value], function: Callable[[Value], object], stopping: Signal) -> None:
         try:

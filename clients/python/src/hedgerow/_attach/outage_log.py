@@ -1,6 +1,6 @@
 """Logs why an attached process cannot use its node."""
 
-from .._block_meter import BlockedError
+from .._block_meter import is_caused_by_block
 from .._claim import logger
 from .._errors import HedgerowError, is_transient
 
@@ -14,7 +14,7 @@ class OutageLog:
         self._address = address
 
     def add(self, error: HedgerowError) -> None:
-        if isinstance(error, BlockedError):  # no outage; the grants log their own loss
+        if is_caused_by_block(error):  # no outage; the grants log their own loss
             if error.code == "claim_lost":
                 logger.warning("the process attaches again: %s", error)
             return

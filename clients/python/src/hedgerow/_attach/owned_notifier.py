@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Callable, Sequence
 
-from .._tasks import BackgroundGroup
+from .._tasks import Background, BackgroundGroup
 from .._timers import wait_all
 from .grant import LEADERSHIP, WORK_STOP_TIMEOUT, Grant
 from .observers import Observers
@@ -17,15 +17,20 @@ class OwnedNotifier:
     """
 
     def __init__(self, group: BackgroundGroup, on_announced: Callable[[], None]) -> None:
-        self.observers = Observers[OwnedChange]("the observer of observe_owned", group, latest_only=False)
+        self._observers = Observers[OwnedChange]("the observer of observe_owned", group, latest_only=False)
         self._on_announced = on_announced
         self._waits: set[asyncio.Task[None]] = set()
+
+    def add(self, observer: Callable[[OwnedChange], object], held: Sequence[Grant], shard_count: int) -> Background:
+        """The observer first gets the keys of `held` as gained, if there are any."""
+        keys = _keys_of([grant for grant in held if grant.slot != LEADERSHIP], shard_count)
+        return self._observers.add(observer, OwnedChange(keys, _keys_of((), shard_count)) if keys else None)
 
     def notify(self, gained: Sequence[Grant], lost: Sequence[Grant], shard_count: int) -> None:
         gained_shards = [grant for grant in gained if grant.slot != LEADERSHIP]
         lost_shards = [grant for grant in lost if grant.slot != LEADERSHIP]
         change = OwnedChange(_keys_of(gained_shards, shard_count), _keys_of(lost_shards, shard_count))
-        handled = self.observers.notify(change) if change.gained or change.lost else []
+        handled = self._observers.notify(change) if change.gained or change.lost else []
         self._announce([grant for grant in gained if grant.slot == LEADERSHIP or not handled])
         if handled:
             for grant in lost_shards:

@@ -166,12 +166,16 @@ class AttachedProcess:
         self.check_supports(role, "while_leader" if key is None else "while_owner")
         return self._with_role(role, self._tasks.start(partial(self._run_task, what, key, task)))
 
-    def observe_owned(self, observer: Callable[[OwnedChange], object]) -> Background:
+    def observe_owned(self, observer: Callable[[OwnedChange], object], *, initial: bool) -> Background:
         self.check_supports("owns", "observe_owned")
-        return self._with_role("owns", self._owned_notifier.observers.add(observer))
+        if initial and (attachment := self._attachment) is not None:
+            background = self._owned_notifier.add(observer, attachment.grants.held(), attachment.node.shards)
+        else:
+            background = self._owned_notifier.add(observer, (), 0)
+        return self._with_role("owns", background)
 
-    def observe_members(self, observer: Callable[[Sequence[Member]], object]) -> Background:
-        return self._member_observers.add(observer)
+    def observe_members(self, observer: Callable[[Sequence[Member]], object], *, initial: bool) -> Background:
+        return self._member_observers.add(observer, self.members if initial and self.members else None)
 
     async def close(self) -> None:
         self._dispatcher.close()

@@ -59,6 +59,16 @@ class Message(Generic[Event]):
 
 
 @dataclass(frozen=True)
+class LeaderMessage(Message[Event], Term[Event]):
+    """The context of a message to the leader. Pass it to a write as `fence`, which raises `fenced` after the term.
+
+    Example:
+        def on_send(data: bytes, message: hedgerow.LeaderMessage) -> None:
+            message.node.put("last-order", data.decode(), fence=message)
+    """
+
+
+@dataclass(frozen=True)
 class KeyMessage(Message[Event], Owned[Event]):
     """The context of a message to the owner of a key. For work that outlasts the handler, call `node.owned(key)`."""
 

@@ -1,0 +1,200 @@
+"""The option `close_on_signal`: closes clients at SIGTERM and SIGINT, and then ends the process.
+
+Python runs a signal handler on the main thread, between any two lines of the program. So the handler only starts the
+close. Work on the main thread then gets its `lost` and its time, like all other work.
+"""
+
+import asyncio
+import logging
+import os
+import signal
+import sys
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cache
+from types import FrameType, TracebackType
+from typing import Literal, NoReturn
+
+from ._claim import logger
+from ._clock import now
+from ._errors import ClaimLostError, StoppedError
+from ._fork import is_forked
+from ._threads import hide_in_greenlets, start_native_thread
+
+_SIGNALS = (signal.SIGTERM, signal.SIGINT)
+_INTERRUPTIONS = (StoppedError, ClaimLostError)
+"""The errors of the calls and `with` blocks that a close interrupts."""
+
+_EXIT_TIMEOUT = 8
+"""Seconds from the signal until the process ends in any case, beyond its jobs' grace. Docker kills it after 10."""
+_OWN_EXIT_TIMEOUT = 1
+"""Seconds in which a program may end by itself after the close. Its last lines then run without an interruption."""
+_ECHO_INTERVAL = 0.5
+"""Seconds in which a further signal counts as the same. Programs such as `timeout` signal a process and its group."""
+_POLL_INTERVAL = 0.02
+"""Seconds between two checks whether the clients are closed. It is small beside the close's own requests."""
+
+
+@dataclass(frozen=True, eq=False)
+class ClosingClient:
+    """A client with the option."""
+
+    start_close: Callable[[], object]
+    """Called in the signal handler, so it must not wait."""
+    longest_grace: Callable[[], float]
+    """Returns the seconds for which the client's jobs may delay its close."""
+
+
+_open_clients: set[ClosingClient] = set()
+_exit: "_ProcessExit | None" = None
+"""None until a signal arrives for which the program has no handler of its own."""
+
+
+def add_client(client: ClosingClient) -> None:
+    """Installs the handlers. An ignored signal stays ignored, as SIGINT is in a shell's background job."""
+    fix = "omit it, and call close() when the program stops"
+    handlers = {number: signal.getsignal(number) for number in _SIGNALS}
+    if None in handlers.values():
+        raise RuntimeError(f"close_on_signal would replace a signal handler that is not written in Python: {fix}")
+    try:
+        for number, handler in handlers.items():
+            if handler != signal.SIG_IGN:
+                signal.signal(number, handler if isinstance(handler, _Handler) else _Handler(handler))
+    except ValueError:
+        raise RuntimeError(f"close_on_signal works only on the main thread: connect there, or {fix}") from None
+    _open_clients.add(client)
+
+
+def remove_client(client: ClosingClient) -> None:
+    """Called when the client is closed. After the last client, the previous handlers return."""
+    _open_clients.discard(client)
+    if not _open_clients and _exit is None:
+        for number in _SIGNALS:
+            if isinstance(handler := signal.getsignal(number), _Handler):
+                with suppress(ValueError):  # on another thread the handler stays, and passes each signal on
+                    signal.signal(number, handler.previous)
+
+
+@dataclass(frozen=True)
+class _Handler:
+    """The handler of one signal, in front of the handler that it has replaced."""
+
+    previous: Callable[[int, FrameType | None], object] | int | None
+
+    def __call__(self, number: int, frame: FrameType | None) -> None:
+        global _exit
+        if is_forked() or (not _open_clients and _exit is None):
+            self._call_previous(number, frame)
+        elif self._has_own_handler(number):
+            _close_clients()
+            if callable(self.previous) and not _is_default(self.previous):
+                self.previous(number, frame)
+        elif _exit is None:
+            _exit = _ProcessExit(number)
+            _exit.start(_close_clients())
+        else:
+            _exit.on_further_signal()
+
+    def _has_own_handler(self, number: int) -> bool:
+        """Whether the program has an earlier handler, or a later one that has called this one. It ends the process."""
+        return not _is_default(self.previous) or signal.getsignal(number) is not self
+
+    def _call_previous(self, number: int, frame: FrameType | None) -> None:
+        if callable(self.previous):
+            self.previous(number, frame)
+        else:
+            signal.signal(number, signal.SIG_DFL)
+            signal.raise_signal(number)
+
+
+def _is_default(handler: object) -> bool:
+    """`asyncio.run` replaces Python's handler for SIGINT by a method of its `Runner`, in a `partial`."""
+    owner = getattr(getattr(handler, "func", None), "__self__", None)
+    return handler in (signal.SIG_DFL, signal.default_int_handler) or isinstance(owner, asyncio.Runner)
+
+
+def _close_clients() -> list[ClosingClient]:
+    _hide_interruptions()
+    clients = list(_open_clients)
+    for client in clients:
+        client.start_close()
+    return clients
+
+
+class _ProcessExit:
+    """Ends the process after the close: by itself, else by `SystemExit` on the main thread, else by force."""
+
+    def __init__(self, number: int) -> None:
+        self._number = number
+        self._began_at = now()
+        self._state: Literal["closing", "exit due", "exiting"] = "closing"
+
+    def start(self, clients: list[ClosingClient]) -> None:
+        start_native_thread("hedgerow-exit", lambda: self._run(clients))
+
+    def on_further_signal(self) -> None:
+        if self._state == "exit due":  # `_run` has sent this signal
+            self._state = "exiting"
+            _exit_main_thread()
+        elif now() > self._began_at + _ECHO_INTERVAL:
+            self._force()
+
+    def _run(self, clients: list[ClosingClient]) -> None:
+        deadline = self._began_at + _EXIT_TIMEOUT + max((client.longest_grace() for client in clients), default=0)
+        while not _open_clients.isdisjoint(clients) and now() < deadline:
+            time.sleep(_POLL_INTERVAL)
+        if now() + _OWN_EXIT_TIMEOUT < deadline:
+            time.sleep(_OWN_EXIT_TIMEOUT)
+            self._state = "exit due"
+            os.kill(os.getpid(), self._number)  # only a signal interrupts a main thread that waits
+        time.sleep(max(0, deadline - now()))
+        fix = "let its threads and tasks return when the client closes"
+        logger.warning("the process still runs %.0f s after its signal, and is ended: %s", now() - self._began_at, fix)
+        self._force()
+
+    def _force(self) -> NoReturn:
+        """Ends the process with the status of a signal. Process 1 of a container would ignore the signal itself."""
+        try:
+            sys.stdout.flush()
+        finally:
+            os._exit(128 + self._number)
+
+
+def _exit_main_thread() -> None:
+    if not threading.main_thread().is_alive():
+        return  # the program has ended, and Python waits for its threads or runs its exit functions
+    if (loop := asyncio._get_running_loop()) is None:
+        sys.exit()
+    loop.call_soon_threadsafe(sys.exit)  # raised inside a task, it would be logged as that task's error
+
+
+@cache
+def _hide_interruptions() -> None:
+    """From now on, an uncaught error of the close ends the program, a thread or a task without a stack trace."""
+    main_hook, thread_hook = sys.excepthook, threading.excepthook
+
+    def on_main_error(kind: type[BaseException], error: BaseException, stack: TracebackType | None) -> None:
+        if _is_interruption(error):
+            sys.exit()
+        main_hook(kind, error, stack)
+
+    def on_thread_error(failure: threading.ExceptHookArgs) -> None:
+        if not _is_interruption(failure.exc_value):
+            thread_hook(failure)
+
+    sys.excepthook, threading.excepthook = on_main_error, on_thread_error
+    logging.getLogger("asyncio").addFilter(_is_no_interruption)
+    hide_in_greenlets(_INTERRUPTIONS)
+
+
+def _is_no_interruption(record: logging.LogRecord) -> bool:
+    return not (record.exc_info and _is_interruption(record.exc_info[1]))
+
+
+def _is_interruption(error: BaseException | None) -> bool:
+    if isinstance(error, BaseExceptionGroup):  # as from a TaskGroup
+        return all(map(_is_interruption, error.exceptions))
+    return isinstance(error, _INTERRUPTIONS)

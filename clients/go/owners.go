@@ -73,7 +73,7 @@ func (n *AttachedNode) WhileOwner(ctx context.Context, key string, task func(con
 // until ctx ends. It returns at once, with [ErrNotSupported] if the nodes have no --shards.
 //
 // Observers run in the background, one call at a time. A key that returns is not used until they have seen its loss, so
-// drop the state of lost keys there, and return soon.
+// drop the state of lost keys there, and return soon. Handlers and tasks of gained keys wait for them for up to a second.
 func (n *AttachedNode) ObserveOwned(ctx context.Context, observer func(OwnedChange)) error {
 	if observer == nil {
 		return usageError("ObserveOwned: observer is nil: give a function")

@@ -11,6 +11,7 @@ from typing import ParamSpec, TypeVar
 
 from ._claim import logger
 from ._errors import HedgerowError, closed_error
+from ._program_exit import ends_program
 from ._signal import Signal, interrupted_by, signals_set_by
 from ._timers import wait_all
 
@@ -126,9 +127,9 @@ class Callback:
         try:
             if not self._stop.is_set() and inspect.isawaitable(result := function()):
                 await result
-        except (KeyboardInterrupt, SystemExit):  # as from a signal handler; they must end the loop
-            raise
         except BaseException as error:
+            if ends_program(error):
+                raise
             return None if isinstance(error, asyncio.CancelledError) and self._stop.is_set() else error
         return None
 

@@ -12,6 +12,7 @@ from typing import Any, TypeVar, cast
 from ._arguments import check_callable
 from ._errors import HedgerowError, closed_error, message_of
 from ._fork import check_process, is_forked
+from ._program_exit import ends_program
 from ._threads import SIGNAL_POLL, Latch, has_greenlets, native_lock, native_queue, start_native_thread
 
 Result = TypeVar("Result")
@@ -180,6 +181,8 @@ async def call_in_thread(start: Callable[[Callable[[], None]], object], function
                 raise TypeError("the function returned a coroutine: use hedgerow.connect_async()")
         except BaseException as error:
             result.set_result(error)
+            if has_greenlets() and ends_program(error):
+                raise
         else:
             result.set_result(None)
 
@@ -189,7 +192,9 @@ async def call_in_thread(start: Callable[[Callable[[], None]], object], function
     with suppress(asyncio.CancelledError):
         await asyncio.wait([ended])
     error = await ended
-    if isinstance(error, Exception) and not isinstance(error, StopIteration):
+    if error is None:
+        return
+    if isinstance(error, Exception | SystemExit) and not isinstance(error, StopIteration) and not ends_program(error):
         raise error
-    if error is not None:  # a coroutine cannot raise StopIteration, and SystemExit would end the loop
-        raise RuntimeError(f"the function raised {message_of(error)}") from error
+    # A coroutine cannot raise StopIteration, and the others would cancel the task or end the client's loop.
+    raise RuntimeError(f"the function raised {message_of(error)}") from error

@@ -11,6 +11,7 @@ from typing import Any, Protocol
 
 from .._claim import logger
 from .._clock import now
+from .._program_exit import ends_program
 from .._signal import Signal
 from .._threads import has_greenlets, work_starter
 from .._timers import Timer
@@ -20,6 +21,8 @@ _WARNING_INTERVAL = 30
 
 OnEnd = Callable[[object, BaseException | None], None]
 """Called on the loop, with a function's result or error."""
+_Ending = tuple[object, BaseException | None]
+"""A function's result and error."""
 
 
 class NoThreadError(Exception):
@@ -42,17 +45,21 @@ class TaskRunner:
         return signal
 
     def start(self, function: Callable[[], object], on_end: OnEnd, max_wait: float) -> Callable[[], object]:
-        async def call() -> object:
-            result = function()
-            return await result if inspect.isawaitable(result) else result
-
-        def end(task: asyncio.Task[object]) -> None:
+        async def call() -> _Ending:
             try:
-                result = task.result()
+                result = function()
+                return await result if inspect.isawaitable(result) else result, None
+            except SystemExit as error:  # as a task's exception it would end the loop
+                if ends_program(error):
+                    raise
+                return None, error
+
+        def end(task: asyncio.Task[_Ending]) -> None:
+            try:
+                ending = task.result()
             except BaseException as error:
-                on_end(None, error)
-            else:
-                on_end(result, None)
+                ending = None, error
+            on_end(*ending)
 
         task = asyncio.create_task(call())
         task.add_done_callback(end)
@@ -92,10 +99,10 @@ class ThreadRunner:
                 self._ended.append((end, contextvars.Context().run(function), None))
             except BaseException as error:
                 self._ended.append((end, None, error))
-            if not self._is_report_requested:
-                self._is_report_requested = True
-                with suppress(RuntimeError):  # the client has closed
-                    loop.call_soon_threadsafe(self._report)
+                if has_greenlets() and ends_program(error):
+                    raise
+            finally:
+                self._report_soon(loop)
 
         def cancel() -> None:
             if self._pool.withdraw(work):
@@ -117,6 +124,12 @@ class ThreadRunner:
             self._warn_at = now() + _WARNING_INTERVAL
             logger.warning("messages fail, since %s", error)
         return error
+
+    def _report_soon(self, loop: asyncio.AbstractEventLoop) -> None:
+        if not self._is_report_requested:
+            self._is_report_requested = True
+            with suppress(RuntimeError):  # the client has closed
+                loop.call_soon_threadsafe(self._report)
 
     def _report(self) -> None:
         self._is_report_requested = False

@@ -17,11 +17,14 @@ import { Grants } from "./grants.ts";
 import { MessageRelay } from "./message-relay.ts";
 import type { OutboxResponse } from "./outbox.ts";
 
-/** Lease of an attachment on a node without a store, in milliseconds. */
+/** Lease of an attachment on a node without a store, in milliseconds. It equals the default lease of a cluster. */
 const NO_STORE_LEASE_MS = 5_000;
-/** Milliseconds for which a stopping node waits for the results of deliveries, after its grants have ended. */
+/**
+ * Milliseconds for which a stopping node waits for the results of deliveries, after its grants have ended. A handler
+ * that obeys its signal needs far less, and one that hangs must not hold up the stop.
+ */
 const LAST_RESULTS_MS = 1_000;
-/** A joining member that is older than this many milliseconds has run without this node. */
+/** A joining member that is older than this many milliseconds has run without this node. A new node joins sooner. */
 const NEW_MEMBER_MS = 5_000;
 
 /**
@@ -85,12 +88,12 @@ export class AttachServer {
     attachment.renew(request.sequence, request.roles);
     if (request.taskFailures !== undefined)
       attachment.countTaskFailures(request.taskFailures, this.taskFailures);
-    const {
-      handlesSend: onSend,
-      handlesBroadcast: onBroadcast,
-      handlesKey: onKey,
-    } = attachment.roles;
-    this.node.userHandlers.announce({ onSend, onBroadcast, onKey });
+    const { roles } = attachment;
+    this.node.userHandlers.announce({
+      onSend: roles.handlesSend,
+      onBroadcast: roles.handlesBroadcast,
+      onKey: roles.handlesKey,
+    });
     return this.grants.renew(attachment, request);
   }
 
@@ -122,6 +125,7 @@ export class AttachServer {
 
   /** A member that has run without this node, as in a partition, has not sent it its broadcasts. */
   onMembersJoined(joined: readonly Pick<MemberInfo, "incarnation">[]): void {
+    // An incarnation is the time of the member's start, in milliseconds since the epoch.
     const newSince = this.runtime.clock.wallMicros() / 1e3 - NEW_MEMBER_MS;
     if (joined.some(({ incarnation }) => incarnation < newSince)) this.relay.reportGap();
   }

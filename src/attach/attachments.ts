@@ -3,11 +3,11 @@ import type { Logger } from "../observe/logger.ts";
 import type { Runtime } from "../runtime/runtime.ts";
 import { Attachment, type AttachmentEnd } from "./attachment.ts";
 
-/** Maximum attachments of a node. */
+/** Maximum attachments of a node: a worker for each core of a large machine. Each renewal goes through all of them. */
 export const MAX_ATTACHMENTS = 256;
-/** Maximum bytes of the name of a process. */
+/** Maximum bytes of the name of a process, which log lines, errors and the status repeat. */
 const MAX_PROCESS_BYTES = 256;
-/** Milliseconds by which an expiry is late only if this node was blocked. */
+/** An expiry that is later by more milliseconds shows that this node was blocked. Mere load delays a timer less. */
 const BLOCKED_MS = 1_000;
 /** An id has the node's incarnation, a unique part, and the node's address. */
 const ID = /^\d+\.\w+@(\S{1,300})$/;
@@ -95,20 +95,25 @@ export class Attachments {
   }
 
   #end(attachment: Attachment, how: AttachmentEnd, received?: bigint): void {
-    const { logger, onEnd, runtime } = this.options;
-    const { id, process, expiresAt } = attachment;
-    const lateMs = Math.round(runtime.clock.now() - expiresAt);
-    this.#live.delete(id);
+    this.#live.delete(attachment.id);
     if (how === "expired") this.expired++;
-    if (how === "detached") logger.info("process detached", { process });
-    else if (lateMs > BLOCKED_MS)
-      logger.warn("an attachment has expired while this node was blocked or suspended", {
-        process,
-        lateMs,
-      });
-    else logger.warn("an attached process stopped renewing: see its log", { process });
+    this.#logEnd(attachment, how);
     attachment.close(attachmentEndedError(), received);
-    onEnd(attachment, how);
+    this.options.onEnd(attachment, how);
+  }
+
+  /** A blocked node reads no renewals, so an expiry is then no fault of the process. */
+  #logEnd({ process, expiresAt }: Attachment, how: AttachmentEnd): void {
+    const { logger, runtime } = this.options;
+    const lateMs = Math.round(runtime.clock.now() - expiresAt);
+    if (how === "detached") {
+      logger.info("process detached", { process });
+    } else if (lateMs > BLOCKED_MS) {
+      const message = "an attachment has expired while this node was blocked or suspended";
+      logger.warn(message, { process, lateMs });
+    } else {
+      logger.warn("an attached process stopped renewing: see its log", { process });
+    }
   }
 }
 

@@ -1,7 +1,7 @@
 import type { Clock } from "../runtime/runtime.ts";
 import type { Attachment, AttachmentEnd } from "./attachment.ts";
 
-/** Milliseconds for which a process must have renewed to count as stable. */
+/** Milliseconds for which a process must have renewed to count as stable. Most crash loops fail during the start. */
 const STABLE_MS = 60_000;
 /** A detach within this many milliseconds of the attachment's start counts as a crash: many programs close as they die. */
 const EARLY_DETACH_MS = 3_000;
@@ -10,6 +10,7 @@ const REMEMBERED_MS = 15 * 60_000;
 /** Maximum remembered crashes: two generations of a node's maximum attachments. */
 const MAX_CRASHES = 512;
 
+/** The last renewal of a crashed process counts as the time of its crash. */
 type Lifetime = Pick<Attachment, "attachedAt" | "renewedAt">;
 
 /**
@@ -29,8 +30,10 @@ export class CrashHistory {
     if (how === "expired") {
       if (isYoungWorker(attachment)) this.#add({ attachedAt, renewedAt });
     } else if (now - attachedAt < EARLY_DETACH_MS) {
+      // The client has dropped its roles before the detach.
       if (attachment.hasHadRole) this.#add({ attachedAt, renewedAt: now });
     } else if (this.#crashes.every((crash) => crash.renewedAt < attachedAt)) {
+      // The process began after all crashes, and has ended in order.
       this.#crashes = [];
     }
   }
@@ -47,7 +50,7 @@ export class CrashHistory {
   }
 
   #add(crash: Lifetime): void {
-    this.#crashes = [...this.#crashes.slice(1 - MAX_CRASHES), crash];
+    this.#crashes = [...this.#crashes, crash].slice(-MAX_CRASHES);
   }
 }
 
@@ -55,6 +58,7 @@ export function isStable({ attachedAt, renewedAt }: Lifetime): boolean {
   return renewedAt - attachedAt >= STABLE_MS;
 }
 
+/** Whether the process offers to lead or to own keys, and is not stable yet. */
 function isYoungWorker(attachment: Attachment): boolean {
   return (attachment.roles.leads || attachment.roles.owns) && !isStable(attachment);
 }

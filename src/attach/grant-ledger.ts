@@ -12,6 +12,12 @@ export interface GrantableClaim {
   grant?(): Disposable;
 }
 
+/**
+ * "listed": responses list the grant. "in-use": a request has listed it too, so it may carry messages. "withdrawn":
+ * responses omit it from now on. A grant never returns to an earlier state.
+ */
+type GrantState = "listed" | "in-use" | "withdrawn";
+
 /** A grant on which a process may still count. */
 interface OpenGrant<Process> {
   readonly process: Process;
@@ -21,10 +27,7 @@ interface OpenGrant<Process> {
   readonly hold: Disposable | undefined;
   /** Time of this node's clock by which the time of all responses is over. */
   until: number;
-  /** Whether a request has listed the grant as in use. */
-  isInUse: boolean;
-  /** Whether responses omit the grant from now on. */
-  isWithdrawn: boolean;
+  state: GrantState;
 }
 
 export interface GrantLedgerOptions {
@@ -53,17 +56,20 @@ export class GrantLedger<Process> {
 
   constructor(private readonly options: GrantLedgerOptions) {}
 
-  /** Applies a request. `inUse` returns the token that the request lists for a shard. */
+  /**
+   * Applies a request, and ends the grants that it omits. `applied` is the `sequence` of the last response that the
+   * process has seen. `inUse` returns the token that the request lists for a shard.
+   */
   confirm(process: Process, applied: bigint, inUse: (shard: number) => string | undefined): void {
     this.#expire();
+    // A request that has crossed the first response with a grant says nothing about that grant.
     const known = this.#grantsOf(process).filter(({ since }) => applied >= since);
     const { used = [], omitted = [] } = Object.groupBy(known, ({ claim }) =>
       inUse(claim.shard) === String(claim.token) ? "used" : "omitted",
     );
-    if (used.some(({ isInUse }) => !isInUse)) {
-      for (const grant of used) grant.isInUse = true;
-      this.options.onChange();
-    }
+    const newlyUsed = used.filter(({ state }) => state === "listed");
+    for (const grant of newlyUsed) grant.state = "in-use";
+    if (newlyUsed.length > 0) this.options.onChange();
     this.#end(omitted);
   }
 
@@ -78,12 +84,14 @@ export class GrantLedger<Process> {
     forMs: number,
   ): Claim[] {
     const until = this.options.clock.now() + forMs / MIN_CLOCK_RATE;
-    const listed = claims.filter((claim) => {
+    const listed: Claim[] = [];
+    for (const claim of claims) {
       const grant = this.#open.get(claim.shard) ?? this.#begin(process, claim, sequence);
-      if (grant?.process !== process || grant.claim.token !== claim.token) return false;
-      if (!grant.isWithdrawn) grant.until = Math.max(grant.until, until);
-      return !grant.isWithdrawn;
-    });
+      const isOwn = grant?.process === process && grant.claim.token === claim.token;
+      if (!isOwn || grant.state === "withdrawn") continue;
+      grant.until = Math.max(grant.until, until);
+      listed.push(claim);
+    }
     const shards = new Set(listed.map(({ shard }) => shard));
     this.#withdraw(this.#grantsOf(process).filter(({ claim }) => !shards.has(claim.shard)));
     this.#schedule();
@@ -105,7 +113,7 @@ export class GrantLedger<Process> {
   /** The process that holds a claim and has listed it as in use; null if there is none. */
   userOf({ shard, token }: GrantableClaim): Process | null {
     const grant = this.#open.get(shard);
-    const holds = grant?.claim.token === token && grant.isInUse && !grant.isWithdrawn;
+    const holds = grant?.claim.token === token && grant.state === "in-use";
     return holds && this.options.clock.now() < grant.until ? grant.process : null;
   }
 
@@ -116,7 +124,7 @@ export class GrantLedger<Process> {
 
   /** Whether the node waits for a confirmation of this process. */
   awaits(process: Process): boolean {
-    return this.#grantsOf(process).some(({ isWithdrawn }) => isWithdrawn);
+    return this.#grantsOf(process).some(({ state }) => state === "withdrawn");
   }
 
   /** Resolves when no grant is open. Returns null if none is open now. */
@@ -126,11 +134,12 @@ export class GrantLedger<Process> {
     return this.#emptied.promise;
   }
 
+  /** Opens a grant that has no time yet. Returns null if the claim was granted before. */
   #begin(process: Process, claim: GrantableClaim, since: bigint): OpenGrant<Process> | null {
     if (this.isSpent(claim)) return null;
     const hold = this.options.protections ? claim.grant?.() : undefined;
-    const state = { until: Number.NEGATIVE_INFINITY, isInUse: false, isWithdrawn: false };
-    const grant = { process, claim, since, hold, ...state };
+    const until = Number.NEGATIVE_INFINITY;
+    const grant: OpenGrant<Process> = { process, claim, since, hold, until, state: "listed" };
     this.#open.set(claim.shard, grant);
     this.#granted.set(claim.shard, claim.token);
     return grant;
@@ -141,8 +150,8 @@ export class GrantLedger<Process> {
   }
 
   #withdraw(grants: readonly OpenGrant<Process>[]): void {
-    if (grants.every(({ isWithdrawn }) => isWithdrawn)) return;
-    for (const grant of grants) grant.isWithdrawn = true;
+    if (grants.every(({ state }) => state === "withdrawn")) return;
+    for (const grant of grants) grant.state = "withdrawn";
     this.options.onChange();
     if (!this.options.protections) this.#end(grants);
   }
@@ -169,6 +178,7 @@ export class GrantLedger<Process> {
     this.options.onEnded(grants.map(({ claim }) => claim));
   }
 
+  /** Sets the timer to the earliest end of an open grant. */
   #schedule(): void {
     const { clock } = this.options;
     this.#timer?.cancel();

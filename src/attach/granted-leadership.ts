@@ -11,8 +11,14 @@ import { TermPacer, type TermPermits } from "./term-pacer.ts";
 
 /** Milliseconds between checks whether the term may end, while no process can get it. A check needs no I/O. */
 const CHECK_EVERY_MS = 250;
-/** Milliseconds until the next step-down while no other node takes over. The pause doubles each time. */
+/**
+ * Milliseconds until the next step-down while no other node takes over. The pause doubles each time, since each
+ * attempt leaves the cluster without a leader for a second.
+ */
 const BACK_OFF_MS = { min: 5_000, max: 300_000 } as const;
+
+/** "changing-term": a step-down or the replacement of the token is in progress. "stopped" is final. */
+type Activity = "idle" | "changing-term" | "stopped";
 
 export interface GrantedLeadershipOptions extends Omit<GrantLedgerOptions, "onEnded"> {
   readonly logger: Logger;
@@ -43,10 +49,10 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
   #drain: { readonly token: number; readonly ended: Promise<void> } | null = null;
   /** The head start that this node gives to others, for the lock that the term of `token` has left free. */
   #headStart = { token: -1, until: 0 };
+  /** The pause after the last step-down. It ends when another node leads. */
   #backOff = { ms: 0, until: 0 };
   #timer: Timer | null = null;
-  #isChanging = false;
-  #isStopped = false;
+  #activity: Activity = "idle";
 
   constructor(private readonly options: GrantedLeadershipOptions) {
     const { directory } = options.election;
@@ -92,6 +98,7 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
     this.#active = process;
     if (this.#isStopped) return;
     if (hadProcess !== (process !== null)) announce(process !== null);
+    // Without a process this node may have left the free lock to others.
     if (!hadProcess && election.directory.leader === null) election.lease.checkNow();
     this.#review();
   }
@@ -125,7 +132,7 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
   async handOver(activateNext: () => void): Promise<void> {
     const { finishTerm, election } = this.options;
     const claim = this.term;
-    if (claim === null || this.#isChanging) return activateNext();
+    if (claim === null || this.#activity !== "idle") return activateNext();
     await this.#change(async () => {
       await this.endGrant();
       activateNext();
@@ -137,9 +144,13 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
 
   /** Like `endGrant`, but no later term is granted either. */
   stop(): Promise<void> | null {
-    this.#isStopped = true;
+    this.#activity = "stopped";
     this.#timer?.cancel();
     return this.endGrant();
+  }
+
+  get #isStopped(): boolean {
+    return this.#activity === "stopped";
   }
 
   get #heldToken(): number | null {
@@ -164,36 +175,38 @@ export class GrantedLeadership<Process extends Grantee> implements GrantedRole<P
     this.#review();
   }
 
-  /** Replaces the token or steps down, if either is due. */
+  /** Ends a term that no process can use: by a new token if a process waits here, else by a step-down. */
   #review(): void {
-    const { clock, election } = this.options;
+    const { clock } = this.options;
     this.#timer?.cancel();
     const claim = this.term;
-    if (claim === null || this.#isChanging) return;
-    if (this.#active !== null && !this.ledger.isSpent(claim)) return;
-    const mayEndTerm = this.#pacer.mayEndTerm();
-    if (mayEndTerm && this.#active !== null) {
-      void this.#change(() => this.#replaceToken(claim.token));
-    } else if (
-      mayEndTerm &&
-      clock.now() >= this.#backOff.until &&
-      election.hasSuccessorWithProcess
-    ) {
-      void this.#change(() => this.#stepDown(claim.token));
-    } else {
+    if (claim === null || this.#activity !== "idle") return;
+    const hasProcess = this.#active !== null;
+    if (hasProcess && !this.ledger.isSpent(claim)) return;
+    if (!this.#pacer.mayEndTerm() || !(hasProcess || this.#mayStepDown)) {
       this.#timer = clock.schedule(CHECK_EVERY_MS, () => this.#review());
+    } else if (hasProcess) {
+      void this.#change(() => this.#replaceToken(claim.token));
+    } else {
+      void this.#change(() => this.#stepDown(claim.token));
     }
   }
 
+  get #mayStepDown(): boolean {
+    const { clock, election } = this.options;
+    return clock.now() >= this.#backOff.until && election.hasSuccessorWithProcess;
+  }
+
+  /** Runs one change of the term. The activity must be "idle". */
   async #change(work: () => Promise<void>): Promise<void> {
-    this.#isChanging = true;
+    this.#activity = "changing-term";
     try {
       await work();
     } catch (error) {
       this.options.logger.error("cannot end the term", { error: messageOf(error) });
       return;
     } finally {
-      this.#isChanging = false;
+      if (!this.#isStopped) this.#activity = "idle";
     }
     this.#review();
   }

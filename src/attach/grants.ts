@@ -14,10 +14,12 @@ import { GrantedLeadership } from "./granted-leadership.ts";
 import type { GrantedRole } from "./granted-role.ts";
 import { GrantedShards } from "./granted-shards.ts";
 
-/** Minimum `renew_after` in milliseconds. */
+/** Minimum `renew_after` in milliseconds. It limits the renewals of a process whose grants have almost no time left. */
 const MIN_RENEW_AFTER_MS = 200;
-/** A process renews this many times within the time of its grants. */
+/** A process renews this many times within the time of its grants, so it keeps them although two renewals fail. */
 const RENEWALS_PER_GRANT = 4;
+/** A process without grants renews this many times within its lease, so one renewal may fail. */
+const RENEWALS_PER_LEASE = 3;
 /** The handler that belongs to each role. */
 const HANDLERS = { leads: "handlesSend", owns: "handlesKey" } as const;
 
@@ -38,6 +40,7 @@ export interface ListedGrant {
 /** One role's part of a response. */
 interface Listing {
   readonly claims: readonly GrantableClaim[];
+  /** Milliseconds for which the claims are granted. */
   readonly forMs: number;
   /** Milliseconds within which the role needs the next request. */
   readonly renewAfterMs: number;
@@ -103,15 +106,11 @@ export class Grants {
     const { inUse } = request;
     // First, so the node takes no new token for a process that has just dropped its role.
     this.#chooseActive(attachment);
-    const leader = this.#renewRole(this.leadership, attachment, request, () => inUse?.leaderToken);
-    const shards = this.#renewRole(
-      this.#shards,
-      attachment,
-      request,
-      (shard) => inUse?.shardTokens[shard],
-    );
+    const leaderInUse = () => inUse?.leaderToken;
+    const shardInUse = (shard: number) => inUse?.shardTokens[shard];
+    const leader = this.#renewRole(this.leadership, attachment, request, leaderInUse);
+    const shards = this.#renewRole(this.#shards, attachment, request, shardInUse);
     if (request.taskFailures?.leaderKeepsFailing === true) this.#onLeaderKeepsFailing(attachment);
-    const afterMs = Math.min(attachment.leaseMs / 3, leader.renewAfterMs, shards.renewAfterMs);
     const shardTokens = shards.claims.map(({ shard, token }) => [shard, String(token)] as const);
     return {
       held: {
@@ -120,7 +119,7 @@ export class Grants {
       },
       leaderLease: durationFromMs(leader.forMs),
       shardsLease: durationFromMs(shards.forMs),
-      renewAfter: durationFromMs(Math.max(MIN_RENEW_AFTER_MS, Math.floor(afterMs))),
+      renewAfter: durationFromMs(renewAfterMs(attachment, leader, shards)),
       leader: this.options.node.leader ?? "",
     };
   }
@@ -189,19 +188,22 @@ export class Grants {
     this.#signalChange();
   }
 
-  /** Counts only if the process uses the current term. */
+  /**
+   * Offers this node's other processes to the rotation of the leadership. The report counts only if the process uses
+   * the current term. Each step looks for the standby again, since processes may come and go meanwhile.
+   */
   #onLeaderKeepsFailing(failing: Attachment): void {
     const { leadership } = this;
     if (leadership === null || this.leaderGrant()?.attachment !== failing) return;
-    const next = () => (leadership.active === failing ? this.#standbyAfter(failing) : null);
-    const activate = () => {
-      const standby = next();
+    const findStandby = () => (leadership.active === failing ? this.#standbyAfter(failing) : null);
+    const activateStandby = () => {
+      const standby = findStandby();
       if (standby !== null) this.#activate(leadership, standby, null);
     };
     this.options.node.rotation.onTaskKeepsFailing({
-      exist: () => next() !== null,
+      exist: () => findStandby() !== null,
       activateNext: async () => {
-        if (next() !== null) await leadership.handOver(activate);
+        if (findStandby() !== null) await leadership.handOver(activateStandby);
       },
     });
   }
@@ -218,7 +220,7 @@ export class Grants {
 
   /** The oldest process that seems alive. In a crash loop it must be stable, unless no other node can do the work. */
   #successor(role: GrantedRole<Attachment>, able: readonly Attachment[]): Attachment | null {
-    const { attachments, node } = this.options;
+    const { attachments } = this.options;
     const oldest = able.find(({ seemsDead }) => !seemsDead);
     if (oldest === undefined) return null;
     if (isStable(oldest) || !this.#crashes.isLooping([...attachments.all()])) {
@@ -226,15 +228,19 @@ export class Grants {
       return oldest;
     }
     if (!role.isOfferedElsewhere) return oldest;
-    if (!this.#hasWarnedOfCrashes) {
-      const problem = "attached processes keep crashing here";
-      const effect = "other nodes do their work until one has run for a minute";
-      node.config.logger.warn(`${problem}, so ${effect}: see its log`, { process: oldest.process });
-    }
-    this.#hasWarnedOfCrashes = true;
+    this.#warnOfCrashLoop(oldest);
     return null;
   }
 
+  #warnOfCrashLoop({ process }: Attachment): void {
+    if (this.#hasWarnedOfCrashes) return;
+    this.#hasWarnedOfCrashes = true;
+    const problem = "attached processes keep crashing here";
+    const effect = "other nodes do their work until one has run for a minute";
+    this.options.node.config.logger.warn(`${problem}, so ${effect}: see its log`, { process });
+  }
+
+  /** Warns once for each role if a standby would handle other messages than the active process. */
   #compareHandlers(role: RoleName, active: Attachment, able: readonly Attachment[]): void {
     const handler = HANDLERS[role];
     const standby = able.find(({ roles }) => roles[handler] !== active.roles[handler]);
@@ -246,7 +252,7 @@ export class Grants {
     this.options.node.config.logger.warn(`${problem}: give both the same handlers`, fields);
   }
 
-  /** `inUse` returns the token that the request lists for a shard. */
+  /** Applies a renewal to one role, and returns its grants. `inUse` returns the token that the request lists for a shard. */
   #renewRole(
     role: GrantedRole<Attachment> | null,
     attachment: Attachment,
@@ -258,9 +264,8 @@ export class Grants {
     // A request has one token per shard. While it lists a former one, it would seem to confirm the end of the next.
     const isListable = ({ shard, token }: GrantableClaim) =>
       !inUse(shard) || inUse(shard) === String(token);
-    const attachedMs = attachment.expiresAt - this.options.runtime.clock.now();
     const offered = role.active === attachment ? role.claims().filter(isListable) : [];
-    const forMs = Math.max(0, Math.floor(Math.min(role.heldForMs, attachedMs * MIN_CLOCK_RATE)));
+    const forMs = this.#grantableMs(role, attachment);
     const claims = role.ledger.list(attachment, sequence, offered, forMs);
     const listing =
       claims.length === 0
@@ -270,10 +275,22 @@ export class Grants {
     return role.ledger.awaits(attachment) ? { ...listing, renewAfterMs: 0 } : listing;
   }
 
+  /** A grant outlasts neither the node's own claim nor the attachment, even if the process's clock is slow. */
+  #grantableMs(role: GrantedRole<Attachment>, { expiresAt }: Attachment): number {
+    const attachedMs = expiresAt - this.options.runtime.clock.now();
+    return Math.max(0, Math.floor(Math.min(role.heldForMs, attachedMs * MIN_CLOCK_RATE)));
+  }
+
   #signalChange(): void {
     this.#change?.resolve();
     this.#change = null;
   }
+}
+
+/** Milliseconds until the next renewal: the shortest time that the attachment or one of its roles needs. */
+function renewAfterMs({ leaseMs }: Attachment, leader: Listing, shards: Listing): number {
+  const neededMs = Math.min(leaseMs / RENEWALS_PER_LEASE, leader.renewAfterMs, shards.renewAfterMs);
+  return Math.max(MIN_RENEW_AFTER_MS, Math.floor(neededMs));
 }
 
 function listedGrant(

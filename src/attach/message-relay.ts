@@ -19,10 +19,13 @@ import type { DeliveryOutcome, OutgoingMessage } from "./outbox.ts";
 
 /** Share of its timeout for which a message waits for a process. Its sender then still gets the cause in time. */
 const MAX_WAIT_SHARE = 0.9;
-/** Limits of the broadcasts that one process has not finished. */
+/** Limits of the broadcasts that one process has not finished. Each process has its own, so a slow one stops no other. */
 const MAX_BROADCASTS = { count: SERVICE_BOUNDS.waiting, bytes: SERVICE_BOUNDS.waitingBytes };
 const MIB = 1024 * 1024;
-/** Limit of one kind of messages that a process has not finished, although their senders have left. */
+/**
+ * Limit of one kind of messages that a process has not finished, although their senders have left. Without it, a
+ * handler that hangs would let further messages fill the node's memory.
+ */
 const MAX_ABANDONED_BYTES = 64 * MIB;
 const EMPTY = new Uint8Array();
 /** The kind of the messages of each call, in metrics. */
@@ -64,7 +67,9 @@ export class MessageRelay {
   readonly #inProgress = new CallGate();
   /** Functions that continue the messages that wait for a process. */
   readonly #waiters = new Set<() => void>();
+  /** Whether the next change of the grants will wake the waiters. */
   #followsGrants = false;
+  /** The broadcasts that each process has not finished. */
   readonly #openBroadcasts = new WeakMap<Attachment, { count: number; bytes: number }>();
 
   constructor(private readonly options: MessageRelayOptions) {
@@ -151,6 +156,7 @@ export class MessageRelay {
     };
   }
 
+  /** Delivers a message when a process can take it, and again if the process certainly never got it. Throws `RelayError`. */
   async #relay(to: Destination, message: OutgoingMessage): Promise<Uint8Array> {
     const { clock } = this.options.runtime;
     const { deadline, signal } = message;
@@ -250,9 +256,11 @@ export class MessageRelay {
     }
     open.count++;
     open.bytes += length;
-    let outcome: DeliveryOutcome;
-    do outcome = await outbox.deliver(message);
-    while (outcome.case === "undelivered" && outbox.hasStream);
+    let outcome = await outbox.deliver(message);
+    // A new stream has replaced the one that should have carried the broadcast.
+    while (outcome.case === "undelivered" && outbox.hasStream) {
+      outcome = await outbox.deliver(message);
+    }
     open.count--;
     open.bytes -= length;
     if (outcome.case !== "undelivered" && outcome.case !== "refused")

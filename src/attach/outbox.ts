@@ -10,10 +10,13 @@ import type {
 import { onAbort } from "../runtime/abort.ts";
 import type { Clock } from "../runtime/runtime.ts";
 
-/** Bytes after which a response takes no further delivery. */
+/** Bytes after which a response takes no further delivery. A process begins no handler before the whole response has come. */
 const RESPONSE_BYTES = 256 * 1024;
-/** Estimated bytes of a delivery beside its data. */
+/** Estimated bytes of a delivery beside its data, for its id, key, sender and token. So empty messages fill a response too. */
 const OVERHEAD_BYTES = 256;
+/** Maximum timeout of a delivery in milliseconds. JavaScript's timers take no more. */
+const MAX_DELIVERY_TIMEOUT_MS = 2 ** 31 - 1;
+const EMPTY_REPLY: DeliveryOutcome = { case: "reply", value: new Uint8Array() };
 
 type WireDelivery = MessageInitShape<typeof DeliverySchema>;
 export type OutboxResponse = MessageInitShape<typeof WatchAttachmentResponseSchema>;
@@ -46,6 +49,16 @@ interface OpenDelivery {
   isAbandoned: boolean;
 }
 
+/** The fields of the next response, beside its deliveries. */
+interface Notices {
+  /** Numbers of the deliveries whose senders have left. */
+  canceled: bigint[];
+  /** The newest member list; empty if the process has it. */
+  members: NonNullable<OutboxResponse["members"]>;
+  renewNow: boolean;
+  gap: boolean;
+}
+
 /** One call of WatchAttachment. */
 interface OpenStream {
   /** Continues the stream's loop, if that waits. */
@@ -65,10 +78,7 @@ export class Outbox {
   readonly #unsent = new Set<OpenDelivery>();
   readonly #abandonedBytes = new Map<DeliveryKind, number>();
   #lastNumber = 0n;
-  #canceled: bigint[] = [];
-  #members: NonNullable<OutboxResponse["members"]> = [];
-  #renewNow = false;
-  #gap = false;
+  #notices = noNotices();
   #stream: OpenStream | null = null;
   #streamSequence = -1n;
   #streamClosedAt: number | null = null;
@@ -118,19 +128,19 @@ export class Outbox {
     }
   }
 
-  sendMembers(members: NonNullable<OutboxResponse["members"]>): void {
-    this.#members = members;
+  sendMembers(members: Notices["members"]): void {
+    this.#notices.members = members;
     this.#wake();
   }
 
   requestRenewal(): void {
-    this.#renewNow = true;
+    this.#notices.renewNow = true;
     this.#wake();
   }
 
   /** Tells the process that it may have missed a broadcast. */
   reportGap(): void {
-    this.#gap = true;
+    this.#notices.gap = true;
     this.#wake();
   }
 
@@ -148,7 +158,7 @@ export class Outbox {
     this.#takeBackAfter(received);
     // The previous stream may have lost cancellations.
     const abandoned = this.#open.values().filter(({ message }) => message.signal.aborted);
-    this.#canceled = abandoned.map(({ number }) => number).toArray();
+    this.#notices.canceled = abandoned.map(({ number }) => number).toArray();
     const stream: OpenStream = { wake: null, error: null };
     this.#stream = stream;
     this.#streamClosedAt = null;
@@ -171,35 +181,27 @@ export class Outbox {
 
   async *#responses(stream: OpenStream, signal: AbortSignal): AsyncGenerator<OutboxResponse> {
     while (stream.error === null) {
-      if (this.#hasNews) yield this.#takeResponse();
-      else {
-        await new Promise<void>((resolve) => (stream.wake = resolve));
-        // The other requests of this turn of the event loop share the response. A lone delivery expects none.
-        if (this.#open.size !== 1)
-          await new Promise<void>((resolve) => this.clock.schedule(0, resolve));
+      if (this.#hasNews) {
+        yield this.#takeResponse();
+        continue;
       }
+      await new Promise<void>((resolve) => (stream.wake = resolve));
+      // The other requests of this turn of the event loop share the response. A lone delivery expects none.
+      const isLone = this.#open.size === 1;
+      if (!isLone) await new Promise<void>((resolve) => this.clock.schedule(0, resolve));
     }
     if (!signal.aborted) throw stream.error;
   }
 
   get #hasNews(): boolean {
-    const count = this.#unsent.size + this.#canceled.length + this.#members.length;
-    return count > 0 || this.#renewNow || this.#gap;
+    const { canceled, members, renewNow, gap } = this.#notices;
+    return this.#unsent.size > 0 || canceled.length > 0 || members.length > 0 || renewNow || gap;
   }
 
   #takeResponse(): OutboxResponse {
-    const response = {
-      deliveries: this.#takeDeliveries(),
-      canceled: this.#canceled,
-      members: this.#members,
-      renewNow: this.#renewNow,
-      gap: this.#gap,
-    };
-    this.#canceled = [];
-    this.#members = [];
-    this.#renewNow = false;
-    this.#gap = false;
-    return response;
+    const { canceled, members, renewNow, gap } = this.#notices;
+    this.#notices = noNotices();
+    return { deliveries: this.#takeDeliveries(), canceled, members, renewNow, gap };
   }
 
   #takeDeliveries(): WireDelivery[] {
@@ -211,25 +213,29 @@ export class Outbox {
       bytes += fields.data.length + OVERHEAD_BYTES;
       if (bytes > RESPONSE_BYTES && taken.length > 0) break;
       this.#unsent.delete(delivery);
-      const timeoutMs = Math.min(Math.max(1, Math.floor(deadline - now)), 2 ** 31 - 1);
+      const timeoutMs = Math.min(Math.max(1, Math.floor(deadline - now)), MAX_DELIVERY_TIMEOUT_MS);
       taken.push({ ...fields, number: delivery.number, token: delivery.token, timeoutMs });
     }
     return taken;
   }
 
+  /** Called when the sender has left. Takes back a delivery that no stream has taken, and else notifies the process. */
   #cancel(delivery: OpenDelivery): void {
-    if (!this.#unsent.has(delivery)) {
-      delivery.isAbandoned = true;
-      this.#countAbandoned(delivery.message, 1);
-      this.#canceled.push(delivery.number);
-      this.#wake();
-    } else if (!delivery.message.outlivesSender) delivery.settle({ case: "undelivered" });
+    if (this.#unsent.has(delivery)) {
+      if (!delivery.message.outlivesSender) delivery.settle({ case: "undelivered" });
+      return;
+    }
+    delivery.isAbandoned = true;
+    this.#countAbandoned(delivery.message, 1);
+    this.#notices.canceled.push(delivery.number);
+    this.#wake();
   }
 
   #countAbandoned({ fields: { kind, data } }: OutgoingMessage, sign: 1 | -1): void {
     this.#abandonedBytes.set(kind, this.abandonedBytes(kind) + sign * data.length);
   }
 
+  /** Ends the deliveries that the process has not received. Their messages may then go to another process. */
   #takeBackAfter(received: bigint): void {
     for (const { number, settle } of this.#open.values()) {
       if (number > received) settle({ case: "undelivered" });
@@ -249,4 +255,6 @@ export class Outbox {
   }
 }
 
-const EMPTY_REPLY: DeliveryOutcome = { case: "reply", value: new Uint8Array() };
+function noNotices(): Notices {
+  return { canceled: [], members: [], renewNow: false, gap: false };
+}

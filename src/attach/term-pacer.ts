@@ -3,7 +3,7 @@ import { permitTiming } from "../semaphore/timing.ts";
 
 /** Milliseconds for the leader to read a semaphore, and to revoke an expired permit. */
 const REVOKE_MS = 1_000;
-/** Short terms may follow each other for this many times the length of a long term. */
+/** Short terms may follow each other for this many times the length of a long term, in which no process may lead. */
 const SHORT_TERMS_RATIO = 10;
 
 /** The permits of this cluster, as the leader knows them in its current term. */

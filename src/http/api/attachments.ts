@@ -13,7 +13,7 @@ import { withHeartbeats } from "./watches.ts";
 
 const { method } = HedgerowService;
 
-/** Interval of heartbeats in an attachment's stream, in milliseconds. */
+/** Interval of heartbeats in an attachment's stream, in milliseconds. A process drops a stream after a silent lease, 2 s or more. */
 const ATTACHMENT_HEARTBEAT_MS = 1_000;
 
 /** Handlers for the unary calls of attached processes. */
@@ -50,6 +50,7 @@ export function watchAttachment(
   return withHeartbeats(clock, responses(), () => ({}), ATTACHMENT_HEARTBEAT_MS);
 }
 
+/** Throws `not_supported` without `--attach`. */
 function serverOf({ attachServer }: ClientParts): AttachServer {
   if (attachServer !== null) return attachServer;
   const message =

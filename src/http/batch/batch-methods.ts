@@ -43,7 +43,10 @@ export function isBatchMethod(given: DescMethod): boolean {
   return BATCH_METHODS.some(({ method }) => method === given);
 }
 
-/** Of two routes for a method, the later one counts. It must not wait for a lock or permit. */
+/**
+ * Connects each batch method with the handlers of the methods that it carries. Of two routes for a method, the later
+ * one counts. No handler may wait for a lock or permit.
+ */
 export function batchKinds(
   routes: readonly PeerRoute[],
   sizes: BatchSizes,

@@ -38,10 +38,13 @@ export const readCalls: MessageReader<{ calls: CallInBatch[] }> = (bytes) => {
   return { calls };
 };
 
+/** Reads a call that ends at the position `end`. Returns null if it is malformed, or has an unknown field. */
 function readCall(reader: FieldReader, end: number): CallInBatch | null {
-  let [method, traceparent, tracestate] = ["", "", ""];
+  let method = "";
   let request: Uint8Array = EMPTY;
   let timeoutMs = 0;
+  let traceparent = "";
+  let tracestate = "";
   while (reader.at < end) {
     const tag = reader.number();
     if (tag === METHOD) method = reader.text();
@@ -83,12 +86,13 @@ export const RESULTS_WRITER: MessageWriter<{ readonly results: readonly ResultIn
   },
 };
 
-/** null for `send_alone`. */
+/** The encoded response or error of a result; null for `send_alone`. */
 function contentOf({ outcome }: ResultInBatch): Uint8Array | null {
   if (outcome.case === "response") return outcome.value;
   return outcome.case === "error" ? encode(BatchedErrorSchema, outcome.value) : null;
 }
 
+/** Encoded size of a result. Each tag has one byte, and so has the value of `send_alone`. The index 0 is left out. */
 function sizeOf(index: number, content: Uint8Array | null): number {
   const indexSize = index === 0 ? 0 : 1 + numberSize(index);
   return indexSize + (content === null ? 2 : fieldSize(content.length));

@@ -13,8 +13,9 @@ import { type ReplyReservation, SMALL_BYTES } from "../../rpc/unsent-replies.ts"
 import type { Clock } from "../../runtime/runtime.ts";
 import type { SmallMessageCodec } from "./small-message-codec.ts";
 
+/** Maximum calls of a batch. All start in one turn of the event loop, and a follower forwards as many in one request. */
 export const MAX_BATCH_CALLS = 256;
-/** Maximum bytes of the responses in one batch of reads, and of the results in one message. */
+/** Maximum bytes of the responses in one batch of reads, and of the results in one message. gRPC refuses over 4 MiB. */
 export const MAX_RESULT_BYTES = 1024 * 1024;
 /** Maximum characters of an error's message, which may quote the request. */
 const MAX_ERROR_CHARS = 64 * 1024;
@@ -69,13 +70,16 @@ export class CallBatch {
   readonly timeoutMs: number = 0;
   readonly #canceled = new AbortController();
   readonly #reply: ReplyReservation | undefined;
+  /** Number of calls without a result. */
   #running: number;
+  /** Results that `next` has not returned yet. */
   #ready: ResultInBatch[] = [];
   /** Bytes of all results so far. */
   #bytes = 0;
+  /** Continues `next`; null unless that waits. */
   #wake: (() => void) | null = null;
 
-  /** Starts the calls. Throws `too_large` before it starts any. */
+  /** Starts the calls in their order. Throws `too_large` before it starts any. */
   constructor(
     private readonly kind: BatchKind,
     { calls, timeoutMs: maxTimeoutMs = MAX_TIMEOUT_MS, reply }: BatchRequest,
@@ -107,7 +111,7 @@ export class CallBatch {
    * Throws `outcome_unknown` if far too many replies are unread.
    */
   async next(): Promise<ResultInBatch[]> {
-    if (this.#bytes >= SMALL_BYTES) this.#reply?.markRead();
+    if (this.#bytes >= SMALL_BYTES) this.#reply?.markRead(); // the connection has taken the previous results
     if (this.#running > 0) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -115,16 +119,8 @@ export class CallBatch {
       });
       this.#wake = null;
     }
-    if (this.#bytes < SMALL_BYTES) return this.#ready.splice(0);
-    let count = 0;
-    let bytes = 0;
-    for (const { outcome } of this.#ready) {
-      if (bytes > MAX_RESULT_BYTES) break;
-      bytes += bytesOf(outcome);
-      count++;
-    }
-    this.#reply?.settle(bytes);
-    return this.#ready.splice(0, count);
+    // Small batches reserve no memory.
+    return this.#bytes < SMALL_BYTES ? this.#ready.splice(0) : this.#takeMessage();
   }
 
   /** Cancels the running calls, since the caller has left. */
@@ -144,6 +140,20 @@ export class CallBatch {
     this.#end(call, { case: "error", value }, error.code);
   }
 
+  /** Takes the ready results that fill one message, and counts their bytes as unread. */
+  #takeMessage(): ResultInBatch[] {
+    let count = 0;
+    let bytes = 0;
+    for (const { outcome } of this.#ready) {
+      if (bytes > MAX_RESULT_BYTES) break;
+      bytes += bytesOf(outcome);
+      count++;
+    }
+    this.#reply?.settle(bytes);
+    return this.#ready.splice(0, count);
+  }
+
+  /** Runs a call until it has a result. Never rejects. */
   async #run(call: RunningCall, request: Uint8Array): Promise<void> {
     const carried = this.kind.carried.get(call.method);
     if (carried === undefined) return this.#end(call, SEND_ALONE, "send_alone");
@@ -167,6 +177,7 @@ export class CallBatch {
     return total <= MAX_RESULT_BYTES && (this.#reply?.tryReserve(bytes) ?? true);
   }
 
+  /** `code` names the outcome in the log. */
   #end(call: RunningCall, outcome: Outcome, code: string): void {
     const { clock, deadlines, logger, carried } = this.kind;
     call.isOver = true;
@@ -175,11 +186,14 @@ export class CallBatch {
     const method = carried.has(call.method) ? call.method : "";
     logger.debug("batched call", { method, code, ms: Math.round(clock.now() - call.startedAt) });
     this.#bytes += bytesOf(outcome);
-    const isFirst = this.#ready.push({ index: call.index, outcome }) === 1;
-    if (--this.#running === 0) this.#wake?.();
-    else if (isFirst && this.#wake !== null) this.#wakeAfterTurn();
+    this.#ready.push({ index: call.index, outcome });
+    this.#running--;
+    // The last result leaves at once. An earlier one waits for the other results of its turn of the event loop.
+    if (this.#running === 0) this.#wake?.();
+    else if (this.#ready.length === 1 && this.#wake !== null) this.#wakeAfterTurn();
   }
 
+  /** Continues the `next` that waits now. A later one is left alone, since it may have no results yet. */
   #wakeAfterTurn(): void {
     const wake = this.#wake;
     this.kind.clock.schedule(0, () => wake?.());
@@ -200,6 +214,7 @@ class RunningCall implements ServedCall, Expiring {
     readonly timeoutMs: number,
     public signal: AbortSignal,
   ) {
+    // A little after the timeout, so the handler can report its own, more exact error.
     this.deadline = startedAt + timeoutMs + LATE_MS;
   }
 

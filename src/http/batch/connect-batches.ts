@@ -40,6 +40,7 @@ const WHOLE: ResponseInit = { headers: { "content-type": CONTENT_TYPE } };
 const STREAMED: ResponseInit = {
   headers: { "content-type": CONTENT_TYPE, "x-accel-buffering": "no" },
 };
+/** The last envelope of a stream without an error. */
 const SUCCESS = envelope(Buffer.from("{}"), END_OF_STREAM_FLAG);
 
 /**
@@ -59,6 +60,7 @@ export function connectBatches(
   };
 }
 
+/** Reads the request, and starts its calls. An error of the whole request tells the client that no call has started. */
 async function serve(
   method: DescMethod,
   kind: BatchKind,
@@ -77,39 +79,62 @@ async function serve(
     if (signal.aborted) throw new HedgerowError("canceled", "the caller left");
     batch = new CallBatch(kind, { calls: callsOf(method, body, maxBytes), timeoutMs, reply });
   } catch (error) {
-    return refuse(request, handlerError(error, method.name, kind.logger)); // no call has started
+    return refuse(request, handlerError(error, method.name, kind.logger));
   }
-  const leave = () => {
+  if (batch.timeoutMs > LONG_CALL_MS) server.timeout(request, 0); // Bun would end the quiet request
+  return respond(batch, reply, signal, (thrown) => handlerError(thrown, method.name, kind.logger));
+}
+
+/** Converts a failure of the whole batch into the error for the client. */
+type ErrorOf = (thrown: unknown) => HedgerowError;
+
+/** A part of the response's body. */
+interface Chunk {
+  readonly bytes: Uint8Array;
+  readonly isLast: boolean;
+}
+
+/** Responds in one piece if the first results are all, and are small. Else streams them. `left` aborts when the client leaves. */
+async function respond(
+  batch: CallBatch,
+  reply: ReplyReservation,
+  left: AbortSignal,
+  errorOf: ErrorOf,
+): Promise<Response> {
+  const onLeft = () => {
     batch.cancel();
     reply.release();
   };
-  signal.addEventListener("abort", leave);
-  if (batch.timeoutMs > LONG_CALL_MS) server.timeout(request, 0);
-  const nextBytes = async () => {
-    try {
-      const results = await batch.next();
-      return { bytes: messageOf(results, batch.isDone), isLast: batch.isDone };
-    } catch (thrown) {
-      const error = handlerError(thrown, method.name, kind.logger);
-      batch.cancel();
-      return { bytes: endOf("connect", new Headers(), error), isLast: true };
-    }
-  };
-  const first = await nextBytes();
+  left.addEventListener("abort", onLeft);
+  const first = await nextChunk(batch, errorOf);
   if (first.isLast && first.bytes.length < SMALL_BYTES) {
     reply.release();
     return new Response(first.bytes as Uint8Array<ArrayBuffer>, WHOLE);
   }
-  const direct = new DirectResponse(leave);
+  const direct = new DirectResponse(onLeft);
   void direct.opened.then(async () => {
-    for (let next = first; ; next = await nextBytes()) {
-      await direct.write(next.bytes);
-      if (next.isLast) break;
+    let chunk = first;
+    await direct.write(chunk.bytes);
+    while (!chunk.isLast) {
+      chunk = await nextChunk(batch, errorOf);
+      await direct.write(chunk.bytes);
     }
     reply.release();
     direct.close();
   });
   return new Response(direct.body, STREAMED);
+}
+
+/** Waits for the next results. If the batch fails, cancels its calls, and ends the stream with the error. */
+async function nextChunk(batch: CallBatch, errorOf: ErrorOf): Promise<Chunk> {
+  try {
+    const results = await batch.next();
+    return { bytes: messageOf(results, batch.isDone), isLast: batch.isDone };
+  } catch (thrown) {
+    const error = errorOf(thrown);
+    batch.cancel();
+    return { bytes: endOf("connect", new Headers(), error), isLast: true };
+  }
 }
 
 /** Throws `invalid_argument` unless the body is one plain message. */

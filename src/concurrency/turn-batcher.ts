@@ -7,6 +7,12 @@ export interface BatchLimits {
   readonly size: number;
 }
 
+/** Limits for batches whose items the caller chooses. */
+export interface BatchChoice<Item> extends Pick<BatchLimits, "pending"> {
+  /** Removes the items of the next batch from `waiting`, at least one. `free`: batches that may start, this one included. */
+  take(waiting: Item[], free: number): Item[];
+}
+
 /** Groups the items of one turn of the event loop, and those that arrive while too many batches are in progress. */
 export class TurnBatcher<Item> {
   readonly #waiting: Item[] = [];
@@ -16,7 +22,7 @@ export class TurnBatcher<Item> {
   /** `run` handles a batch, and never rejects. */
   constructor(
     private readonly clock: Clock,
-    private readonly limits: BatchLimits,
+    private readonly limits: BatchLimits | BatchChoice<Item>,
     private readonly run: (batch: readonly Item[]) => Promise<void>,
   ) {}
 
@@ -26,15 +32,32 @@ export class TurnBatcher<Item> {
     this.#startSoon();
   }
 
+  /** Like `add`, but does not wait for the end of the turn. */
+  addUrgent(item: Item): void {
+    this.#waiting.push(item);
+    void this.#start();
+  }
+
+  get #canStart(): boolean {
+    return this.#waiting.length > 0 && this.#pending < this.limits.pending;
+  }
+
   #startSoon(): void {
-    if (this.#isDue || this.#waiting.length === 0 || this.#pending >= this.limits.pending) return;
+    if (this.#isDue || !this.#canStart) return;
     this.#isDue = true;
-    this.clock.schedule(0, () => void this.#start());
+    this.clock.schedule(0, () => {
+      this.#isDue = false;
+      void this.#start();
+    });
   }
 
   async #start(): Promise<void> {
-    const batch = this.#waiting.splice(0, this.limits.size);
-    this.#isDue = false;
+    if (!this.#canStart) return;
+    const { limits } = this;
+    const batch =
+      "take" in limits
+        ? limits.take(this.#waiting, limits.pending - this.#pending)
+        : this.#waiting.splice(0, limits.size);
     this.#pending++;
     this.#startSoon();
     await this.run(batch);

@@ -1,3 +1,4 @@
+import { TurnBatcher } from "../../concurrency/turn-batcher.ts";
 import type { CallOptions, Clock } from "../../runtime/runtime.ts";
 import type { Fence } from "../ports.ts";
 import { type GuardedWriter, writeGuard } from "./connection/guarded-writer.ts";
@@ -17,9 +18,7 @@ type Heartbeat = Fence & SharedCall<boolean> & { readonly releases: boolean };
  * statement.
  */
 export class HeartbeatWriter {
-  #waiting: Heartbeat[] = [];
-  #pending = 0;
-  #isDue = false;
+  readonly #batcher: TurnBatcher<Heartbeat>;
   /**
    * Values: names, tokens, 1 for a release and 0 for a renewal. A released lock is not renewed. Releases alone do not
    * wait for the disk: the next holder's write does, and a server that forgets a release keeps the lock for a lease.
@@ -30,6 +29,8 @@ export class HeartbeatWriter {
     private readonly writer: GuardedWriter,
     tables: Tables,
   ) {
+    const choice = { pending: MAX_PENDING, take: takeOnePerLock };
+    this.#batcher = new TurnBatcher(writer.runtime.clock, choice, (batch) => this.#write(batch));
     const commitMode = `CASE WHEN 0 = ANY ($3::int[]) THEN ${DURABLE}
       ELSE set_config('synchronous_commit', 'off', true) = 'off' END`;
     this.#statement = `UPDATE ${tables.lock} AS lock
@@ -44,38 +45,11 @@ export class HeartbeatWriter {
   /** Returns whether the lock had the token. */
   write(what: string, lock: Fence, releases: boolean, options: CallOptions): Promise<boolean> {
     return this.writer.lane.share<boolean>("write", what, options, (call) => {
-      this.#waiting.push({ ...lock, ...call, releases });
-      if (releases) this.#writeSoon();
-      else void this.#writeWaiting();
+      const heartbeat = { ...lock, ...call, releases };
+      // The releases of one turn of the event loop share a statement. A renewal must not wait for a busy turn.
+      if (releases) this.#batcher.add(heartbeat);
+      else this.#batcher.addUrgent(heartbeat);
     });
-  }
-
-  /** Lets the releases of one turn of the event loop share a statement. */
-  #writeSoon(): void {
-    if (this.#isDue) return;
-    this.#isDue = true;
-    this.writer.runtime.clock.schedule(0, () => {
-      this.#isDue = false;
-      void this.#writeWaiting();
-    });
-  }
-
-  /** Writes the waiting heartbeats, including those that arrive meanwhile. */
-  async #writeWaiting(): Promise<void> {
-    if (this.#pending === MAX_PENDING) return;
-    this.#pending++;
-    while (this.#waiting.length > 0) {
-      const batch = new Map<string, Heartbeat>();
-      // Heartbeats of one lock stay in order: the second one waits.
-      this.#waiting = this.#waiting.filter((heartbeat) => {
-        if (batch.size >= MAX_BATCH || batch.has(heartbeat.name)) return true;
-        batch.set(heartbeat.name, heartbeat);
-        return false;
-      });
-      // Statements of all nodes lock their rows in one order, so none deadlock.
-      await this.#write([...batch.values()].sort((a, b) => (a.name < b.name ? -1 : 1)));
-    }
-    this.#pending--;
   }
 
   async #write(batch: readonly Heartbeat[]): Promise<void> {
@@ -105,6 +79,17 @@ export class HeartbeatWriter {
       for (const { reject } of batch) reject(error);
     }
   }
+}
+
+/** Removes the heartbeats of one statement from `waiting`. A lock's second heartbeat stays, so they keep their order. */
+function takeOnePerLock(waiting: Heartbeat[]): Heartbeat[] {
+  const batch = new Map<string, Heartbeat>();
+  for (const heartbeat of waiting.splice(0)) {
+    if (batch.size >= MAX_BATCH || batch.has(heartbeat.name)) waiting.push(heartbeat);
+    else batch.set(heartbeat.name, heartbeat);
+  }
+  // Statements of all nodes lock their rows in one order, so none deadlock.
+  return [...batch.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** Minimum number of recently read heartbeats to remember. The maximum is twice as many. */

@@ -1,3 +1,4 @@
+import { TurnBatcher } from "../../../concurrency/turn-batcher.ts";
 import type { CallOptions } from "../../../runtime/runtime.ts";
 import type { StoredEntry } from "../../ports.ts";
 import { OMITTED_VALUE, SMALL_VALUE_BYTES } from "../../small-values.ts";
@@ -29,10 +30,10 @@ type Call = SharedCall<Version | null>;
 
 /** Reads the newest versions of many keys in few statements: calls that come while others are pending share the next one. */
 export class NewestReader {
-  /** By the hashes of their keys. */
+  /** The calls whose statement has not started, by the hashes of their keys. */
   readonly #waiting = new Map<string, Call[]>();
-  #pending = 0;
-  #isScheduled = false;
+  /** Has each of these hashes once. */
+  readonly #batcher: TurnBatcher<string>;
   readonly #statement: string;
 
   constructor(
@@ -40,6 +41,8 @@ export class NewestReader {
     tables: Tables,
     omitsLargeValues = false,
   ) {
+    const choice = { pending: lane.size, take: takeShare };
+    this.#batcher = new TurnBatcher(lane.runtime.clock, choice, (hashes) => this.#read(hashes));
     // `octet_length` does not read a large value.
     const small = `CASE WHEN octet_length(value) <= ${SMALL_VALUE_BYTES} THEN value END AS value`;
     this.#statement = `SELECT v.hash, key, id, ${omitsLargeValues ? small : "value"}, leader, timestamp
@@ -49,45 +52,23 @@ export class NewestReader {
   /** null for a key without versions. */
   read(hash: string, options: CallOptions): Promise<Version | null> {
     return this.lane.share<Version | null>("read", "read", options, (call) => {
-      const sharing = this.#waiting.get(hash) ?? [];
-      sharing.push(call);
-      this.#waiting.set(hash, sharing);
-      this.#schedule();
+      const sharing = this.#waiting.get(hash);
+      if (sharing === undefined) {
+        this.#waiting.set(hash, [call]);
+        this.#batcher.add(hash);
+      } else {
+        sharing.push(call);
+      }
     });
   }
 
-  /** Reads in the next turn of the event loop, so all calls of this turn share the statement. */
-  #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.lane.runtime.clock.schedule(0, () => {
-      this.#isScheduled = false;
-      this.#readWaiting();
-    });
-  }
-
-  /** Divides the keys among the free connections, so the server reads some while this node handles others. */
-  #readWaiting(): void {
-    const free = this.lane.size - this.#pending;
-    const share = Math.ceil(this.#waiting.size / free);
-    const size = Math.min(MAX_BATCH, Math.max(MIN_BATCH, share));
-    for (let i = 0; i < free && this.#waiting.size > 0; i++) {
-      const batch = new Map(this.#waiting.entries().take(size));
-      for (const hash of batch.keys()) this.#waiting.delete(hash);
-      this.#pending++;
-      void this.#read(batch).finally(() => {
-        this.#pending--;
-        this.#schedule();
-      });
-    }
-  }
-
-  async #read(batch: ReadonlyMap<string, readonly Call[]>): Promise<void> {
+  async #read(hashes: readonly string[]): Promise<void> {
+    const batch = new Map(hashes.map((hash) => [hash, this.#waiting.get(hash) as Call[]]));
+    for (const hash of hashes) this.#waiting.delete(hash);
     const calls = [...batch.values()].flat();
     const now = this.lane.runtime.clock.now();
     const timeoutMs = Math.max(...calls.map(({ deadline }) => deadline)) - now;
     try {
-      const hashes = [...batch.keys()];
       const rows = await this.lane.read<Version>("read", { timeoutMs }, this.#statement, [hashes]);
       const byHash = new Map(rows.map((row) => [row.hash, row]));
       for (const [hash, waiting] of batch) {
@@ -97,4 +78,10 @@ export class NewestReader {
       for (const { reject } of calls) reject(error);
     }
   }
+}
+
+/** Divides the keys among the free connections, so the server reads some while this node handles others. */
+function takeShare(hashes: string[], freeConnections: number): string[] {
+  const share = Math.ceil(hashes.length / freeConnections);
+  return hashes.splice(0, Math.min(MAX_BATCH, Math.max(MIN_BATCH, share)));
 }

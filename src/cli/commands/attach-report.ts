@@ -22,8 +22,10 @@ export function attachReportRows({ nodes }: AttachReport): string[][] {
     if (error !== "") return [[address, `unknown (${error})`, "-", "-"]];
     if (processes.length === 0) return [[address, "none", "-", "-"]];
     return processes.map(({ name, active, standby }) => [
-      ...[address, name || "unnamed"],
-      ...[listed(active), listed(standby)],
+      address,
+      name || "unnamed",
+      listed(active),
+      listed(standby),
     ]);
   });
   return [["NODE", "PROCESS", "ACTIVE FOR", "STANDBY FOR"], ...rows];

@@ -48,7 +48,11 @@ export default command({
       called: "hedgerow lock",
       releaseWords: ["lock"],
       variable: "HEDGEROW_LOCK_TOKEN",
-      ...{ name, servers, command: argv, waitMs: wait, leftOver: release },
+      name,
+      servers,
+      command: argv,
+      waitMs: wait,
+      leftOver: release,
       ...lockCalls(lock),
     });
   },

@@ -24,8 +24,12 @@ export function roleOf(leader: string, leads: boolean): MemberRole {
 /** The heading, and a row per member. */
 export function memberRows(status: StatusResponse): string[][] {
   const rows = membersJson(status).map(({ address, name, role, state, incarnation, release }) => [
-    ...[address, name, role, state],
-    ...[`${incarnation}`, release || "-"],
+    address,
+    name,
+    role,
+    state,
+    `${incarnation}`,
+    release || "-",
   ]);
   return [["ADDRESS", "NAME", "ROLE", "STATE", "INCARNATION", "RELEASE"], ...rows];
 }

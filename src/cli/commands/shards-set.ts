@@ -21,7 +21,9 @@ export default command({
         help: "rendezvous or maglev, as for serve; empty: unchanged",
       },
     }),
-    ...{ store, lockTable, lockName },
+    store,
+    lockTable,
+    lockName,
     ...JSON_FLAG,
   },
   run: stoppable(async ({ runtime, stdout, stop }, config, [number = ""]) => {
@@ -34,7 +36,11 @@ export default command({
     const found = await findLockName(opened.lock, config.lockName);
     const leaseMs = await readLease({ store: opened, lockName: found, givenMs: null });
     const changed = await changeSharding({
-      ...{ store: opened, lockName: found, runtime, shards, signal: stop },
+      store: opened,
+      lockName: found,
+      runtime,
+      shards,
+      signal: stop,
       timing: leaseTiming(leaseMs),
       placement: config.placement,
     });

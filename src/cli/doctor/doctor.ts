@@ -37,8 +37,18 @@ const { store, lockTable, lockName, logTable, lease, join } = SERVE_FLAGS;
 
 export default command({
   flags: {
-    ...{ peerAddr, httpAddr, grpcAddr, clientTokenFile, clientTokens, clientTlsCert },
-    ...{ store, lockTable, lockName, logTable, lease, join },
+    peerAddr,
+    httpAddr,
+    grpcAddr,
+    clientTokenFile,
+    clientTokens,
+    clientTlsCert,
+    store,
+    lockTable,
+    lockName,
+    logTable,
+    lease,
+    join,
     ...JSON_FLAG,
   },
   run: stoppable(async (context, config) => {

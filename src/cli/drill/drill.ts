@@ -72,8 +72,16 @@ async function runAsPod(context: CliContext, settings: PodSettings): Promise<voi
 
 function report({ steps, twoOwners, unseen }: DrillResult): string {
   const heading = [
-    ...["STEP", "EDITS", "FAILED", "CUT OFF", "LOST", "SLOWEST"],
-    ...["MISSED", "TWICE", "CLOSED", "REFUSED"],
+    "STEP",
+    "EDITS",
+    "FAILED",
+    "CUT OFF",
+    "LOST",
+    "SLOWEST",
+    "MISSED",
+    "TWICE",
+    "CLOSED",
+    "REFUSED",
   ];
   const rows = steps.map((step) => [
     step.step,

@@ -18,7 +18,12 @@ export function entryJson({
   ephemeral,
 }: Entry) {
   return {
-    ...{ key, value, timestamp: timeText(timestamp), id, leader, version },
+    key,
+    value,
+    timestamp: timeText(timestamp),
+    id,
+    leader,
+    version,
     ...(deleted && { deleted }),
     ...(ttl && { ttlMs: durationMs(ttl) }),
     ...(ephemeral && { ephemeral }),

@@ -26,11 +26,15 @@ export default command({
         version: ifVersionOf(version) ?? "",
       })),
       puts: (transaction.put ?? []).map(({ key, value, ttl, ephemeral = false }) => ({
-        ...{ key, value, ephemeral },
+        key,
+        value,
+        ephemeral,
         ttl: ttl === undefined ? undefined : durationFromMs(requireTtl("transaction", ttl)),
       })),
       deletes: [...(transaction.delete ?? [])],
-      ...{ directWrite, id, fence: fence ?? undefined },
+      directWrite,
+      id,
+      fence: fence ?? undefined,
     };
     const written = await withClient(context, config, (client) => client.transact(request));
     printWritten(context.stdout, config.json, written);

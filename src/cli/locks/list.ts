@@ -39,9 +39,14 @@ export default command({
 /** One row per holder, or a single row if there are only waiters. */
 function rowsOf({ name, token, holders, waiting }: ClaimInfo, kind: string): string[][] {
   const row = (holder?: HolderInfo) => [
-    ...[name, kind, holder?.node ?? "-", holder?.owner ?? holder?.label ?? "-"],
+    name,
+    kind,
+    holder?.node ?? "-",
+    holder?.owner ?? holder?.label ?? "-",
     holder?.since ? rfc3339(holder.since.getTime() * 1e3) : "-",
-    ...[token ?? "-", `${waiting}`, holder?.revoked ? "revoked" : ""],
+    token ?? "-",
+    `${waiting}`,
+    holder?.revoked ? "revoked" : "",
   ];
   return holders.length === 0 ? [row()] : holders.map(row);
 }

@@ -53,7 +53,14 @@ export async function openSidecar(
     return { label, node: address, token: token ?? "" };
   };
   return openCallbacks({
-    ...{ onSend, onBroadcast, onKey, keyFile, keyLines, nodeHeaders, runtime, logger },
+    onSend,
+    onBroadcast,
+    onKey,
+    keyFile,
+    keyLines,
+    nodeHeaders,
+    runtime,
+    logger,
     concurrency,
     graceMs: config.callbackGrace,
     fetchLimit: fetchLimit(),

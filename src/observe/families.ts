@@ -1,5 +1,7 @@
 import { type CallCount, Histogram } from "./call-counts.ts";
 
+// The form of metrics. node/metrics.ts defines most of them, and DESIGN.md lists the other files.
+
 export type Labels = Readonly<Record<string, string>>;
 
 export interface Sample {

@@ -45,6 +45,8 @@ export interface HttpAppOptions {
   readonly maxMessageBytes?: number | undefined;
   /** URL of the `hedgerow dev` that started this node. Absent: the dashboard has no buttons. */
   readonly controlUrl?: string | undefined;
+  /** The routes of `hedgerow test-node`. Absent on every other node. */
+  readonly testRoutes?: Hono<Env> | undefined;
   readonly logger: Logger;
   readonly clock: Clock;
 }
@@ -173,6 +175,7 @@ export function createHttpApp(options: HttpAppOptions): HttpApp {
   for (const path of KEY_PATHS) app.use(path, (_, next) => api.calls.keys.run(next));
   for (const path of MESSAGE_PATHS) app.use(path, (_, next) => api.calls.messages.run(next));
   app.route("/", healthRoutes(node, clock));
+  if (options.testRoutes !== undefined) app.route("/", options.testRoutes);
   app.get("/metrics", async (c) => {
     const { metricsPage } = await import("./metrics-page.ts");
     return metricsPage(node, c.req.header("accept"));

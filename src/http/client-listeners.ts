@@ -9,6 +9,7 @@ import type { Clock } from "../runtime/runtime.ts";
 import { findAdapter, shownStore } from "../store/open.ts";
 import type { ClientTokens } from "./access/access.ts";
 import type { ClientLimits } from "./access/client-address.ts";
+import type { HttpAppOptions } from "./app.ts";
 import type { Dismissal } from "./dismissal.ts";
 import type { GrpcListener } from "./grpc/listener.ts";
 import { HttpListener, type ListenerTls } from "./listener.ts";
@@ -37,6 +38,9 @@ export interface ListenersContext {
   readonly logger: Logger;
   readonly names: SettingNames;
 }
+
+/** What only the nodes of `hedgerow dev` and `hedgerow test-node` serve. */
+export type DevelopmentRoutes = Pick<HttpAppOptions, "controlUrl" | "testRoutes">;
 
 interface Opened {
   readonly http: HttpListener;
@@ -99,8 +103,8 @@ export class ClientListeners implements AsyncDisposable {
     return new ClientListeners(config, context, opened);
   }
 
-  /** Passes the calls of clients to the node. `controlUrl`: see HttpAppOptions. */
-  serve(node: HedgerowNode, parts: ClientParts, controlUrl?: string): void {
+  /** Passes the calls of clients to the node. */
+  serve(node: HedgerowNode, parts: ClientParts, development: DevelopmentRoutes = {}): void {
     const { config } = this;
     const { clock, logger, names } = this.context;
     const { http, grpc, tokens, services } = this.opened;
@@ -110,7 +114,7 @@ export class ClientListeners implements AsyncDisposable {
     const host = hostname();
     const hosts = [host.toLowerCase(), ...config.httpHosts];
     const rules = { boundHost: http.host, hosts, origins: config.corsOrigin, names };
-    http.serve(services.createHttpApp({ ...served, hostname: host, rules, controlUrl }));
+    http.serve(services.createHttpApp({ ...served, ...development, hostname: host, rules }));
     if (services.grpc !== null) grpc?.serve(services.grpc.createGrpcService(served));
     logger.info("serving", {
       http: http.url,

@@ -2,13 +2,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { HedgerowNode } from "../../api/node.ts";
+import { testNodeRoutes } from "../../http/test-node/routes.ts";
 import { sleep } from "../../runtime/operation.ts";
 import { command } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { stoppable } from "../exit.ts";
 import type { Config, FlagSet } from "../flag.ts";
 import { SERVE_FLAGS, values } from "../flags.ts";
-import { runNode } from "../serve/serve.ts";
+import { runNode, type TestNodeHooks } from "../serve/serve.ts";
 
 // The node behind the clients' test helpers: docs/guide/testing.md.
 
@@ -53,11 +54,16 @@ async function runTestNode(context: CliContext, config: Config<typeof FLAGS>): P
   context.force.addEventListener("abort", removeFolder);
   const store = config.store ?? `sqlite:${join(folder, "hedgerow.db")}`;
   const environment = { HEDGEROW_STORE: store }; // counts as a given store
-  try {
-    await runNode({ ...context, environment }, { ...config, store }, async (url, node) => {
+  const { runtime, stop } = context;
+  const hooks: TestNodeHooks = {
+    testRoutesOf: (parts, logger) => testNodeRoutes(parts, { clock: runtime.clock, logger, stop }),
+    async onServing(url, node) {
       await untilReady(context, node);
       context.stdout.write(`${url}\n`);
-    });
+    },
+  };
+  try {
+    await runNode({ ...context, environment }, { ...config, store }, hooks);
   } finally {
     removeFolder();
   }

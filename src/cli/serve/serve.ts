@@ -1,9 +1,10 @@
 import { fullGC } from "bun:jsc";
 import { hostname } from "node:os";
 import { HedgerowError, usageError } from "../../errors.ts";
-import { ClientListeners } from "../../http/client-listeners.ts";
+import { ClientListeners, type DevelopmentRoutes } from "../../http/client-listeners.ts";
 import { FLAG_NAMES } from "../../http/setting-names.ts";
 import type { HedgerowNode } from "../../api/node.ts";
+import type { ClientParts } from "../../node/core.ts";
 import { optionsOf } from "../../node/options/settings.ts";
 import { startLog } from "../../node/start-log.ts";
 import { boundedWrite, createLogger } from "../../observe/format.ts";
@@ -64,19 +65,24 @@ type End = PromiseWithResolvers<void>;
 /** Called when the node takes calls at `url`. A rejection stops the node. */
 type OnServing = (url: string, node: Pick<HedgerowNode, "ready">) => Promise<void>;
 
-interface Controls {
+/** The additions of `hedgerow test-node` to a node. */
+export interface TestNodeHooks {
+  readonly onServing: OnServing;
+  readonly testRoutesOf: (parts: ClientParts, logger: Logger) => DevelopmentRoutes["testRoutes"];
+}
+
+interface Controls extends Partial<TestNodeHooks> {
   readonly ended: End;
   readonly isolation?: Isolation | undefined;
-  readonly onServing?: OnServing;
 }
 
 /** Runs a node for another command, until `context.stop` aborts. */
 export function runNode(
   context: CliContext,
   config: ServeConfig,
-  onServing: OnServing,
+  hooks: TestNodeHooks,
 ): Promise<void> {
-  return serve(context, config, { ended: endOf(context), onServing });
+  return serve(context, config, { ...hooks, ended: endOf(context) });
 }
 
 function endOf({ stop }: CliContext): End {
@@ -96,7 +102,7 @@ function stderrLog({ runtime, stderr }: CliContext, config: ServeConfig): Logger
 async function serve(
   context: CliContext,
   config: ServeConfig,
-  { ended, isolation, onServing }: Controls,
+  { ended, isolation, onServing, testRoutesOf }: Controls,
 ): Promise<void> {
   const { clock } = context.runtime;
   await checkListeners(config);
@@ -152,7 +158,10 @@ async function serve(
   closing.defer(() => void node.core.resign().catch(() => {}));
   // Runs first: the node still accepts every call that arrives meanwhile.
   closing.defer(() => listeners.askClientsToClose());
-  listeners.serve(node, node.core, isolation && context.environment[CONTROL_VARIABLE]);
+  listeners.serve(node, node.core, {
+    controlUrl: isolation && context.environment[CONTROL_VARIABLE],
+    testRoutes: testRoutesOf?.(node.core, logger),
+  });
   // Frees 2 MB that only the start needed. This takes 5 ms at a time when no caller waits.
   let settled = clock.schedule(SETTLED_MS, () => {
     Bun.shrink();

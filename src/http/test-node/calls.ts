@@ -1,0 +1,131 @@
+import type { RunInfo } from "../../api/schedules.ts";
+import type { AttachServer } from "../../attach/attach-server.ts";
+import { HedgerowError } from "../../errors.ts";
+import type { ClientParts } from "../../node/core.ts";
+import { sleep } from "../../runtime/operation.ts";
+import type { Clock } from "../../runtime/runtime.ts";
+
+/** Milliseconds between two checks of a condition. A test waits for the call, and each check is cheap. */
+const POLL_MS = 20;
+/** Milliseconds after which a wait fails, since pytest ends no test by itself. It outlasts a lease and a busy machine. */
+const WAIT_MS = 60_000;
+/**
+ * Checks for a schedule that a service may be about to declare. They take 3 s, so the error for a wrong name comes
+ * before Vitest's timeout of 5 s. They are counted, so a stall of the node uses up none.
+ */
+const DECLARATION_CHECKS = 150;
+
+export type TestNodeParts = Pick<ClientParts, "attachServer" | "owners" | "schedules">;
+
+/**
+ * What a user's test can make `hedgerow test-node` do. Each call ends when its `signal` aborts.
+ *
+ * A revocation takes the path of any other end of a grant: the node withdraws the grant, waits for the confirmation
+ * or the granted time, and only then takes a new token. So it never makes two holders.
+ */
+export class TestNodeCalls {
+  constructor(
+    private readonly parts: TestNodeParts,
+    private readonly clock: Clock,
+  ) {}
+
+  /** Resolves when the leading process has lost its term, and the store has a new token. */
+  async revokeLeadership(signal: AbortSignal): Promise<void> {
+    const { grants } = this.#attachServer;
+    const { leadership } = grants;
+    if (leadership === null || !this.#isOffered("leadership")) {
+      const fix = "attach a service with a task or handler for the leader, and wait until it leads";
+      throw new HedgerowError("not_found", `no attached process leads: ${fix}`);
+    }
+    const { token } = await this.#until("no attached process has begun to lead", signal, () =>
+      grants.leaderGrant(),
+    );
+    await leadership.handOver(() => {}); // the same process stays the active one
+    await this.#until("the leadership has got no new token", signal, () => {
+      const { term } = leadership;
+      return term !== null && String(term.token) !== token;
+    });
+  }
+
+  /** Resolves when the owning process has lost the key's shard, and the store has a new token for it. */
+  async revokeKey(key: string, signal: AbortSignal): Promise<void> {
+    const { grants } = this.#attachServer;
+    const { keyShards, shardHolder } = this.parts.owners;
+    if (!this.#isOffered("keys")) {
+      const fix =
+        "attach a service with a task, handler or observer for keys, and wait until it does";
+      throw new HedgerowError(
+        "not_found",
+        `no attached process owns ${JSON.stringify(key)}: ${fix}`,
+      );
+    }
+    const shard = keyShards.shardOf(key);
+    const grant = await this.#until("no attached process has got the key", signal, () =>
+      grants.shardGrant(shard),
+    );
+    const token = Number(grant.token);
+    shardHolder.replaceTokens([{ shard, token }]);
+    await this.#until("the key has got no new token", signal, () => {
+      const claim = shardHolder.claim(shard);
+      // The node takes no token if its last process has left meanwhile.
+      return claim === null ? !shardHolder.isOwn(shard) : claim.token !== token;
+    });
+  }
+
+  /** Runs a schedule's job once. Resolves to the run when it has an outcome. */
+  async runSchedule(name: string, signal: AbortSignal): Promise<RunInfo> {
+    const { admin } = this.parts.schedules;
+    const { time } = await this.#beginRun(name, signal);
+    const isThisRun = (run: RunInfo) => run.manual && run.time.getTime() === time.getTime();
+    return await this.#until(
+      `the job of ${JSON.stringify(name)} has not ended`,
+      signal,
+      async () => {
+        const runs = await admin.runs(name, { signal });
+        return runs.find((run) => isThisRun(run) && run.outcome !== null) ?? null;
+      },
+    );
+  }
+
+  /** A client declares its schedule in the background, so a test cannot await that. */
+  async #beginRun(name: string, signal: AbortSignal): Promise<RunInfo> {
+    for (let checks = 1; ; checks++) {
+      try {
+        return await this.parts.schedules.admin.runNow(name, { signal });
+      } catch (error) {
+        if (!HedgerowError.is(error, "not_found") || checks === DECLARATION_CHECKS) throw error;
+      }
+      await sleep(this.clock, POLL_MS, signal);
+    }
+  }
+
+  get #attachServer(): AttachServer {
+    const { attachServer } = this.parts;
+    if (attachServer !== null) return attachServer;
+    const message = "no service can attach to this test node: start it with the option attach";
+    throw new HedgerowError("not_supported", message);
+  }
+
+  /** Whether a process has this role, or gets it next. */
+  #isOffered(role: "leadership" | "keys"): boolean {
+    return this.#attachServer.processes().some(({ active }) => active?.includes(role));
+  }
+
+  /** Returns the first result of `check` that is neither null nor false. Throws `timeout` with the `problem`. */
+  async #until<T>(
+    problem: string,
+    signal: AbortSignal,
+    check: () => T | null | false | Promise<T | null | false>,
+  ): Promise<T> {
+    const deadline = this.clock.now() + WAIT_MS;
+    for (;;) {
+      const result = await check();
+      if (result !== null && result !== false) return result;
+      if (this.clock.now() >= deadline) {
+        const fix = "check that the service still runs, and that the test does not block it";
+        throw new HedgerowError("timeout", `${problem} within ${WAIT_MS / 1e3} s: ${fix}`);
+      }
+      await sleep(this.clock, POLL_MS, signal);
+    }
+  }
+}

@@ -21,7 +21,7 @@ from ._claim import Claim, Grant, logger
 from ._clock import now
 from ._errors import HedgerowError, closed_error, error_after_unknown_outcome, is_outcome_unknown, is_transient
 from ._gen.hedgerow.v1 import hedgerow_pb as pb
-from ._older import check_supports_holds
+from ._older import HoldSupport
 from ._service import Service
 from ._signal import Signal, interrupted_by
 from ._timers import Timer, result_within, sleep, time_limit
@@ -68,6 +68,7 @@ class Claims:
         """The lock or semaphore of each request that was canceled within `_CANCELED_QUEUED`, or awaits its release."""
         self._queues = weakref.WeakValueDictionary[str, asyncio.Lock]()
         self._warned_at = -math.inf
+        self._hold_support = HoldSupport()
 
     async def lock(self, name: str, lease: Seconds, label: str | None, timeout: Seconds | None) -> Claim:
         label = worker_name() if label is None else label
@@ -107,8 +108,10 @@ class Claims:
         calls = self._calls
 
         async def request_grant(wait: float, waited: float, wait_id: str) -> Grant:
-            if given_owner is not None:
-                check_supports_holds(await calls.attempt(Service.status, pb.StatusRequest(), _RESPONSE_TIMEOUT))
+            if given_owner is not None and not self._hold_support.is_known:
+                sent_at = now()
+                status = await calls.attempt(Service.status, pb.StatusRequest(), _RESPONSE_TIMEOUT)
+                self._hold_support.check(status, sent_at)
             hold = str(uuid.uuid4())
             owner = given_owner or f"{worker_name()}/{hold}"  # each thread or task needs its own permit
             request = pb.AcquireSemaphoreRequest(

@@ -1,0 +1,36 @@
+"""The call of `Status` before a permit with a named owner, which detects a node of the oldest release."""
+
+import pytest
+from nodes import LONG, Node, connect, raises
+from recording_proxy import recording_proxy
+
+from hedgerow._clock import now
+from hedgerow._gen.hedgerow.v1 import hedgerow_pb as pb
+from hedgerow._older import HoldSupport
+
+
+def test_permits_at_a_current_cluster_share_one_call(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hedgerow._older._HOLD_SUPPORT_VALIDITY", 10 * LONG)
+    with recording_proxy(node) as proxy, connect(proxy.url) as cluster:
+        with cluster.semaphore("named", 3, owner="first"):
+            proxy.requests.clear()
+        with cluster.semaphore("named", 3, owner="second"):
+            assert "Status" not in [request.method for request in proxy.requests]
+
+
+def test_only_a_recent_status_in_which_all_members_name_a_release_spares_the_call(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def status_of(*releases: str) -> pb.StatusResponse:
+        return pb.StatusResponse(
+            settings=pb.NodeSettings(), members=[pb.MemberStatus(release=each) for each in releases]
+        )
+
+    monkeypatch.setattr("hedgerow._older._HOLD_SUPPORT_VALIDITY", 10 * LONG)
+    support, known = HoldSupport(), list[bool]()
+    for status, age in (status_of("0.6.0"), 10 * LONG), (status_of("0.6.0"), 0), (status_of("0.6.0", ""), 0):
+        support.check(status, now() - age)
+        known.append(support.is_known)
+    assert known == [False, True, False]
+    with raises("not_supported"):
+        support.check(pb.StatusResponse(), now())

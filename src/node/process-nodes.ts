@@ -1,13 +1,8 @@
 import { HedgerowError } from "../errors.ts";
 import type { Clock } from "../runtime/runtime.ts";
-import * as signals from "../runtime/signals.ts";
+import { programListens, SignalListener, stopDespiteErrors } from "../runtime/signal-listener.ts";
+import { STOP_SIGNALS, type StopSignal } from "../runtime/signals.ts";
 import { leaveLocks, type LeftLock } from "./node-store.ts";
-
-/**
- * Maximum milliseconds that nodes may take to stop before a signal ends the process. Docker kills a container after
- * 10 s.
- */
-const STOP_LIMIT_MS = 8_000;
 
 /**
  * Identifies one evaluation of the modules. `bun --hot` evaluates them again in the same process, and only
@@ -16,19 +11,6 @@ const STOP_LIMIT_MS = 8_000;
 const EVALUATION = {};
 const IS_HOT = process.execArgv.includes("--hot");
 const SHARED = Symbol.for("hedgerow.process-nodes");
-
-/** Milliseconds after a stop within which a program sees the errors of its ended calls. */
-const ERRORS_MS = 100;
-const UNCAUGHT = ["uncaughtException", "unhandledRejection"] as const;
-
-/**
- * Handles the process's uncaught errors during a stop. The stop fails the program's calls, and without this handler
- * their errors would end the process before the stop is complete.
- */
-function onUncaught(error: unknown): void {
-  // Compares by name: under `bun --hot` each evaluation has its own class.
-  if (!(error instanceof Error && error.name === "HedgerowError")) console.error(error);
-}
 
 /** A node of this process, from the beginning of its start to the end of its stop. */
 export class ProcessNode {
@@ -79,18 +61,20 @@ export class ProcessNode {
  */
 class ProcessNodes {
   readonly #nodes = new Set<ProcessNode>();
-  #signaledAt: number | null = null;
+  readonly #listener: SignalListener;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(private readonly clock: Clock) {
+    this.#listener = new SignalListener(clock, STOP_SIGNALS, (signal) => this.#onSignal(signal));
+  }
 
   add(node: ProcessNode): void {
-    if (this.#nodes.size === 0) this.#listen();
+    if (this.#nodes.size === 0) this.#listener.listen("last");
     this.#nodes.add(node);
   }
 
   delete(node: ProcessNode): void {
     this.#nodes.delete(node);
-    if (this.#nodes.size === 0) this.#unlisten();
+    if (this.#nodes.size === 0) this.#listener.unlisten();
   }
 
   async stopFormer(evaluation: object): Promise<void> {
@@ -99,43 +83,19 @@ class ProcessNodes {
     await Promise.all(former.map(({ ended }) => ended));
   }
 
-  #listen(): void {
-    for (const signal of signals.STOP_SIGNALS) {
-      if (!signals.isIgnored(signal)) process.on(signal, this.#onSignal);
-    }
-  }
-
-  #unlisten(): void {
-    for (const signal of signals.STOP_SIGNALS) process.off(signal, this.#onSignal);
-  }
-
-  readonly #onSignal = (signal: NodeJS.Signals): void => {
+  #onSignal(signal: StopSignal): void {
+    const nodes = [...this.#nodes];
     // First step: under `bun --watch` the new program replaces this one as soon as the signal listeners return.
-    const locks = [...this.#nodes].flatMap((node) => [...node.locks.values()]);
+    const locks = nodes.flatMap((node) => [...node.locks.values()]);
     leaveLocks(locks, this.clock);
-    if (signals.handlesSignal(signal, this.#onSignal)) return;
-    const now = this.clock.now();
-    if (this.#signaledAt === null) {
-      this.#signaledAt = now;
-      const drainMs = Math.max(0, ...[...this.#nodes].map((node) => node.drainMs()));
-      this.clock.schedule(STOP_LIMIT_MS + drainMs, () => this.#end(signal));
-      void this.#stop([...this.#nodes]).then(() => this.#end(signal));
-    } else if (now - this.#signaledAt >= signals.SAME_SIGNAL_MS) {
-      this.#end(signal);
-    }
-  };
-
-  async #stop(nodes: readonly ProcessNode[]): Promise<void> {
-    for (const event of UNCAUGHT) process.on(event, onUncaught);
-    await Promise.allSettled(nodes.map((node) => node.stop()));
-    this.clock.schedule(ERRORS_MS, () => {
-      for (const event of UNCAUGHT) process.off(event, onUncaught);
-    });
+    if (programListens(signal)) return;
+    const drainMs = Math.max(0, ...nodes.map((node) => node.drainMs()));
+    this.#listener.stopAndEnd(signal, () => this.#stop(nodes), drainMs);
   }
 
-  #end(signal: NodeJS.Signals): void {
-    this.#unlisten();
-    signals.endBySignal(signal);
+  #stop(nodes: readonly ProcessNode[]): Promise<void> {
+    const stops = nodes.map((node) => () => node.stop());
+    return stopDespiteErrors(this.clock, stops);
   }
 }
 
